@@ -4,7 +4,7 @@
     benches/run.py [NAME...] [--json FILE]
 
 Builds and runs the benchmarks, prints a table and writes it as JSON. Without names it runs all,
-which takes about eight minutes. docs/benchmarks.md explains each figure. Other processes distort
+which takes about twelve minutes. docs/benchmarks.md explains each figure. Other processes distort
 the figures, so their processor time is printed too.
 """
 
@@ -57,6 +57,9 @@ class Run:
     patience: int = 240
 
 
+LOADS = ("load20", "load100", "load1000")
+FLOORS = (10, 50, 100, 200)
+
 RUNS = {
     "100": Run(
         100,
@@ -100,6 +103,8 @@ RUNS = {
         patience=120,
     ),
     "2": Run(2, {"ours": ("transfer", "largest"), "chitchat": ("transfer",)}),
+    "load": Run(50, {"ours": LOADS, "chitchat": LOADS}, seconds=5),
+    **{f"floor{n}": Run(n, {"ours": ("floor",)}) for n in FLOORS},
     "agreement": Run(100, {"ours": ("agreement",)}),
     # In a separate process, because reused memory of earlier stages would not be measured.
     "entries": Run(2, {"ours": ("entries",), "chitchat": ("entries",)}),
@@ -119,6 +124,19 @@ MARKS = [
     Mark("spread", "set of 1 KiB, runs that did not reach all 100", "", 0,
          "100", "spread1024", "lost"),
     Mark("spread", "set of 1 KiB, at all 50, median", "ms", 10, "50", "spread1024", "median_ms"),
+    *(Mark("floor", f"set of 1 KiB, at all {n} / bare sockets", "×", 1.4,
+           f"floor{n}", "floor", "ratio") for n in FLOORS),
+    *(Mark("load", f"50 × {rate} sets/s, {title}", unit, limit, "load", f"load{rate}", figure)
+      for rate, title, unit, limit, figure in (
+          (20, "processor per set and member", "µs", 6, "cpu_us"),
+          (20, "packets per set and member", "", 0.3, "packets"),
+          (20, "lag, 99 %", "ms", 5, "lag_p99_ms"),
+          (100, "processor per set and member", "µs", None, "cpu_us"),
+          (100, "lag, 99 %", "ms", 30, "lag_p99_ms"),
+          (100, "catch-up", "ms", 100, "catch_up_ms"),
+          (1000, "lag, 99 %", "ms", None, "lag_p99_ms"),
+          (1000, "catch-up", "ms", 500, "catch_up_ms"),
+      )),
     Mark("bytes", "bytes for an update of 1 KiB / minimum, 100", "×", 1.3, "100", "bytes", "ratio"),
     Mark("bytes", "bytes for an update of 1 KiB / minimum, 50", "×", 1.3, "50", "bytes", "ratio"),
     Mark("start", "100 started at once, until all know all", "ms", 500,

@@ -15,12 +15,18 @@ use tokio::runtime::Runtime;
 
 use crate::cluster::Cluster;
 
-/// Chitchat's own UDP transport, with a count of the bytes sent.
-struct Counted(Arc<AtomicU64>);
+#[derive(Default)]
+struct Sent {
+    bytes: AtomicU64,
+    packets: AtomicU64,
+}
+
+/// Chitchat's own UDP transport, with a count of the bytes and packets sent.
+struct Counted(Arc<Sent>);
 
 struct CountedSocket {
     socket: Box<dyn Socket>,
-    sent: Arc<AtomicU64>,
+    sent: Arc<Sent>,
 }
 
 #[async_trait]
@@ -45,7 +51,8 @@ impl Socket for CountedSocket {
         envelope: ChitchatEnvelope,
     ) -> Result<SendOutcome, anyhow::Error> {
         let outcome = self.socket.send(to, envelope).await?;
-        self.sent.fetch_add(outcome.num_bytes_sent as u64, Ordering::Relaxed);
+        self.sent.packets.fetch_add(1, Ordering::Relaxed);
+        self.sent.bytes.fetch_add(outcome.num_bytes_sent as u64, Ordering::Relaxed);
         Ok(outcome)
     }
 
@@ -65,7 +72,7 @@ pub struct Chitchat {
     name: String,
     seed: Option<String>,
     members: Vec<Member>,
-    sent: Arc<AtomicU64>,
+    sent: Arc<Sent>,
     runtime: Runtime,
 }
 
@@ -154,6 +161,10 @@ impl Cluster for Chitchat {
         self.with(at, |c| c.self_node_state().set(key, value));
     }
 
+    fn get(&self, at: usize, owner: usize, key: &str) -> Option<String> {
+        self.with(at, |c| c.node_state(&self.members[owner].id)?.get(key).map(str::to_owned))
+    }
+
     fn reads(&self, at: usize, owner: usize, key: &str, value: &str) -> bool {
         self.with(at, |c| {
             c.node_state(&self.members[owner].id).is_some_and(|s| s.get(key) == Some(value))
@@ -165,7 +176,11 @@ impl Cluster for Chitchat {
     }
 
     fn sent(&self) -> u64 {
-        self.sent.load(Ordering::Relaxed)
+        self.sent.bytes.load(Ordering::Relaxed)
+    }
+
+    fn packets(&self) -> u64 {
+        self.sent.packets.load(Ordering::Relaxed)
     }
 
     fn crash(&mut self, at: usize) {

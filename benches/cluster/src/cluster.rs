@@ -26,6 +26,8 @@ pub trait Cluster: Sized {
     fn misses(&self, at: usize, other: usize) -> bool;
     /// Sets an entry of `at`.
     fn set(&mut self, at: usize, key: &str, value: &str);
+    /// A copy of `owner`'s entry as `at` reads it.
+    fn get(&self, at: usize, owner: usize, key: &str) -> Option<String>;
     /// Whether `at` reads `value` as `owner`'s entry.
     fn reads(&self, at: usize, owner: usize, key: &str, value: &str) -> bool;
     /// Number of entries that `at` holds, its own included. Must not build a list of them, because
@@ -33,6 +35,8 @@ pub trait Cluster: Sized {
     fn keys(&self, at: usize) -> usize;
     /// Payload bytes that all members have sent so far.
     fn sent(&self) -> u64;
+    /// Number of datagrams and messages that all members have sent so far.
+    fn packets(&self) -> u64;
     /// Bytes or frames sent by kind, idle traffic included. Empty if the library does not count
     /// them.
     fn sent_by_kind(&self) -> Vec<(String, u64)> {

@@ -8,6 +8,8 @@
 mod agreement;
 mod chitchat;
 mod cluster;
+mod floor;
+mod load;
 mod measure;
 mod ours;
 mod stages;

@@ -73,6 +73,12 @@ impl Cluster for Ours {
         self.members[at].node.set(key, value.as_bytes()).expect("the value can be set");
     }
 
+    fn get(&self, at: usize, owner: usize, key: &str) -> Option<String> {
+        let entry =
+            self.members[at].node.entry(&self.members[owner].id, key).expect("the node is open");
+        String::from_utf8(entry?.bytes().to_vec()).ok()
+    }
+
     fn reads(&self, at: usize, owner: usize, key: &str, value: &str) -> bool {
         let entry =
             self.members[at].node.entry(&self.members[owner].id, key).expect("the node is open");
@@ -88,6 +94,11 @@ impl Cluster for Ours {
     fn sent(&self) -> u64 {
         let both =
             |m: Metrics| figure(&m, "datagram_bytes_sent") + figure(&m, "message_bytes_sent");
+        self.here().map(|at| both(self.metrics(at))).sum()
+    }
+
+    fn packets(&self) -> u64 {
+        let both = |m: Metrics| figure(&m, "datagrams_sent") + figure(&m, "messages_sent");
         self.here().map(|at| both(self.metrics(at))).sum()
     }
 

@@ -10,6 +10,8 @@ use serde_json::{Map, Value, json};
 
 use crate::Options;
 use crate::cluster::Cluster;
+use crate::floor::{self, Floor};
+use crate::load;
 use crate::measure::{cpu, ms, quantile, resident, text, wait_for_all};
 
 /// Timeout for everything without a limit of its own.
@@ -80,7 +82,11 @@ pub fn run<C: Cluster>(stages: &str, options: &Options) -> Result<(), String> {
                     "spread1024" => bench.spread(stage, 1024),
                     "largest" => bench.largest(),
                     "crash" => bench.crash(),
-                    _ => return Err(format!("{stage}: there is no such stage")),
+                    "floor" => bench.floor()?,
+                    _ => match stage.strip_prefix("load").map(str::parse) {
+                        Some(Ok(rate)) => bench.load(stage, rate),
+                        _ => return Err(format!("{stage}: there is no such stage")),
+                    },
                 }
             }
         }
@@ -183,25 +189,44 @@ impl<C: Cluster> Bench<'_, C> {
     fn spread(&mut self, stage: &str, size: usize) {
         let runs =
             self.options.runs(stage, if C::LOOK < Duration::from_millis(1) { 60 } else { 30 });
-        let (mut times, mut lost) = (Vec::new(), 0);
-        for _ in 0..runs {
-            // Random pause, so that updates start at different times within a gossip interval.
-            sleep(Duration::from_millis(fastrand::u64(50..250)));
-            let from = self.here[fastrand::usize(..self.here.len())];
-            let value = text(size);
-            let began = Instant::now();
-            self.cluster.set(from, stage, &value);
-            let cluster = &self.cluster;
-            let all = self.here.iter().copied();
-            match wait_for_all(began, SPREAD_LIMIT, C::LOOK, all, |at| {
-                cluster.reads(at, from, stage, &value)
-            }) {
-                Some(time) => times.push(ms(time)),
-                None => lost += 1,
-            }
-        }
+        let mut times: Vec<f64> = (0..runs).filter_map(|_| self.spread_one(stage, size)).collect();
+        let lost = runs - times.len();
         let (median, p99) = (quantile(&mut times, 0.5), quantile(&mut times, 0.99));
         say(stage, json!({"median_ms": median, "p99_ms": p99, "runs": runs, "lost": lost}));
+    }
+
+    /// Time in ms until all members read one value; `None` if it does not arrive.
+    fn spread_one(&mut self, key: &str, size: usize) -> Option<f64> {
+        // Random pause, so that updates start at different times within a gossip interval.
+        sleep(Duration::from_millis(fastrand::u64(50..250)));
+        let from = self.here[fastrand::usize(..self.here.len())];
+        let value = text(size);
+        let began = Instant::now();
+        self.cluster.set(from, key, &value);
+        let reads = |at| self.cluster.reads(at, from, key, &value);
+        wait_for_all(began, SPREAD_LIMIT, C::LOOK, self.here.iter().copied(), reads).map(ms)
+    }
+
+    /// Compares the spread of a value with that over bare sockets. Both take turns.
+    fn floor(&mut self) -> Result<(), String> {
+        let floor = Floor::new(self.here.len()).map_err(|e| format!("floor: {e}"))?;
+        let (mut times, mut bare) = (Vec::new(), Vec::new());
+        for _ in 0..self.options.runs("floor", 40) {
+            times.extend(self.spread_one("floor", floor::SIZE));
+            // The comparisons after a value must not delay the bare sockets.
+            sleep(C::SETTLE / 4);
+            bare.extend(floor.spread(C::LOOK).map(ms));
+        }
+        let (median, bare) = (quantile(&mut times, 0.5), quantile(&mut bare, 0.5));
+        let ratio = median.zip(bare).map(|(median, bare)| median / bare);
+        say("floor", json!({"median_ms": median, "floor_ms": bare, "ratio": ratio}));
+        Ok(())
+    }
+
+    /// Lets each member set `rate` values a second. No member may have crashed before.
+    fn load(&mut self, stage: &str, rate: usize) {
+        let time = Duration::from_secs_f64(self.options.seconds);
+        say(stage, load::run(&mut self.cluster, self.here.len(), rate, time));
     }
 
     /// Measures the time until one other member reads a value of 16 MiB.
