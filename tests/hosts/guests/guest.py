@@ -4,9 +4,9 @@ import atexit
 import logging
 import os
 import resource
-import signal
 import sys
 import threading
+import time
 
 from cluster_gossip import Node, errors
 
@@ -140,8 +140,9 @@ def main(situation, settings):
         os._exit(3)
     if situation == "uncaught":
         raise RuntimeError("on purpose")
-    if situation in ("sigterm", "sigint"):
-        signal.pause()
+    while situation in ("sigterm", "sigint"):
+        # Python runs handlers between calls. signal.pause() would miss a signal just before it.
+        time.sleep(0.05)
     if situation == "no-descriptors":
         run_out(node, resource.RLIMIT_NOFILE, 3, lambda: refused(open_and_close))
         return 0
