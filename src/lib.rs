@@ -92,7 +92,7 @@ mod wire;
 #[doc(hidden)]
 pub mod wire;
 
-pub use config::Config;
+pub use config::{Config, Profile};
 pub use engine::Metric;
 pub use error::{Error, ErrorKind, Result};
 pub use model::event::Level;

@@ -15,7 +15,7 @@ type Options struct {
 	Cluster string `gossip:"cluster"`
 	// Member id of this node, unique in the cluster. Default: none. Allowed: 0 to 255 bytes.
 	ID string `gossip:"id"`
-	// Tags that all members see, as name=value,name=value: a role, a zone, a port. Default: none.
+	// Tags that all members see, as name=value,name=value: a role, a rack, a port. Default: none.
 	// Allowed: 600 bytes in all.
 	Tags map[string]string `gossip:"tags"`
 	// Address of this host for UDP and TCP, as :4711, 0.0.0.0:4711, 10.0.0.7:4711 or db1:4711.
@@ -149,4 +149,10 @@ type Options struct {
 	// Off: a change of keys or seal is refused if it would cut off a present member. Default: off.
 	// Allowed: on off.
 	SealForce bool `gossip:"seal_force"`
+	// Name of the region or data center of this node. Default: none. Allowed: 0 to 64 bytes without
+	// comma.
+	Zone string `gossip:"zone"`
+	// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
+	// given count in any order. Default: lan. Allowed: local lan wan.
+	Profile string `gossip:"profile"`
 }

@@ -35,7 +35,7 @@ fn form(row: &Setting) -> Form {
         Type::Duration => Form::Duration,
         Type::Choice if row.bounds == c"on off" => Form::Switch,
         Type::Choice if row.name() == "log_level" => Form::Level,
-        Type::Choice if row.name() == "seal" => Form::Text,
+        Type::Choice if ["seal", "profile"].contains(&row.name()) => Form::Text,
         Type::Choice => panic!("the choice {} needs a type in each language", row.name()),
     }
 }

@@ -20,6 +20,7 @@ pub fn runs(options: &Options) -> ExitCode {
         only: options.kinds(),
         settings: options.settings.clone(),
         invariants: options.invariants,
+        regions: options.regions.clone(),
     };
     if let Err(why) = given.check() {
         eprintln!("simulate: {why}");

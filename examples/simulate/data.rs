@@ -132,6 +132,7 @@ pub fn join(options: &Options, figures: &mut Figures) -> Result<(), String> {
     let n = options.members();
     let mut world = World::new(options.seed, options.net());
     world.base = super::settings(options)?;
+    world.regions = options.regions()?;
     world.events = 0;
     for i in 0..n {
         let seeds: Vec<usize> = (0..i.min(3)).collect();

@@ -1,6 +1,7 @@
 //! Simulates a cluster and prints figures: `cargo run --release --example simulate -- --help`.
 
 mod adversary;
+mod curves;
 mod data;
 mod figures;
 mod large;
@@ -30,6 +31,9 @@ fn main() -> ExitCode {
         Scenario::Join => data::join(&options, &mut figures),
         Scenario::Partition => data::partition(&options, &mut figures),
         Scenario::Churn => data::churn(&options, &mut figures),
+        Scenario::Regions => curves::regions(&options, &mut figures),
+        Scenario::Load => curves::load(&options, &mut figures),
+        Scenario::Sizes => curves::sizes(&options, &mut figures),
         Scenario::Crash => members::crash(&options, &mut figures),
         Scenario::Pause => members::pause(&options, &mut figures),
         Scenario::Detection => members::detection(&options, &mut figures),
@@ -76,6 +80,7 @@ fn settings(options: &Options) -> Result<Settings, String> {
 fn grown(options: &Options, n: usize, events: u32) -> Result<World, String> {
     let mut world = World::new(options.seed, options.net());
     world.base = settings(options)?;
+    world.regions = options.regions()?;
     world.events = events;
     if options.begin == Begin::Acquainted {
         for i in 0..n {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 use gossip_sim::faults::{FAULTS, Fault};
-use gossip_sim::world::{Latency, Network};
+use gossip_sim::world::{Latency, Network, Regions};
 
 /// Simulates a cluster: virtual time, one seed for everything, the engine and the encoded packets
 /// of the real library.
@@ -25,6 +25,19 @@ pub struct Options {
     /// Time of a packet in ms: 0.2  0.2+exp(0.3)  1+uniform(200)  0.2+lognormal(0.5,1)
     #[arg(long, default_value = "0.2+exp(0.3)", value_parser = Latency::parse)]
     pub latency: Latency,
+    /// Time in ms between each pair of regions, and their shares: 40,75,60  40,75,60/8,3,1
+    #[arg(long, value_parser = |text: &str| Regions::parse(text).map(|_| text.to_owned()))]
+    pub regions: Option<String>,
+    /// Members do not set their region as their zone
+    #[arg(long, requires = "regions")]
+    no_zones: bool,
+    /// Sets per second and member of load: A,B
+    #[arg(long, value_delimiter = ',', default_value = "5,20,50,100,200,500,1000")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub rates: Vec<u32>,
+    /// Time in µs that a member of load needs for each packet or timer
+    #[arg(long, default_value_t = 0)]
+    pub work: u64,
     /// Share of datagrams that are lost, 0 to 1
     #[arg(long, default_value_t = 0.0, value_parser = share)]
     pub loss: f64,
@@ -108,6 +121,12 @@ pub struct Options {
 pub enum Scenario {
     /// Values of --size bytes, one at a time: time to all members, bytes, curve
     Spread,
+    /// Values of the first of --regions: time to each region, bytes between them
+    Regions,
+    /// All members write at each of --rates for --time (2 s): lag, catch-up, packets
+    Load,
+    /// One value in clusters of up to --members: bytes
+    Sizes,
     /// Nothing: bytes, packets and work of each member
     Idle,
     /// All members start at once; then one more joins a state of --keys entries of --size bytes
@@ -168,6 +187,12 @@ impl Options {
             return self.only.clone();
         }
         FAULTS.iter().copied().filter(|fault| !self.not.contains(fault)).collect()
+    }
+
+    pub fn regions(&self) -> Result<Regions, String> {
+        let mut regions = self.regions.as_deref().map_or(Ok(Regions::default()), Regions::parse)?;
+        regions.are_zones &= !self.no_zones;
+        Ok(regions)
     }
 
     pub fn net(&self) -> Network {

@@ -7,20 +7,23 @@
 
 pub mod address;
 mod parse;
+mod profile;
 mod row;
 pub mod settings;
 mod similar;
 pub mod table;
 mod typed;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use zeroize::Zeroizing;
 
 use crate::error::{Error, Result, Status, shown};
-use crate::model::SealMode;
 pub use crate::model::TAGS_MAX;
+use crate::model::{SealMode, ZONE_TAG};
 use crate::seal::key::KeyRing;
+pub use profile::Profile;
 use settings::Settings;
 use table::{ROWS, Setting};
 
@@ -52,6 +55,8 @@ const NAME_SHOWN_MAX: usize = 40;
 #[must_use]
 pub struct Config {
     settings: Settings,
+    /// Names of settings that were set, so that a profile leaves them alone.
+    given: BTreeSet<&'static str>,
 }
 
 impl Config {
@@ -95,7 +100,26 @@ impl Config {
     /// `UnknownSetting`, with the most similar name; `BadSetting`, with the allowed values. A
     /// failure changes nothing.
     pub fn set(&mut self, name: &str, value: &str) -> Result<()> {
-        write(&mut self.settings, find(name)?, value)
+        let row = find(name)?;
+        write(&mut self.settings, row, value)?;
+        self.given.insert(row.name());
+        if name == "profile" {
+            self.apply_profile();
+        }
+        Ok(())
+    }
+
+    /// Gives the settings that were not set the defaults of the profile.
+    fn apply_profile(&mut self) {
+        for (name, local, wan) in profile::DEFAULTS.iter().filter(|d| !self.given.contains(d.0)) {
+            let row = table::find(name).expect("profiles name settings");
+            let value = match self.settings.profile {
+                Profile::Local => *local,
+                Profile::Lan => &row.default.to_string_lossy(),
+                Profile::Wan => *wan,
+            };
+            row.write(&mut self.settings, value).expect("profiles have valid values");
+        }
     }
 
     /// The value of a setting as text; "(secret)" for a secret that is set.
@@ -285,6 +309,21 @@ fn check_relations(settings: &Settings) -> Result<()> {
         let text = "observer=on needs seeds: the addresses of one or more members";
         return Err(Error::new(Status::BadSetting, text));
     }
+    check_record(settings)
+}
+
+/// Checks the settings that make up the node's record.
+fn check_record(settings: &Settings) -> Result<()> {
+    let zone = &settings.zone;
+    if let Some(tag) = settings.tags.get(ZONE_TAG).filter(|tag| !zone.is_empty() && *tag != zone) {
+        let text = format!("zone is {zone:?}, but the tag zone is {tag:?}; set only one of them");
+        return Err(Error::new(Status::BadSetting, text));
+    }
+    let tags = parse::tags_size(&settings.published_tags());
+    if tags > TAGS_MAX {
+        let text = format!("zone and tags make {tags} bytes; at most {TAGS_MAX} are allowed");
+        return Err(Error::new(Status::BadSetting, text));
+    }
     let needed = settings.smallest_packet();
     if needed > settings.max_packet {
         return Err(Error::new(
@@ -294,7 +333,7 @@ fn check_relations(settings: &Settings) -> Result<()> {
                  they need {needed}",
                 settings.max_packet,
                 settings.id.len(),
-                parse::tags_size(&settings.tags)
+                tags
             ),
         ));
     }
@@ -321,6 +360,29 @@ mod tests {
         assert_eq!(settings.seeds, ["a:1", "b:2"]);
         assert_eq!(settings.tags["zone"], "eu");
         assert_eq!(settings.gossip_interval, Duration::from_millis(1500));
+    }
+
+    #[test]
+    fn profile_changes_only_settings_that_were_not_given() {
+        for text in ["profile=wan\nsuspicion_min=1s", "suspicion_min=1s\nprofile=wan"] {
+            let settings = Config::from_text(text).unwrap().settings().unwrap();
+            let seconds = [settings.suspicion_min, settings.probe_interval].map(|d| d.as_secs());
+            assert_eq!(seconds, [1, 2], "{text}");
+        }
+        let local = Config::new().suspicion_min(Duration::from_secs(1)).profile(Profile::Local);
+        assert_eq!(local.settings().unwrap().suspicion_min, Duration::from_secs(1));
+        assert_eq!(format!("{:?}", local.profile(Profile::Lan)), "Config");
+    }
+
+    #[test]
+    fn zone_is_published_as_a_tag_within_their_limit() {
+        let config = Config::from_text("zone=eu\ntags=role=web").unwrap();
+        let tags = config.settings().unwrap().published_tags();
+        assert_eq!(parse::show_tags(&tags), "role=web,zone=eu");
+        let error = |config: Config| config.settings().unwrap_err().message().to_owned();
+        assert!(error(config.clone().tag("zone", "us")).contains("set only one"));
+        let full = ["a", "b", "c"].iter().fold(config, |c, name| c.tag(*name, "x".repeat(194)));
+        assert!(error(full).contains("zone and tags make 608 bytes"));
     }
 
     #[test]

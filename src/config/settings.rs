@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use super::profile::Profile;
 use crate::model::event::Level;
-use crate::model::{NAME_MAX, SealMode, Sealing, Tags};
+use crate::model::{NAME_MAX, SealMode, Sealing, Tags, ZONE_TAG};
 use crate::seal::key::KeyRing;
 
 /// Upper limit of a `max_state_size` that the node chooses.
@@ -73,6 +74,9 @@ pub struct Settings {
     pub max_observers: usize,
     /// Whether changes of `keys` and `seal` may cut off members.
     pub seal_force: bool,
+    /// Empty: the tag of this name, if there is one.
+    pub zone: String,
+    pub profile: Profile,
 }
 
 impl Default for Settings {
@@ -129,6 +133,8 @@ impl Default for Settings {
             observer: false,
             max_observers: 1000,
             seal_force: false,
+            zone: String::new(),
+            profile: Profile::Lan,
         }
     }
 }
@@ -137,6 +143,15 @@ impl Settings {
     /// Maximum memory in bytes for the entries of all members.
     pub fn state_size_max(&self) -> usize {
         if self.max_state_size == 0 { STATE_SIZE_MAX_DEFAULT } else { self.max_state_size }
+    }
+
+    /// The tags in the node's record: `tags` and `zone`.
+    pub fn published_tags(&self) -> Tags {
+        let mut tags = self.tags.clone();
+        if !self.zone.is_empty() {
+            tags.insert(ZONE_TAG.into(), self.zone.clone());
+        }
+        tags
     }
 
     /// What the node's record states about sealing.
@@ -150,7 +165,8 @@ impl Settings {
     pub fn smallest_packet(&self) -> usize {
         // An empty id will become 32 random digits.
         let id = if self.id.is_empty() { 32 } else { self.id.len() };
+        let tags = super::parse::tags_size(&self.published_tags());
         // The name may change while the node is open.
-        128 + self.cluster.len() + NAME_MAX + 2 * id + super::parse::tags_size(&self.tags)
+        128 + self.cluster.len() + NAME_MAX + 2 * id + tags
     }
 }

@@ -4,6 +4,7 @@
 use std::ffi::CStr;
 
 use super::parse;
+use super::profile::Profile;
 use super::row::Access;
 pub use super::row::{Setting, Type};
 use crate::model::event::Level;
@@ -80,7 +81,7 @@ pub static ROWS: &[Setting] = &[
     Setting {
         bounds: c"600 bytes in all",
         live: true,
-        text: c"Tags that all members see, as name=value,name=value: a role, a zone, a port. A \
+        text: c"Tags that all members see, as name=value,name=value: a role, a rack, a port. A \
                 name is 1 to 64 of A-Z a-z 0-9 _ . - and a value is up to 255 bytes without \
                 comma or control character. Empty: no tags. Each update of this member carries \
                 them, so large tags cost traffic; data that changes often belongs in the state.",
@@ -641,5 +642,45 @@ pub static ROWS: &[Setting] = &[
                 leak, if a member that you cannot reach keeps the others from removing the key, \
                 and set it to off again.",
         ..row(c"seal_force", Access::Switch(|s| &mut s.seal_force))
+    },
+    Setting {
+        bounds: c"0 to 64 bytes without comma",
+        live: true,
+        text: c"Name of the region or data center of this node. One copy of a new entry crosses \
+                to each other zone, and spreads there. Members publish it as the tag zone, so \
+                that lists and filters have it. Members without a zone form one. With more than \
+                32 zones, rumors ignore them. Empty: the tag zone, if there is one.",
+        ..row(
+            c"zone",
+            Access::Text(
+                |s| s.zone.clone(),
+                |s, v| {
+                    if v.contains(',') {
+                        return Err("has a comma; a node is in one zone".into());
+                    }
+                    s.zone = parse::name(v, NAME_MAX)?;
+                    Ok(())
+                },
+            ),
+        )
+    },
+    Setting {
+        default: c"lan",
+        bounds: c"local lan wan",
+        text: c"Kind of network, which chooses the defaults of intervals and timeouts; settings \
+                that are given count in any order. lan: the documented defaults. local: for one \
+                host; crashes are detected in half the time, for four times the idle traffic. \
+                wan: for round trips up to 400 ms and outages of a few seconds; crashes are \
+                detected in three times the time, for half the idle traffic.",
+        ..row(
+            c"profile",
+            Access::Choice(
+                |s| s.profile.word(),
+                |s, v| {
+                    let found = Profile::ALL.into_iter().find(|profile| profile.word() == v);
+                    found.inspect(|profile| s.profile = *profile).is_some()
+                },
+            ),
+        )
     },
 ];

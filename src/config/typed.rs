@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Config;
+use super::profile::Profile;
 use crate::error::Result;
 use crate::model::SealMode;
 use crate::model::event::Level;
@@ -19,6 +20,7 @@ macro_rules! setters {
                 #[doc = $doc]
                 pub fn $name(mut self, $name: $type) -> Config {
                     self.settings.$name = $name;
+                    self.given.insert(stringify!($name));
                     self
                 }
             )*
@@ -104,9 +106,23 @@ impl Config {
         self
     }
 
-    /// Adds a tag that all members see: a role, a zone, a port.
+    /// Adds a tag that all members see: a role, a rack, a port.
     pub fn tag(mut self, name: impl Into<String>, value: impl Into<String>) -> Config {
         self.settings.tags.insert(name.into(), value.into());
+        self
+    }
+
+    /// Region or data center of the node. One copy of a new entry crosses to each other zone.
+    /// Members see it as the tag `zone`.
+    pub fn zone(mut self, zone: impl Into<String>) -> Config {
+        self.settings.zone = zone.into();
+        self
+    }
+
+    /// Kind of network. Chooses the intervals and timeouts that are not set, before or after.
+    pub fn profile(mut self, profile: Profile) -> Config {
+        self.settings.profile = profile;
+        self.apply_profile();
         self
     }
 
@@ -180,6 +196,8 @@ mod tests {
             "keys",
             "seal",
             "keys_file",
+            "zone",
+            "profile",
         ];
         let missing: Vec<_> =
             ROWS.iter().map(|row| row.name()).filter(|name| !PLAIN.contains(name)).collect();

@@ -96,6 +96,7 @@ use own_numbers::OwnNumbers;
 use paths::address_token::AddressTokens;
 use rumor::claims::ClaimRumors;
 use rumor::entries::EntryRumors;
+use rumor::tree::Branch;
 use sealing::Sealer;
 pub use sealing::arrivals::Gate;
 use services::bans::Bans;
@@ -281,7 +282,7 @@ impl Engine {
         let Some(rank) = cx.members.claim(life).map(Claim::rank) else { return };
         match proven.source {
             _ if outcome != MergeOutcome::Applied => {}
-            ClaimSource::Tree(range) => self.claim_rumors.spread(cx, range, &[life]),
+            ClaimSource::Tree(range) => self.claim_rumors.spread(cx, Branch::Local(range), &[life]),
             _ => self.claim_rumors.note_learned(cx.now, life, rank),
         }
         for sender in proven.senders {
@@ -318,11 +319,11 @@ impl Engine {
         self.cx.store.set_settings(settings.clone());
         self.cx.sealer.configure(&settings);
         self.cx.outbox.seals = self.cx.sealer.is_on();
-        let published = |s: &Settings| (s.tags.clone(), s.name.clone(), s.sealing());
+        let published = |s: &Settings| (s.published_tags(), s.name.clone(), s.sealing());
         if published(&old) != published(&settings) {
             let contact = self.cx.members.local_mut().claim.contact_mut();
             contact.sealing = settings.sealing();
-            contact.tags = shared_tags(&settings.tags);
+            contact.tags = shared_tags(&settings.published_tags());
             contact.name = settings.name.as_str().into();
             self.announce_update();
         }
@@ -508,7 +509,7 @@ fn first_claim(cx: &Context, identity: &Identity) -> Claim {
         life: identity.life(),
         address: identity.address,
         versions: (packet::VERSION, packet::VERSION),
-        tags: shared_tags(&cx.settings.tags),
+        tags: shared_tags(&cx.settings.published_tags()),
         name: cx.settings.name.as_str().into(),
         sealing: cx.settings.sealing(),
     });

@@ -9,6 +9,9 @@ use super::{LifeRef, Sealing};
 /// Tags of a member, name to value.
 pub type Tags = BTreeMap<String, String>;
 
+/// Name of the tag that has the zone of a member.
+pub const ZONE_TAG: &str = "zone";
+
 /// Maximum size of a member's name in bytes.
 pub const NAME_MAX: usize = 64;
 

@@ -18,7 +18,7 @@ mod sealing;
 mod status;
 
 pub use claim_rank::{ClaimRank, claim_rank};
-pub use contact::{Contact, NAME_MAX, TAGS_MAX, Tags};
+pub use contact::{Contact, NAME_MAX, TAGS_MAX, Tags, ZONE_TAG};
 pub use family::{Family, plain};
 pub use fingerprint::{Roots, member_term, state_term};
 pub use held::{Held, INTERVALS_MAX};

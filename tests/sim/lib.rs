@@ -9,9 +9,11 @@
 //! | [`world`] | processes, network, names and the agenda of what happens when |
 //! | [`faults`] | kinds of fault, and the adversary that draws them |
 //! | [`checks`] | what must hold in every run |
+//! | [`measure`] | figures of one value, and of many writers |
 //! | [`run`] | helpers of tests: start a cluster, wait for agreement, report the seed |
 
 pub mod checks;
 pub mod faults;
+pub mod measure;
 pub mod run;
 pub mod world;

@@ -18,7 +18,7 @@ public:
     result<void> try_cluster(std::string_view value) { return put("cluster", setting_text(value)); }
     /// Member id of this node, unique in the cluster. Default: none. Allowed: 0 to 255 bytes.
     result<void> try_id(std::string_view value) { return put("id", setting_text(value)); }
-    /// Tags that all members see, as name=value,name=value: a role, a zone, a port. Default: none.
+    /// Tags that all members see, as name=value,name=value: a role, a rack, a port. Default: none.
     /// Allowed: 600 bytes in all.
     result<void> try_tags(const std::map<std::string, std::string> &value) {
         return put("tags", setting_text(value));
@@ -238,6 +238,12 @@ public:
     /// Off: a change of keys or seal is refused if it would cut off a present member. Default: off.
     /// Allowed: on off.
     result<void> try_seal_force(bool value) { return put("seal_force", setting_text(value)); }
+    /// Name of the region or data center of this node. Default: none. Allowed: 0 to 64 bytes
+    /// without comma.
+    result<void> try_zone(std::string_view value) { return put("zone", setting_text(value)); }
+    /// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
+    /// given count in any order. Default: lan. Allowed: local lan wan.
+    result<void> try_profile(std::string_view value) { return put("profile", setting_text(value)); }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -322,6 +328,8 @@ public:
     C &observer(bool value) { return checked(try_observer(value)); }
     C &max_observers(std::uint64_t value) { return checked(try_max_observers(value)); }
     C &seal_force(bool value) { return checked(try_seal_force(value)); }
+    C &zone(std::string_view value) { return checked(try_zone(value)); }
+    C &profile(std::string_view value) { return checked(try_profile(value)); }
 #endif
 
 private:

@@ -25,7 +25,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Tags that all members see, as name=value,name=value: a role, a zone, a port. Default:
+        /// Tags that all members see, as name=value,name=value: a role, a rack, a port. Default:
         /// none. Allowed: 600 bytes in all.
         /// </summary>
         public IDictionary<string, string>? Tags
@@ -493,6 +493,26 @@ namespace ClusterGossip
         {
             get => Typed<bool?>("seal_force");
             set => this["seal_force"] = value;
+        }
+
+        /// <summary>
+        /// Name of the region or data center of this node. Default: none. Allowed: 0 to 64 bytes
+        /// without comma.
+        /// </summary>
+        public string? Zone
+        {
+            get => Typed<string?>("zone");
+            set => this["zone"] = value;
+        }
+
+        /// <summary>
+        /// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
+        /// given count in any order. Default: lan. Allowed: local lan wan.
+        /// </summary>
+        public string? Profile
+        {
+            get => Typed<string?>("profile");
+            set => this["profile"] = value;
         }
     }
 }

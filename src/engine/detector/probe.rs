@@ -412,7 +412,9 @@ impl Probes {
                 self.repeat(cx, seq);
             } else if matches!(reached, Reached::Refused | Reached::Other) {
                 // Only an answer that is already on its way can still arrive.
-                let rtt = cx.members.usual_rtt_us.map(|us| Duration::from_micros(us.into()));
+                let way = probe.relays.iter().chain([&probe.target]);
+                let rtt = way.filter_map(|life| cx.members.usual_rtt_us(*life)).max();
+                let rtt = rtt.map(|us| Duration::from_micros(us.into()));
                 let timeout = rtt.map_or(REFUSED_TIMEOUT_MAX, |rtt| rtt * REFUSED_ROUND_TRIPS);
                 let end = cx.now + timeout.clamp(REFUSED_TIMEOUT_MIN, REFUSED_TIMEOUT_MAX);
                 probe.ends_at = probe.ends_at.min(end);

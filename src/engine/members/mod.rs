@@ -11,15 +11,16 @@ pub(in crate::engine) mod change_log;
 pub(in crate::engine) mod claim;
 pub(in crate::engine) mod committed;
 pub(in crate::engine) mod departed;
+mod distance;
 pub(in crate::engine) mod following;
 pub(in crate::engine) mod member;
 pub(in crate::engine) mod peer;
 pub(in crate::engine) mod repeat_guard;
 pub(in crate::engine) mod ring;
 pub(in crate::engine) mod unproven;
+pub(in crate::engine) mod zones;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use rand::Rng;
 use rand::seq::SliceRandom;
@@ -39,6 +40,7 @@ use following::Following;
 use member::Member;
 use ring::Ring;
 use unproven::Unproven;
+use zones::{ZoneId, Zones};
 
 /// Peers that have not answered this many requests are picked rarely.
 const UNANSWERED_MAX: u8 = 3;
@@ -51,6 +53,8 @@ pub(in crate::engine) struct Members {
     table: LifeMap<Member>,
     /// Present members.
     pub ring: Ring,
+    /// Present members by zone.
+    pub zones: Zones,
     /// Members by their latest local change.
     pub changes: ChangeLog,
     fingerprints: Roots,
@@ -69,8 +73,8 @@ pub(in crate::engine) struct Members {
     /// Lives whose latest claim is tracked: this node notes which peers know it. The value is the
     /// number of rumors that wait for that.
     pub tracked: HashMap<LifeId, u32>,
-    /// Smoothed round-trip time over all members, for members without a measured one.
-    pub usual_rtt_us: Option<u32>,
+    /// Smoothed round-trip time in this node's zone, for members without a measured one.
+    local_rtt_us: Option<u32>,
     /// Observers that this node serves. They are peers of sync, but no members.
     pub observers: LifeMap<Member>,
     /// What an observer knows of the member that serves it. `None`: this node is a member.
@@ -85,6 +89,7 @@ impl Members {
             cluster,
             table: LifeMap::default(),
             ring: Ring::new(cluster),
+            zones: Zones::default(),
             changes: ChangeLog::default(),
             fingerprints: Roots::default(),
             unproven: Unproven::default(),
@@ -94,7 +99,7 @@ impl Members {
             backlog: Backlog::default(),
             banned: HashSet::default(),
             tracked: HashMap::default(),
-            usual_rtt_us: None,
+            local_rtt_us: None,
             observers: LifeMap::default(),
             following: None,
         }
@@ -251,16 +256,17 @@ impl Members {
         }
     }
 
-    /// The peer to compare with while all members are thought to be equal.
+    /// The peer in this node's zone to compare with while all members are thought to be equal.
     ///
     /// Equal members form pairs: each member with the one at the mirrored place of the ring, about
     /// an axis that follows from the fingerprints. So one comparison serves two members, and each
     /// change forms other pairs. A member on the axis has no partner.
     pub(super) fn partner(&self) -> Option<LifeId> {
-        let n = self.ring.len() as u64;
-        let rank = self.ring.rank(self.me) as u64;
+        let ring = self.local_ring()?;
+        let n = ring.len() as u64;
+        let rank = ring.rank(self.me) as u64;
         let axis = member_term(self.cluster, LifeId(self.digest()), 0) % n;
-        let partner = *self.ring.members().get(((axis + n - rank) % n) as usize)?;
+        let partner = *ring.members().get(((axis + n - rank) % n) as usize)?;
         self.get(partner).filter(|m| partner != self.me && m.peer.unanswered == 0).map(|_| partner)
     }
 
@@ -279,11 +285,13 @@ impl Members {
         Some(member)
     }
 
-    /// Updates the ring and the set of dead lives after a change of a claim. Returns whether the
+    /// Updates the rings and the set of dead lives after a change of a claim. Returns whether the
     /// ring changed.
     pub(super) fn refresh(&mut self, life: LifeId) -> bool {
         let is_present = self.is_counted(life);
         let changed = if is_present { self.ring.insert(life) } else { self.ring.remove(life) };
+        let zone = self.get(life).filter(|_| is_present).map(|m| ZoneId::of(&m.claim.contact));
+        self.zones.put(&self.ring, life, zone);
         self.refresh_dead(life);
         changed
     }
@@ -338,32 +346,6 @@ impl Members {
         if let Some(next) = next {
             self.expiries.insert((next, life));
         }
-    }
-
-    /// Adds a measured round trip to a member. Returns its new average in µs.
-    pub(super) fn add_rtt(&mut self, life: LifeId, rtt: Duration) -> Option<u32> {
-        if let Some(observer) = self.observers.get_mut(&life) {
-            // Observers may be far away. Members are not.
-            observer.peer.add_rtt(rtt);
-            return None;
-        }
-        let member = self.table.get_mut(&life)?;
-        member.peer.add_rtt(rtt);
-        let rtt = member.peer.srtt_us();
-        self.usual_rtt_us = match (self.usual_rtt_us, rtt) {
-            // Limit the effect of one round trip, because a single process may have been paused.
-            (Some(usual), Some(rtt)) => {
-                Some(usual - usual / 8 + rtt.min(usual.saturating_mul(2)).div_ceil(8))
-            }
-            (usual, rtt) => rtt.or(usual),
-        };
-        rtt
-    }
-
-    /// Smoothed round-trip time to a member, or the usual one.
-    pub(super) fn rtt(&self, life: LifeId) -> Option<Duration> {
-        let rtt = self.get(life).and_then(|m| m.peer.srtt_us()).or(self.usual_rtt_us);
-        rtt.map(|us| Duration::from_micros(us.into()))
     }
 
     /// Up to `n` random present peers. Peers that satisfy `prefer` come first. Follows kRandomNodes
@@ -428,6 +410,10 @@ impl Members {
                 ring.len(),
                 present.len()
             ));
+        }
+        let zone = |life: &LifeId| Some((*life, ZoneId::of(&self.get(*life)?.claim.contact)));
+        if !self.zones.agree_with(&ring.iter().filter_map(zone).collect::<Vec<_>>()) {
+            return Err("the zones differ from the tags of the members".to_owned());
         }
         let sum = self
             .iter()

@@ -6,7 +6,7 @@ use crate::collections::life_map::reserve_one;
 use crate::model::LifeId;
 
 /// Present members in order. Their places follow from their nonces and are not kept.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Ring {
     cluster: u32,
     lives: Vec<LifeId>,
@@ -16,6 +16,11 @@ impl Ring {
     /// An empty ring.
     pub(crate) fn new(cluster: u32) -> Ring {
         Ring { cluster, lives: Vec::new() }
+    }
+
+    /// An empty ring with the same places.
+    pub(crate) fn without_members(&self) -> Ring {
+        Ring::new(self.cluster)
     }
 
     /// Place of a life, whether it is on the ring or not.

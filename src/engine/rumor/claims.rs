@@ -13,10 +13,10 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::rumor::pending_acks::PendingAcks;
-use crate::engine::rumor::tree::{self, TREE_FANOUT};
+use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
 use crate::engine::rumor::{COALESCE_TIME, FAILED_MAX, ack_timeout, rumor_room};
 use crate::engine::timers::Timer;
-use crate::model::{ClaimRank, LifeId, RingRange, claim_rank};
+use crate::model::{ClaimRank, LifeId, claim_rank};
 use crate::time::Time;
 use crate::wire::frame::{Claims, Frame, Record};
 
@@ -38,7 +38,7 @@ const RECORD_BYTES: usize = 128;
 #[derive(Debug)]
 struct ClaimHop {
     peer: LifeId,
-    range: RingRange,
+    branch: Branch,
     lives: Arc<[LifeId]>,
     is_repeat: bool,
     /// Members that have not acknowledged in this range.
@@ -88,7 +88,7 @@ impl ClaimRumors {
         cx.timers.stop(Timer::ClaimRumor);
         self.last = cx.now;
         let waiting = std::mem::take(&mut self.waiting);
-        self.spread(cx, tree::whole_ring(cx), &waiting);
+        self.spread(cx, Branch::Root, &waiting);
     }
 
     /// Notes a claim that did not arrive by a rumor.
@@ -124,26 +124,26 @@ impl ClaimRumors {
                 news.push(life);
             }
         }
-        self.spread(cx, claims.range, &news);
+        self.spread(cx, Branch::Local(claims.range), &news);
         merged
     }
 
-    /// Sends the records of lives down a range, as many together as fit a datagram.
-    pub(crate) fn spread(&mut self, cx: &mut Context, range: RingRange, lives: &[LifeId]) {
+    /// Sends the records of lives down a branch, as many together as fit a datagram.
+    pub(crate) fn spread(&mut self, cx: &mut Context, branch: Branch, lives: &[LifeId]) {
         let room = rumor_room(cx);
         let (mut first, mut bytes) = (0, 0);
         for (i, life) in lives.iter().enumerate() {
             let size = record_size(cx, *life);
             if bytes + size > room && i > first {
-                self.spread_together(cx, range, &lives[first..i]);
+                self.spread_together(cx, branch, &lives[first..i]);
                 (first, bytes) = (i, 0);
             }
             bytes += size;
         }
-        self.spread_together(cx, range, &lives[first..]);
+        self.spread_together(cx, branch, &lives[first..]);
     }
 
-    fn spread_together(&mut self, cx: &mut Context, range: RingRange, lives: &[LifeId]) {
+    fn spread_together(&mut self, cx: &mut Context, branch: Branch, lives: &[LifeId]) {
         if lives.is_empty() || cx.members.peer_count() == 0 {
             return;
         }
@@ -152,24 +152,24 @@ impl ClaimRumors {
             return;
         }
         cx.counters.claims_told += 1;
-        self.hand_on(cx, range, lives.into(), &[]);
+        self.hand_on(cx, branch, lives.into(), &[]);
     }
 
     fn spend(&mut self, cx: &Context, records: usize) -> bool {
         self.budget.spend(cx.now, records * RECORD_BYTES * TREE_FANOUT, 0.0)
     }
 
-    /// Sends claims down a range, without members that have failed to acknowledge them.
+    /// Sends claims down a branch, without members that have failed to acknowledge them.
     fn hand_on(
         &mut self,
         cx: &mut Context,
-        range: RingRange,
+        branch: Branch,
         lives: Arc<[LifeId]>,
         failed: &[LifeId],
     ) {
-        for (peer, range) in tree::split(cx, range, |life| failed.contains(&life)) {
+        for (peer, branch) in tree::split(cx, branch, |life| failed.contains(&life)) {
             let (lives, failed) = (lives.clone(), failed.to_vec());
-            self.send(cx, ClaimHop { peer, range, lives, is_repeat: false, failed });
+            self.send(cx, ClaimHop { peer, branch, lives, is_repeat: false, failed });
         }
     }
 
@@ -180,7 +180,7 @@ impl ClaimRumors {
             .iter()
             .filter_map(|life| Some(cx.members.claim(*life)?.to_record(cx.now)))
             .collect();
-        cx.send(to, &Frame::Claims(Claims { range: hop.range, records }));
+        cx.send(to, &Frame::Claims(Claims { range: hop.branch.range(cx), records }));
         let due = cx.now + ack_timeout(cx, hop.peer);
         let lives = hop.lives.clone();
         if self.pending.add(due, hop) {
@@ -215,7 +215,7 @@ impl ClaimRumors {
         hop.failed.push(hop.peer);
         if hop.failed.len() < FAILED_MAX {
             cx.counters.rumor_arcs_taken_over += 1;
-            self.hand_on(cx, hop.range, hop.lives, &hop.failed);
+            self.hand_on(cx, hop.branch, hop.lives, &hop.failed);
         }
     }
 

@@ -19,7 +19,7 @@ use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
 use crate::engine::rumor::pending_acks::PendingAcks;
-use crate::engine::rumor::tree::{self, TREE_FANOUT};
+use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
 use crate::engine::rumor::{COALESCE_TIME, FAILED_MAX, ack_timeout, rumor_room};
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
@@ -96,7 +96,7 @@ struct News {
 #[derive(Clone, Debug)]
 struct EntryHop {
     peer: LifeId,
-    range: RingRange,
+    branch: Branch,
     news: News,
     tries: u32,
     /// Members that have not acknowledged in this range.
@@ -207,7 +207,7 @@ impl EntryRumors {
         }
         self.sent = to;
         cx.counters.rumors_started += 1;
-        self.spread(cx, tree::whole_ring(cx), News { owner: me, to, payload }, &[]);
+        self.spread(cx, Branch::Root, News { owner: me, to, payload }, &[]);
         true
     }
 
@@ -224,19 +224,20 @@ impl EntryRumors {
         is_allowed
     }
 
-    /// Sends a rumor down a range, without members that have failed to acknowledge it.
-    fn spread(&mut self, cx: &mut Context, range: RingRange, news: News, failed: &[LifeId]) {
-        for (peer, range) in
-            tree::split(cx, range, |life| life == news.owner || failed.contains(&life))
+    /// Sends a rumor down a branch, without members that have failed to acknowledge it.
+    fn spread(&mut self, cx: &mut Context, branch: Branch, news: News, failed: &[LifeId]) {
+        for (peer, branch) in
+            tree::split(cx, branch, |life| life == news.owner || failed.contains(&life))
         {
             let (news, failed) = (news.clone(), failed.to_vec());
-            self.send(cx, EntryHop { peer, range, news, tries: 0, failed });
+            self.send(cx, EntryHop { peer, branch, news, tries: 0, failed });
         }
     }
 
     /// Sends a hop, or queries whether the member holds the entries.
     fn send(&mut self, cx: &mut Context, hop: EntryHop) {
         let Some(to) = cx.members.target(hop.peer) else { return };
+        let range = hop.branch.range(cx);
         match &hop.news.payload {
             _ if hop.tries > 1 => {
                 cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[hop.news.owner]))
@@ -244,11 +245,10 @@ impl EntryRumors {
             RumorPayload::Segment(segment, at) => {
                 // The entries have aged while they waited here for an acknowledgement.
                 let aged = segment::aged(segment, cx.now.millis_since(*at));
-                cx.send_encoded(to, kind::RUMOR, &Rumor::encode(hop.range, &aged))
+                cx.send_encoded(to, kind::RUMOR, &Rumor::encode(range, &aged))
             }
             RumorPayload::Announcement => {
-                let announcement =
-                    Announcement { range: hop.range, owner: hop.news.owner, to: hop.news.to };
+                let announcement = Announcement { range, owner: hop.news.owner, to: hop.news.to };
                 cx.send(to, &Frame::Announcement(announcement));
             }
         }
@@ -294,13 +294,13 @@ impl EntryRumors {
             return;
         }
         hop.tries += 1;
-        if hop.tries > 1 && hop.range != RingRange::NONE {
-            let range = std::mem::replace(&mut hop.range, RingRange::NONE);
+        if hop.tries > 1 && hop.branch != Branch::NONE {
+            let branch = std::mem::replace(&mut hop.branch, Branch::NONE);
             hop.failed.push(hop.peer);
             if hop.failed.len() < FAILED_MAX {
                 cx.counters.rumor_arcs_taken_over += 1;
                 let news = News { payload: RumorPayload::Announcement, ..hop.news.clone() };
-                self.spread(cx, range, news, &hop.failed);
+                self.spread(cx, branch, news, &hop.failed);
             }
         }
         if (hop.tries as usize) < TRIES.len() {
@@ -340,7 +340,8 @@ impl EntryRumors {
         }
         let payload = RumorPayload::Segment(rumor.segment.bytes().into(), cx.began);
         if self.spend(cx.now, head.owner, payload.cost() * TREE_FANOUT) {
-            self.spread(cx, range, News { owner: head.owner, to: head.to, payload }, &[]);
+            let news = News { owner: head.owner, to: head.to, payload };
+            self.spread(cx, Branch::Local(range), news, &[]);
         } else {
             cx.counters.rumors_held_back += 1;
         }
@@ -388,7 +389,8 @@ impl EntryRumors {
 
     fn pass_on(&mut self, cx: &mut Context, owner: LifeId, to: u64, range: RingRange) {
         if self.spend(cx.now, owner, ANNOUNCEMENT_BYTES * TREE_FANOUT) {
-            self.spread(cx, range, News { owner, to, payload: RumorPayload::Announcement }, &[]);
+            let news = News { owner, to, payload: RumorPayload::Announcement };
+            self.spread(cx, Branch::Local(range), news, &[]);
         } else {
             cx.counters.rumors_held_back += 1;
         }

@@ -10,7 +10,7 @@
 pub(in crate::engine) mod claims;
 pub(in crate::engine) mod entries;
 mod pending_acks;
-mod tree;
+pub(in crate::engine) mod tree;
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ fn rumor_room(cx: &Context) -> usize {
 
 /// Time within which a peer acknowledges a rumor.
 fn ack_timeout(cx: &Context, peer: LifeId) -> Duration {
-    let usual = cx.members.usual_rtt_us;
+    let usual = cx.members.usual_rtt_us(peer);
     let rtt = cx.members.get(peer).and_then(|m| m.peer.srtt_us()).or(usual);
     // A round-trip time far above the usual one more likely shows a pause than a long path.
     let rtt = rtt.map(|us| us.min(usual.map_or(us, |usual| usual.saturating_mul(8))));

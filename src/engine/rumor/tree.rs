@@ -1,80 +1,125 @@
 //! The tree of a rumor: each hop splits its range of the ring and hands the parts on.
+//!
+//! A member serves only the members of its own zone. The origin hands the whole ring to one member
+//! of each other zone, so that one copy crosses to each.
 
 use rand::Rng;
 
 use crate::engine::context::Context;
+use crate::engine::members::Members;
+use crate::engine::members::ring::Ring;
+use crate::engine::members::zones::ZoneId;
 use crate::model::{LifeId, RingRange};
 
 /// Number of parts into which a hop splits its range. With more of them the tree is flatter and
 /// faster, and the burst of each hop larger.
 pub(super) const TREE_FANOUT: usize = 4;
 
-/// The range of all members but this node.
-pub(super) fn whole_ring(cx: &Context) -> RingRange {
-    let place = cx.members.ring.place(cx.me());
-    RingRange { from: place, to: place.wrapping_sub(1) }
+/// The members that a rumor must reach.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Branch {
+    /// All members.
+    Root,
+    /// The members of this node's zone in a range.
+    Local(RingRange),
+    /// The members of another zone.
+    Remote(ZoneId),
 }
 
-/// Splits a range into parts, each with the member that is to serve it. Members for which `without`
-/// holds serve none.
-/// This node's own place is cut out of every part. So no part ever holds a node that has served it
-/// before, and the tree ends even if the hops know different members.
+impl Branch {
+    /// No member.
+    pub(super) const NONE: Branch = Branch::Local(RingRange::NONE);
+
+    /// The range that frames state for the branch.
+    pub(super) fn range(self, cx: &Context) -> RingRange {
+        match self {
+            Branch::Local(range) => range,
+            Branch::Root | Branch::Remote(_) => {
+                let place = cx.members.ring.place(cx.me());
+                RingRange { from: place, to: place.wrapping_sub(1) }
+            }
+        }
+    }
+}
+
+/// Splits a branch into parts, each with the member that is to serve it. Members for which
+/// `without` holds serve none.
 pub(super) fn split(
     cx: &mut Context,
-    range: RingRange,
+    branch: Branch,
     without: impl Fn(LifeId) -> bool,
-) -> Vec<(LifeId, RingRange)> {
-    let place = cx.members.ring.place(cx.me());
-    let ranges = if range.contains(place) { range.without(place).to_vec() } else { vec![range] };
-    let pieces: Vec<(RingRange, Vec<LifeId>)> = ranges
-        .into_iter()
-        .map(|range| {
-            let mut members = members_in(cx, range);
-            members.retain(|life| !without(*life));
-            (range, members)
-        })
-        .collect();
+) -> Vec<(LifeId, Branch)> {
+    let own = cx.members.zone(cx.me());
+    let remote = match branch {
+        Branch::Root => cx.members.zones.ids().filter(|zone| *zone != own).collect(),
+        Branch::Local(_) => Vec::new(),
+        Branch::Remote(zone) => vec![zone],
+    };
+    let mut hops = Vec::new();
+    for zone in remote {
+        let members = members_in(cx.members.ring_of(zone), branch.range(cx), &without);
+        let server = pick_server(&cx.members, &mut cx.rng, &members);
+        hops.extend(server.map(|peer| (peer, Branch::Remote(zone))));
+    }
+    if !matches!(branch, Branch::Remote(_)) {
+        split_range(cx, (own, branch.range(cx)), without, &mut hops);
+    }
+    hops
+}
+
+/// Adds the parts of a range to `hops`. This node's own place is cut out of every part. So no part
+/// ever holds a node that has served it before, and the tree ends even if the hops know different
+/// members.
+fn split_range(
+    cx: &mut Context,
+    (zone, range): (ZoneId, RingRange),
+    without: impl Fn(LifeId) -> bool,
+    hops: &mut Vec<(LifeId, Branch)>,
+) {
+    let (place, ring) = (cx.members.ring.place(cx.me()), cx.members.ring_of(zone));
+    let ranges =
+        if range.contains(place) { range.without(place) } else { [range, RingRange::NONE] };
+    let pieces = ranges.map(|range| (range, members_in(ring, range, &without)));
     let total: usize = pieces.iter().map(|(_, members)| members.len()).sum();
-    let mut hops = Vec::with_capacity(TREE_FANOUT + 1);
     for (range, members) in pieces {
-        if members.is_empty() {
-            continue;
-        }
         let parts = (TREE_FANOUT * members.len()).div_ceil(total.max(1)).min(members.len());
         let mut from = range.from;
         for part in 0..parts {
             let piece = &members[part * members.len() / parts..(part + 1) * members.len() / parts];
             let Some(last) = piece.last() else { continue };
             let to = if part + 1 == parts { range.to } else { cx.members.ring.place(*last) };
-            if let Some(peer) = pick_server(cx, piece) {
-                hops.push((peer, RingRange { from, to }));
+            if let Some(peer) = pick_server(&cx.members, &mut cx.rng, piece) {
+                hops.push((peer, Branch::Local(RingRange { from, to })));
             }
             from = to;
         }
     }
-    hops
 }
 
 /// A random member, and a responsive one if there is one, so that a dead member costs no time.
-fn pick_server(cx: &mut Context, members: &[LifeId]) -> Option<LifeId> {
-    let start = cx.rng.random_range(0..members.len());
-    let mut order = members[start..].iter().chain(&members[..start]);
-    let is_responsive = |life: &&LifeId| cx.members.get(**life).is_some_and(|m| m.is_responsive());
+fn pick_server(members: &Members, rng: &mut impl Rng, lives: &[LifeId]) -> Option<LifeId> {
+    if lives.is_empty() {
+        return None;
+    }
+    let start = rng.random_range(0..lives.len());
+    let mut order = lives[start..].iter().chain(&lives[..start]);
+    let is_responsive = |life: &&LifeId| members.get(**life).is_some_and(|m| m.is_responsive());
     order.clone().find(is_responsive).or(order.next()).copied()
 }
 
-/// Present members in a range, in the order of the ring, without this node.
-fn members_in(cx: &Context, range: RingRange) -> Vec<LifeId> {
-    if range.from == range.to {
-        return Vec::new();
-    }
-    let ring = &cx.members.ring;
+/// Members in a range, in the order of the ring, unless `without` holds for them.
+fn members_in(
+    ring: Option<&Ring>,
+    range: RingRange,
+    without: impl Fn(LifeId) -> bool,
+) -> Vec<LifeId> {
+    let Some(ring) = ring.filter(|_| range.from != range.to) else { return Vec::new() };
     let first = range.from.wrapping_add(1);
     let mut members: Vec<LifeId> = if first <= range.to {
         ring.between(first, range.to).to_vec()
     } else {
         [ring.between(first, u64::MAX), ring.between(0, range.to)].concat()
     };
-    members.retain(|life| *life != cx.me());
+    members.retain(|life| !without(*life));
     members
 }

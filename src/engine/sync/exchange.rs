@@ -173,7 +173,12 @@ impl Sync {
         if statement.purpose == Purpose::Ack {
             return;
         }
-        self.uploads.send_missing(cx, sender, plan.send);
+        let is_comparison = statement.digest.is_some() || statement.range.is_some();
+        if is_comparison && cx.settings.rumors && cx.members.is_remote(sender) {
+            offer(cx, to, &plan.send);
+        } else {
+            self.uploads.send_missing(cx, sender, plan.send);
+        }
         let found = Found {
             lacking: plan.request,
             is_explained,
@@ -337,6 +342,15 @@ impl Sync {
             self.request(cx, other);
         }
     }
+}
+
+/// States what this node holds of owners, so that a peer in another zone requests the entries if it
+/// still lacks them. Rumors have probably brought them while its own statement was under way.
+fn offer(cx: &mut Context, to: Target, owners: &[LifeId]) {
+    let mut rows = cx.members.digest_rows(owners);
+    // These rows will be outdated too, so the peer must not answer them with entries.
+    rows.iter_mut().for_each(|row| row.asked = true);
+    cx.send_rows(to, Purpose::Inform, rows);
 }
 
 /// Result of comparing a statement.

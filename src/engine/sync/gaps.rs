@@ -64,10 +64,10 @@ impl Gaps {
             return false;
         }
         if !self.0.iter().any(|gap| gap.owner == owner && gap.peer == peer) {
-            self.add(
-                cx,
-                Gap { at: cx.now + MISSING_REQUEST_DELAY, owner, below: theirs, peer, tries: 0 },
-            );
+            // A member of this zone may be fetching the entries, and will pass them on.
+            let fetch = cx.members.is_remote(peer).then(|| cx.ack_timeout(peer));
+            let at = cx.now + fetch.unwrap_or_default().max(MISSING_REQUEST_DELAY);
+            self.add(cx, Gap { at, owner, below: theirs, peer, tries: 0 });
         }
         true
     }

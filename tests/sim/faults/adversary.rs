@@ -16,7 +16,7 @@ use super::{Fault, USUAL_FAULTS};
 use crate::checks::membership::{self, Bounds, Flaps};
 use crate::checks::{self, bans};
 use crate::run::{MS, SECOND};
-use crate::world::{Latency, Network, World};
+use crate::world::{Latency, Network, Regions, World};
 
 /// Maximum time that a fault stops a process.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(12);
@@ -41,6 +41,8 @@ pub struct Adversary {
     pub settings: Vec<(String, String)>,
     /// Checks the engine's invariants after each step, which takes several times as long.
     pub invariants: bool,
+    /// Regions in the form of [`Regions::parse`]. Each is a zone.
+    pub regions: Option<String>,
 }
 
 impl Default for Adversary {
@@ -52,19 +54,21 @@ impl Default for Adversary {
             only: Vec::new(),
             settings: Vec::new(),
             invariants: false,
+            regions: None,
         }
     }
 }
 
 impl std::fmt::Display for Adversary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Adversary { members, time, faults, only, settings, invariants } = self;
+        let Adversary { members, time, faults, only, settings, invariants, regions } = self;
         write!(f, "--members {members} --time {} --faults {faults}", time.as_secs_f64())?;
         if !only.is_empty() {
             let names: Vec<String> = only.iter().map(|fault| format!("{fault:?}")).collect();
             write!(f, " --only {}", names.join(","))?;
         }
         settings.iter().try_for_each(|(name, value)| write!(f, " --set '{name}={value}'"))?;
+        regions.iter().try_for_each(|regions| write!(f, " --regions {regions}"))?;
         f.write_str(if *invariants { " --invariants" } else { "" })
     }
 }
@@ -155,6 +159,9 @@ impl Run<'_> {
         };
         let mut world = World::new(seed, calm.clone());
         world.invariants = how.invariants;
+        if let Some(regions) = &how.regions {
+            world.regions = Regions::parse(regions).expect("the regions were checked");
+        }
         Run {
             how,
             world,

@@ -34,6 +34,9 @@ const CHOICES: &[(&str, &[&str])] = &[
     ("content_interval", &["5s", "10m"]),
 ];
 
+/// Regions of a quarter of the runs. Their round trips fit the lowest `probe_timeout`.
+const REGIONS: &[&str] = &["2", "20,35,30", "30,5,25/6,3,1"];
+
 /// Values of `seal` that may meet in one cluster.
 const SEALS: &[&str] = &["accept", "require", "off|accept", "accept|require"];
 
@@ -77,6 +80,9 @@ impl Adversary {
                 _ => continue,
             };
             drawn.settings.push(((*name).to_owned(), value));
+        }
+        if drawn.regions.is_none() && rng.random_bool(0.25) {
+            drawn.regions = REGIONS.choose(&mut rng).map(|text| (*text).to_owned());
         }
         drawn.odd_sealed(seed)
     }

@@ -5,6 +5,7 @@ mod network;
 mod pairs;
 pub mod pool;
 mod process;
+mod regions;
 mod show;
 
 use std::net::SocketAddr;
@@ -26,6 +27,7 @@ pub use network::{Cuts, Dns, Jitter, Latency, Network};
 use pairs::Pairs;
 use process::SOCKET_BUFFER;
 pub use process::{SimNode, Start};
+pub use regions::Regions;
 
 use crate::checks::{self, Oracle, Seals};
 
@@ -57,6 +59,8 @@ pub struct Traffic {
     pub datagram_bytes: u64,
     pub messages: u64,
     pub message_bytes: u64,
+    /// Bytes of both kinds from one region to another.
+    pub crossing_bytes: u64,
     pub lost: u64,
     /// Number of events that engines handled.
     pub steps: u64,
@@ -82,6 +86,7 @@ pub struct World {
     pub now: Time,
     pub rng: SmallRng,
     pub net: Network,
+    pub regions: Regions,
     pub cuts: Cuts,
     pub dns: Dns,
     pub nodes: Vec<SimNode>,
@@ -135,6 +140,7 @@ impl World {
             now: START,
             rng: SmallRng::seed_from_u64(seed),
             net,
+            regions: Regions::default(),
             cuts: Cuts::default(),
             dns: Dns::default(),
             nodes: Vec::new(),
@@ -237,6 +243,11 @@ impl World {
         self.trace = self.trace.rotate_left(5).wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ value;
     }
 
+    /// Draws the time of a packet between two nodes.
+    fn way(&mut self, from: usize, to: Option<usize>) -> Duration {
+        self.net.latency.draw(&mut self.rng) + self.regions.between(from, to.unwrap_or(from))
+    }
+
     /// Sends a datagram, or a message on a stream whose segments have the size of such datagrams.
     fn send(&mut self, sender: usize, to: SocketAddr, segments: Option<usize>, mut bytes: Vec<u8>) {
         let stream = segments.is_some();
@@ -279,7 +290,10 @@ impl World {
         let vanishes = |n: &SimNode| largest > n.datagram_max;
         let vanishes = vanishes(&self.nodes[sender])
             || target.is_some_and(|target| vanishes(&self.nodes[target]));
-        let mut way = self.net.latency.draw(&mut self.rng);
+        if target.is_some_and(|n| self.regions.of(n) != self.regions.of(sender)) {
+            self.traffic.crossing_bytes += bytes.len() as u64;
+        }
+        let mut way = self.way(sender, target);
         if stream {
             let back = target.is_some_and(|n| self.cuts.passes(n, sender));
             let target = target.filter(|n| passes && back && !self.nodes[*n].host_lost);
@@ -432,7 +446,7 @@ impl World {
         };
         // SYN and its answer. TCP repeats a lost one after a second.
         let lost = self.rng.random_bool(1.0 - (1.0 - self.net.loss).powi(2));
-        let there = self.net.latency.draw(&mut self.rng) + self.net.latency.draw(&mut self.rng);
+        let there = self.way(node, target) + self.way(node, target);
         let way = there + if lost { Duration::from_secs(1) } else { Duration::ZERO };
         let silent = reached == Reached::Silent || way > timeout;
         let (way, reached) = if silent { (timeout, Reached::Silent) } else { (way, reached) };
@@ -462,7 +476,7 @@ impl World {
         {
             return;
         }
-        let way = self.net.latency.draw(&mut self.rng);
+        let way = self.way(ended, Some(sender));
         self.agenda.add(self.now + way, SimEvent::Unreachable { node: sender, to });
     }
 

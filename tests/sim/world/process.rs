@@ -198,6 +198,9 @@ impl World {
         let address = start.address.unwrap_or(fresh);
         let mut settings = Settings { seeds: start.seeds, ..self.base.clone() };
         change(&mut settings);
+        if self.regions.are_zones {
+            settings.zone = format!("r{}", self.regions.of(number));
+        }
         let settings = Arc::new(settings);
         let identity = Identity {
             id: MemberId::new(&start.id).expect("an id is 1 to 255 bytes"),

@@ -16,7 +16,7 @@ class Settings(TypedDict, total=False):
     cluster: Optional[str]
     #: Member id of this node, unique in the cluster. Default: none. Allowed: 0 to 255 bytes.
     id: Optional[str]
-    #: Tags that all members see, as name=value,name=value: a role, a zone, a port. Default: none.
+    #: Tags that all members see, as name=value,name=value: a role, a rack, a port. Default: none.
     #: Allowed: 600 bytes in all.
     tags: Optional[Union[Mapping[str, Union[str, int]], str]]
     #: Address of this host for UDP and TCP, as :4711, 0.0.0.0:4711, 10.0.0.7:4711 or db1:4711.
@@ -150,6 +150,12 @@ class Settings(TypedDict, total=False):
     #: Off: a change of keys or seal is refused if it would cut off a present member. Default: off.
     #: Allowed: on off.
     seal_force: Optional[Union[bool, str]]
+    #: Name of the region or data center of this node. Default: none. Allowed: 0 to 64 bytes without
+    #: comma.
+    zone: Optional[str]
+    #: Kind of network, which chooses the defaults of intervals and timeouts; settings that are
+    #: given count in any order. Default: lan. Allowed: local lan wan.
+    profile: Optional[str]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -193,3 +199,4 @@ class LiveSettings(TypedDict, total=False):
     seal: str
     max_observers: int
     seal_force: Union[bool, str]
+    zone: str

@@ -1,0 +1,71 @@
+//! How far away members are: their zones and round-trip times.
+
+use std::time::Duration;
+
+use crate::engine::members::Members;
+use crate::engine::members::ring::Ring;
+use crate::engine::members::zones::ZoneId;
+use crate::model::LifeId;
+
+/// Assumed round-trip time in µs to another zone until one is measured. Timeouts are three times
+/// as long or more, which is enough between continents.
+const REMOTE_RTT_US: u32 = 100_000;
+
+impl Members {
+    /// The zone of a member; the same for all members unless zones apply.
+    pub(crate) fn zone(&self, life: LifeId) -> ZoneId {
+        let member = self.zones.apply().then(|| self.table.get(&life)).flatten();
+        member.map_or_else(ZoneId::default, |m| ZoneId::of(&m.claim.contact))
+    }
+
+    /// Whether a life is a member of another zone than this node.
+    pub(crate) fn is_remote(&self, life: LifeId) -> bool {
+        self.zone(life) != self.zone(self.me) && !self.is_observer(life) && !self.observes()
+    }
+
+    /// The present members of a zone; all members unless zones apply.
+    pub(crate) fn ring_of(&self, zone: ZoneId) -> Option<&Ring> {
+        if self.zones.apply() { self.zones.ring(zone) } else { Some(&self.ring) }
+    }
+
+    /// The present members of this node's zone.
+    pub(crate) fn local_ring(&self) -> Option<&Ring> {
+        self.ring_of(self.zone(self.me))
+    }
+
+    /// Adds a measured round trip to a member. Returns its new average in µs.
+    pub(crate) fn add_rtt(&mut self, life: LifeId, rtt: Duration) -> Option<u32> {
+        if let Some(observer) = self.observers.get_mut(&life) {
+            // Observers may be far away. Members are not.
+            observer.peer.add_rtt(rtt);
+            return None;
+        }
+        let member = self.table.get_mut(&life)?;
+        member.peer.add_rtt(rtt);
+        let rtt = member.peer.srtt_us()?;
+        let usual = match self.is_remote(life) {
+            true => self.zones.rtt_us_mut(self.zone(life)),
+            false => Some(&mut self.local_rtt_us),
+        };
+        if let Some(usual) = usual {
+            // Limit the effect of one round trip, because a single process may have been paused.
+            let smooth = |old: u32| old - old / 8 + rtt.min(old.saturating_mul(2)).div_ceil(8);
+            *usual = Some(usual.map_or(rtt, smooth));
+        }
+        Some(rtt)
+    }
+
+    /// Smoothed round-trip time in µs over all members in the zone of a member.
+    pub(crate) fn usual_rtt_us(&self, life: LifeId) -> Option<u32> {
+        if self.is_remote(life) {
+            return self.zones.rtt_us(self.zone(life)).or(Some(REMOTE_RTT_US));
+        }
+        self.local_rtt_us
+    }
+
+    /// Smoothed round-trip time to a member, or the usual one.
+    pub(crate) fn rtt(&self, life: LifeId) -> Option<Duration> {
+        let own = self.get(life).and_then(|m| m.peer.srtt_us());
+        own.or_else(|| self.usual_rtt_us(life)).map(|us| Duration::from_micros(us.into()))
+    }
+}
