@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-dotnet build check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
-	soak sim-soak sim-coverage mutants
+	plots soak sim-soak sim-coverage mutants
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -77,6 +77,13 @@ MEMBERS ?= 20
 
 sim-soak: ## Adversarial runs of the simulator with new seeds (SECONDS=300, MEMBERS=20); prints the seeds that fail.
 	cargo run --profile checks --locked --example simulate -- --scenario adversary --members $(MEMBERS) --swarm --minimize 120 --wall $(SECONDS) --seed $$(date +%s)000
+
+SIMULATE = cargo run --profile checks --locked --quiet --example simulate --
+
+plots: ## Draws the simulated curves of docs/benchmarks.md anew, and prints their figures.
+	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg
+	$(SIMULATE) --scenario load --members 50 --work 100 --svg docs/images/load.svg
+	$(SIMULATE) --scenario sizes --members 1000 --begin acquainted --svg docs/images/sizes.svg
 
 sim-coverage: ## Prints which part of the lines of the engine and the store the simulator's tests run.
 	@tools/sim-coverage.sh

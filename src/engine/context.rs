@@ -16,6 +16,7 @@ use crate::engine::budgets::reply::ReplyBudget;
 use crate::engine::budgets::work::WorkBudget;
 use crate::engine::effects::Effects;
 use crate::engine::health::LocalHealth;
+use crate::engine::load::LoadMeter;
 use crate::engine::members::Members;
 use crate::engine::members::repeat_guard::{RepeatGuard, RepeatKey};
 use crate::engine::metrics::{Counters, Times};
@@ -88,6 +89,8 @@ pub(super) struct Context {
     pub effects: Effects,
     /// Load and pauses of this process.
     pub health: LocalHealth,
+    /// Whether many members write at once.
+    pub load: LoadMeter,
     /// Bytes that answers to an unproven sender may still have.
     pub reply: ReplyBudget,
     /// Work that the current packet may still cause.
@@ -359,7 +362,8 @@ impl Context {
     /// Time within which a peer answers a request, or acknowledges entries.
     pub(super) fn ack_timeout(&self, peer: LifeId) -> Duration {
         let rtt = self.members.rtt(peer).unwrap_or(Duration::from_millis(25));
-        (rtt * 4).clamp(Duration::from_millis(10), Duration::from_secs(2)) + self.health.lag() * 4
+        let queued = self.load.repair_delay(self.now).max(self.health.lag() * 4);
+        (rtt * 4).clamp(Duration::from_millis(10), Duration::from_secs(2)) + queued
     }
 
     /// Notes a change of a member's claim or entries, so that the next gossip interval compares it.
@@ -391,6 +395,11 @@ impl Context {
     /// Time that a change waits for a comparison, because a rumor may be carrying it.
     pub(super) fn settle_time(&self) -> Duration {
         self.settings.gossip_settle.min(self.settings.gossip_interval)
+    }
+
+    /// Notes that a rumor of an owner has caused work.
+    pub(super) fn note_load(&mut self, owner: LifeId) {
+        self.load.note(self.now, owner, self.members.peer_count(), self.health.lag());
     }
 
     /// Changes Lifeguard's local health by `points`; more is worse.

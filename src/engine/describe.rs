@@ -269,6 +269,17 @@ impl Engine {
                 "Points against this node's own health; 0 is healthy",
                 cx.health.score() as usize,
             ),
+            gauge(
+                "load_lag_microseconds",
+                "Time that entries of this node need to spread while many members write; 0 without \
+                 such load",
+                usize::try_from(cx.load.queue_time(cx.now).as_micros()).unwrap_or(usize::MAX),
+            ),
+            gauge(
+                "writes_behind",
+                "Writes of present members that this node lacks, although it has later ones",
+                usize::try_from(self.writes_behind()).unwrap_or(usize::MAX),
+            ),
             gauge("keys", "Entries of all members that are not deleted", keys),
             gauge("state_bytes", "Size of their keys, values and type URLs in bytes", bytes),
             gauge(
@@ -286,5 +297,10 @@ impl Engine {
             gauge("datagram_limit", "Maximum size of a datagram in bytes", cx.outbox.limit()),
         ]);
         all
+    }
+
+    fn writes_behind(&self) -> u64 {
+        let present = self.cx.members.others().filter(|(_, m)| m.is_present());
+        present.map(|(_, m)| m.log.held().missing()).fold(0, u64::saturating_add)
     }
 }

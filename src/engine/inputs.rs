@@ -80,7 +80,9 @@ impl Engine {
         }
         match timer {
             Timer::Expiry => housekeeping::expire(cx),
-            Timer::LocalRumor => self.entry_rumors.on_timeout(cx),
+            Timer::LocalRumor => self.entry_rumors.on_timeout(cx, &mut self.batch_rumors),
+            Timer::Batch => self.batch_rumors.on_timeout(cx),
+            Timer::BatchAck => self.batch_rumors.on_ack_timeout(cx),
             Timer::RumorAck => self.entry_rumors.on_ack_timeout(cx),
             Timer::Gap => self.sync.on_gap_timeout(cx),
             Timer::Pull => self.entry_rumors.on_pull_timeout(cx),

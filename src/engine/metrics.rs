@@ -171,6 +171,7 @@ counters! {
     resets_received: "Segments received that belong to a reset",
     gaps_asked: "Requests for entries that no rumor has brought",
     rumors_started: "Rumors of own entries sent",
+    batches_started: "Batches of the entries of several members sent by this node as collector",
     rumors_repeated: "Rumors repeated to members that have not acknowledged",
     rumor_arcs_taken_over: "Ranges of the ring served without a member that has not acknowledged \
         twice",

@@ -23,8 +23,10 @@
 //!
 //! The other files are parts of the engine itself. [`inputs`], [`receive`] (with [`senders`] and
 //! [`rejected`]), [`observer`], [`describe`] and [`roll_out`] have its methods. All rooms use
-//! [`context`], [`effects`], [`timers`], [`outbox`], [`metrics`], [`health`] and the types in
-//! [`interface`]. [`drain`] is the loop that carries out what the engine wants. [`housekeeping`],
+//! [`context`], [`effects`], [`timers`], [`outbox`], [`metrics`], [`health`], [`load`] and the
+//! types in [`interface`].
+//!
+//! [`drain`] is the loop that carries out what the engine wants. [`housekeeping`],
 //! [`local`], [`own_numbers`] and [`isolation`] work on all members or on this node's own entries.
 //! The engine itself handles the frames `COMPRESSED`, `PADDING` and `CLUSTER`, and the timers
 //! `Housekeeping` and `Expiry`.
@@ -40,6 +42,7 @@ mod housekeeping;
 mod inputs;
 mod interface;
 mod isolation;
+mod load;
 mod local;
 mod log;
 mod members;
@@ -94,6 +97,7 @@ pub use metrics::{Counters, Metric, Times};
 use outbox::Outbox;
 use own_numbers::OwnNumbers;
 use paths::address_token::AddressTokens;
+use rumor::batches::BatchRumors;
 use rumor::claims::ClaimRumors;
 use rumor::entries::EntryRumors;
 use rumor::tree::Branch;
@@ -118,6 +122,7 @@ pub struct Engine {
     cx: Context,
     sync: Sync,
     entry_rumors: EntryRumors,
+    batch_rumors: BatchRumors,
     claim_rumors: ClaimRumors,
     detector: Detector,
     joining: Joining,
@@ -158,6 +163,7 @@ impl Engine {
             timers: Timers::default(),
             effects: Effects::default(),
             health: LocalHealth::new(now),
+            load: Default::default(),
             reply: Default::default(),
             work: Default::default(),
             memory: Default::default(),
@@ -181,6 +187,7 @@ impl Engine {
             cluster,
             sync: Sync::new(&mut cx),
             entry_rumors: EntryRumors::new(now),
+            batch_rumors: BatchRumors::new(now),
             claim_rumors: ClaimRumors::new(now),
             detector: Detector::new(&mut cx),
             joining: Joining::new(&mut cx),
@@ -257,7 +264,9 @@ impl Engine {
                 Effect::GenerationSeen(generation) => local::raise_generation(cx, generation),
                 Effect::GenerationRaised(former) => self.bans.on_generation_raised(cx, former),
                 Effect::WrongNumber(peer, number) => self.own_numbers.on_wrong(cx, peer, number),
-                Effect::LocalEntries => self.entry_rumors.on_local_entries(cx),
+                Effect::LocalEntries => {
+                    self.entry_rumors.on_local_entries(cx, &mut self.batch_rumors)
+                }
                 Effect::EntriesArrived(owner) => self.entry_rumors.on_entries_arrived(cx, owner),
                 Effect::Stated(peer) => self.deliveries.on_stated(cx, peer),
                 Effect::LeaveAcknowledged(peer) => self.on_leave_acknowledged(peer),
@@ -353,6 +362,7 @@ impl Engine {
             self.leave_as_observer();
         } else if self.cx.is_staying() {
             housekeeping::expire(&mut self.cx);
+            self.batch_rumors.on_leave(&mut self.cx);
             leave::publish(&mut self.cx);
             local::drain(&mut self.cx);
             self.settle();
@@ -497,6 +507,7 @@ impl Engine {
             return Ok(()); // the other rooms are not in use
         }
         self.entry_rumors.check_invariants(cx)?;
+        self.batch_rumors.check_invariants(cx)?;
         self.claim_rumors.check_invariants(cx)?;
         self.deliveries.check_invariants(cx)?;
         self.detector.check_invariants(cx)

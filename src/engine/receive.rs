@@ -106,7 +106,7 @@ impl Engine {
             return;
         }
         let has_moved = note_heard(cx, head.sender, from, path);
-        let sender = Sender { life: head.sender, address: from, has_moved };
+        let sender = Sender { life: head.sender, address: from, path, has_moved };
         if cx.work.read() > STRANGER_MAX && !cx.members.contains(head.sender) {
             return identify(cx, sender);
         }
@@ -215,7 +215,12 @@ impl Engine {
                 }
             }
             Frame::Segment(segment) => {
-                touched.lives.push(segment.head.owner);
+                // Under load a sender always has newer entries. A request for the rest would start
+                // a transfer without end, beside the batches.
+                let is_small = sender.path == Path::Datagram && !segment.head.reset;
+                let is_enough = is_small && cx.load.is_high(cx.now);
+                let owners = if is_enough { &mut touched.rumored } else { &mut touched.lives };
+                owners.push(segment.head.owner);
                 self.sync.on_segment(cx, life, &segment);
             }
             Frame::Part(part) => {
@@ -226,6 +231,8 @@ impl Engine {
                 touched.rumored.push(rumor.segment.head.owner);
                 self.entry_rumors.on_rumor(cx, &mut self.sync, life, &rumor);
             }
+            Frame::Batch(batch) => self.batch_rumors.on_batch(cx, &mut self.sync, life, &batch),
+            Frame::BatchAck(id) => self.batch_rumors.on_ack(cx, life, id),
             Frame::Announcement(announcement) => {
                 touched.lives.push(announcement.owner);
                 self.entry_rumors.on_announcement(cx, life, announcement);
@@ -384,6 +391,7 @@ fn expects_answer(kind: u8) -> bool {
             | SEGMENT
             | PART
             | RUMOR
+            | BATCH
             | ANNOUNCEMENT
             | PING
             | PING_REQ

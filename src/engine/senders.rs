@@ -20,6 +20,8 @@ const RECORD_REQUEST_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) struct Sender {
     pub life: LifeId,
     pub address: SocketAddr,
+    /// The way on which the packet has come.
+    pub path: Path,
     /// The sender may have moved: the answer to this packet requests its record, or a proof of this
     /// address.
     pub has_moved: bool,

@@ -18,6 +18,8 @@ timers! {
     Expiry: "An entry expires.",
     LocalRumor: "Entries of this node go out as rumors.",
     RumorAck: "A rumor should have been acknowledged.",
+    Batch: "Collected entries go out as a batch.",
+    BatchAck: "A batch should have been acknowledged.",
     Gap: "Missing entries are requested, if no rumor has brought them.",
     Pull: "Announced entries are requested again.",
     ClaimAck: "A rumor of claims should have been acknowledged.",

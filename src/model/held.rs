@@ -77,6 +77,11 @@ impl Held {
             .chain(self.above.iter().copied())
     }
 
+    /// How many numbers below the highest one are not held.
+    pub fn missing(&self) -> u64 {
+        self.end() - self.intervals().map(|(from, to)| to - from).sum::<u64>()
+    }
+
     /// The intervals held here and not in `other`, ascending.
     pub fn beyond(&self, other: &Held) -> Vec<(u64, u64)> {
         let mut out = Vec::new();
@@ -133,6 +138,7 @@ mod tests {
         #[test]
         fn add_behaves_like_a_set((held, set) in held()) {
             prop_assert_eq!(numbers(&held), set.clone());
+            prop_assert_eq!(held.missing(), held.end() - set.len() as u64);
             prop_assert!(held.above.windows(2).all(|w| w[0].1 < w[1].0));
             prop_assert!(held.above.first().is_none_or(|&(from, to)| from > held.watermark && to > from));
             prop_assert!((1..70).all(|n| held.has(n) == set.contains(&n)));

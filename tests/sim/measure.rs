@@ -5,6 +5,7 @@ use std::time::Duration;
 use cluster_gossip::time::Time;
 use rand::{Rng, RngCore};
 
+use crate::checks;
 use crate::run::{MS, SECOND};
 use crate::world::World;
 
@@ -111,7 +112,8 @@ pub fn load(
         slots.is_empty()
     });
     if !is_complete {
-        return Err(format!("{} values are missing {LIMIT:?} after the last set", slots.len()));
+        let (missing, kinds) = (slots.len(), checks::kinds(world));
+        return Err(format!("{missing} values are missing after {LIMIT:?}; frames: {kinds}"));
     }
     lags.sort_unstable();
     let (after, sets) = (world.traffic, lags.len());

@@ -168,7 +168,7 @@ fn reply_to_unproven_address_is_no_larger_than_request() {
     for sender in senders {
         for target in [LifeId::NONE, nonces[0], LifeId(12345)] {
             packets.push(packet_of(sender, target, &[]));
-            for kind in 0..30 {
+            for kind in 0..32 {
                 packets.push(packet_of(sender, target, &[(kind, &[])]));
                 for body in [
                     &[0u8; 4][..],

@@ -18,9 +18,12 @@ use crate::collections::hash::HashMap;
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
+use crate::engine::rumor::batches::{self, BatchRumors};
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
-use crate::engine::rumor::{COALESCE_TIME, FAILED_MAX, ack_timeout, rumor_room};
+use crate::engine::rumor::{
+    BRANCH_TRIES, BURST, COALESCE_TIME, FAILED_MAX, RATE, ack_timeout, rumor_room,
+};
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
 use crate::model::{Held, LifeId, RingRange};
@@ -48,6 +51,10 @@ const PULL_FROM_OWNER: u32 = 2;
 /// to others.
 const BUSY_TIME: Duration = Duration::from_millis(20);
 
+/// Maximum factor by which the pause between this node's rumors grows while other owners write too.
+/// Otherwise a sudden load would fill all queues before batches begin.
+const COALESCE_FACTOR_MAX: u32 = 16;
+
 /// Approximate cost of an announcement in bytes.
 const ANNOUNCEMENT_BYTES: usize = 120;
 
@@ -59,11 +66,6 @@ const WAITING_BYTES_MAX: usize = 64 * 1024;
 
 /// Maximum number of segments of this node's entries sent at one time.
 const SEGMENTS_MAX: usize = 64;
-
-/// Maximum bytes of rumors per second, and in one burst. Over it entries wait, and only the latest
-/// version of each key is sent.
-const RATE: f64 = 8e6;
-const BURST: f64 = 256.0 * 1024.0;
 
 /// Payload of a rumor.
 #[derive(Clone, Debug)]
@@ -98,6 +100,8 @@ struct EntryHop {
     peer: LifeId,
     branch: Branch,
     news: News,
+    /// Time of the first try.
+    sent: Time,
     tries: u32,
     /// Members that have not acknowledged in this range.
     failed: Vec<LifeId>,
@@ -147,21 +151,22 @@ impl EntryRumors {
 
     /// Sends new entries of this node: at once after a quiet time, otherwise a little later
     /// together with further ones.
-    pub(crate) fn on_local_entries(&mut self, cx: &mut Context) {
+    pub(crate) fn on_local_entries(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
         let due = cx.timers.get(Timer::LocalRumor);
-        let due = if due == Time::NEVER { cx.now.max(self.last + COALESCE_TIME) } else { due };
+        let pause = COALESCE_TIME * cx.load.recent_changes(cx.now).clamp(1, COALESCE_FACTOR_MAX);
+        let due = if due == Time::NEVER { cx.now.max(self.last + pause) } else { due };
         cx.timers.set(Timer::LocalRumor, due);
         if due <= cx.now {
-            self.on_timeout(cx);
+            self.on_timeout(cx, batches);
         }
     }
 
     /// Sends this node's new entries.
-    pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
         cx.timers.stop(Timer::LocalRumor);
         self.last = cx.now;
         for _ in 0..SEGMENTS_MAX {
-            if !self.send_local(cx) {
+            if !self.send_local(cx, batches) {
                 return;
             }
         }
@@ -169,7 +174,7 @@ impl EntryRumors {
     }
 
     /// Sends the next segment of this node's entries. Returns false if nothing is left to send now.
-    fn send_local(&mut self, cx: &mut Context) -> bool {
+    fn send_local(&mut self, cx: &mut Context, batches: &mut BatchRumors) -> bool {
         let (me, room) = (cx.me(), rumor_room(cx));
         let log = &cx.members.local().log;
         let end = log.held().watermark;
@@ -177,6 +182,9 @@ impl EntryRumors {
         let sent = Held { watermark: self.sent, above: Vec::new() };
         let next = if end <= self.sent || is_silent {
             None
+        } else if let Some(until) = batches.blocked_until(cx) {
+            self.hold_back(cx, until);
+            return false;
         } else {
             log.segment_for(
                 me,
@@ -190,6 +198,11 @@ impl EntryRumors {
             return false;
         };
         let fits = segment.len() <= room;
+        if fits && batches::are_on(cx) {
+            self.sent = to;
+            batches.send_local(cx, &segment, to);
+            return true;
+        }
         let payload = if fits {
             RumorPayload::Segment(segment.into(), cx.now)
         } else {
@@ -197,18 +210,28 @@ impl EntryRumors {
         };
         let cost = payload.cost() * TREE_FANOUT;
         if !self.spend(cx.now, me, cost) {
-            cx.counters.rumors_held_back += 1;
-            if log.missing_bytes(&sent, WAITING_BYTES_MAX) >= WAITING_BYTES_MAX {
-                self.sent = end;
-            }
             let wait = COALESCE_TIME.max(self.budget.wait_for(cost, BURST / 2.0));
-            cx.timers.set(Timer::LocalRumor, cx.now + wait);
+            self.hold_back(cx, cx.now + wait);
             return false;
         }
         self.sent = to;
         cx.counters.rumors_started += 1;
         self.spread(cx, Branch::Root, News { owner: me, to, payload }, &[]);
         true
+    }
+
+    /// Lets this node's entries wait. If they are many, it leaves them to the gossip interval, or
+    /// announces them if they only wait for a batch.
+    fn hold_back(&mut self, cx: &mut Context, until: Time) {
+        let (log, sent) = (&cx.members.local().log, Held { watermark: self.sent, above: vec![] });
+        if log.missing_bytes(&sent, WAITING_BYTES_MAX) >= WAITING_BYTES_MAX {
+            self.sent = log.held().watermark;
+            if batches::are_on(cx) {
+                self.announce(cx, cx.me(), self.sent, Branch::Root);
+            }
+        }
+        cx.counters.rumors_held_back += 1;
+        cx.timers.set(Timer::LocalRumor, until);
     }
 
     /// Takes bytes out of the budget if enough are left. A busy owner may use only half of it.
@@ -230,7 +253,7 @@ impl EntryRumors {
             tree::split(cx, branch, |life| life == news.owner || failed.contains(&life))
         {
             let (news, failed) = (news.clone(), failed.to_vec());
-            self.send(cx, EntryHop { peer, branch, news, tries: 0, failed });
+            self.send(cx, EntryHop { peer, branch, news, sent: cx.now, tries: 0, failed });
         }
     }
 
@@ -272,6 +295,10 @@ impl EntryRumors {
     fn on_hop_due(&mut self, cx: &mut Context, mut hop: EntryHop) {
         let now = cx.now;
         let holds = peer_holds(cx, hop.peer, hop.news.owner, hop.news.to);
+        let earliest = hop.sent + cx.load.repair_delay(now) * (hop.tries + 1);
+        if !holds && earliest > now {
+            return self.await_ack(cx, earliest, hop);
+        }
         if let Some(member) = cx.members.get_mut(hop.peer).filter(|m| m.is_present()) {
             if let Some(flight) =
                 member.peer.recent().in_flight.get(&hop.news.owner).filter(|f| f.until > now)
@@ -293,6 +320,8 @@ impl EntryRumors {
             cx.counters.rumors_held_back += 1;
             return;
         }
+        // An overloaded node reads too few rumors to notice the load, but its hops fail.
+        cx.note_load(hop.news.owner);
         hop.tries += 1;
         if hop.tries > 1 && hop.branch != Branch::NONE {
             let branch = std::mem::replace(&mut hop.branch, Branch::NONE);
@@ -303,7 +332,9 @@ impl EntryRumors {
                 self.spread(cx, branch, news, &hop.failed);
             }
         }
-        if (hop.tries as usize) < TRIES.len() {
+        // Under load, later entries show a member its gaps without queries.
+        let tries_max = if cx.load.is_high(now) { BRANCH_TRIES } else { TRIES.len() as u32 };
+        if hop.tries < tries_max {
             cx.counters.rumors_repeated += 1;
             self.send(cx, hop);
         }
@@ -322,6 +353,9 @@ impl EntryRumors {
             return;
         }
         let is_news = sync.on_segment(cx, sender, &rumor.segment);
+        if is_news {
+            cx.note_load(head.owner);
+        }
         // A pull that this segment has satisfied is still in the list, but requests nothing more.
         let is_open = |pull: &Pull| pull.owner == head.owner && !holds(cx, pull.owner, pull.to);
         if !self.pulls.iter().any(is_open) {
@@ -334,7 +368,7 @@ impl EntryRumors {
             // The entries arrived on another path, so other members of the range may still lack
             // them.
             if holds(cx, head.owner, head.to) {
-                self.pass_on(cx, head.owner, head.to, range);
+                self.announce(cx, head.owner, head.to, Branch::Local(range));
             }
             return;
         }
@@ -367,7 +401,7 @@ impl EntryRumors {
             return;
         }
         if holds(cx, owner, to) {
-            self.pass_on(cx, owner, to, range);
+            self.announce(cx, owner, to, Branch::Local(range));
         } else if self.pulls.len() < NOTED_MAX {
             let at = cx.now + cx.ack_timeout(sender);
             self.pulls.push_back(Pull { owner, to, range, from: sender, at, tries: 0 });
@@ -387,10 +421,10 @@ impl EntryRumors {
         is_known
     }
 
-    fn pass_on(&mut self, cx: &mut Context, owner: LifeId, to: u64, range: RingRange) {
+    fn announce(&mut self, cx: &mut Context, owner: LifeId, to: u64, branch: Branch) {
         if self.spend(cx.now, owner, ANNOUNCEMENT_BYTES * TREE_FANOUT) {
             let news = News { owner, to, payload: RumorPayload::Announcement };
-            self.spread(cx, Branch::Local(range), news, &[]);
+            self.spread(cx, branch, news, &[]);
         } else {
             cx.counters.rumors_held_back += 1;
         }
@@ -403,7 +437,7 @@ impl EntryRumors {
         }
         for pull in std::mem::take(&mut self.pulls) {
             if pull.owner == owner && holds(cx, owner, pull.to) {
-                self.pass_on(cx, owner, pull.to, pull.range);
+                self.announce(cx, owner, pull.to, Branch::Local(pull.range));
             } else {
                 self.pulls.push_back(pull);
             }

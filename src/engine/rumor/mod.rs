@@ -2,13 +2,17 @@
 //! ring.
 //!
 //! The origin splits the ring into ranges ([`tree`]) and sends a rumor to one member of each. That
-//! member does the same within its range. [`entries`] sends entries, [`claims`] sends records. A
-//! rumor may be lost; the exchanges of [`crate::engine::sync`] find what is missing. The room may
-//! call the table of members and `sync`. Frames: `RUMOR`, `ANNOUNCEMENT`, `CLAIMS`. Timers:
-//! `LocalRumor`, `RumorAck`, `Pull`, `ClaimRumor`, `ClaimAck`.
+//! member does the same within its range. [`entries`] sends the entries of one owner, [`batches`]
+//! those of many, and [`claims`] records. A rumor may be lost; the exchanges of
+//! [`crate::engine::sync`] find what is missing. The room may call the table of members and `sync`.
+//! Frames: `RUMOR`, `ANNOUNCEMENT`, `BATCH`, `BATCH_ACK`, `CLAIMS`. Timers: `LocalRumor`,
+//! `RumorAck`, `Pull`, `Batch`, `BatchAck`, `ClaimRumor`, `ClaimAck`.
 
+pub(in crate::engine) mod batches;
 pub(in crate::engine) mod claims;
+mod collector;
 pub(in crate::engine) mod entries;
+mod flight;
 mod pending_acks;
 pub(in crate::engine) mod tree;
 
@@ -20,12 +24,20 @@ use crate::model::LifeId;
 /// Minimum time between two rumors that this node starts. New entries or claims share one.
 const COALESCE_TIME: Duration = Duration::from_millis(1);
 
+/// Number of tries of a hop before another member gets its branch.
+const BRANCH_TRIES: u32 = 2;
+
 /// Number of members that may fail to acknowledge in one range. Then the range waits for the gossip
 /// interval.
 const FAILED_MAX: usize = 4;
 
 /// Maximum size in bytes of the payload of a rumor, if a datagram has room for it.
 const RUMOR_BYTES_MAX: usize = 1200;
+
+/// Maximum bytes per second of rumors of entries, and in one burst; batches have as much again.
+/// Over it entries wait, and only the latest version of each key is sent.
+const RATE: f64 = 8e6;
+const BURST: f64 = 256.0 * 1024.0;
 
 /// Minimum time for an acknowledgement.
 const ACK_TIMEOUT_MIN: Duration = Duration::from_millis(6);

@@ -104,7 +104,9 @@ fn pick_server(members: &Members, rng: &mut impl Rng, lives: &[LifeId]) -> Optio
     let start = rng.random_range(0..lives.len());
     let mut order = lives[start..].iter().chain(&lives[..start]);
     let is_responsive = |life: &&LifeId| members.get(**life).is_some_and(|m| m.is_responsive());
-    order.clone().find(is_responsive).or(order.next()).copied()
+    let is_alive = |life: &&LifeId| members.claim(**life).is_some_and(|c| !c.status.is_accused());
+    let best = order.clone().find(is_responsive).or_else(|| order.clone().find(is_alive));
+    best.or(order.next()).copied()
 }
 
 /// Members in a range, in the order of the ring, unless `without` holds for them.

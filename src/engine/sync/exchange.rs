@@ -68,7 +68,8 @@ impl Sync {
         let head = cx.members.changes.head();
         let has_differed = std::mem::replace(&mut self.exchange.has_differed, false);
         let is_behind = |m: &crate::engine::members::member::Member| m.peer.contact().proven < head;
-        if !cx.settings.rumors || has_differed {
+        // Overloaded members always differ, and more comparisons would only add to their queues.
+        if !cx.settings.rumors || has_differed && !cx.load.is_overload(cx.now) {
             let fanout = cx.settings.gossip_fanout;
             for peer in cx.members.pick_peers(&mut cx.rng, fanout, is_behind) {
                 self.request(cx, peer);
@@ -174,7 +175,9 @@ impl Sync {
             return;
         }
         let is_comparison = statement.digest.is_some() || statement.range.is_some();
-        if is_comparison && cx.settings.rumors && cx.members.is_remote(sender) {
+        let is_outdated = cx.members.is_remote(sender)
+            || cx.load.is_high(cx.now) && !cx.members.is_observer(sender);
+        if is_comparison && is_outdated && cx.settings.rumors {
             offer(cx, to, &plan.send);
         } else {
             self.uploads.send_missing(cx, sender, plan.send);
@@ -344,8 +347,8 @@ impl Sync {
     }
 }
 
-/// States what this node holds of owners, so that a peer in another zone requests the entries if it
-/// still lacks them. Rumors have probably brought them while its own statement was under way.
+/// States what this node holds of owners, so that a peer requests the entries if it still lacks
+/// them. Between zones and under load, rumors have probably brought them meanwhile.
 fn offer(cx: &mut Context, to: Target, owners: &[LifeId]) {
     let mut rows = cx.members.digest_rows(owners);
     // These rows will be outdated too, so the peer must not answer them with entries.

@@ -38,21 +38,22 @@ struct Gap {
 pub(super) struct Gaps(VecDeque<Gap>);
 
 impl Gaps {
-    /// Whether a gap of this owner waits.
-    pub(super) fn contains(&self, owner: LifeId) -> bool {
-        self.0.iter().any(|gap| gap.owner == owner)
+    /// Whether a gap of this owner waits that is still open.
+    fn contains(&self, cx: &Context, owner: LifeId) -> bool {
+        let watermark = cx.members.get(owner).map_or(0, |m| m.log.held().watermark);
+        self.0.iter().any(|gap| gap.owner == owner && gap.below > watermark)
     }
 
     /// Notes the gap below the entries of a rumor, if there is one.
     pub(super) fn add_below(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId, below: u64) {
         let is_missing = cx.members.get(owner).is_some_and(|m| m.log.held().watermark < below);
-        if is_missing && !self.contains(owner) && self.0.len() < GAPS_MAX {
+        if is_missing && !self.contains(cx, owner) && self.0.len() < GAPS_MAX {
             self.add(cx, Gap { at: cx.now + GAP_REQUEST_DELAY, owner, below, peer, tries: 0 });
         }
     }
 
     /// Notes that `peer` holds more of an owner than this node. Returns whether the entries will be
-    /// requested from `peer` if no rumor brings them first.
+    /// requested later, if no rumor brings them first.
     pub(super) fn defer(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId) -> bool {
         let Some(member) = cx.members.get(owner) else { return false };
         let theirs = cx
@@ -60,8 +61,16 @@ impl Gaps {
             .get(peer)
             .and_then(|p| p.peer.recent().committed.watermark(owner))
             .unwrap_or(0);
-        if theirs <= member.log.held().watermark || self.0.len() >= GAPS_MAX {
-            return false;
+        // Under load each comparison finds differences, so the next one can request what is left.
+        let is_loaded = cx.load.is_high(cx.now);
+        if is_loaded && theirs > member.log.held().watermark {
+            // The peer of an earlier request may be gone, or lack the entries too.
+            self.0.retain(|gap| gap.owner != owner || gap.tries == 0);
+            cx.timers.set(Timer::Gap, self.next_timeout());
+        }
+        let is_full = self.0.len() >= GAPS_MAX || is_loaded && self.contains(cx, owner);
+        if theirs <= member.log.held().watermark || is_full {
+            return is_loaded;
         }
         if !self.0.iter().any(|gap| gap.owner == owner && gap.peer == peer) {
             // A member of this zone may be fetching the entries, and will pass them on.
@@ -72,7 +81,8 @@ impl Gaps {
         true
     }
 
-    fn add(&mut self, cx: &mut Context, gap: Gap) {
+    fn add(&mut self, cx: &mut Context, mut gap: Gap) {
+        gap.at += cx.load.repair_delay(cx.now);
         let place = self.0.partition_point(|g| g.at <= gap.at);
         self.0.insert(place, gap);
         self.schedule(cx);

@@ -19,7 +19,7 @@ pub use join::{Challenge, Join, Observe};
 pub use part::{PART_HEAD, Part};
 pub use probe::{Accusation, Ping, PingReq};
 pub use record::{COUNTER_LIMIT, Record};
-pub use rumor::{Announcement, Claims, Rumor};
+pub use rumor::{Announcement, Batch, Claims, Rumor, Segments};
 pub use statement::{DigestRow, Purpose, Statement};
 
 use super::codec::{Decoded, Malformed, Put, Reader};
@@ -85,6 +85,8 @@ frames! {
     26 PART "part" "A part of a value that is too large for one packet.",
     27 OBSERVE "observe" "An observer requests to be served by the process at an address.",
     28 CLUSTER "cluster" "Requests the name of the cluster at an address, or returns it.",
+    29 BATCH "batch" "Fresh entries of several owners, to be passed on or collected.",
+    30 BATCH_ACK "batch_ack" "Acknowledges a `BATCH`.",
 }
 
 /// A decoded frame.
@@ -148,6 +150,10 @@ pub enum Frame<'a> {
     Observe(Observe),
     /// See [`kind::CLUSTER`]: the name; empty in a request.
     Cluster(String),
+    /// See [`kind::BATCH`].
+    Batch(Batch<'a>),
+    /// See [`kind::BATCH_ACK`]: id of the batch.
+    BatchAck(u32),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -160,7 +166,7 @@ impl<'a> Frame<'a> {
             kind::SEGMENT => Frame::Segment(Segment::decode(body)?),
             kind::PART => Frame::Part(Part::read(r)?),
             kind::COMPRESSED => Frame::Compressed(body),
-            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::CLUSTER if body.len() > BODY_MAX => {
+            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::BATCH_ACK if body.len() > BODY_MAX => {
                 return Err(Malformed);
             }
             kind::JOIN => Frame::Join(Join::read(r)?),
@@ -192,6 +198,8 @@ impl<'a> Frame<'a> {
             kind::CLUSTER => {
                 Frame::Cluster(String::from_utf8(body.to_vec()).map_err(|_| Malformed)?)
             }
+            kind::BATCH => Frame::Batch(Batch::read(r)?),
+            kind::BATCH_ACK => Frame::BatchAck(r.u32()?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -227,6 +235,8 @@ impl<'a> Frame<'a> {
             Frame::Part(_) => kind::PART,
             Frame::Observe(_) => kind::OBSERVE,
             Frame::Cluster(_) => kind::CLUSTER,
+            Frame::Batch(_) => kind::BATCH,
+            Frame::BatchAck(_) => kind::BATCH_ACK,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -276,6 +286,10 @@ impl<'a> Frame<'a> {
             }
             Frame::Observe(observe) => observe.put(&mut out),
             Frame::Cluster(name) => out.extend_from_slice(name.as_bytes()),
+            Frame::Batch(batch) => {
+                out = Batch::encode(batch.id, batch.range, batch.segments.bytes())
+            }
+            Frame::BatchAck(id) => out.extend_from_slice(&id.to_le_bytes()),
             Frame::Unknown(_) => {}
         }
         out

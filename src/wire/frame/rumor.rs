@@ -1,10 +1,13 @@
 //! Frames that go down a tree over the hash ring. Each names the range of the ring that its
 //! receiver serves.
 
+use std::borrow::Cow;
+
 use super::record::Record;
-use super::{Decoded, Put, Reader};
+use super::{Decoded, Malformed, Put, Reader};
 use crate::model::{LifeId, RingRange};
-use crate::wire::segment::Segment;
+use crate::wire::codec::varint_len;
+use crate::wire::segment::{self, Segment};
 
 fn read_range(r: &mut Reader<'_>) -> Decoded<RingRange> {
     Ok(RingRange { from: r.u64()?, to: r.u64()? })
@@ -78,5 +81,97 @@ impl Claims {
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         put_range(self.range, out);
         self.records.iter().for_each(|record| record.put(out));
+    }
+}
+
+/// Maximum size in bytes of the segments of a batch. Receivers keep them for repeats. Correct
+/// members send 1,200 bytes, and a few more as ages grow.
+const SEGMENTS_BYTES_MAX: usize = 2048;
+
+/// One or more segments, each behind its length.
+#[derive(Clone, Debug)]
+pub struct Segments<'a> {
+    bytes: &'a [u8],
+    all: Vec<Segment<'a>>,
+}
+
+impl<'a> Segments<'a> {
+    /// Decodes and checks all segments.
+    pub fn decode(bytes: &'a [u8]) -> Decoded<Segments<'a>> {
+        if !(1..=SEGMENTS_BYTES_MAX).contains(&bytes.len()) {
+            return Err(Malformed);
+        }
+        let (mut r, mut all) = (Reader::new(bytes), Vec::new());
+        while !r.is_empty() {
+            let len = r.count(r.len())?;
+            all.push(Segment::decode(r.bytes(len)?)?);
+        }
+        Ok(Segments { bytes, all })
+    }
+
+    /// Appends an encoded segment to `out`.
+    pub fn put(segment: &[u8], out: &mut Vec<u8>) {
+        out.put_varint(segment.len() as u64);
+        out.extend_from_slice(segment);
+    }
+
+    /// Number of bytes that [`Segments::put`] appends.
+    pub fn size_of(segment: &[u8]) -> usize {
+        varint_len(segment.len() as u64) + segment.len()
+    }
+
+    /// The same segments after their entries have aged by `ms`. Returns malformed ones unchanged.
+    pub fn aged(bytes: &[u8], ms: u64) -> Cow<'_, [u8]> {
+        let segments = if ms > 0 { Segments::decode(bytes).ok() } else { None };
+        let Some(segments) = segments else { return bytes.into() };
+        let mut out = Vec::new();
+        segments.iter().for_each(|s| Segments::put(&segment::aged(s.bytes(), ms), &mut out));
+        out.into()
+    }
+
+    /// The bytes that they were decoded from.
+    pub fn bytes(&self) -> &'a [u8] {
+        self.bytes
+    }
+
+    /// The segments in order.
+    pub fn iter(&self) -> impl Iterator<Item = &Segment<'a>> {
+        self.all.iter()
+    }
+}
+
+/// Body of `BATCH`: fresh entries of one or more owners.
+#[derive(Clone, Debug)]
+pub struct Batch<'a> {
+    /// Chosen by the sender. The `BATCH_ACK` and a repeat have the same.
+    pub id: u32,
+    /// The range that the receiver passes it on in. `None`: the receiver collects the entries of
+    /// the sender for a batch to all members.
+    pub range: Option<RingRange>,
+    /// The entries.
+    pub segments: Segments<'a>,
+}
+
+impl<'a> Batch<'a> {
+    /// The body for segments that are encoded already.
+    pub fn encode(id: u32, range: Option<RingRange>, segments: &[u8]) -> Vec<u8> {
+        let mut out = Vec::with_capacity(21 + segments.len());
+        out.extend_from_slice(&id.to_le_bytes());
+        out.push(range.is_some().into());
+        if let Some(range) = range {
+            put_range(range, &mut out);
+        }
+        out.extend_from_slice(segments);
+        out
+    }
+
+    pub(super) fn read(r: &mut Reader<'a>) -> Decoded<Batch<'a>> {
+        let id = r.u32()?;
+        let range = match r.u8()? {
+            0 => None,
+            1 => Some(read_range(r)?),
+            _ => return Err(Malformed),
+        };
+        Ok(Batch { id, range, segments: Segments::decode(r.bytes(r.len())?)? })
     }
 }

@@ -120,6 +120,12 @@ fn segment() -> Vec<u8> {
     builder.finish(8)
 }
 
+fn batch(id: u32, range: Option<RingRange>) -> Frame<'static> {
+    let mut bytes = Vec::new();
+    (0..2).for_each(|_| Segments::put(&segment(), &mut bytes));
+    Frame::Batch(Batch { id, range, segments: Segments::decode(bytes.leak()).unwrap() })
+}
+
 /// A segment for a part: its entry has no value.
 fn segment_without_value() -> Vec<u8> {
     let part = Part {
@@ -188,6 +194,8 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
             Frame::Observe(Observe { token, is_handed_on, record })
         }),
         "[a-zü]{0,9}".prop_map(Frame::Cluster),
+        (any::<u32>(), proptest::option::of(range())).prop_map(|(id, range)| batch(id, range)),
+        any::<u32>().prop_map(Frame::BatchAck),
         any::<(u32, u32)>().prop_map(move |(offset, rest)| Frame::Part(Part {
             offset: offset.into(),
             total: u64::from(offset) + u64::from(rest) + 5,
@@ -209,7 +217,7 @@ proptest! {
     }
 
     #[test]
-    fn frame_of_any_bytes_does_not_panic(kind in 0u8..30, bytes in vec(any::<u8>(), 0..300)) {
+    fn frame_of_any_bytes_does_not_panic(kind in 0u8..32, bytes in vec(any::<u8>(), 0..300)) {
         let _ = Frame::decode(kind, &bytes);
     }
 }
@@ -322,6 +330,8 @@ fn samples() -> Vec<Frame<'static>> {
             record: record(MemberStatus::Alive),
         }),
         Frame::Cluster("shop".into()),
+        batch(4, Some(range)),
+        Frame::BatchAck(4),
     ]
 }
 

@@ -56,10 +56,13 @@ faults! {
     OneVersion,
     /// A broken member states wrong sequence numbers of another one. Drawn only by name.
     Lie,
+    /// All members write so fast that entries travel in batches, while another fault begins. Drawn
+    /// only by name, and by swarm runs.
+    ManyWriters,
 }
 
 /// Kinds that a run draws from if its options name none.
-pub const USUAL_FAULTS: &[Fault] = FAULTS.split_at(FAULTS.len() - 2).0;
+pub const USUAL_FAULTS: &[Fault] = FAULTS.split_at(FAULTS.len() - 3).0;
 
 impl Fault {
     /// Reads the name that `{:?}` writes, in upper or lower case.

@@ -226,6 +226,7 @@ impl Run<'_> {
             Fault::HotKey | Fault::ManyKeys | Fault::DeleteAll | Fault::Ban => {
                 self.call_host(fault)
             }
+            Fault::ManyWriters => self.many_writers(),
             Fault::Lie => self.lie(),
             Fault::Reseal => self.begin_step(),
             Fault::Partition
@@ -241,6 +242,25 @@ impl Run<'_> {
             | Fault::NamesDown
             | Fault::Attacker => self.disturb_network(fault),
         }
+    }
+
+    fn many_writers(&mut self) -> bool {
+        for i in 0..240u8 {
+            if i == 120 {
+                let other = self.how.only[self.world.rng.random_range(0..self.how.only.len())];
+                if other != Fault::ManyWriters {
+                    self.inject(other);
+                }
+            }
+            let (n, key) = (self.any(), format!("k{}", self.world.rng.random_range(0..12)));
+            match self.world.rng.random_range(0..8) {
+                0 => _ = self.world.delete(n, &key),
+                1 => _ = self.world.set(n, &key, &[i; 300], Some(SECOND)),
+                _ => _ = self.world.set(n, &key, &[i; 40], None),
+            }
+            self.world.run(MS);
+        }
+        true
     }
 
     /// Faults that end or start processes.

@@ -8,8 +8,8 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
-use super::USUAL_FAULTS;
 use super::adversary::Adversary;
+use super::{Fault, USUAL_FAULTS};
 
 /// Settings and the values to draw from. All combinations are valid.
 const CHOICES: &[(&str, &[&str])] = &[
@@ -84,6 +84,9 @@ impl Adversary {
         if drawn.regions.is_none() && rng.random_bool(0.25) {
             drawn.regions = REGIONS.choose(&mut rng).map(|text| (*text).to_owned());
         }
+        if self.only.is_empty() && rng.random_bool(0.5) {
+            drawn.only.push(Fault::ManyWriters);
+        }
         drawn.odd_sealed(seed)
     }
 
@@ -93,7 +96,7 @@ impl Adversary {
     }
 
     /// Gives members keys, unless the caller has chosen `keys` or `seal`. In some runs they seal
-    /// from the start, in others they begin with [`Fault::Reseal`](super::Fault).
+    /// from the start, in others they begin with [`Fault::Reseal`].
     pub fn sealed(mut self, seed: u64) -> Adversary {
         if self.settings.iter().any(|(name, _)| ["keys", "seal"].contains(&name.as_str())) {
             return self;

@@ -44,6 +44,9 @@ fn print(frames: packet::Frames<'_>) {
         match Frame::decode(kind, body) {
             Ok(Frame::Segment(segment)) => println!("  {}", text(&segment)),
             Ok(Frame::Rumor(rumor)) => println!("  rumor, {}", text(&rumor.segment)),
+            Ok(Frame::Batch(batch)) => {
+                batch.segments.iter().for_each(|segment| println!("  batch, {}", text(segment)))
+            }
             Ok(Frame::Part(part)) => {
                 let (offset, total) = (part.offset, part.total);
                 println!("  part at {offset} of {total}, {}", text(&part.segment));

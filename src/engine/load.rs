@@ -1,0 +1,121 @@
+//! Load: whether many owners write at once. Entries travel in batches then, and repairs wait.
+
+use std::time::Duration;
+
+use crate::model::LifeId;
+use crate::time::Time;
+
+/// There is load if the owner of arriving entries changes this often within this time. One busy
+/// owner is no load, because its entries share rumors anyway.
+const CHANGES_MIN: u32 = 32;
+const CHANGES_TIME: Duration = Duration::from_millis(200);
+
+/// A change counts once for each such lateness of timers, up to this number of times.
+const LAG_STEP: Duration = Duration::from_millis(5);
+const WEIGHT_MAX: u32 = 8;
+
+/// Time for which load is expected to go on.
+const LOAD_KEPT: Duration = Duration::from_secs(1);
+
+/// Minimum number of peers for load. With fewer, batches save few packets.
+const PEERS_MIN: usize = 7;
+
+/// Minimum time that repairs wait under load.
+const REPAIR_DELAY_MIN: Duration = Duration::from_millis(100);
+
+/// Maximum delay that load explains.
+pub(super) const QUEUE_TIME_MAX: Duration = Duration::from_secs(2);
+
+/// Detects that many owners write at once.
+#[derive(Debug, Default)]
+pub(super) struct LoadMeter {
+    owner: LifeId,
+    /// Changes of the owner, and the time of the first one.
+    changes: (u32, Time),
+    /// Time of the last change.
+    changed: Time,
+    high_until: Time,
+    /// Time that the last entries of this node have needed to return to it in a batch.
+    return_time: Duration,
+}
+
+impl LoadMeter {
+    /// Notes that a rumor of an owner has caused work. `peers`: number of other members. `lag`:
+    /// how late timers fire.
+    pub(super) fn note(&mut self, now: Time, owner: LifeId, peers: usize, lag: Duration) {
+        if std::mem::replace(&mut self.owner, owner) == owner || peers < PEERS_MIN {
+            return;
+        }
+        if now.since(self.changes.1) > CHANGES_TIME + lag * 4 {
+            self.changes = (0, now);
+        }
+        if !self.is_high(now) {
+            self.return_time = Duration::ZERO;
+        }
+        // A node that lacks processor time has load with fewer rumors.
+        let weight = (lag.div_duration_f32(LAG_STEP) as u32).clamp(1, WEIGHT_MAX);
+        (self.changes.0, self.changed) = (self.changes.0.saturating_add(weight), now);
+        if self.changes.0 >= CHANGES_MIN {
+            self.high_until = self.high_until.max(now + LOAD_KEPT);
+        }
+    }
+
+    /// Notes the time that entries of this node have needed to return to it in a batch.
+    pub(super) fn note_return(&mut self, now: Time, time: Duration) {
+        self.return_time = time.min(QUEUE_TIME_MAX);
+        // Overloaded members pass on few entries. That must not look like the end of the load.
+        if time >= REPAIR_DELAY_MIN && now.since(self.changed) <= time {
+            self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * 4);
+        }
+    }
+
+    /// Time that entries need to spread under load; zero without load, or if this node sets none.
+    pub(super) fn queue_time(&self, now: Time) -> Duration {
+        if self.is_high(now) { self.return_time } else { Duration::ZERO }
+    }
+
+    /// Number of changes of the owner a moment ago, while load may be about to begin.
+    pub(super) fn recent_changes(&self, now: Time) -> u32 {
+        if self.is_high(now) || now.since(self.changes.1) > CHANGES_TIME {
+            0
+        } else {
+            self.changes.0
+        }
+    }
+
+    /// Whether many owners have written lately.
+    pub(super) fn is_high(&self, now: Time) -> bool {
+        now < self.high_until
+    }
+
+    /// Whether entries wait long in queues.
+    pub(super) fn is_overload(&self, now: Time) -> bool {
+        self.queue_time(now) >= REPAIR_DELAY_MIN
+    }
+
+    /// Time for which missing entries may still wait in queues; zero without load. Sending them
+    /// again sooner would make the queues longer.
+    pub(super) fn repair_delay(&self, now: Time) -> Duration {
+        if self.is_high(now) { REPAIR_DELAY_MIN + self.return_time * 2 } else { Duration::ZERO }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::testing::START;
+
+    #[test]
+    fn load_needs_several_fast_owners_and_ends() {
+        for (owners, pause_ms, is_high) in [(1, 1, false), (50, 10, false), (50, 1, true)] {
+            let (mut meter, mut now) = (LoadMeter::default(), START);
+            for n in 0..500 {
+                now += Duration::from_millis(pause_ms);
+                meter.note(now, LifeId(1 + n % owners), 50, Duration::ZERO);
+            }
+            assert_eq!(meter.is_high(now), is_high, "{owners} owners, {pause_ms} ms");
+            meter.note_return(now + LOAD_KEPT, LOAD_KEPT / 2);
+            assert!(!meter.is_high(now + LOAD_KEPT), "a long path alone is no load");
+        }
+    }
+}
