@@ -547,6 +547,29 @@ fn simultaneous_deaths_are_all_detected() {
 }
 
 #[test]
+fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
+    let mut world = cluster(1, 100, Network::default());
+    world.net.loss = 0.2;
+    let lose = |victim| {
+        world.run(3 * SECOND);
+        world.lose_host(victim);
+        until_dead(&mut world, 1, &format!("m{victim}"))
+    };
+    let mut times: Vec<f64> = (80..100).map(lose).collect();
+    times.sort_by(f64::total_cmp);
+    assert!(times[17] < 2.7, "{times:?}");
+}
+
+#[test]
+fn few_members_that_are_cut_off_know_it_in_seconds() {
+    let mut world = cluster(1, 150, Network::default());
+    let few = [7, 8, 9];
+    world.partition(&few);
+    let know = |w: &World| few.iter().all(|n| w.nodes[*n].store.members.present() == few.len());
+    assert!(world.run_until(12 * SECOND, 100 * MS, know));
+}
+
+#[test]
 fn idle_traffic_per_member_is_same_at_any_size() {
     for n in [2, 10, 100] {
         let mut world = cluster(1, n, Network::default());
@@ -555,7 +578,7 @@ fn idle_traffic_per_member_is_same_at_any_size() {
         world.run(60 * SECOND);
         let each = (world.traffic.bytes() - before) / 60 / n as u64;
         println!("{n} idle members: {each} B/s each");
-        assert!(each <= 120, "{n} members: {each} B/s each");
+        assert!(each <= 86, "{n} members: {each} B/s each");
     }
 }
 

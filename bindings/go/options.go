@@ -47,7 +47,7 @@ type Options struct {
 	// Interval at which this node probes its next member on the hash ring. Default: 1s. Allowed:
 	// 100ms..1h.
 	ProbeInterval time.Duration `gossip:"probe_interval"`
-	// Interval at which this node probes one more member, in random order. Default: 5s. Allowed:
+	// Interval at which this node probes one more member, in random order. Default: 10s. Allowed:
 	// 100ms..24h.
 	ProbeRandomInterval time.Duration `gossip:"probe_random_interval"`
 	// Timeout of a probe. Default: 500ms. Allowed: 50ms..1m.

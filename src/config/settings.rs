@@ -95,7 +95,7 @@ impl Default for Settings {
             gossip_settle: Duration::from_millis(50),
             rumors: true,
             probe_interval: Duration::from_secs(1),
-            probe_random_interval: Duration::from_secs(5),
+            probe_random_interval: Duration::from_secs(10),
             probe_timeout: Duration::from_millis(500),
             indirect_probes: 3,
             lifeguard: true,

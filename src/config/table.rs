@@ -213,13 +213,13 @@ pub static ROWS: &[Setting] = &[
         text: c"Interval at which this node probes its next member on the hash ring. Every \
                 member is probed once in each interval, whatever the size of the cluster. A \
                 probe also compares state, which finds lost updates. Lower: crashes are detected \
-                sooner, for more idle traffic (about 90 bytes for each probe and its \
+                sooner, for more idle traffic (about 80 bytes for each probe and its \
                 acknowledgement).",
         ..row(c"probe_interval", Access::Duration(|s| &mut s.probe_interval))
     },
     Setting {
         unit: c"ms",
-        default: c"5s",
+        default: c"10s",
         bounds: c"100ms..24h",
         live: true,
         text: c"Interval at which this node probes one more member, in random order. It detects \

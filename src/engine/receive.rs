@@ -350,7 +350,8 @@ impl Engine {
         let cx = &mut self.cx;
         let Some(to) = cx.members.target(sender.life) else { return };
         let digest = cx.members.digest();
-        let ack = Frame::Ack(Ping { seq: ping.seq, digest });
+        let is_equal = ping.digest == digest;
+        let ack = Frame::Ack(Ping { seq: ping.seq, digest: if is_equal { 0 } else { digest } });
         cx.send(to, &ack);
         // If both members have moved, each must prove the other's new address by a round trip, and
         // neither receives anything at its old one. There is no room for the ACK and the request
@@ -358,7 +359,7 @@ impl Engine {
         if cx.outbox.routes.towards(to.address) != sender.address && !sender.has_moved {
             cx.answer(Target { address: sender.address, nonce: sender.life }, &ack);
         }
-        if ping.digest == digest {
+        if is_equal {
             self.sync.on_equal(cx, sender.life, cx.members.changes.head());
         }
     }

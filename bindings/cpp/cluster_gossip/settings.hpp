@@ -68,7 +68,7 @@ public:
     result<void> try_probe_interval(std::chrono::milliseconds value) {
         return put("probe_interval", setting_text(value));
     }
-    /// Interval at which this node probes one more member, in random order. Default: 5s. Allowed:
+    /// Interval at which this node probes one more member, in random order. Default: 10s. Allowed:
     /// 100ms..24h.
     result<void> try_probe_random_interval(std::chrono::milliseconds value) {
         return put("probe_random_interval", setting_text(value));

@@ -132,7 +132,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval at which this node probes one more member, in random order. Default: 5s.
+        /// Interval at which this node probes one more member, in random order. Default: 10s.
         /// Allowed: 100ms..24h.
         /// </summary>
         public TimeSpan? ProbeRandomInterval

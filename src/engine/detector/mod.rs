@@ -72,7 +72,7 @@ impl Detector {
                 Timer::RingProbe,
                 cx.now + cx.settings.probe_interval * (cx.health.score() + 1),
             );
-            self.probes.start_ring(cx);
+            self.probes.start_ring(cx, ProbeReason::Ring);
         }
     }
 
@@ -99,17 +99,22 @@ impl Detector {
         cx.counters.probes_failed += 1;
         let (target, cause) = (probe.target, probe.cause());
         match probe.reason {
-            ProbeReason::Ring | ProbeReason::Random if self.is_excused(cx, &probe) => {}
-            ProbeReason::Ring | ProbeReason::Random => {
+            _ if probe.reason.is_turn() && self.is_excused(cx, &probe) => {}
+            ProbeReason::Ring | ProbeReason::Sweep | ProbeReason::Random => {
                 if cause == Cause::Silent {
                     // If the relays do not answer either, the fault is more likely here than at all
                     // of them.
                     cx.adjust_health(probe.silent_relays() as i64);
                 }
                 self.accuse(cx, target, cause);
-                if matches!(probe.reason, ProbeReason::Ring) {
-                    // Several neighbors may have died at once. Do not wait for the next interval.
-                    self.probes.start_ring(cx);
+                // Several neighbors may have died at once. Do not wait for the next interval.
+                match probe.reason {
+                    ProbeReason::Random => {}
+                    // Doubling finds the other side of a partition in few rounds.
+                    _ if probe.is_host_silent() => {
+                        (0..2).for_each(|_| self.probes.start_ring(cx, ProbeReason::Sweep));
+                    }
+                    _ => self.probes.start_ring(cx, ProbeReason::Ring),
                 }
             }
             ProbeReason::Vote { accuser } => vote(cx, accuser, target, cause),
@@ -209,6 +214,9 @@ impl Detector {
                     let Some(to) = cx.members.target(life) else { continue };
                     cx.connect(to, cx.settings.probe_timeout * 2);
                     cx.notify_accused(life, None);
+                    if let Some(accusation) = self.suspicions.lacks_votes(cx, life) {
+                        request_votes(cx, accusation);
+                    }
                     request_from_accuser(cx, life);
                 }
             }
@@ -282,7 +290,7 @@ impl Detector {
             self.probes.start(cx, probe.target, ProbeReason::Direct { relay: sender });
         }
         match probe.reason {
-            ProbeReason::Ring | ProbeReason::Random => cx.adjust_health(-1),
+            ProbeReason::Ring | ProbeReason::Sweep | ProbeReason::Random => cx.adjust_health(-1),
             ProbeReason::Relay { asker, seq, .. } => {
                 if let Some(to) = cx.members.target(asker) {
                     cx.send(to, &Frame::Ack(Ping { seq, digest: 0 }));
@@ -303,9 +311,10 @@ impl Detector {
         if !probe.is_repeated {
             cx.add_rtt(sender, cx.now.since(probe.sent));
         }
-        if ack.digest == cx.members.digest() {
+        let theirs = if ack.digest == 0 { probe.digest } else { ack.digest };
+        if theirs == cx.members.digest() {
             Some(Comparison::Equal(cx.members.changes.head()))
-        } else if ack.digest == probe.digest {
+        } else if theirs == probe.digest {
             Some(Comparison::Equal(probe.position))
         } else {
             is_turn.then_some(Comparison::Different)

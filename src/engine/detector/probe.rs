@@ -48,6 +48,9 @@ const REFUSED_TIMEOUT_MAX: Duration = Duration::from_millis(100);
 /// relay and back.
 const RELAY_SHARE: f64 = 0.6;
 
+/// Share of the remaining time for the connection, so that it times out before the probe.
+const CONNECT_SHARE: f64 = 0.95;
+
 /// Maximum time that a relay waits for the target, even if the request states more.
 const RELAY_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 
@@ -71,13 +74,18 @@ const INTRODUCTIONS_MAX: u8 = 2;
 const ORDER_LEN: usize = 1024;
 
 /// Maximum number of successors to search for one that is not suspect.
-const SUCCESSORS_MAX: usize = 64;
+const SUCCESSORS_MAX: usize = 1024;
+
+/// Maximum number of open probes in a sweep. Each needs a descriptor for its connection.
+const SWEEP_MAX: usize = 64;
 
 /// Why a member is probed.
 #[derive(Clone, Debug)]
 pub(super) enum ProbeReason {
     /// It is the successor on the ring.
     Ring,
+    /// It follows a successor whose host is silent. Many more may be lost.
+    Sweep,
     /// Its turn in random order.
     Random,
     /// `accuser` suspects it and requests a vote.
@@ -97,7 +105,7 @@ pub(super) enum ProbeReason {
 impl ProbeReason {
     /// Whether the probe is a regular turn of failure detection. Its answer is compared too.
     pub(super) fn is_turn(&self) -> bool {
-        matches!(self, ProbeReason::Ring | ProbeReason::Random)
+        matches!(self, ProbeReason::Ring | ProbeReason::Sweep | ProbeReason::Random)
     }
 
     /// Whether a TCP connection shows why there is no answer.
@@ -152,6 +160,11 @@ impl Probe {
             Some(Reached::Accepted) => Cause::Stalled,
             Some(Reached::Silent) | None => Cause::Silent,
         }
+    }
+
+    /// Whether the connection has timed out. A node that reads late has no result at all.
+    pub(super) fn is_host_silent(&self) -> bool {
+        self.connection == Some(Reached::Silent)
     }
 
     /// Number of relays that have not even sent a `NACK`.
@@ -228,7 +241,10 @@ impl Probes {
     }
 
     /// Probes the next successor that is neither suspect nor probed already.
-    pub(super) fn start_ring(&mut self, cx: &mut Context) {
+    pub(super) fn start_ring(&mut self, cx: &mut Context, reason: ProbeReason) {
+        if matches!(reason, ProbeReason::Sweep) && self.open.len() >= SWEEP_MAX {
+            return;
+        }
         let is_free = |life: &LifeId| {
             let can_probe = |m: &Member| {
                 m.claim.status != MemberStatus::Suspect && cx.outbox.routes.reaches(m.claim.address)
@@ -237,7 +253,7 @@ impl Probes {
         };
         let target = cx.members.ring.after(cx.me()).take(SUCCESSORS_MAX).find(is_free);
         if let Some(target) = target {
-            self.start(cx, target, ProbeReason::Ring);
+            self.start(cx, target, reason);
         }
     }
 
@@ -272,6 +288,7 @@ impl Probes {
         }
         let Some(to) = cx.members.target(target) else { return };
         let (direct, whole) = timeouts(cx, target, &reason);
+        let lag = cx.health.lag().max(cx.load.queue_time(cx.now) / 2);
         self.next_seq = self.next_seq.wrapping_add(1);
         let seq = self.next_seq;
         let probe = Probe {
@@ -283,8 +300,8 @@ impl Probes {
             is_repeated: false,
             introductions: 0,
             stage: Stage::Direct,
-            due: cx.now + direct + cx.health.lag() * 2,
-            ends_at: cx.now + whole + cx.health.lag() * 4,
+            due: cx.now + direct + lag * 2,
+            ends_at: cx.now + whole + lag * 4,
             connection: None,
             relays: Vec::new(),
             nacks: 0,
@@ -364,7 +381,7 @@ impl Probes {
         self.postpone(seq, next.min(ends_at));
         self.repeat(cx, seq);
         if connects {
-            cx.connect(to, ends_at.since(cx.now));
+            cx.connect(to, ends_at.since(cx.now).mul_f64(CONNECT_SHARE));
         }
     }
 
@@ -480,8 +497,10 @@ fn timeouts(cx: &Context, target: LifeId, reason: &ProbeReason) -> (Duration, Du
         .map_or(DIRECT_TIMEOUT_MAX, |rtt| (rtt * 4).clamp(DIRECT_TIMEOUT_MIN, DIRECT_TIMEOUT_MAX));
     let direct = direct.min(whole.mul_f64(DIRECT_SHARE_MAX));
     let indirect = rtt.map_or(Duration::ZERO, |rtt| (rtt * INDIRECT_ROUND_TRIPS).min(whole));
-    // Lifeguard: a node in bad health gives others more time.
-    let factor = if reason.is_turn() { cx.health.score() + 1 } else { 1 };
+    // Lifeguard: a node in bad health gives others more time. Not in a sweep, because a node that
+    // is merely slow starts none.
+    let is_regular = matches!(reason, ProbeReason::Ring | ProbeReason::Random);
+    let factor = if is_regular { cx.health.score() + 1 } else { 1 };
     (direct * factor, whole.max(direct + indirect) * factor)
 }
 

@@ -24,6 +24,9 @@ const BYSTANDER_DELAY: Duration = Duration::from_secs(1);
 /// of an earlier one may be lost.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(300);
 
+/// Number of suspects above which that interval grows, because each connection needs a descriptor.
+const RECONNECTS_MAX: usize = 32;
+
 /// Maximum number of votes that count.
 const VOTES_MAX: usize = 32;
 
@@ -165,7 +168,8 @@ impl Suspicions {
         let suspicion = self.all.get(&life)?;
         let (is_own, cause) = (suspicion.is_own, suspicion.cause);
         let due = if suspicion.deadline > cx.now {
-            self.change(life, |s| s.reconnect_at = cx.now + RECONNECT_INTERVAL);
+            let turns = self.all.len().div_ceil(RECONNECTS_MAX) as u32;
+            self.change(life, |s| s.reconnect_at = cx.now + RECONNECT_INTERVAL * turns);
             SuspicionDue::Reconnect(life)
         } else if is_own {
             self.remove(life);
@@ -186,6 +190,14 @@ impl Suspicions {
     /// Cause of this node's own accusation of the member, if there is one.
     pub(super) fn own_cause(&self, life: LifeId) -> Option<Cause> {
         self.all.get(&life).filter(|s| s.is_own).map(|s| s.cause)
+    }
+
+    /// The accusation of a member if some votes have arrived, but too few. Then this node is not
+    /// cut off, and requests or votes were probably lost.
+    pub(super) fn lacks_votes(&self, cx: &Context, target: LifeId) -> Option<Accusation> {
+        let Suspicion { incarnation, cause, ref voters, .. } = *self.all.get(&target)?;
+        let lacks = (1..cx.settings.confirmations).contains(&voters.len());
+        lacks.then_some(Accusation { target, incarnation, cause })
     }
 
     /// Members that this node has accused with a weaker cause.

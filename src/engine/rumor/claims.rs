@@ -10,13 +10,12 @@ use std::time::Duration;
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
-use crate::engine::members::member::Member;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
-use crate::engine::rumor::{COALESCE_TIME, FAILED_MAX, ack_timeout, rumor_room};
+use crate::engine::rumor::{BRANCH_TRIES, COALESCE_TIME, FAILED_MAX, ack_timeout, rumor_room};
 use crate::engine::timers::Timer;
-use crate::model::{ClaimRank, LifeId, claim_rank};
+use crate::model::{ClaimRank, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
 use crate::wire::frame::{Claims, Frame, Record};
 
@@ -31,6 +30,12 @@ const PASS_ON_WINDOW: Duration = Duration::from_secs(1);
 const RATE: f64 = 64e3;
 const BURST: f64 = 256.0 * 1024.0;
 
+/// Maximum number of tries of a hop.
+const TRIES_MAX: u32 = 4;
+
+/// Minimum timeout of the later tries, because the member may be overloaded.
+const LATE_TRY_DELAY: Duration = Duration::from_millis(100);
+
 /// Approximate size of a record in bytes.
 const RECORD_BYTES: usize = 128;
 
@@ -40,7 +45,7 @@ struct ClaimHop {
     peer: LifeId,
     branch: Branch,
     lives: Arc<[LifeId]>,
-    is_repeat: bool,
+    tries: u32,
     /// Members that have not acknowledged in this range.
     failed: Vec<LifeId>,
 }
@@ -169,7 +174,7 @@ impl ClaimRumors {
     ) {
         for (peer, branch) in tree::split(cx, branch, |life| failed.contains(&life)) {
             let (lives, failed) = (lives.clone(), failed.to_vec());
-            self.send(cx, ClaimHop { peer, branch, lives, is_repeat: false, failed });
+            self.send(cx, ClaimHop { peer, branch, lives, tries: 0, failed });
         }
     }
 
@@ -181,7 +186,8 @@ impl ClaimRumors {
             .filter_map(|life| Some(cx.members.claim(*life)?.to_record(cx.now)))
             .collect();
         cx.send(to, &Frame::Claims(Claims { range: hop.branch.range(cx), records }));
-        let due = cx.now + ack_timeout(cx, hop.peer);
+        let delay = if hop.tries < BRANCH_TRIES { Duration::ZERO } else { LATE_TRY_DELAY };
+        let due = cx.now + ack_timeout(cx, hop.peer).max(delay) + cx.load.queue_time(cx.now);
         let lives = hop.lives.clone();
         if self.pending.add(due, hop) {
             // Track which peers know these claims.
@@ -200,22 +206,29 @@ impl ClaimRumors {
         cx.timers.set(Timer::ClaimAck, self.pending.next_timeout());
     }
 
-    /// Repeats an unacknowledged hop once. Then serves its range without that member.
+    /// Repeats an unacknowledged hop once. Then serves its branch without that member, and goes on
+    /// sending to the member alone.
     fn on_hop_due(&mut self, cx: &mut Context, mut hop: ClaimHop, is_known: bool) {
         if is_known || !self.spend(cx, hop.lives.len()) {
             return;
         }
-        let is_present = cx.members.get(hop.peer).is_some_and(Member::is_present);
-        if !hop.is_repeat && is_present {
-            cx.counters.rumors_repeated += 1;
-            hop.is_repeat = true;
-            self.send(cx, hop);
-            return;
+        hop.tries += 1;
+        let tries_max = match cx.members.get(hop.peer).map(|m| m.claim.status) {
+            Some(MemberStatus::Alive) => TRIES_MAX,
+            Some(status) if status.is_present() => BRANCH_TRIES,
+            _ => 0,
+        };
+        if hop.tries >= tries_max.min(BRANCH_TRIES) && hop.branch != Branch::NONE {
+            let branch = std::mem::replace(&mut hop.branch, Branch::NONE);
+            hop.failed.push(hop.peer);
+            if hop.failed.len() < FAILED_MAX {
+                cx.counters.rumor_arcs_taken_over += 1;
+                self.hand_on(cx, branch, hop.lives.clone(), &hop.failed);
+            }
         }
-        hop.failed.push(hop.peer);
-        if hop.failed.len() < FAILED_MAX {
-            cx.counters.rumor_arcs_taken_over += 1;
-            self.hand_on(cx, hop.branch, hop.lives, &hop.failed);
+        if hop.tries < tries_max {
+            cx.counters.rumors_repeated += 1;
+            self.send(cx, hop);
         }
     }
 

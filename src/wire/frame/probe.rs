@@ -10,19 +10,21 @@ use crate::model::{Cause, LifeId};
 pub struct Ping {
     /// Number of the probe. Its `ACK` has the same.
     pub seq: u32,
-    /// Digest of the sender: equal digests prove equal knowledge. 0 in an `ACK` that a relay passes
-    /// on.
+    /// Digest of the sender: equal digests prove equal knowledge. 0 in an `ACK` if it equals that
+    /// of the probe, or if a relay passes it on. 0 is not sent.
     pub digest: u64,
 }
 
 impl Ping {
     pub(super) fn read(r: &mut Reader<'_>) -> Decoded<Ping> {
-        Ok(Ping { seq: r.u32()?, digest: r.u64()? })
+        Ok(Ping { seq: r.u32()?, digest: if r.is_empty() { 0 } else { r.u64()? } })
     }
 
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.seq.to_le_bytes());
-        out.extend_from_slice(&self.digest.to_le_bytes());
+        if self.digest != 0 {
+            out.extend_from_slice(&self.digest.to_le_bytes());
+        }
     }
 }
 

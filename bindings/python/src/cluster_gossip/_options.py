@@ -48,7 +48,7 @@ class Settings(TypedDict, total=False):
     #: Interval at which this node probes its next member on the hash ring. Default: 1s. Allowed:
     #: 100ms..1h.
     probe_interval: Optional[Union[timedelta, float, str]]
-    #: Interval at which this node probes one more member, in random order. Default: 5s. Allowed:
+    #: Interval at which this node probes one more member, in random order. Default: 10s. Allowed:
     #: 100ms..24h.
     probe_random_interval: Optional[Union[timedelta, float, str]]
     #: Timeout of a probe. Default: 500ms. Allowed: 50ms..1m.
