@@ -288,6 +288,7 @@ namespace ClusterGossip.Tests
                 {
                     changes.Take(TimeSpan.Zero);
                     Console.WriteLine("there was memory");
+                    return;
                 }
                 catch (OutOfMemoryException)
                 {

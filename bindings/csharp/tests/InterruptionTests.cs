@@ -242,7 +242,11 @@ namespace ClusterGossip.Tests
 
         public void LackOfNativeMemoryLosesNoChange()
         {
-            Check.Equal("1\n", new Child("no-native-memory", null).End());
+            // If the limit refuses a block, glibc tries the arena of another thread. That arena
+            // has reserved 64 MiB already, so the limit does not hold there.
+            Dictionary<string, string> oneArena =
+                new Dictionary<string, string> { { "MALLOC_ARENA_MAX", "1" } };
+            Check.Equal("1\n", new Child("no-native-memory", oneArena).End());
         }
     }
 }
