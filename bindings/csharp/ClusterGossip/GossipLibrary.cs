@@ -1,6 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.CompilerServices;
+#if NET
+using System.Runtime.Loader;
+#endif
 using System.Text;
 using ClusterGossip.Interop;
 
@@ -25,6 +28,10 @@ namespace ClusterGossip
         private static readonly object Lock = new object();
         private static volatile bool loaded;
         private static GossipLibraryException? failure;
+#if NET
+        // Kept, because the runtime unloads a context to which nothing refers.
+        private static AssemblyLoadContext? context;
+#endif
 
         /// <summary>Version of the loaded library, for example <c>0.1.0</c>.</summary>
         public static string Version
@@ -122,6 +129,13 @@ namespace ClusterGossip
                 }
                 AppDomain.CurrentDomain.ProcessExit += Exit;
                 AppDomain.CurrentDomain.DomainUnload += Exit;
+#if NET
+                context = AssemblyLoadContext.GetLoadContext(typeof(GossipLibrary).Assembly);
+                if (context?.IsCollectible == true)
+                {
+                    context.Unloading += Unload;
+                }
+#endif
                 loaded = true;
             }
         }
@@ -214,5 +228,16 @@ namespace ClusterGossip
                 }
             }
         }
+#if NET
+
+        /// <summary>Ends the threads and hooks that would keep a plugin in memory.</summary>
+        private static void Unload(AssemblyLoadContext unloading)
+        {
+            AppDomain.CurrentDomain.ProcessExit -= Exit;
+            AppDomain.CurrentDomain.DomainUnload -= Exit;
+            context = null;
+            Exit(unloading, EventArgs.Empty);
+        }
+#endif
     }
 }
