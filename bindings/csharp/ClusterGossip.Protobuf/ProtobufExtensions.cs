@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using ClusterGossip.Compat;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using ClusterGossip.Compat;
 using ClusterGossip.Interop;
 
 namespace ClusterGossip

@@ -5,13 +5,13 @@ using System.Linq;
 using System.Runtime.CompilerServices;
 using System.Threading;
 using System.Threading.Tasks;
+using ClusterGossip;
 using ClusterGossip.Tests;
 using Google.Protobuf.WellKnownTypes;
 using Proto.Cluster;
 using Proto.Cluster.Gossip;
 using Shop;
-using Node = ClusterGossip.Node;
-using NodeSettings = ClusterGossip.NodeSettings;
+using Member = Proto.Cluster.Member;
 
 namespace Proto.Tests
 {
@@ -166,7 +166,7 @@ namespace Proto.Tests
             nodes[1].Set("key", 1);
             nodes[1].SetStatistic("user", 2);
             Until("both are there", () => nodes[0].Get("key").Count == 1
-                && nodes[0].Get(ClusterGossip.GossipKeys.Heartbeat).ContainsKey(nodes[1].Id));
+                && nodes[0].Get(GossipKeys.Heartbeat).ContainsKey(nodes[1].Id));
             waits.SetResult(true);
             await InTime(ended.Task);
             Check.Equal(1, calls);

@@ -8,6 +8,7 @@ using System.Linq;
 using System.Text;
 using System.Text.RegularExpressions;
 using ClusterGossip;
+using ClusterGossip.Compat;
 
 internal static class Peer
 {

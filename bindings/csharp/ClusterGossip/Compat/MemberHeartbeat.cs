@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using ClusterGossip.Interop;
 
-namespace ClusterGossip
+namespace ClusterGossip.Compat
 {
     /// <summary>
     /// The heartbeat that a member publishes under <see cref="GossipKeys.Heartbeat"/>:

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Threading.Tasks;
 
-namespace ClusterGossip
+namespace ClusterGossip.Compat
 {
     /// <summary>
     /// A node under the names of Proto.Actor, so that code for its gossip needs few changes:
