@@ -45,11 +45,14 @@ namespace Microsoft.Extensions.DependencyInjection
             {
                 services.AddSingleton(
                     provider => provider.GetRequiredKeyedService<NodeService>(key).Node);
+                services.AddSingleton<INode>(provider => provider.GetRequiredService<Node>());
             }
             else
             {
                 services.AddKeyedSingleton(key, (provider, _) =>
                     provider.GetRequiredKeyedService<NodeService>(key).Node);
+                services.AddKeyedSingleton<INode>(key, (provider, _) =>
+                    provider.GetRequiredKeyedService<Node>(key));
             }
             return services;
         }

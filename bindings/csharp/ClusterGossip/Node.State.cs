@@ -38,6 +38,22 @@ namespace ClusterGossip
             }
         }
 
+#if NET
+        /// <inheritdoc cref="Set(string, byte[], TimeSpan?, bool)"/>
+        public unsafe ulong Set(string key, ReadOnlySpan<byte> value, TimeSpan? ttl = null,
+            bool ifChanged = false)
+        {
+            fixed (byte* v = value)
+            {
+                return SetPlain(key, ValueKind.Bytes, v, value.Length, ttl, ifChanged);
+            }
+        }
+
+        /// <inheritdoc cref="Set(string, byte[], TimeSpan?, bool)"/>
+        public ulong Set(string key, ReadOnlyMemory<byte> value, TimeSpan? ttl = null,
+            bool ifChanged = false) => Set(key, value.Span, ttl, ifChanged);
+#endif
+
         /// <summary>
         /// Sets one of this node's entries to a text. Never waits for the network.
         /// </summary>

@@ -24,7 +24,7 @@ namespace ClusterGossip
     /// with handlers, or with changes that are being enumerated, is not collected.
     /// </para>
     /// </remarks>
-    public sealed partial class Node : IDisposable
+    public sealed partial class Node : INode, IDisposable
     {
         private readonly NodeHandle handle;
         // Not the slim form: an interrupted thread could fail to set that.

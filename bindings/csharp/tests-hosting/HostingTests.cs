@@ -157,6 +157,8 @@ namespace ClusterGossip.Tests
             Node first = hosts[0].Services.GetRequiredService<Node>();
             Node second = hosts[0].Services.GetRequiredKeyedService<Node>("second");
             Check.True(first.Id != second.Id, "they are two nodes");
+            Check.Equal(first.Id, hosts[0].Services.GetRequiredService<INode>().Id);
+            Check.Equal(second.Id, hosts[0].Services.GetRequiredKeyedService<INode>("second").Id);
             await Task.WhenAll(hosts.Select(host => host.StopAsync()));
             Check.True(first.IsDisposed && second.IsDisposed, "both are closed");
             foreach (IHost host in hosts)

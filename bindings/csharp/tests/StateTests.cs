@@ -198,6 +198,20 @@ namespace ClusterGossip.Tests
             CheckEncoding(node, 1.0, "google.protobuf.DoubleValue", "09000000000000F03F");
         }
 
+#if NET
+        public void PartsOfBuffersAreValues()
+        {
+            Node node = Open();
+            byte[] buffer = { 1, 2, 3 };
+            node.Set("span", buffer.AsSpan(1));
+            node.Set("memory", buffer.AsMemory(0, 1));
+            node.Set("empty", ReadOnlySpan<byte>.Empty);
+            Check.Equal(new byte[] { 2, 3 }, node.GetOwn("span").Value);
+            Check.Equal(new byte[] { 1 }, node.GetOwn("memory").Value);
+            Check.Equal(new byte[0], node.GetOwn("empty").Value);
+        }
+#endif
+
         public void KeysOfEverySort()
         {
             foreach (string key in new[] { "k", "Schlüssel 🔑", "zero\0inside", "\0",

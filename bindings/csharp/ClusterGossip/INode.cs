@@ -1,0 +1,53 @@
+using System;
+using System.Collections.Generic;
+using System.Diagnostics.CodeAnalysis;
+
+namespace ClusterGossip
+{
+    /// <summary>
+    /// The members and values of a <see cref="Node"/>, for code whose tests use a fake. To test
+    /// handlers of changes, open a node on <c>127.0.0.1:0</c>.
+    /// </summary>
+    [SuppressMessage("Naming", "CA1716", Justification = "Set is the name in all bindings.")]
+    public interface INode
+    {
+        /// <inheritdoc cref="Node.Id"/>
+        string Id { get; }
+
+        /// <inheritdoc cref="Node.State"/>
+        NodeState State { get; }
+
+        /// <inheritdoc cref="Node.IsSynced"/>
+        bool IsSynced { get; }
+
+        /// <inheritdoc cref="Node.Members"/>
+        IReadOnlyList<Member> Members(bool departed = false);
+
+        /// <inheritdoc cref="Node.Set(string, byte[], TimeSpan?, bool)"/>
+        ulong Set(string key, byte[] value, TimeSpan? ttl = null, bool ifChanged = false);
+
+        /// <inheritdoc cref="Node.Set(string, string, TimeSpan?, bool)"/>
+        ulong Set(string key, string value, TimeSpan? ttl = null, bool ifChanged = false);
+
+        /// <inheritdoc cref="Node.Set(string, bool, TimeSpan?, bool)"/>
+        ulong Set(string key, bool value, TimeSpan? ttl = null, bool ifChanged = false);
+
+        /// <inheritdoc cref="Node.Set(string, long, TimeSpan?, bool)"/>
+        ulong Set(string key, long value, TimeSpan? ttl = null, bool ifChanged = false);
+
+        /// <inheritdoc cref="Node.Set(string, double, TimeSpan?, bool)"/>
+        ulong Set(string key, double value, TimeSpan? ttl = null, bool ifChanged = false);
+
+        /// <inheritdoc cref="Node.SetValue{T}"/>
+        ulong SetValue<T>(string key, T value, TimeSpan? ttl = null, bool ifChanged = false);
+
+        /// <inheritdoc cref="Node.Delete"/>
+        void Delete(string key);
+
+        /// <inheritdoc cref="Node.GetValues{T}"/>
+        IReadOnlyDictionary<string, T> GetValues<T>(string key);
+
+        /// <inheritdoc cref="Node.TryGetValue{T}"/>
+        bool TryGetValue<T>(string member, string key, [MaybeNullWhen(false)] out T value);
+    }
+}
