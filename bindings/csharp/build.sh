@@ -96,9 +96,10 @@ protoactor() {
         exit 1
     }
     assembly "$out" "$name" "${net[@]}" "-r:$out/ClusterGossip.dll" "-r:$google"
+    assembly "$out" ClusterGossip.Protobuf "${net[@]}" "-r:$out/ClusterGossip.dll" "-r:$google"
     program "$out" "$name.Tests" \
         "$tests-protoactor $tests/Runner.cs $tests/Fixture.cs $tests/Children.cs" "${net[@]}" \
-        "-r:$google" "-r:$out/$name.dll"
+        "-r:$google" "-r:$out/$name.dll" "-r:$out/ClusterGossip.Protobuf.dll"
 }
 
 (($#)) || set -- tests hosting bench demo peer guest mono

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics.CodeAnalysis;
 using ClusterGossip.Compat;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
@@ -55,8 +56,7 @@ namespace ClusterGossip.Protobuf
             Dictionary<string, T> found = new Dictionary<string, T>(StringComparer.Ordinal);
             foreach (KeyValuePair<string, Entry> each in node.Get(key))
             {
-                T message;
-                if (each.Value.TryUnpack(out message))
+                if (each.Value.TryUnpack(out T? message))
                 {
                     found[each.Key] = message;
                 }
@@ -69,7 +69,7 @@ namespace ClusterGossip.Protobuf
         /// <param name="entry">The entry.</param>
         /// <param name="message">The message.</param>
         /// <returns>False if the value has another type or its bytes are not valid.</returns>
-        public static bool TryUnpack<T>(this Entry entry, out T message)
+        public static bool TryUnpack<T>(this Entry entry, [NotNullWhen(true)] out T? message)
             where T : class, IMessage<T>, new()
         {
             return TryUnpack(entry.TypeUrl, entry.Raw, out message);
@@ -82,7 +82,7 @@ namespace ClusterGossip.Protobuf
         /// <returns>
         /// False if there is no value, it has another type, or its bytes are not valid.
         /// </returns>
-        public static bool TryUnpack<T>(this Change change, out T message)
+        public static bool TryUnpack<T>(this Change change, [NotNullWhen(true)] out T? message)
             where T : class, IMessage<T>, new()
         {
             return TryUnpack(change.TypeUrl, change.Raw, out message);
@@ -125,7 +125,8 @@ namespace ClusterGossip.Protobuf
             });
         }
 
-        private static bool TryUnpack<T>(string typeUrl, byte[] bytes, out T message)
+        private static bool TryUnpack<T>(string typeUrl, byte[] bytes,
+            [NotNullWhen(true)] out T? message)
             where T : class, IMessage<T>, new()
         {
             message = null;

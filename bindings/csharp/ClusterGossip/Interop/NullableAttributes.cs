@@ -8,6 +8,18 @@ namespace System.Diagnostics.CodeAnalysis
     {
     }
 
+    /// <summary>The parameter is not null if the method returns a certain value.</summary>
+    [AttributeUsage(AttributeTargets.Parameter)]
+    internal sealed class NotNullWhenAttribute : Attribute
+    {
+        public NotNullWhenAttribute(bool returnValue)
+        {
+            ReturnValue = returnValue;
+        }
+
+        public bool ReturnValue { get; }
+    }
+
     /// <summary>The parameter may be null if the method returns a certain value.</summary>
     [AttributeUsage(AttributeTargets.Parameter)]
     internal sealed class MaybeNullWhenAttribute : Attribute

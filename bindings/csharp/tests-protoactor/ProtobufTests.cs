@@ -1,0 +1,32 @@
+using ClusterGossip.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+
+namespace ClusterGossip.Tests
+{
+    /// <summary>Tests the package ClusterGossip.Protobuf.</summary>
+    public sealed class ProtobufTests : Fixture
+    {
+        public void MessagesAreReadOnlyAsTheirType()
+        {
+            Node node = Open();
+            using Changes changes = node.Changes();
+            Duration value = new Duration { Seconds = 5 };
+            node.Set("key", value);
+            Check.Equal(value, node.GetMessages<Duration>("key")[node.Id]);
+            Check.True(changes.Next().TryUnpack(out Duration found), "the change has it");
+            Check.Equal(value, found);
+            Check.Equal(0, node.GetMessages<Timestamp>("key").Count);
+            node.Set("key", new Message(value.ToGossip().TypeUrl, new byte[] { 8 }));
+            Check.Equal(0, node.GetMessages<Duration>("key").Count);
+        }
+
+        public void RegisteredWrapperIsReadInBothForms()
+        {
+            ProtobufExtensions.Register<StringValue>();
+            Node node = Open();
+            node.Set("key", new StringValue { Value = "text" });
+            Check.Equal("text", node.GetOwn("key").As<StringValue>().Value);
+            Check.Equal("text", node.GetOwn("key").As<string>());
+        }
+    }
+}
