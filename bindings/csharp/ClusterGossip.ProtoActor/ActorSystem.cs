@@ -15,8 +15,8 @@ namespace Proto
         public ActorSystem(ClusterGossip.Node node)
         {
             Node = node ?? throw new ArgumentNullException(nameof(node));
-            EventStream = new EventStream(node);
             cluster = new Cluster.Cluster(this);
+            EventStream = new EventStream(node, cluster.Remote.BlockList);
         }
 
         /// <summary>The node, for what Proto.Actor does not have.</summary>
@@ -34,5 +34,9 @@ namespace Proto
         /// <summary>Returns the cluster of the node.</summary>
         /// <returns>The same object in each call.</returns>
         public Cluster.Cluster Cluster() => cluster;
+
+        /// <summary>Returns the remote of the node, which has its block list.</summary>
+        /// <returns>The same object in each call.</returns>
+        public Remote.IRemote Remote() => cluster.Remote;
     }
 }

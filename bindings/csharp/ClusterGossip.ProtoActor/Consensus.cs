@@ -38,14 +38,14 @@ namespace Proto.Cluster.Gossip
     /// <typeparam name="T">
     /// The type of the value: a number, a text, or another type with value equality.
     /// </typeparam>
-    public class ConsensusCheckBuilder<T>
+    public class ConsensusCheckBuilder<T> : IConsensusCheckDefinition<T>
     {
         private readonly ImmutableList<KeyValuePair<string, Func<Any, object?>>> parts;
 
         /// <summary>Names a value under a key.</summary>
         /// <param name="key">The key.</param>
         /// <param name="getValue">Reads the value. Null prevents consensus.</param>
-        public ConsensusCheckBuilder(string key, Func<Any, T> getValue)
+        public ConsensusCheckBuilder(string key, Func<Any, T?> getValue)
             : this(ImmutableList<KeyValuePair<string, Func<Any, object?>>>.Empty, key,
                 any => getValue(any))
         {
@@ -75,12 +75,23 @@ namespace Proto.Cluster.Gossip
         public IImmutableSet<string> AffectedKeys =>
             parts.Select(part => part.Key).ToImmutableHashSet();
 
+        /// <inheritdoc/>
+        public ConsensusCheck<T> Check => (state, memberIds) =>
+        {
+            List<object?> found = (
+                from id in memberIds
+                from part in parts
+                let entry = state.Members.GetValueOrDefault(id)?.Values.GetValueOrDefault(part.Key)
+                select entry?.Value == null ? null : part.Value(entry.Value)).Distinct().ToList();
+            return found.Count == 1 && found[0] is T value ? (true, value) : (false, default!);
+        };
+
         /// <summary>Names a value in the messages under a key.</summary>
         /// <typeparam name="TE">The type of the messages.</typeparam>
         /// <param name="key">The key.</param>
         /// <param name="getValue">Reads the value. Null prevents consensus.</param>
         /// <returns>The definition.</returns>
-        public static ConsensusCheckBuilder<T> Create<TE>(string key, Func<TE, T> getValue)
+        public static ConsensusCheckBuilder<T> Create<TE>(string key, Func<TE, T?> getValue)
             where TE : IMessage, new() =>
             new ConsensusCheckBuilder<T>(
                 ImmutableList<KeyValuePair<string, Func<Any, object?>>>.Empty, key,
@@ -91,7 +102,7 @@ namespace Proto.Cluster.Gossip
         /// <param name="key">The key.</param>
         /// <param name="getValue">Reads the value. Null prevents consensus.</param>
         /// <returns>A new definition.</returns>
-        public ConsensusCheckBuilder<T> InConsensusWith<TE>(string key, Func<TE, T> getValue)
+        public ConsensusCheckBuilder<T> InConsensusWith<TE>(string key, Func<TE, T?> getValue)
             where TE : IMessage, new() =>
             new ConsensusCheckBuilder<T>(parts, key, Unpacking(getValue));
 
@@ -104,7 +115,7 @@ namespace Proto.Cluster.Gossip
             return found.Count == 1 ? found[0] : null;
         }
 
-        private static Func<Any, object?> Unpacking<TE>(Func<TE, T> getValue)
+        private static Func<Any, object?> Unpacking<TE>(Func<TE, T?> getValue)
             where TE : IMessage, new()
         {
             if (getValue == null)

@@ -5,12 +5,13 @@ using System.Threading.Tasks;
 using ClusterGossip;
 using Proto.Cluster;
 using Proto.Cluster.Gossip;
+using Proto.Remote;
 
 namespace Proto
 {
     /// <summary>
-    /// Delivers <see cref="GossipUpdate"/>, for entries of other members, and
-    /// <see cref="ClusterTopology"/>.
+    /// Delivers <see cref="GossipUpdate"/>, for entries of other members,
+    /// <see cref="ClusterTopology"/> and <see cref="MemberBlocked"/>.
     /// </summary>
     /// <remarks>
     /// Handlers run one at a time. An asynchronous one only waits for its own last event, so use
@@ -20,10 +21,12 @@ namespace Proto
     public sealed class EventStream
     {
         private readonly Node node;
+        private readonly BlockList blockList;
 
-        internal EventStream(Node node)
+        internal EventStream(Node node, BlockList blockList)
         {
             this.node = node;
+            this.blockList = blockList;
         }
 
         /// <summary>Calls a handler for each event.</summary>
@@ -133,13 +136,20 @@ namespace Proto
             {
                 subscriptions.Add(subscribe(new ChangeFilter { Kinds = ChangeKind.Topology }));
             }
+            if (typeof(TMsg).IsAssignableFrom(typeof(MemberBlocked)))
+            {
+                subscriptions.Add(subscribe(new ChangeFilter { Kinds = ChangeKind.MemberBanned }));
+            }
             return new EventStreamSubscription<object>(subscriptions);
         }
 
-        private object EventOf(Change change) =>
-            change.Topology != null
-                ? (object)ClusterTopology.Of(change.Topology, node)
-                : new GossipUpdate(change);
+        private object EventOf(Change change) => change.Kind switch
+        {
+            ChangeKind.Topology => ClusterTopology.Of(change.Topology!, node),
+            ChangeKind.MemberBanned => blockList.EventOf(change.Member),
+            _ => new GossipUpdate(change.Member, change.Key, Values.Any(change.TypeUrl, change.Raw),
+                (long)change.Seq),
+        };
     }
 
     /// <summary>A subscription to an <see cref="EventStream"/>.</summary>

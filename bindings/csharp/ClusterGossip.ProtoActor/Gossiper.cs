@@ -125,20 +125,24 @@ namespace Proto.Cluster.Gossip
         /// </param>
         /// <returns>The handle. Dispose of it after use.</returns>
         public IConsensusHandle<TV> RegisterConsensusCheck<T, TV>(
-            string key, Func<T, TV> getValue)
+            string key, Func<T, TV?> getValue)
             where T : IMessage, new() =>
             RegisterConsensusCheck(Gossip.ConsensusCheckBuilder<TV>.Create(key, getValue));
 
         /// <summary>Watches whether all members agree on what a definition names.</summary>
         /// <typeparam name="T">The type of the value.</typeparam>
         /// <param name="consensusDefinition">
-        /// The definition, from <see cref="Gossip.ConsensusCheckBuilder{T}"/>.
+        /// The definition, from <see cref="Gossip.ConsensusCheckBuilder{T}"/> or your own. Your
+        /// own costs more, because each check reads the whole state.
         /// </param>
         /// <returns>The handle. Dispose of it after use.</returns>
         public IConsensusHandle<T> RegisterConsensusCheck<T>(
-            Gossip.ConsensusCheckBuilder<T> consensusDefinition) =>
-            new ConsensusHandle<T>(node, consensusDefinition
-                ?? throw new ArgumentNullException(nameof(consensusDefinition)));
+            IConsensusCheckDefinition<T> consensusDefinition) => consensusDefinition switch
+            {
+                null => throw new ArgumentNullException(nameof(consensusDefinition)),
+                Gossip.ConsensusCheckBuilder<T> built => new ConsensusHandle<T>(node, built),
+                _ => new CheckHandle<T>(node, consensusDefinition),
+            };
 
         private IReadOnlyDictionary<string, Entry> Read(string key)
         {
@@ -162,7 +166,7 @@ namespace Proto.Cluster.Gossip
             /// <summary>Names a value under a key.</summary>
             /// <param name="key">The key.</param>
             /// <param name="getValue">Reads the value. Null prevents consensus.</param>
-            public ConsensusCheckBuilder(string key, Func<Any, T> getValue)
+            public ConsensusCheckBuilder(string key, Func<Any, T?> getValue)
                 : base(key, getValue)
             {
             }
@@ -174,14 +178,14 @@ namespace Proto.Cluster.Gossip
 
             /// <inheritdoc cref="Gossip.ConsensusCheckBuilder{T}.Create{TE}"/>
             public static new ConsensusCheckBuilder<T> Create<TE>(
-                string key, Func<TE, T> getValue)
+                string key, Func<TE, T?> getValue)
                 where TE : IMessage, new() =>
                 new ConsensusCheckBuilder<T>(
                     Gossip.ConsensusCheckBuilder<T>.Create(key, getValue));
 
             /// <inheritdoc cref="Gossip.ConsensusCheckBuilder{T}.InConsensusWith{TE}"/>
             public new ConsensusCheckBuilder<T> InConsensusWith<TE>(
-                string key, Func<TE, T> getValue)
+                string key, Func<TE, T?> getValue)
                 where TE : IMessage, new() =>
                 new ConsensusCheckBuilder<T>(base.InConsensusWith(key, getValue));
         }
@@ -207,28 +211,11 @@ namespace Proto.Cluster.Gossip
     }
 
     /// <summary>Another member has set an entry.</summary>
-    public sealed class GossipUpdate
-    {
-        internal GossipUpdate(Change change)
-        {
-            MemberId = change.Member;
-            Key = change.Key;
-            Value = Values.Any(change.TypeUrl, change.Raw);
-            SequenceNumber = (long)change.Seq;
-        }
-
-        /// <summary>The member.</summary>
-        public string MemberId { get; }
-
-        /// <summary>The key.</summary>
-        public string Key { get; }
-
-        /// <summary>The value.</summary>
-        public Any Value { get; }
-
-        /// <summary>Sequence number of the entry; grows with each write of the member.</summary>
-        public long SequenceNumber { get; }
-    }
+    /// <param name="MemberId">The member.</param>
+    /// <param name="Key">The key.</param>
+    /// <param name="Value">The value.</param>
+    /// <param name="SequenceNumber">Grows with each write of the member.</param>
+    public record GossipUpdate(string MemberId, string Key, Any Value, long SequenceNumber);
 
     /// <content>Conversion of the library's entries.</content>
     public sealed partial class GossipKeyValue

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Concurrent;
 using System.Collections.Generic;
+using System.Collections.Immutable;
 using System.Linq;
 using System.Runtime.CompilerServices;
 using System.Threading;
@@ -10,6 +11,7 @@ using ClusterGossip.Tests;
 using Google.Protobuf.WellKnownTypes;
 using Proto.Cluster;
 using Proto.Cluster.Gossip;
+using Proto.Remote;
 using Shop;
 using Member = Proto.Cluster.Member;
 
@@ -60,6 +62,40 @@ namespace Proto.Tests
             {
                 Check.Equal((true, ('a', 2)), await InTime(handle.TryGetConsensus(default)));
             }
+        }
+
+        public async Task OwnDefinitionWaitsForAllMembers()
+        {
+            Gossiper[] both =
+                Pair().Select(node => new ActorSystem(node).Cluster().Gossip).ToArray();
+            using IConsensusHandle<int> handle = both[0].RegisterConsensusCheck(new SameNumber());
+            both[0].SetState("number", new Int32Value());
+            Check.Equal((false, 0), await InTime(handle.TryGetConsensus(TimeSpan.Zero, default)));
+            Task<(bool, int)> waiting = handle.TryGetConsensus(default);
+            both[0].SetState("number", new Int32Value { Value = 2 });
+            both[1].SetState("number", new Int32Value { Value = 2 });
+            Check.Equal((true, 2), await InTime(waiting));
+            both[0].SetState("number", new Int32Value { Value = 3 });
+            waiting = handle.TryGetConsensus(default);
+            handle.Dispose();
+            Check.Equal((false, 0), await InTime(waiting));
+        }
+
+        public async Task BlockedMemberIsReportedAndUnlisted()
+        {
+            Node[] nodes = Pair();
+            ActorSystem system = new ActorSystem(nodes[0]);
+            ConcurrentQueue<MemberBlocked> events = new ConcurrentQueue<MemberBlocked>();
+            system.EventStream.Subscribe<MemberBlocked>(events.Enqueue);
+            BlockList list = system.Cluster().Remote.BlockList;
+            list.Block(new[] { nodes[1].Id }, "slow");
+            Check.True(list.IsBlocked(nodes[1].Id) && !list.IsBlocked(system.Id), "one is blocked");
+            Until("it is reported", () => events.Contains(new MemberBlocked(nodes[1].Id, "slow")));
+            Until("it is unlisted", () => system.Cluster().MemberList.GetMembers().Count == 1);
+            Check.Equal(ClusterName, system.Cluster().Config.ClusterName);
+            Check.True(!system.Cluster().ShutdownCompleted.IsCompleted, "it runs");
+            await system.Cluster().ShutdownAsync();
+            await InTime(system.Cluster().ShutdownCompleted);
         }
 
         public async Task StateIsReadWithItsAge()
@@ -292,6 +328,14 @@ namespace Proto.Tests
         {
             await Fixture.InTime(task);
             return await task;
+        }
+
+        private sealed class SameNumber : IConsensusCheckDefinition<int>
+        {
+            public ConsensusCheck<int> Check =>
+                ConsensusCheckBuilder<int>.Create<Int32Value>("number", x => x.Value).Check;
+
+            public IImmutableSet<string> AffectedKeys => ImmutableHashSet.Create("number");
         }
     }
 }
