@@ -69,9 +69,12 @@ hosting() {
         asp+=("-r:$file")
     done
     assembly "$out" "$name" "${asp[@]}" "-r:$out/ClusterGossip.dll"
-    runtime=Microsoft.AspNetCore.App program "$out" ClusterGossip.Hosting.Tests \
-        "$tests-hosting $tests/Runner.cs $tests/Fixture.cs $tests/Children.cs" "${asp[@]}" \
-        "-r:$out/$name.dll"
+    local parts=("$tests-hosting" "$tests"/{Runner,Fixture,Children}.cs)
+    parts+=(examples/dotnet/{Service,Worker})
+    # Minimal APIs need C# 10.
+    runtime=Microsoft.AspNetCore.App program "$out" ClusterGossip.Hosting.Tests "${parts[*]}" \
+        "${asp[@]}" "-r:$out/$name.dll" -langversion:10.0 -nullable:annotations \
+        -main:ClusterGossip.Tests.Runner
 }
 
 # The names of Proto.Actor and their tests, with Google.Protobuf from its sources

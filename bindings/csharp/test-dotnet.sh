@@ -45,6 +45,10 @@ for project in "${projects[@]}"; do
     check "pack $project" dotnet pack "$here/$project" --output "$work/source" -clp:NoSummary
 done
 
+for example in Service Worker; do
+    check "the example $example builds" dotnet build "$root/examples/dotnet/$example" -clp:NoSummary
+done
+
 "$here/build.sh" tests
 while read -r _ version _; do
     check "tests on .NET $version" \

@@ -1,0 +1,27 @@
+// A web service whose instances share their load.
+
+using ClusterGossip;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Examples
+{
+    internal static class Service
+    {
+        internal static WebApplication Build(params string[] arguments)
+        {
+            WebApplicationBuilder builder = WebApplication.CreateBuilder(arguments);
+            builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
+            builder.Services.AddHealthChecks().AddClusterGossip();
+
+            WebApplication app = builder.Build();
+            app.MapHealthChecks("/ready");
+            app.MapGet("/metrics", (Node node) => node.MetricsText());
+            app.MapGet("/load", (INode node) => node.GetValues<double>("load"));
+            app.MapPut("/load/{value}", (INode node, double value) => node.Set("load", value));
+            return app;
+        }
+
+        private static void Main(string[] arguments) => Build(arguments).Run();
+    }
+}
