@@ -100,13 +100,13 @@ namespace ClusterGossip.Interop
         private static IEnumerable<KeyValuePair<string, object?>> Items(object value) =>
             value as IDictionary<string, object?> ?? Items((IDictionary)value);
 
-        private static IEnumerable<KeyValuePair<string, object?>> Items(IDictionary items)
+        private static IEnumerable<KeyValuePair<string, object?>> Items(IDictionary value)
         {
-            foreach (DictionaryEntry item in items)
+            foreach (DictionaryEntry item in value)
             {
                 string name = item.Key as string ?? throw new ArgumentException(
                     "JSON has only strings as keys, not " + item.Key + " ("
-                    + item.Key.GetType().Name + ")", "value");
+                    + item.Key.GetType().Name + ")", nameof(value));
                 yield return new KeyValuePair<string, object?>(name, item.Value);
             }
         }
@@ -120,7 +120,8 @@ namespace ClusterGossip.Interop
                 {
                     string digits = number.ToString("R", CultureInfo.InvariantCulture);
                     // Without a point, readers would take it for an integer.
-                    return digits.IndexOfAny(new[] { '.', 'E' }) < 0 ? digits + ".0" : digits;
+                    bool isWhole = digits.IndexOf('.') < 0 && digits.IndexOf('E') < 0;
+                    return isWhole ? digits + ".0" : digits;
                 }
             }
             else if (value is decimal
