@@ -144,6 +144,10 @@ internal static class Bench
         Add("changes a second, taken, 64 bytes each", BestRate(taken), peer);
         Add("changes a second, enumerated", BestRate(enumerated), peer);
         Add("changes a second, to a handler", BestRate(handled), peer);
+        long before = GC.GetTotalAllocatedBytes(true);
+        handled();
+        Console.WriteLine("{0,-48}{1,12}", "allocated for a change to a handler, bytes",
+            (GC.GetTotalAllocatedBytes(true) - before) / keys);
     }
 
     private static void Fill(Node node, string[] names)
