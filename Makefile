@@ -56,6 +56,8 @@ ifndef BENCH
 	cargo bench --locked --bench abi -- --json $(CURDIR)/build/bench/abi.json
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 python3 bindings/python/bench.py --json build/bench/python.json
 	bindings/go/repo-go run -C bindings/go ./bench --json $(CURDIR)/build/bench/go.json
+	bindings/go/repo-go build -C bindings/go/protoactor -o $(CURDIR)/build/protoactor/ ./bench ./example
+	build/protoactor/bench build/protoactor/example
 	bindings/csharp/build.sh bench
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 \
 		tools/dotnet.sh build/csharp/bench.exe --json build/bench/csharp.json

@@ -1,5 +1,12 @@
-// Package protoactor has the names of Proto.Actor's cluster.Gossiper, on a node of Cluster Gossip.
-// It is a separate module, so that other users do not need Proto.Actor.
+// Package protoactor connects Cluster Gossip and Proto.Actor. It is a separate module, so that
+// other users do not need Proto.Actor.
+//
+// A [Provider] keeps the member list of a Proto.Actor cluster, without a server:
+//
+//	provider := protoactor.NewProvider(clustergossip.Options{Bind: ":4711", Seeds: seeds})
+//	config := cluster.Configure("shop", provider, disthash.New(), remoteConfig)
+//
+// A [Gossiper] has the names of Proto.Actor's cluster.Gossiper, on a node:
 //
 //	gossip := protoactor.NewGossiper(node)
 //	gossip.SetMapState("prices", "tea", wrapperspb.Double(2.5))
