@@ -12,6 +12,7 @@ from notices import LICENSES
 from platforms import DIST, PLATFORMS, ROOT, WORK, run
 
 DOTNET = ROOT / "tools" / "dotnet.sh"
+PROVIDER = "ClusterGossip.ProtoActor.Provider"
 # Packages that are not ours, made here.
 LOCAL = WORK / "nuget"
 # So that no process of the SDK stays behind.
@@ -30,11 +31,14 @@ def build_all() -> None:
         to.mkdir(parents=True)
         shutil.copy(platform.folder / platform.shared, to)
     properties = [f"-p:NativeLibraries={runtimes}", f"-p:Notices={LICENSES[-1]}"]
+    projects = sorted((ROOT / "bindings" / "csharp").glob("*/*.csproj"))
     if (ROOT / "build" / "dotnet" / "sdk").is_dir():
+        print(f"skip  {PROVIDER}: Proto.Cluster is a package of NuGet")
+        projects = [project for project in projects if project.stem != PROVIDER]
         run("packaging/google-protobuf.sh", LOCAL, **ENVIRONMENT)
         properties.append(f"-p:RestoreSources={LOCAL}")
         properties.append(f"-p:AfterMicrosoftNETSdkTargets={ROOT}/packaging/references.targets")
     for old in DIST.glob("*.nupkg"):
         old.unlink()
-    for project in sorted((ROOT / "bindings" / "csharp").glob("*/*.csproj")):
+    for project in projects:
         run(DOTNET, "pack", project, "--output", DIST, *properties, **ENVIRONMENT)

@@ -71,6 +71,8 @@ hosting() {
     assembly "$out" "$name" "${asp[@]}" "-r:$out/ClusterGossip.dll"
     local parts=("$tests-hosting" "$tests"/{Runner,Fixture,Children}.cs)
     parts+=(examples/dotnet/{Service,Worker})
+    # The provider needs only the logging of ASP.NET Core, so it shares this program.
+    parts+=("$tests-provider" bindings/csharp/ClusterGossip.ProtoActor.Provider)
     # Minimal APIs need C# 10.
     runtime=Microsoft.AspNetCore.App program "$out" ClusterGossip.Hosting.Tests "${parts[*]}" \
         "${asp[@]}" "-r:$out/$name.dll" -langversion:10.0 -nullable:annotations \

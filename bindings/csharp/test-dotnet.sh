@@ -35,14 +35,20 @@ rm -rf "$work"
 mkdir -p "$work/source" "$work/app"
 offline=
 [[ ! -d $root/build/dotnet/sdk ]] || offline=yes
-projects=(ClusterGossip ClusterGossip.Extensions.Hosting)
+projects=(ClusterGossip ClusterGossip.{Extensions.Hosting,Protobuf,ProtoActor})
+pack=(--output "$work/source" -clp:NoSummary)
 if [[ $offline ]]; then
-    skip "pack ClusterGossip.Protobuf and .ProtoActor" "Google.Protobuf is a package of NuGet"
+    check "pack Google.Protobuf" "$root/packaging/google-protobuf.sh" "$work/others"
+    pack+=("-p:RestoreSources=$work/others")
+    pack+=("-p:AfterMicrosoftNETSdkTargets=$root/packaging/references.targets")
+    skip "the provider with real actors" "Proto.Cluster is a package of NuGet"
 else
-    projects+=(ClusterGossip.Protobuf ClusterGossip.ProtoActor)
+    projects+=(ClusterGossip.ProtoActor.Provider)
+    check "the provider with real actors" \
+        timeout 600 "$root/tools/dotnet.sh" run --project "$root/examples/dotnet/Actors"
 fi
 for project in "${projects[@]}"; do
-    check "pack $project" dotnet pack "$here/$project" --output "$work/source" -clp:NoSummary
+    check "pack $project" dotnet pack "$here/$project" "${pack[@]}"
 done
 
 for example in Service Worker; do
