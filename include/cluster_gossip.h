@@ -470,11 +470,24 @@ gossip_status gossip_metrics_get(gossip_node node, gossip_table **out);
 // member that set it. The banned member's entries are hidden (GOSSIP_GET_DEPARTED shows them) and
 // its status is GOSSIP_MEMBER_BANNED. The member itself is in GOSSIP_STATE_BANNED, where
 // gossip_set fails with GOSSIP_ERR_BANNED. A ban stops faulty members, not hostile ones, because
-// every member of the cluster can lift it. Does nothing if this node has banned the id before.
+// every member of the cluster can lift it. Replaces this node's earlier ban of the id.
 //
 // GOSSIP_ERR_INVALID_ARGUMENT (no member id, or this node's own), GOSSIP_ERR_LIMIT (this node has
 // set some thousand bans), GOSSIP_ERR_LEFT, GOSSIP_ERR_OBSERVER, GOSSIP_ERR_FAILED.
 gossip_status gossip_ban(gossip_node node, const char *member, char *errbuf, size_t errbuf_len);
+
+// Bans a member id like gossip_ban, with a reason and a duration.
+//
+// All members can read the reason (may be NULL): at most 255 bytes without control characters. The
+// ban ends after duration_ms, also if this node is gone by then; 0 stands for no limit.
+//
+// The errors of gossip_ban.
+gossip_status gossip_ban_with(gossip_node node,
+                              const char *member,
+                              const char *reason,
+                              int64_t duration_ms,
+                              char *errbuf,
+                              size_t errbuf_len);
 
 // Lifts all bans of a member id, whichever member set them. Its present entries become visible
 // again.
@@ -489,12 +502,20 @@ gossip_status gossip_unban(gossip_node node, const char *member, char *errbuf, s
 // gossip_bytes_free.
 //
 // "by" is the id of the member that set the ban, or "cluster:heartbeat" for a missing heartbeat
-// (heartbeat_expiration).
+// (heartbeat_expiration). A ban with a reason has "reason", and one with a duration "left_ms".
 gossip_status gossip_bans(gossip_node node, gossip_bytes **out);
 
-// Reads the bans in force as a table: the id of the banned member, and what gossip_bans calls
-// "by". Free *out with gossip_table_free.
+// Reads the bans in force as a table. The texts are "id", "by" and "reason" of gossip_bans, and
+// the number is "left_ms", or 0. Free *out with gossip_table_free.
 gossip_status gossip_bans_get(gossip_node node, gossip_table **out);
+
+// Removes a member that is dead or has left, with its entries, before departed_grace is over.
+//
+// Affects only this node, which reports GOSSIP_EVENT_MEMBER_REMOVED. A member that was only cut
+// off can return. Does nothing if this node has no member with this id.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT (the member is present), GOSSIP_ERR_OBSERVER.
+gossip_status gossip_forget(gossip_node node, const char *member, char *errbuf, size_t errbuf_len);
 
 // Sets one of this host's statistics: a name (it ends at its NUL, 1 to 255 bytes) and a number.
 //
@@ -1437,7 +1458,7 @@ gossip_status gossip_wait_held(gossip_node node,
                                size_t errbuf_len);
 
 
-/* ---- tables: rows of up to two texts and a number ---- */
+/* ---- tables: rows of texts and a number ---- */
 
 // Returns the number of rows; 0 for NULL.
 size_t gossip_table_len(const gossip_table *table);

@@ -96,9 +96,9 @@ pub use config::{Config, Profile};
 pub use engine::Metric;
 pub use error::{Error, ErrorKind, Result};
 pub use model::event::Level;
-pub use model::{Holders, MemberStatus, NodeState, SealMode};
+pub use model::{Ban, BanOptions, Holders, MemberStatus, NodeState, SealMode};
 pub use runtime::api::{
-    Agreement, Ban, ChangeStream, Changes, Consensus, Entry, Event, EventKinds, Filter, Member,
-    Metrics, Node, Query, SetOptions, Subscription, Topology, Value, cluster_name, new_key,
+    Agreement, ChangeStream, Changes, Consensus, Entry, Event, EventKinds, Filter, Member, Metrics,
+    Node, Query, SetOptions, Subscription, Topology, Value, cluster_name, new_key,
 };
 pub use store::merge::Merge;

@@ -705,10 +705,11 @@ fn tables_of_a_node_have_what_its_json_has() {
     // SAFETY: see the top.
     unsafe {
         let mut table = null_mut();
-        ok(gossip_ban(node, c"x".as_ptr(), null_mut(), 0));
+        ok(gossip_ban_with(node, c"x".as_ptr(), null(), 3_600_000, null_mut(), 0));
         ok(gossip_bans_get(node, &mut table));
         let bans = rows(table);
         assert_eq!((bans.len(), bans[0].0.as_str()), (1, "x"));
+        assert!((1_800_000..=3_600_000).contains(&bans[0].2), "{bans:?}");
         ok(gossip_offsets_get(node, &mut table));
         assert_eq!(rows(table), [], "there is no other member");
         ok(gossip_metrics_get(node, &mut table));

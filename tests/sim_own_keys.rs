@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::error::Status;
-use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::model::keys::key;
+use cluster_gossip::model::{BanOptions, MemberStatus};
 use cluster_gossip::store::SetRequest;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::proto::cluster_gossip::Bans;
-use gossip_sim::run::{MS, SECOND, all_hold, at_rest, seeds, status};
+use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, seeds, status};
 use gossip_sim::world::{Latency, Network, Start, World};
 use prost::Message;
 
@@ -540,4 +540,88 @@ fn members_joining_together_spread_topology_updates() {
         .max();
     println!("{most:?} of 100 within 100 ms");
     assert!(most < Some(40), "{most:?} of 100 within 100 ms");
+}
+
+/// Lets m1 ban m2 for a while.
+fn ban_for(world: &mut World, duration: Duration) {
+    let options = BanOptions::new().reason("disk full").duration(duration);
+    world.call(1, |engine, now| engine.ban_with(now, "m2", options)).unwrap();
+}
+
+/// The end is the same at heirs, at a newcomer, at an observer and at the banned member.
+#[test]
+fn ban_with_duration_ends_in_time_without_its_author() {
+    for seed in seeds(6) {
+        let mut world = at_rest(seed, Network::default(), 6);
+        let states = subscribe(&world, 2, kind::NODE_STATE);
+        ban_for(&mut world, 60 * SECOND);
+        world.run(SECOND);
+        world.kill(1);
+        world.run(20 * SECOND);
+        world.call(0, |engine, now| engine.forget(now, "m1")).unwrap();
+        let late = world.start("late", &[0], |_| ());
+        let observer = world.start("observer", &[0], |s| s.observer = true);
+        let nodes = [0, 2, 3, 4, 5, late, observer];
+        world.run(38_900 * MS);
+        for node in nodes {
+            assert_eq!(status(&world, node, "m2"), Some(MemberStatus::Banned), "seed {seed}");
+            assert_eq!(world.nodes[node].engine.bans()[0].reason, "disk full", "seed {seed}");
+        }
+        let why = texts_of(&world, &states).pop().unwrap();
+        assert!(why.ends_with("has banned this node for 60s: disk full"), "{why}");
+        world.run(200 * MS);
+        for node in nodes {
+            assert_eq!(status(&world, node, "m2"), Some(MemberStatus::Alive), "seed {seed}");
+        }
+        assert!(world.set(2, "k", b"v", None).is_some(), "seed {seed}");
+    }
+}
+
+/// Takes the texts of all waiting events.
+fn texts_of(world: &World, queue: &Queue) -> Vec<String> {
+    let events = queue.take(0, Some(Duration::ZERO), &|| world.now).unwrap_or_default();
+    events.iter().filter_map(|event| Some(event.text.as_ref()?.to_string())).collect()
+}
+
+#[test]
+fn later_ban_replaces_duration_and_is_collected() {
+    let mut world = World::new(1, Network::default());
+    (world.base.departed_record, world.base.tombstone_grace) = (60 * SECOND, 60 * SECOND);
+    cluster(&mut world, 3);
+    converge(&mut world, 1, 20 * SECOND);
+    for _ in 0..2 {
+        ban_for(&mut world, SECOND);
+        world.call(1, |engine, now| engine.ban(now, "m2")).unwrap();
+        world.run(5 * SECOND);
+        assert!(all_hold(&world, "m2", MemberStatus::Banned));
+        ban_for(&mut world, SECOND);
+        until_all_hold(&mut world, 1, "m2", MemberStatus::Alive);
+    }
+    world.run(120 * SECOND);
+    assert_eq!(published(&world), 0);
+}
+
+#[test]
+fn forgotten_member_stays_away_until_it_returns() {
+    for seed in seeds(6) {
+        let mut world = at_rest(seed, Network::default(), 4);
+        world.invariants = true;
+        world.set(2, "k", b"v", None);
+        world.run(SECOND);
+        let forget = |world: &mut World| world.call(0, |engine, now| engine.forget(now, "m2"));
+        assert_eq!(forget(&mut world).unwrap_err().status(), Status::InvalidArgument);
+        world.partition(&[2]);
+        until_all_hold(&mut world, seed, "m2", MemberStatus::Dead);
+        let has_entry = |w: &World| w.nodes[0].store.get_of(w.now, "m2", "k", true).is_some();
+        assert!(has_entry(&world), "seed {seed}");
+        forget(&mut world).unwrap();
+        let before = world.traffic.datagrams;
+        world.run(10 * SECOND);
+        assert!(world.traffic.datagrams - before < 500, "seed {seed}: the others keep sending it");
+        assert!(!has_entry(&world) && status(&world, 0, "m2").is_none(), "seed {seed}");
+        assert_eq!(status(&world, 1, "m2"), Some(MemberStatus::Dead), "seed {seed}");
+        world.heal();
+        converge(&mut world, seed, 60 * SECOND);
+        assert!(has_entry(&world) && world.violations.is_empty(), "seed {seed}");
+    }
 }

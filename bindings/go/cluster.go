@@ -4,7 +4,9 @@ package clustergossip
 
 import (
 	"encoding/json"
+	"math"
 	"runtime"
+	"time"
 )
 
 const (
@@ -18,6 +20,18 @@ type Ban struct {
 	Member string `json:"id"`
 	// By is the id of the member that set the ban, or "cluster:heartbeat" for a missing heartbeat.
 	By string `json:"by"`
+	// Reason is why the ban was set; empty if its author gave none.
+	Reason string `json:"reason"`
+	// Left is the time until the ban ends; 0 if it has no duration.
+	Left time.Duration `json:"left"`
+}
+
+// BanOptions are the options of [Node.BanWith].
+type BanOptions struct {
+	// Reason is a text that all members can read: at most 255 bytes without control characters.
+	Reason string
+	// Duration ends the ban after this time, also if its author is gone by then; 0 for no limit.
+	Duration time.Duration
 }
 
 // Ban bans a member id from the cluster, until a member lifts the ban.
@@ -25,13 +39,25 @@ type Ban struct {
 // The ban applies to all lives of the id, at every member that learns of it, and outlives the
 // member that set it. The banned member's entries are hidden ([Departed] shows them), and its Set
 // fails with ErrBanned. A ban stops faulty members, not hostile ones, because every member can lift
-// it. Ban does nothing if this node has banned the id before.
+// it. It replaces this node's earlier ban of the id.
 //
 // It fails with ErrInvalidArgument (no member id, or this node's own), ErrLimit, ErrLeft or
 // ErrFailed.
 func (n *Node) Ban(member string) error {
+	return n.BanWith(member, BanOptions{})
+}
+
+// BanWith is [Node.Ban] with a reason or a duration.
+func (n *Node) BanWith(member string, options BanOptions) error {
 	defer runtime.KeepAlive(n)
-	return n.id.ban(member)
+	if options.Duration < 0 {
+		return newError(ErrInvalidArgument, "a ban cannot last "+options.Duration.String())
+	}
+	ms := options.Duration.Milliseconds()
+	if options.Duration%time.Millisecond > 0 {
+		ms++ // Rounded up, because 0 stands for no limit.
+	}
+	return n.id.ban(member, options.Reason, ms)
 }
 
 // Unban lifts all bans of a member id, whichever member set them. It does nothing if the id is not
@@ -48,9 +74,25 @@ func (n *Node) Bans() ([]Ban, error) {
 	if err != nil {
 		return nil, err
 	}
-	var bans []Ban
-	err = json.Unmarshal(text, &bans)
+	var rows []struct {
+		Ban
+		LeftMS time.Duration `json:"left_ms"`
+	}
+	err = json.Unmarshal(text, &rows)
+	bans := make([]Ban, len(rows))
+	for i, row := range rows {
+		bans[i] = row.Ban
+		bans[i].Left = min(row.LeftMS, math.MaxInt64/time.Millisecond) * time.Millisecond
+	}
 	return bans, err
+}
+
+// Forget removes a member that is dead or has left, with its entries, before departed_grace (a
+// setting) is over. It affects only this node, and the member can return. It does nothing for an
+// unknown id, and fails with ErrInvalidArgument if the member is present.
+func (n *Node) Forget(member string) error {
+	defer runtime.KeepAlive(n)
+	return n.id.forget(member)
 }
 
 // SetStatistic sets one of this host's statistics. All members can read them with

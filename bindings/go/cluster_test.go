@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
@@ -96,6 +97,16 @@ func TestBanHidesAMemberUntilAnybodyLiftsIt(t *testing.T) {
 		t.Error("the entry does not come back")
 	}
 	told(cg.KindMemberUnbanned)
+}
+
+func TestBanHasReasonAndTimeLeft(t *testing.T) {
+	node := open(t, cg.Config{})
+	must(t, node.BanWith("x", cg.BanOptions{Reason: "disk full", Duration: time.Hour}))
+	ban := bansOf(t, node)[0]
+	if ban.Reason != "disk full" || ban.Left < time.Hour/2 || ban.Left > time.Hour {
+		t.Errorf("the ban: %+v", ban)
+	}
+	fails(t, "negative", node.BanWith("x", cg.BanOptions{Duration: -1}), cg.ErrInvalidArgument)
 }
 
 func TestMisuseOfBansAndStatistics(t *testing.T) {

@@ -65,9 +65,20 @@ func (n nodeID) named(what, text string,
 	return buf.check(call(cText, &buf[0]))
 }
 
-func (n nodeID) ban(member string) error {
+func (n nodeID) ban(member, reason string, durationMS int64) error {
+	why, err := cText("the reason", reason)
+	if err != nil {
+		return err
+	}
+	defer C.free(unsafe.Pointer(why))
 	return n.named("the member's id", member, func(id, buf *C.char) C.gossip_status {
-		return C.gossip_ban(n.c(), id, buf, C.GOSSIP_ERRBUF)
+		return C.gossip_ban_with(n.c(), id, why, C.int64_t(durationMS), buf, C.GOSSIP_ERRBUF)
+	})
+}
+
+func (n nodeID) forget(member string) error {
+	return n.named("the member's id", member, func(id, buf *C.char) C.gossip_status {
+		return C.gossip_forget(n.c(), id, buf, C.GOSSIP_ERRBUF)
 	})
 }
 

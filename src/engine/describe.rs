@@ -6,7 +6,7 @@ use std::fmt::Write;
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
 use crate::engine::{Engine, Metric};
-use crate::model::LifeId;
+use crate::model::{Ban, LifeId};
 use crate::time::Time;
 
 /// Number of members on the page.
@@ -216,8 +216,8 @@ impl Engine {
         self.cx.members.iter().map(held).collect()
     }
 
-    /// Bans in force: the banned member id, and the id of the member that set the ban.
-    pub fn bans(&self) -> Vec<(String, String)> {
+    /// Bans in force.
+    pub fn bans(&self) -> Vec<Ban> {
         self.bans.list(&self.cx)
     }
 
@@ -236,8 +236,10 @@ impl Engine {
     /// [`Engine::bans`] as JSON: a list of objects with both ids.
     #[cfg(feature = "internals")]
     pub fn bans_json(&self) -> String {
-        let bans =
-            self.bans().into_iter().map(|(id, by)| serde_json::json!({ "id": id, "by": by }));
+        let bans = self
+            .bans()
+            .into_iter()
+            .map(|ban| serde_json::json!({ "id": ban.member, "by": ban.by }));
         serde_json::Value::Array(bans.collect()).to_string()
     }
 

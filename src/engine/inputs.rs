@@ -96,6 +96,7 @@ impl Engine {
             Timer::TopologySettled => self.topology.on_settled(cx),
             Timer::TopologyPublish => self.topology.on_publish(cx),
             Timer::Heartbeat => self.heartbeat.on_timeout(cx),
+            Timer::BanEnd => self.bans.on_changed(cx),
             Timer::Content => self.sync.on_content_timeout(cx),
             Timer::Repair => self.sync.on_repair_timeout(cx),
             Timer::Backlog => pieces::on_timeout(cx),

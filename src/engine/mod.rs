@@ -76,7 +76,7 @@ pub use crate::collections::hash::fix_seed;
 use crate::config::settings::Settings;
 use crate::error::{Result, Status};
 use crate::model::event::kind;
-use crate::model::{Cause, Contact, Family, LifeId, MemberStatus, NodeState};
+use crate::model::{BanOptions, Cause, Contact, Family, LifeId, MemberStatus, NodeState};
 use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::Record;
@@ -92,7 +92,7 @@ use members::claim::ClaimSource;
 use members::claim::{Claim, shared_tags};
 use members::following::Following;
 use membership::merge::MergeOutcome;
-use membership::{merge, pieces, proofs, update};
+use membership::{merge, pieces, proofs, removal, update};
 pub use metrics::{Counters, Metric, Times};
 use outbox::Outbox;
 use own_numbers::OwnNumbers;
@@ -381,12 +381,20 @@ impl Engine {
     /// `InvalidArgument`: not a member id, or this node's own. `Limit`: this node publishes the
     /// maximum number of bans. All errors of `set`.
     pub fn ban(&mut self, now: Time, id: &str) -> Result<()> {
+        self.ban_with(now, id, BanOptions::new())
+    }
+
+    /// Bans a member id with a reason or a duration.
+    ///
+    /// # Errors
+    /// Those of [`Engine::ban`]. `InvalidArgument`: an option is out of range.
+    pub fn ban_with(&mut self, now: Time, id: &str, options: BanOptions) -> Result<()> {
         if self.observes() {
             return Err(Status::Observer.into());
         }
         self.begin(now);
         housekeeping::expire(&mut self.cx);
-        let result = self.bans.ban(&mut self.cx, id);
+        let result = self.bans.ban(&mut self.cx, id, options);
         self.finish();
         result
     }
@@ -403,6 +411,20 @@ impl Engine {
         self.begin(now);
         housekeeping::expire(&mut self.cx);
         let result = self.bans.unban(&mut self.cx, id);
+        self.finish();
+        result
+    }
+
+    /// Removes a departed member at this node before its `departed_grace` is over.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: the member is present. `Observer`.
+    pub fn forget(&mut self, now: Time, id: &str) -> Result<()> {
+        if self.observes() {
+            return Err(Status::Observer.into());
+        }
+        self.begin(now);
+        let result = removal::end_grace_of(&mut self.cx, id);
         self.finish();
         result
     }

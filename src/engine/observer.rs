@@ -24,7 +24,7 @@ pub(super) fn is_timer_of_observer(timer: Timer) -> bool {
     use Timer::*;
     matches!(
         timer,
-        Expiry | Gap | Repair | Backlog | TopologySettled | Seeds | Observe | Housekeeping
+        Expiry | Gap | Repair | Backlog | TopologySettled | BanEnd | Seeds | Observe | Housekeeping
     )
 }
 

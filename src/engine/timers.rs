@@ -32,6 +32,7 @@ timers! {
     TopologySettled: "Membership has not changed for a while.",
     TopologyPublish: "The topology is published.",
     Heartbeat: "The heartbeat is published.",
+    BanEnd: "The duration of a ban is over.",
     Content: "Contents are compared with a peer.",
     Repair: "Entries that differ are requested again.",
     Backlog: "A large log is changed by another piece.",

@@ -1,6 +1,7 @@
 //! cluster: bans, and the host's statistics
 
 use std::ffi::{c_char, c_void};
+use std::time::Duration;
 
 use prost::Message;
 
@@ -10,9 +11,10 @@ use super::types::{gossip_bytes, gossip_node, gossip_status, gossip_table};
 use crate::error::{Error, Status};
 use crate::ffi::support::guard::{guard_bytes, guard_err};
 use crate::ffi::support::handle;
-use crate::ffi::support::input::{SHORT_TEXT_MAX, bytes, text};
+use crate::ffi::support::input::{SHORT_TEXT_MAX, bytes, invalid, text};
 use crate::ffi::support::json;
 use crate::ffi::support::row::Row;
+use crate::model::{Ban, BanOptions};
 use crate::wire::proto::cluster::MemberHeartbeat;
 
 /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
@@ -21,7 +23,7 @@ use crate::wire::proto::cluster::MemberHeartbeat;
 /// member that set it. The banned member's entries are hidden (GOSSIP_GET_DEPARTED shows them) and
 /// its status is GOSSIP_MEMBER_BANNED. The member itself is in GOSSIP_STATE_BANNED, where
 /// gossip_set fails with GOSSIP_ERR_BANNED. A ban stops faulty members, not hostile ones, because
-/// every member of the cluster can lift it. Does nothing if this node has banned the id before.
+/// every member of the cluster can lift it. Replaces this node's earlier ban of the id.
 ///
 /// GOSSIP_ERR_INVALID_ARGUMENT (no member id, or this node's own), GOSSIP_ERR_LIMIT (this node has
 /// set some thousand bans), GOSSIP_ERR_LEFT, GOSSIP_ERR_OBSERVER, GOSSIP_ERR_FAILED.
@@ -37,6 +39,37 @@ pub unsafe extern "C" fn gossip_ban(
     unsafe {
         guard_err(errbuf, errbuf_len, || {
             handle::get::<NodeObject>(node.id)?.node.ban(text("member", member, SHORT_TEXT_MAX)?)
+        })
+    }
+}
+
+/// Bans a member id like gossip_ban, with a reason and a duration.
+///
+/// All members can read the reason (may be NULL): at most 255 bytes without control characters. The
+/// ban ends after duration_ms, also if this node is gone by then; 0 stands for no limit.
+///
+/// The errors of gossip_ban.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_ban_with(
+    node: gossip_node,
+    member: *const c_char,
+    reason: *const c_char,
+    duration_ms: i64,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes texts with a NUL, and an errbuf with room for errbuf_len bytes, or
+    // NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let node = handle::get::<NodeObject>(node.id)?;
+            let reason =
+                if reason.is_null() { "" } else { text("reason", reason, SHORT_TEXT_MAX)? };
+            let ms = u64::try_from(duration_ms)
+                .map_err(|_| invalid(format!("a ban cannot last {duration_ms} ms")))?;
+            let duration = (ms > 0).then(|| Duration::from_millis(ms));
+            let options = BanOptions { reason: reason.to_owned(), duration };
+            node.node.ban_with(text("member", member, SHORT_TEXT_MAX)?, options)
         })
     }
 }
@@ -68,7 +101,7 @@ pub unsafe extern "C" fn gossip_unban(
 /// gossip_bytes_free.
 ///
 /// "by" is the id of the member that set the ban, or "cluster:heartbeat" for a missing heartbeat
-/// (heartbeat_expiration).
+/// (heartbeat_expiration). A ban with a reason has "reason", and one with a duration "left_ms".
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_bans(
     node: gossip_node,
@@ -77,8 +110,8 @@ pub unsafe extern "C" fn gossip_bans(
     guard_bytes(out, || Ok(json::bans(&handle::get::<NodeObject>(node.id)?.node.bans()?)))
 }
 
-/// Reads the bans in force as a table: the id of the banned member, and what gossip_bans calls
-/// "by". Free *out with gossip_table_free.
+/// Reads the bans in force as a table. The texts are "id", "by" and "reason" of gossip_bans, and
+/// the number is "left_ms", or 0. Free *out with gossip_table_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_bans_get(
     node: gossip_node,
@@ -86,8 +119,34 @@ pub unsafe extern "C" fn gossip_bans_get(
 ) -> gossip_status {
     guard_table(out, || {
         let bans = handle::get::<NodeObject>(node.id)?.node.bans()?;
-        Ok(bans.iter().map(|ban| Row::new([&ban.member, &ban.by], 0)).collect())
+        let row = |ban: &Ban| {
+            let left_ms = ban.left.map_or(0, |left| left.as_millis() as i64);
+            Row::new([&ban.member, &ban.by, &ban.reason], left_ms)
+        };
+        Ok(bans.iter().map(row).collect())
     })
+}
+
+/// Removes a member that is dead or has left, with its entries, before departed_grace is over.
+///
+/// Affects only this node, which reports GOSSIP_EVENT_MEMBER_REMOVED. A member that was only cut
+/// off can return. Does nothing if this node has no member with this id.
+///
+/// GOSSIP_ERR_INVALID_ARGUMENT (the member is present), GOSSIP_ERR_OBSERVER.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_forget(
+    node: gossip_node,
+    member: *const c_char,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a text with a NUL, and an errbuf with room for errbuf_len bytes, or
+    // NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            handle::get::<NodeObject>(node.id)?.node.forget(text("member", member, SHORT_TEXT_MAX)?)
+        })
+    }
 }
 
 /// Sets one of this host's statistics: a name (it ends at its NUL, 1 to 255 bytes) and a number.

@@ -1,4 +1,4 @@
-//! tables: rows of up to two texts and a number
+//! tables: rows of texts and a number
 
 use std::ffi::c_char;
 

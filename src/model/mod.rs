@@ -3,6 +3,7 @@
 //! Plain values and their arithmetic. May use `error` and `time`. Nothing here locks, waits or does
 //! I/O.
 
+mod ban;
 mod claim_rank;
 mod contact;
 pub mod event;
@@ -17,6 +18,7 @@ mod ring_range;
 mod sealing;
 mod status;
 
+pub use ban::{Ban, BanOptions};
 pub use claim_rank::{ClaimRank, claim_rank};
 pub use contact::{Contact, NAME_MAX, TAGS_MAX, Tags, ZONE_TAG};
 pub use family::{Family, plain};

@@ -84,6 +84,8 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_subscribe, OUT_ID(gossip_sub, gossip_subscribe(it, GOSSIP_EVENTS_ALL, NULL, NULL, 0,  \
                                                             0, never_called, NULL, NULL, &out)))   \
     X(gossip_ban, return gossip_ban(it, "someone else", NULL, 0))                                  \
+    X(gossip_ban_with, return gossip_ban_with(it, "someone else", "why", 1, NULL, 0))              \
+    X(gossip_forget, return gossip_forget(it, "someone else", NULL, 0))                            \
     X(gossip_unban, return gossip_unban(it, "someone else", NULL, 0))                              \
     X(gossip_bans, OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_bans(it, &out)))            \
     X(gossip_statistic_set, return gossip_statistic_set(it, "n", 1, NULL, 0))                      \

@@ -52,6 +52,9 @@ TEST(null_where_none_may_be_is_an_invalid_argument) {
     const gossip_node node = open_node("c-cluster", "own", NULL);
     CHECK_STILL();
     CHECK_STATUS(gossip_ban(node, NULL, NULL, 0), bad);
+    CHECK_STATUS(gossip_ban_with(node, NULL, NULL, 0, NULL, 0), bad);
+    CHECK_STATUS(gossip_ban_with(node, "x", NULL, -1, NULL, 0), bad);
+    CHECK_STATUS(gossip_forget(node, NULL, NULL, 0), bad);
     CHECK_STATUS(gossip_unban(node, NULL, NULL, 0), bad);
     CHECK_STATUS(gossip_bans(node, NULL), bad);
     CHECK_STATUS(gossip_statistic_set(node, NULL, 1, NULL, 0), bad);

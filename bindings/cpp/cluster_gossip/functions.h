@@ -45,9 +45,11 @@
     X(gossip_metrics) \
     X(gossip_metrics_get) \
     X(gossip_ban) \
+    X(gossip_ban_with) \
     X(gossip_unban) \
     X(gossip_bans) \
     X(gossip_bans_get) \
+    X(gossip_forget) \
     X(gossip_statistic_set) \
     X(gossip_statistic_delete) \
     X(gossip_statistics_read) \

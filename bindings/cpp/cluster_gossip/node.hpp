@@ -180,10 +180,20 @@ public:
 
     /// Bans a member id from the cluster, until a member lifts the ban. The ban applies to all
     /// lives of the id: its entries are hidden, and it cannot set any (GOSSIP_ERR_BANNED). A ban
-    /// stops faulty members, not hostile ones. Does nothing if this node has banned the id before.
-    result<void> try_ban(std::string_view member) {
+    /// stops faulty members, not hostile ones. Replaces this node's earlier ban of the id.
+    ///
+    /// All members can read the reason: at most 255 bytes without control characters. A ban with a
+    /// duration ends by itself.
+    result<void> try_ban(std::string_view member, std::string_view reason = {},
+                         time_to_live duration = {}) {
+        const auto why = detail::without_nul(reason, "the reason");
+        if (!why) return why.error();
+        const std::int64_t ms = duration.limit().count();
+        if (ms <= 0 && !duration.is_unlimited())
+            return error(GOSSIP_ERR_INVALID_ARGUMENT,
+                         "a ban cannot last " + std::to_string(ms) + " ms");
         return named_call(member, "the member's id", [&](auto id, auto message, auto size) {
-            return gossip_ban(id_.get(), id, message, size);
+            return gossip_ban_with(id_.get(), id, why->c_str(), ms, message, size);
         });
     }
     /// Lifts all bans of a member id, whichever member set them. Does nothing if there is none.
@@ -193,9 +203,16 @@ public:
         });
     }
     /// Reads the bans in force as JSON: a list of objects with "id" and "by", the member that set
-    /// the ban.
+    /// the ban. A ban with a reason has "reason", and one with a duration "left_ms".
     result<std::string> try_bans() const {
         return text_of([&](auto out) { return gossip_bans(id_.get(), out); });
+    }
+    /// Removes a member that is dead or has left, before departed_grace is over. Affects only this
+    /// node, and the member can return. Does nothing for an unknown id.
+    result<void> try_forget(std::string_view member) {
+        return named_call(member, "the member's id", [&](auto id, auto message, auto size) {
+            return gossip_forget(id_.get(), id, message, size);
+        });
     }
     /// Sets one of this host's statistics: a name of 1 to 255 bytes, and a number. At most 1,024
     /// names. All members can read it with heartbeats(). Changes are published at most once in each
@@ -282,9 +299,12 @@ public:
     std::string id() const { return try_id().value(); }
     std::string name() const { return try_name().value(); }
     std::string address() const { return try_address().value(); }
-    void ban(std::string_view member) { try_ban(member).value(); }
+    void ban(std::string_view member, std::string_view reason = {}, time_to_live duration = {}) {
+        try_ban(member, reason, duration).value();
+    }
     void unban(std::string_view member) { try_unban(member).value(); }
     std::string bans() const { return try_bans().value(); }
+    void forget(std::string_view member) { try_forget(member).value(); }
     void set_statistic(std::string_view name, std::int64_t number) {
         try_set_statistic(name, number).value();
     }

@@ -14,18 +14,23 @@ namespace ClusterGossip
         /// The ban applies to all lives of the id, at every member that learns of it, and outlives
         /// the member that set it. The banned member's entries are hidden, and it cannot set
         /// entries (<see cref="GossipStatus.Banned"/>). A ban stops faulty members, not hostile
-        /// ones.
+        /// ones. It replaces this node's earlier ban of the id.
         /// </remarks>
         /// <param name="member">The member's id.</param>
+        /// <param name="reason">
+        /// A text that all members can read: at most 255 bytes without control characters.
+        /// </param>
+        /// <param name="ttl">Time after which the ban ends by itself; null for no limit.</param>
         /// <exception cref="GossipException">
         /// The id is not valid, or is this node's own: <see cref="GossipStatus.InvalidArgument"/>.
         /// </exception>
-        public unsafe void Ban(string member)
+        public unsafe void Ban(string member, string reason = "", TimeSpan? ttl = null)
         {
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* m = Named("member", "the member's id", member), e = error)
+            byte[] error = Scratch.Current.Error, why = Named("reason", "the reason", reason);
+            fixed (byte* m = Named("member", "the member's id", member), r = why, e = error)
             {
-                int status = Native.gossip_ban(handle.Id, m, e, (UIntPtr)(uint)error.Length);
+                int status = Native.gossip_ban_with(handle.Id, m, r, TtlMs(ttl), e,
+                    (UIntPtr)(uint)error.Length);
                 GC.KeepAlive(this);
                 CheckWithWords(status);
             }
@@ -56,7 +61,25 @@ namespace ClusterGossip
         {
             IntPtr table;
             Check(Native.gossip_bans_get(handle.Id, &table));
-            return Row.Read(table).Select(row => new Ban(row.First, row.Second)).ToList();
+            return Row.Read(table)
+                .Select(row => new Ban(row.First, row.Second, row.Third, row.Number)).ToList();
+        }
+
+        /// <summary>
+        /// Removes a member that is dead or has left, before <c>departed_grace</c> is over. Affects
+        /// only this node, and the member can return. Does nothing for an unknown id.
+        /// </summary>
+        /// <param name="member">The member's id.</param>
+        /// <exception cref="GossipException">The member is present.</exception>
+        public unsafe void Forget(string member)
+        {
+            byte[] error = Scratch.Current.Error;
+            fixed (byte* m = Named("member", "the member's id", member), e = error)
+            {
+                int status = Native.gossip_forget(handle.Id, m, e, (UIntPtr)(uint)error.Length);
+                GC.KeepAlive(this);
+                CheckWithWords(status);
+            }
         }
 
         /// <summary>

@@ -213,3 +213,11 @@ def test_malformed_heartbeat_is_none(node: Node) -> None:
     assert _heartbeat.read(node._library, b"\x0a\x08\x0a\x06\x0a\x01a\x10\xac\x02") == {"a": 300}
     assert _heartbeat.read(node._library, b"") == {}
     assert _heartbeat.read(node._library, b"\x0a") is None
+
+
+def test_ban_has_reason_and_time_left(node):
+    node.ban("x", "disk full", 3600)
+    [ban] = node.bans()
+    assert ban.reason == "disk full" and 1800 < ban.left <= 3600
+    with pytest.raises(ValueError, match="duration of a ban"):
+        node.ban("x", duration=0)

@@ -13,7 +13,7 @@ use crate::engine::members::claim::Claim;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
 use crate::engine::membership::{pieces, update};
-use crate::error::Status;
+use crate::error::{Error, Result, Status, shown};
 use crate::model::event::kind;
 use crate::model::keys::key;
 use crate::model::{Cause, LifeId, MemberStatus};
@@ -174,6 +174,17 @@ pub(crate) fn make_room(cx: &mut Context) -> bool {
     let Some((_, first)) = gone.map(|(life, m)| (m.claim.since, life)).min() else { return false };
     end_grace(cx, |m| m.claim.life.nonce == first);
     true
+}
+
+/// Removes a departed member for the host. Does nothing if its state is not here.
+pub(crate) fn end_grace_of(cx: &mut Context, id: &str) -> Result<()> {
+    let Some(life) = latest_life(cx, id) else { return Ok(()) };
+    if cx.members.get(life).is_some_and(|m| m.is_present()) {
+        let text = format!("member {} is not dead and has not left; a ban hides it", shown(id));
+        return Err(Error::new(Status::InvalidArgument, text));
+    }
+    end_grace(cx, |m| m.claim.life.nonce == life);
+    Ok(())
 }
 
 /// Removes the departed members that satisfy `ends`.

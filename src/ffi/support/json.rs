@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use crate::runtime::api::report::{Ban, Metrics};
+use crate::model::Ban;
+use crate::runtime::api::report::Metrics;
 use crate::wire::proto::gossip::GossipState;
 use crate::wire::proto::gossip::gossip_state::GossipMemberState;
 
@@ -15,9 +16,19 @@ pub(crate) fn metrics(metrics: &Metrics) -> String {
     Value::Object(all).to_string()
 }
 
-/// A list of objects with the banned id and who has banned it.
+/// A list of objects with the banned id and who has banned it; reason and time left if any.
 pub(crate) fn bans(bans: &[Ban]) -> String {
-    bans.iter().map(|ban| json!({ "id": ban.member, "by": ban.by })).collect::<Value>().to_string()
+    let object = |ban: &Ban| {
+        let mut object = json!({ "id": ban.member, "by": ban.by });
+        if let Some(left) = ban.left {
+            object["left_ms"] = (left.as_millis() as u64).into();
+        }
+        if !ban.reason.is_empty() {
+            object["reason"] = ban.reason.as_str().into();
+        }
+        object
+    };
+    bans.iter().map(object).collect::<Value>().to_string()
 }
 
 /// Member id to owner id to sequence number.

@@ -37,7 +37,7 @@ pub use member::Member;
 pub use name::cluster_name;
 pub use node::{Node, SetOptions};
 pub use query::Query;
-pub use report::{Ban, Metrics};
+pub use report::Metrics;
 pub use subscription::Subscription;
 pub use topology::Topology;
 pub use value::Value;

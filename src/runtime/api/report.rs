@@ -10,25 +10,6 @@ use crate::model::{MemberStatus, NodeState};
 use crate::runtime::api::prometheus;
 use crate::runtime::task::node_core::Shared;
 
-/// A ban in force.
-///
-/// ```
-/// # use cluster_gossip::{Config, Node};
-/// # let node = Node::open(&Config::new().bind("127.0.0.1:0"))?;
-/// node.ban("worker-7")?;
-/// assert_eq!(node.bans()?[0].member, "worker-7");
-/// # Ok::<(), cluster_gossip::Error>(())
-/// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Ban {
-    /// Id of the banned member.
-    pub member: String,
-    /// Id of the member that has set the ban, or `cluster:heartbeat` if a missing heartbeat has
-    /// caused it.
-    pub by: String,
-}
-
 /// Counters and gauges of a node. `Display` writes the text format of Prometheus.
 ///
 /// ```

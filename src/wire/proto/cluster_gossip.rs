@@ -29,4 +29,10 @@ pub struct Ban {
     /// Milliseconds since the ban was lifted, at the time of publishing. 0 while it stands.
     #[prost(uint64, tag = "6")]
     pub age_ms: u64,
+    /// Why the ban was set, for people: at most 255 bytes without control characters.
+    #[prost(string, tag = "7")]
+    pub reason: ::prost::alloc::string::String,
+    /// Milliseconds until the ban counts as lifted, at the time of publishing. 0: no limit.
+    #[prost(uint64, tag = "8")]
+    pub left_ms: u64,
 }

@@ -341,6 +341,12 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_ban(
             ulong node, byte* member, byte* errbuf, UIntPtr errbufLen);
 
+        /// <summary>Bans a member id like gossip_ban, with a reason and a duration.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_ban_with(
+            ulong node, byte* member, byte* reason, long durationMs, byte* errbuf, UIntPtr
+            errbufLen);
+
         /// <summary>Lifts all bans of a member id, whichever member set them.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_unban(
@@ -352,12 +358,17 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_bans(ulong node, IntPtr* @out);
 
-        /// <summary>
-        /// Reads the bans in force as a table: the id of the banned member, and what gossip_bans
-        /// calls "by".
-        /// </summary>
+        /// <summary>Reads the bans in force as a table.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_bans_get(ulong node, IntPtr* @out);
+
+        /// <summary>
+        /// Removes a member that is dead or has left, with its entries, before departed_grace is
+        /// over.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_forget(
+            ulong node, byte* member, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>
         /// Sets one of this host's statistics: a name (it ends at its NUL, 1 to 255 bytes) and a

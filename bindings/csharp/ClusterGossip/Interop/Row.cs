@@ -8,12 +8,14 @@ namespace ClusterGossip.Interop
     {
         internal readonly string First;
         internal readonly string Second;
+        internal readonly string Third;
         internal readonly long Number;
 
-        private Row(string first, string second, long number)
+        private Row(string first, string second, string third, long number)
         {
             First = first;
             Second = second;
+            Third = third;
             Number = number;
         }
 
@@ -26,7 +28,7 @@ namespace ClusterGossip.Interop
                 List<Row> rows = new List<Row>((int)count);
                 for (uint row = 0; row < count; row++)
                 {
-                    rows.Add(new Row(Text(table, row, 0), Text(table, row, 1),
+                    rows.Add(new Row(Text(table, row, 0), Text(table, row, 1), Text(table, row, 2),
                         Native.gossip_table_number(table, (UIntPtr)row)));
                 }
                 return rows;
@@ -41,7 +43,7 @@ namespace ClusterGossip.Interop
         {
             UIntPtr length;
             byte* text = Native.gossip_table_text(table, (UIntPtr)row, (UIntPtr)column, &length);
-            return Utf8.String(text, checked((int)(ulong)length));
+            return text == null ? "" : Utf8.String(text, checked((int)(ulong)length));
         }
     }
 }

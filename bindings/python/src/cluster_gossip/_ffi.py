@@ -108,13 +108,16 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_metrics_get": (c_int32, (c_uint64, POINTER(c_void_p))),
     # Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
     "gossip_ban": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
+    # Bans a member id like gossip_ban, with a reason and a duration.
+    "gossip_ban_with": (c_int32, (c_uint64, c_char_p, c_char_p, c_int64, c_void_p, c_size_t)),
     # Lifts all bans of a member id, whichever member set them.
     "gossip_unban": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
     # Reads the bans in force as JSON: a list of objects with "id" and "by".
     "gossip_bans": (c_int32, (c_uint64, POINTER(c_void_p))),
-    # Reads the bans in force as a table: the id of the banned member, and what gossip_bans calls
-    # "by".
+    # Reads the bans in force as a table.
     "gossip_bans_get": (c_int32, (c_uint64, POINTER(c_void_p))),
+    # Removes a member that is dead or has left, with its entries, before departed_grace is over.
+    "gossip_forget": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
     # Sets one of this host's statistics: a name (it ends at its NUL, 1 to 255 bytes) and a number.
     "gossip_statistic_set": (c_int32, (c_uint64, c_char_p, c_int64, c_void_p, c_size_t)),
     # Deletes one of this host's statistics.

@@ -16,7 +16,7 @@ from ._open_node import COUNT_MAX
 from ._records import Ban, Member, Topology, Value
 from ._settings import c_text
 from ._state import State
-from ._times import Seconds, deadline, wait_seconds, wait_slice
+from ._times import Seconds, deadline, ttl_in_ms, wait_seconds, wait_slice
 from ._watch import Consensus, Holders, Part, consensus, held
 
 
@@ -233,15 +233,24 @@ class Members(State):
 
     # ---- bans, statistics
 
-    def ban(self, member: str) -> None:
-        """Bans a member id from the cluster, until a member lifts the ban.
+    def ban(self, member: str, reason: str = "", duration: Optional[Seconds] = None) -> None:
+        """Bans a member id from the cluster, for a duration or until a member lifts the ban.
 
         The ban applies to all lives of the id, at every member that learns of it, and outlives the
         member that set it. The banned member's entries are hidden, and its :meth:`set` raises
         :class:`BannedError`. A ban stops faulty members, not hostile ones, because every member can
         lift it.
+
+        All members can read the ``reason``: at most 255 bytes without control characters. The ban
+        replaces this node's earlier ban of the id.
         """
-        self._open_call(self._library.gossip_ban, self._id, c_text("the member's id", member))
+        self._open_call(
+            self._library.gossip_ban_with,
+            self._id,
+            c_text("the member's id", member),
+            c_text("the reason", reason),
+            0 if duration is None else ttl_in_ms(duration, "the duration of a ban"),
+        )
 
     def unban(self, member: str) -> None:
         """Lifts all bans of a member id. Does nothing if the id is not banned."""
@@ -250,7 +259,18 @@ class Members(State):
     def bans(self) -> List[Ban]:
         """Reads the bans in force, as this node knows them."""
         text = take_bytes(self._library, lambda out: self._library.gossip_bans(self._id, out))
-        return [Ban(ban["id"], ban["by"]) for ban in json.loads(text)]
+        return [
+            Ban(ban["id"], ban["by"], ban.get("reason", ""), ban.get("left_ms", 0) / 1000 or None)
+            for ban in json.loads(text)
+        ]
+
+    def forget(self, member: str) -> None:
+        """Removes a member that is dead or has left, before ``departed_grace`` is over.
+
+        Affects only this node, and the member can return. Does nothing for an unknown id. Raises
+        :class:`InvalidArgumentError` if the member is present.
+        """
+        self._open_call(self._library.gossip_forget, self._id, c_text("the member's id", member))
 
     def set_statistic(self, name: str, value: int) -> None:
         """Sets one of this host's statistics. All members can read them with :meth:`heartbeats`.

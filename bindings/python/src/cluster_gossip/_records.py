@@ -111,6 +111,10 @@ class Ban(NamedTuple):
     member: str
     #: Id of the member that set the ban, or ``"cluster:heartbeat"`` for a missing heartbeat.
     by: str
+    #: Why the ban was set; empty if its author gave no reason.
+    reason: str = ""
+    #: Seconds until the ban ends; None if it has no duration.
+    left: Optional[float] = None
 
 
 class Topology(NamedTuple):

@@ -50,9 +50,9 @@ def wait_slice(end: Optional[float]) -> int:
     return min(SLICE_MS, math.ceil(left * 1000)) if left > 0 else 0
 
 
-def ttl_in_ms(ttl: Seconds) -> int:
+def ttl_in_ms(ttl: Seconds, what: str = "a time to live") -> int:
     """Converts a time to live to whole milliseconds. Rounds up, because 0 means none."""
-    left = seconds("a time to live", ttl)
+    left = seconds(what, ttl)
     if not 0 < left < 1e15:
-        raise ValueError(f"a time to live is a positive number of seconds, not {ttl!r}")
+        raise ValueError(f"{what} is a positive number of seconds, not {ttl!r}")
     return math.ceil(left * 1000)

@@ -8,6 +8,9 @@
 //! A ban for an expired heartbeat has no member as its origin. Every member that notices the expiry
 //! writes the same register, which names that heartbeat. The ban ends with the next heartbeat, and
 //! no member needs to lift it.
+//!
+//! May call the table of members and the store. No frames, because bans are entries. Timer:
+//! `BanEnd`.
 
 mod registers;
 
@@ -20,15 +23,17 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::local;
 use crate::engine::membership::removal::{latest_life, record_time};
+use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::{Level, kind};
 use crate::model::keys::{RESERVED_VALUE, key};
-use crate::model::{LifeId, MemberId, NodeState};
+use crate::model::{Ban, BanOptions, LifeId, MemberId, NodeState};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::writer::SetRequest;
 use crate::time::Time;
 use registers::{
-    HEARTBEAT, Place, Rank, Register, Registers, decode, encode, evict_lifted, merge, size,
+    HEARTBEAT, Place, Rank, Register, Registers, decode, encode, evict_lifted, is_reason,
+    lift_ended, merge, size,
 };
 
 const TYPE_URL: &str = "type.googleapis.com/cluster_gossip.Bans";
@@ -76,6 +81,17 @@ fn check_id(id: &str) -> Result<()> {
     Err(Error::new(Status::InvalidArgument, message))
 }
 
+fn check_options(options: &BanOptions) -> Result<()> {
+    let message = if !is_reason(&options.reason) {
+        "the reason of a ban has at most 255 bytes, and no control characters"
+    } else if options.duration.is_some_and(|duration| duration.is_zero()) {
+        "the duration of a ban must be longer than 0; give none for no limit"
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(Status::InvalidArgument, message))
+}
+
 /// Generation of the known life of an id, and number of its last heartbeat.
 fn last_heartbeat(cx: &Context, id: &str) -> Option<(u64, u64)> {
     let life = latest_life(cx, id)?;
@@ -101,13 +117,12 @@ fn of_others(cx: &Context) -> impl Iterator<Item = (LifeId, Registers)> + '_ {
 }
 
 impl Bans {
-    /// Bans a member id in all of its lives, until a member lifts the ban.
-    ///
-    /// # Errors
-    /// `InvalidArgument`: not a member id, or this node's own. `Limit`: this node publishes the
-    /// maximum number of bans. All errors of `set`.
-    pub(crate) fn ban(&mut self, cx: &mut Context, id: &str) -> Result<()> {
+    /// Bans a member id in all of its lives. Replaces this node's earlier ban of the id.
+    pub(crate) fn ban(&mut self, cx: &mut Context, id: &str, options: BanOptions) -> Result<()> {
         check_id(id)?;
+        check_options(&options)?;
+        let until = options.duration.map_or(Time::NEVER, |duration| cx.now + duration);
+        let reason = options.reason;
         let life = &cx.members.local().claim.life;
         let (own_id, generation) = (life.id.as_str().to_owned(), life.generation);
         if id == own_id {
@@ -117,8 +132,11 @@ impl Bans {
             ));
         }
         let place = (id.to_owned(), own_id);
-        let rank = match self.all(cx).get(&place).map(|known| known.rank) {
-            Some(rank) if rank.generation == generation && !rank.lifted => return Ok(()),
+        let known = self.all(cx).remove(&place);
+        let is_same =
+            known.as_ref().is_some_and(|known| known.until == until && known.reason == reason);
+        let rank = match known.map(|known| known.rank) {
+            Some(rank) if rank.generation == generation && !rank.lifted && is_same => return Ok(()),
             Some(rank) if rank.generation >= generation => {
                 Rank { version: rank.version + 1, lifted: false, ..rank }
             }
@@ -126,7 +144,7 @@ impl Bans {
             _ => Rank { generation, version: 1, lifted: false },
         };
         let mut own = self.own.clone();
-        own.insert(place, Register { rank, since: cx.now });
+        own.insert(place, Register { rank, since: cx.now, until, reason });
         let bytes = size(&own, |register| !register.rank.lifted);
         if bytes > SET_BYTES_MAX {
             let text = format!(
@@ -152,10 +170,7 @@ impl Bans {
         {
             if is_in_force(cx, &place, rank) {
                 let version = if place.1 == HEARTBEAT { rank.version } else { rank.version + 1 };
-                own.insert(
-                    place,
-                    Register { rank: Rank { version, lifted: true, ..rank }, since: cx.now },
-                );
+                own.insert(place, Register::new(Rank { version, lifted: true, ..rank }, cx.now));
                 is_banned = true;
             }
         }
@@ -176,7 +191,7 @@ impl Bans {
             let rank = Rank { generation, version, lifted: false };
             let place = (id.clone(), HEARTBEAT.to_owned());
             if all.get(&place).is_none_or(|known| known.rank < rank) {
-                own.insert(place, Register { rank, since: cx.now });
+                own.insert(place, Register::new(rank, cx.now));
                 is_news = true;
             }
         }
@@ -185,22 +200,27 @@ impl Bans {
         }
     }
 
-    /// The bans in force: the banned member id, and the id of the member that set the ban, or the
-    /// key of the heartbeat. Ascending.
-    pub(crate) fn list(&self, cx: &Context) -> Vec<(String, String)> {
+    /// The bans in force, ordered by the banned id and the author.
+    pub(crate) fn list(&self, cx: &Context) -> Vec<Ban> {
         let all = self
             .all(cx)
             .into_iter()
             .filter(|(place, register)| is_in_force(cx, place, register.rank));
-        let by = |by: String| if by == HEARTBEAT { key::HEARTBEAT.to_owned() } else { by };
-        let mut bans: Vec<_> = all.map(|(place, _)| place).collect();
-        bans.sort();
-        bans.into_iter().map(|(id, origin)| (id, by(origin))).collect()
+        let mut bans: Vec<_> = all.collect();
+        bans.sort_by(|(a, _), (b, _)| a.cmp(b));
+        let ban = |((member, origin), register): (Place, Register)| Ban {
+            member,
+            by: if origin == HEARTBEAT { key::HEARTBEAT.to_owned() } else { origin },
+            left: register.left_ms(cx.now).map(Duration::from_millis),
+            reason: register.reason,
+        };
+        bans.into_iter().map(ban).collect()
     }
 
     /// Publishes this node's registers. On failure they stay as they were, because a ban must not
     /// count at this node alone.
     fn publish(&mut self, cx: &mut Context, mut own: Registers) -> Result<()> {
+        lift_ended(&mut own, cx.now);
         evict_lifted(&mut own, 2 * cx.members.len() + LIFTED_SPARE);
         if own.is_empty() {
             cx.store.delete_reserved(cx.now, key::BANNED)?;
@@ -221,12 +241,13 @@ impl Bans {
     fn all(&self, cx: &Context) -> Registers {
         let mut all = self.own.clone();
         let bequeathed = self.bequeathed.iter().flat_map(|(_, registers)| registers);
-        let bequeathed = bequeathed.map(|(place, register)| (place.clone(), *register));
+        let bequeathed = bequeathed.map(|(place, register)| (place.clone(), register.clone()));
         for (place, register) in
             of_others(cx).flat_map(|(_, registers)| registers).chain(bequeathed)
         {
             merge(&mut all, place, register);
         }
+        lift_ended(&mut all, cx.now);
         all
     }
 
@@ -268,7 +289,8 @@ impl Bans {
                 && !banned_elsewhere.contains(place);
             !is_old && later.get(place).is_none_or(|later| *later <= register.rank)
         });
-        if own.len() < self.own.len()
+        let has_ended = own.values().any(|register| register.until <= cx.now);
+        if (has_ended || own.len() < self.own.len())
             && let Err(error) = self.publish(cx, own)
         {
             cx.log(Level::Debug, || format!("bans are not pruned: {error}"));
@@ -340,18 +362,22 @@ impl Bans {
         }
     }
 
-    /// Computes the bans in force, after registers have changed or their publisher is gone.
+    /// Computes the bans in force, after registers have changed or ended, or their publisher is
+    /// gone.
     pub(crate) fn on_changed(&mut self, cx: &mut Context) {
         let mut next: HashMap<String, Hidden> = HashMap::default();
         self.has_heartbeats = false;
+        let mut first_end = Time::NEVER;
         for (place, register) in self.all(cx) {
             if is_in_force(cx, &place, register.rank) {
                 let (id, origin) = place;
                 self.has_heartbeats |= origin == HEARTBEAT;
+                first_end = first_end.min(register.until);
                 let known = self.in_force.get(&id).cloned().unwrap_or_default();
                 next.entry(id).or_insert(known);
             }
         }
+        cx.timers.set(Timer::BanEnd, first_end);
         let before = std::mem::replace(&mut self.in_force, next);
         let ended = before.keys().filter(|id| !self.in_force.contains_key(*id));
         let started = self.in_force.keys().filter(|id| !before.contains_key(*id));
@@ -405,8 +431,12 @@ impl Bans {
 
     /// Why this node is banned, for its host.
     fn why_banned(&self, cx: &Context, id: &str) -> String {
-        match self.list(cx).into_iter().find(|(banned, by)| banned == id && by != key::HEARTBEAT) {
-            Some((_, by)) => format!("member {by:?} has banned this node"),
+        match self.list(cx).into_iter().find(|ban| ban.member == id && ban.by != key::HEARTBEAT) {
+            Some(Ban { by, reason, left, .. }) => {
+                let time = left.map_or(String::new(), |left| format!(" for {left:.0?}"));
+                let colon = if reason.is_empty() { "" } else { ": " };
+                format!("member {by:?} has banned this node{time}{colon}{reason}")
+            }
             None => {
                 "its heartbeat did not reach another member within heartbeat_expiration; the next \
                      heartbeat to arrive ends the ban"
@@ -487,7 +517,7 @@ mod tests {
 
     fn ban_of(id: String) -> (Place, Register) {
         let rank = Rank { generation: 1, version: 1, lifted: false };
-        ((id, "m2".to_owned()), Register { rank, since: START })
+        ((id, "m2".to_owned()), Register::new(rank, START))
     }
 
     #[test]

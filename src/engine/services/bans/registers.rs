@@ -20,6 +20,9 @@ const LIFTED_BYTES_MAX: usize = RESERVED_VALUE / 4;
 /// Approximate size in bytes of a register besides its texts.
 const REGISTER_BYTES: usize = 40;
 
+/// Maximum size in bytes of a reason, as of a member id.
+const REASON_BYTES_MAX: usize = 255;
+
 /// Name of a register: the banned member id, and the id of the member that set the ban.
 pub(super) type Place = (String, String);
 
@@ -35,21 +38,53 @@ pub(super) struct Rank {
 }
 
 /// A ban, or the notice that it was lifted.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Register {
     pub rank: Rank,
     /// Start of this state. Other members continue its age.
     pub since: Time,
+    /// End of a ban with a duration; otherwise [`Time::NEVER`].
+    pub until: Time,
+    pub reason: String,
+}
+
+impl Register {
+    /// A register without reason and duration.
+    pub(super) fn new(rank: Rank, since: Time) -> Register {
+        Register { rank, since, until: Time::NEVER, reason: String::new() }
+    }
+
+    /// Milliseconds until the end, if there is one. Rounded up, because 0 stands for none.
+    pub(super) fn left_ms(&self, now: Time) -> Option<u64> {
+        let left = self.until.as_micros().saturating_sub(now.as_micros());
+        (self.until != Time::NEVER).then(|| left.div_ceil(1000))
+    }
+}
+
+/// Whether a text may be a reason. Reasons appear in logs and terminals.
+pub(super) fn is_reason(text: &str) -> bool {
+    text.len() <= REASON_BYTES_MAX && !text.contains(char::is_control)
+}
+
+/// Lifts the bans whose duration is over. They keep their version, so that they outrank earlier
+/// bans, and the next ban outranks them.
+pub(super) fn lift_ended(registers: &mut Registers, now: Time) {
+    for register in registers.values_mut().filter(|register| register.until <= now) {
+        *register = Register::new(Rank { lifted: true, ..register.rank }, register.until);
+    }
 }
 
 pub(super) type Registers = HashMap<Place, Register>;
 
-/// Keeps the higher rank; on a tie, the older start.
+/// Keeps the higher rank; on a tie, the earlier start and end.
 pub(super) fn merge(all: &mut Registers, place: Place, new: Register) {
-    let slot = all.entry(place).or_insert(new);
+    let slot = all.entry(place).or_insert_with(|| new.clone());
     match new.rank.cmp(&slot.rank) {
         Ordering::Greater => *slot = new,
-        Ordering::Equal => slot.since = slot.since.min(new.since),
+        Ordering::Equal => {
+            slot.since = slot.since.min(new.since);
+            slot.until = slot.until.min(new.until);
+        }
         Ordering::Less => {}
     }
 }
@@ -61,13 +96,21 @@ pub(super) fn decode(entry: &Entry) -> Registers {
         if !ban.id.is_empty() && ban.version < 1 << 63 && ban.generation < 1 << 63 {
             let rank =
                 Rank { generation: ban.generation, version: ban.version, lifted: ban.lifted };
-            let since = entry.head().written().back(Duration::from_millis(ban.age_ms));
-            merge(&mut registers, (ban.id, ban.origin), Register { rank, since });
+            let written = entry.head().written();
+            let mut register = Register::new(rank, written.back(Duration::from_millis(ban.age_ms)));
+            if ban.left_ms > 0 {
+                register.until = written + Duration::from_millis(ban.left_ms);
+            }
+            if is_reason(&ban.reason) {
+                register.reason = ban.reason;
+            }
+            merge(&mut registers, (ban.id, ban.origin), register);
         }
     }
     registers
 }
 
+/// The value that publishes the registers. Call [`lift_ended`] first.
 pub(super) fn encode(now: Time, registers: &Registers) -> Vec<u8> {
     let ban = |((id, origin), register): (&Place, &Register)| proto::Ban {
         id: id.clone(),
@@ -77,6 +120,8 @@ pub(super) fn encode(now: Time, registers: &Registers) -> Vec<u8> {
         generation: register.rank.generation,
         // Only lifted bans are forgotten by age.
         age_ms: if register.rank.lifted { now.millis_since(register.since) } else { 0 },
+        reason: register.reason.clone(),
+        left_ms: register.left_ms(now).unwrap_or(0),
     };
     let mut bans: Vec<proto::Ban> = registers.iter().map(ban).collect();
     bans.sort_by(|a, b| (&a.id, &a.origin).cmp(&(&b.id, &b.origin)));
@@ -85,7 +130,9 @@ pub(super) fn encode(now: Time, registers: &Registers) -> Vec<u8> {
 
 /// Approximate size in bytes of the registers for which `count` holds.
 pub(super) fn size(registers: &Registers, count: impl Fn(&Register) -> bool) -> usize {
-    let size = |(place, _): (&Place, _)| place.0.len() + place.1.len() + REGISTER_BYTES;
+    let size = |(place, register): (&Place, &Register)| {
+        place.0.len() + place.1.len() + register.reason.len() + REGISTER_BYTES
+    };
     registers.iter().filter(|(_, register)| count(register)).map(size).sum()
 }
 

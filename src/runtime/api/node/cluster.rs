@@ -4,9 +4,8 @@ use std::net::SocketAddr;
 
 use super::Node;
 use crate::error::Result;
-use crate::model::NodeState;
+use crate::model::{Ban, BanOptions, NodeState};
 use crate::runtime::api::member::Member;
-use crate::runtime::api::report::Ban;
 use crate::runtime::host::clock;
 
 /// The cluster.
@@ -79,6 +78,14 @@ impl Node {
         self.open_shared()?.with_engine(|engine, now| engine.ban(now, member))?
     }
 
+    /// [`Node::ban`] with a reason or a duration. Replaces this node's earlier ban of the id.
+    ///
+    /// # Errors
+    /// Those of [`Node::ban`]. `InvalidArgument`: an option is out of range.
+    pub fn ban_with(&self, member: &str, options: BanOptions) -> Result<()> {
+        self.open_shared()?.with_engine(|engine, now| engine.ban_with(now, member, options))?
+    }
+
     /// Lifts all bans of a member id, no matter which member has set them.
     ///
     /// # Errors
@@ -92,8 +99,16 @@ impl Node {
     /// # Errors
     /// As [`Node::get`].
     pub fn bans(&self) -> Result<Vec<Ban>> {
-        let bans = self.open_shared()?.with_engine(|engine, _| engine.bans())?;
-        Ok(bans.into_iter().map(|(member, by)| Ban { member, by }).collect())
+        self.open_shared()?.with_engine(|engine, _| engine.bans())
+    }
+
+    /// Removes a member that is dead or has left, with its entries, before `departed_grace` is
+    /// over. Affects only this node, and the member can return. Does nothing for an unknown id.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: the member is present. `Observer`. Those of [`Node::get`].
+    pub fn forget(&self, member: &str) -> Result<()> {
+        self.open_shared()?.with_engine(|engine, now| engine.forget(now, member))?
     }
 
     /// Publishes a number that all members can read in the heartbeat of this node (key
