@@ -625,3 +625,20 @@ fn forgotten_member_stays_away_until_it_returns() {
         assert!(has_entry(&world) && world.violations.is_empty(), "seed {seed}");
     }
 }
+
+#[test]
+fn expiry_without_heartbeat_bans_warns_once() {
+    let mut world = beating(1, |i, s| match i {
+        0 => (s.heartbeat_expiration, s.heartbeat_bans) = (5 * SECOND, false),
+        2 => s.heartbeat_expiration = Duration::ZERO,
+        _ => {}
+    });
+    let warnings = subscribe(&world, 0, kind::WARNING);
+    for expiry in 0..2 {
+        world.run(20 * SECOND);
+        let texts = texts_of(&world, &warnings);
+        assert!(texts.len() == 1 && texts[0].contains("\"m2\" has expired"), "{texts:?}");
+        assert!(all_hold(&world, "m2", MemberStatus::Alive));
+        beat(&mut world, expiry);
+    }
+}

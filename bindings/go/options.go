@@ -84,6 +84,8 @@ type Options struct {
 	// Time without a heartbeat after which a member is banned until its next one. Default: 0ms.
 	// Allowed: 0ms..24h.
 	HeartbeatExpiration time.Duration `gossip:"heartbeat_expiration"`
+	// Whether this node bans a member after heartbeat_expiration. Default: on. Allowed: on off.
+	HeartbeatBans *bool `gossip:"heartbeat_bans"`
 	// Maximum size of a cluster in which this node publishes a hash of the present members under
 	// cluster:topology. Default: 50. Allowed: 0..1000000.
 	TopologyMembers *int `gossip:"topology_members"`

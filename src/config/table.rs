@@ -356,6 +356,15 @@ pub static ROWS: &[Setting] = &[
         ..row(c"heartbeat_expiration", Access::Duration(|s| &mut s.heartbeat_expiration))
     },
     Setting {
+        default: c"on",
+        bounds: c"on off",
+        live: true,
+        text: c"Whether this node bans a member after heartbeat_expiration. With off the host \
+                decides: it gets one warning with the status GOSSIP_ERR_TIMEOUT for each expiry, \
+                and may ban the member itself. Set it to the same value at all members.",
+        ..row(c"heartbeat_bans", Access::Switch(|s| &mut s.heartbeat_bans))
+    },
+    Setting {
         default: c"50",
         bounds: c"0..1000000",
         live: true,

@@ -61,6 +61,7 @@ setters! {
     heartbeat_interval: Duration, "Minimum interval between two heartbeats.";
     heartbeat_expiration: Duration, "Age of the last heartbeat at which a member is banned; zero: \
         never.";
+    heartbeat_bans: bool, "Whether an expired heartbeat causes a ban, or only a warning.";
     topology_members: usize, "Maximum size of a cluster in which this node publishes a hash of \
         the members.";
     join_retry: Duration, "First pause before a silent seed is tried again.";

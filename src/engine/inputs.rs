@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::engine::membership::{pieces, proofs, removal};
 use crate::engine::observer::is_timer_of_observer;
 use crate::engine::services::delivery::Outcome;
-use crate::engine::services::{heartbeat, observers};
+use crate::engine::services::observers;
 use crate::engine::timers::Timer;
 use crate::engine::{Engine, Path, Progress, Reached, SendFailure, housekeeping, local};
 use crate::error::Result;
@@ -115,7 +115,7 @@ impl Engine {
                 observers::prune(cx);
                 self.own_numbers.correct(cx);
                 if !cx.members.observes() {
-                    let expired = heartbeat::expired(cx);
+                    let expired = self.heartbeat.check_others(cx);
                     self.bans.ban_expired(cx, &expired);
                     self.isolation.look(cx);
                 }

@@ -133,6 +133,10 @@ public:
     result<void> try_heartbeat_expiration(std::chrono::milliseconds value) {
         return put("heartbeat_expiration", setting_text(value));
     }
+    /// Whether this node bans a member after heartbeat_expiration. Default: on. Allowed: on off.
+    result<void> try_heartbeat_bans(bool value) {
+        return put("heartbeat_bans", setting_text(value));
+    }
     /// Maximum size of a cluster in which this node publishes a hash of the present members under
     /// cluster:topology. Default: 50. Allowed: 0..1000000.
     result<void> try_topology_members(std::uint64_t value) {
@@ -292,6 +296,7 @@ public:
     C &heartbeat_expiration(std::chrono::milliseconds value) {
         return checked(try_heartbeat_expiration(value));
     }
+    C &heartbeat_bans(bool value) { return checked(try_heartbeat_bans(value)); }
     C &topology_members(std::uint64_t value) { return checked(try_topology_members(value)); }
     C &join_retry(std::chrono::milliseconds value) { return checked(try_join_retry(value)); }
     C &join_retry_max(std::chrono::milliseconds value) {

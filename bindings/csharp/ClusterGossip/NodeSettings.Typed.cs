@@ -266,6 +266,16 @@ namespace ClusterGossip
         }
 
         /// <summary>
+        /// Whether this node bans a member after heartbeat_expiration. Default: on. Allowed: on
+        /// off.
+        /// </summary>
+        public bool? HeartbeatBans
+        {
+            get => Typed<bool?>("heartbeat_bans");
+            set => this["heartbeat_bans"] = value;
+        }
+
+        /// <summary>
         /// Maximum size of a cluster in which this node publishes a hash of the present members
         /// under cluster:topology. Default: 50. Allowed: 0..1000000.
         /// </summary>

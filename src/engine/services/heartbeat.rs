@@ -3,7 +3,7 @@
 //!
 //! Heartbeats can expire as in Proto.Actor; this is off by default. A member with an expired
 //! heartbeat is banned until its next one, while Proto.Actor never lifts the ban. See
-//! [`super::bans`].
+//! [`super::bans`]. With `heartbeat_bans=off` the host gets a warning instead.
 
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use prost::Message;
 
 use crate::engine::context::Context;
 use crate::engine::timers::Timer;
+use crate::error::Status;
 use crate::model::MemberStatus;
 use crate::model::keys::key;
 use crate::store::entries::writer::SetRequest;
@@ -21,10 +22,12 @@ use crate::wire::proto::cluster::{ActorStatistics, MemberHeartbeat};
 /// Time until the next try after a heartbeat could not be published.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// When the heartbeat was published last.
+/// When the heartbeat was published last, and which heartbeats of others have expired.
 #[derive(Debug)]
 pub(crate) struct Heartbeat {
     last: Option<Time>,
+    /// Ids of members whose present expiry was reported to the host. Ascending.
+    reported: Vec<String>,
 }
 
 impl Heartbeat {
@@ -33,7 +36,7 @@ impl Heartbeat {
         if !cx.settings.heartbeat_expiration.is_zero() {
             cx.timers.set(Timer::Heartbeat, cx.now);
         }
-        Heartbeat { last: None }
+        Heartbeat { last: None, reported: Vec::new() }
     }
 
     /// Schedules a heartbeat if the host has changed its statistics.
@@ -92,6 +95,22 @@ impl Heartbeat {
         }
     }
 
+    /// Returns the ids to ban for an expired heartbeat. If the host decides, warns it instead.
+    pub(crate) fn check_others(&mut self, cx: &Context) -> Vec<String> {
+        let (expired, reported) = (expired(cx), std::mem::take(&mut self.reported));
+        if cx.settings.heartbeat_bans {
+            return expired;
+        }
+        for id in expired.iter().filter(|id| reported.binary_search(id).is_err()) {
+            let text = format!(
+                "the heartbeat of member {id:?} has expired; ban it if it should no longer count"
+            );
+            cx.warn_now(Status::Timeout, text);
+        }
+        self.reported = expired;
+        Vec::new()
+    }
+
     /// Adopts new settings. A heartbeat that waits for the former interval waits for the new one.
     pub(crate) fn on_settings(&mut self, cx: &mut Context) {
         let is_periodic = !cx.settings.heartbeat_expiration.is_zero();
@@ -103,7 +122,7 @@ impl Heartbeat {
 
 /// Ids of members whose heartbeat has expired. After a pause of this process all have the whole
 /// time again, because their heartbeats may still wait in the sockets, or have gone to others only.
-pub(crate) fn expired(cx: &Context) -> Vec<String> {
+fn expired(cx: &Context) -> Vec<String> {
     let expiration = cx.settings.heartbeat_expiration;
     if expiration.is_zero() || !cx.is_active() {
         return Vec::new();

@@ -85,6 +85,8 @@ class Settings(TypedDict, total=False):
     #: Time without a heartbeat after which a member is banned until its next one. Default: 0ms.
     #: Allowed: 0ms..24h.
     heartbeat_expiration: Optional[Union[timedelta, float, str]]
+    #: Whether this node bans a member after heartbeat_expiration. Default: on. Allowed: on off.
+    heartbeat_bans: Optional[Union[bool, str]]
     #: Maximum size of a cluster in which this node publishes a hash of the present members under
     #: cluster:topology. Default: 50. Allowed: 0..1000000.
     topology_members: Optional[int]
@@ -183,6 +185,7 @@ class LiveSettings(TypedDict, total=False):
     dead_probe_interval: Union[timedelta, float, str]
     heartbeat_interval: Union[timedelta, float, str]
     heartbeat_expiration: Union[timedelta, float, str]
+    heartbeat_bans: Union[bool, str]
     topology_members: int
     seed_interval: Union[timedelta, float, str]
     leave_timeout: Union[timedelta, float, str]
