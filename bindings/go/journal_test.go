@@ -2,6 +2,7 @@ package clustergossip_test
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -109,5 +110,28 @@ func TestMergedValuesChangeWithMembers(t *testing.T) {
 	fails(t, "no way to merge", err, cg.ErrInvalidArgument)
 	if strings.Contains(err.Error(), "member id") {
 		t.Errorf("the error names an argument that there is not: %v", err)
+	}
+}
+
+func TestFoldReportsEachNewResult(t *testing.T) {
+	first, second := pair(t)
+	set(t, first, "name", cg.Text("a"))
+	count := func(entries map[string]cg.Entry) int { return len(entries) }
+	var results []int
+	for result, err := range cg.Fold(patient(t), first, "name", count) {
+		switch results = append(results, result); len(results) {
+		case 1:
+			set(t, first, "name", cg.Text("b"))
+			set(t, second, "name", cg.Text("c"))
+		case 2:
+			must(t, second.Close())
+		case 3:
+			must(t, first.Kill())
+		default:
+			fails(t, "the end", err, cg.ErrClosed)
+		}
+	}
+	if !slices.Equal(results, []int{1, 2, 1, 0}) {
+		t.Errorf("results: %v", results)
 	}
 }

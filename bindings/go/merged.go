@@ -2,7 +2,12 @@
 
 package clustergossip
 
-import "runtime"
+import (
+	"context"
+	"iter"
+	"reflect"
+	"runtime"
+)
 
 // Merged merges the values that all present members have under a key into one. It returns nil if
 // there is no result. [Node.MergedChanges] reports further results.
@@ -19,4 +24,34 @@ func (n *Node) MergedChanges(key string, merge Merge) (*Subscription, error) {
 	return n.subscribe(func(queue queueID) error {
 		return queue.merge(n.id, key, merge)
 	})
+}
+
+// Fold merges the entries of all present members under a key by your own rule, which gets them by
+// member id. The sequence has the first result, then each that is not deeply equal to the one
+// before. It ends with an error of [Subscription.Take], for example when the context is done.
+func Fold[T any](ctx context.Context, n *Node, key string,
+	rule func(map[string]Entry) T) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		var last, none T
+		changes, err := n.Subscribe(Filter{Kinds: KindEntries | KindMembers, Key: key})
+		if err == nil {
+			defer changes.Close()
+		}
+		for first := true; err == nil; first = false {
+			var entries map[string]Entry
+			if entries, err = n.Get(key); err != nil {
+				break
+			}
+			if result := rule(entries); first || !reflect.DeepEqual(result, last) {
+				if last = result; !yield(result, nil) {
+					return
+				}
+			}
+			// Take ignores the context as long as changes wait.
+			if _, err = changes.Take(ctx); err == nil {
+				err = ctx.Err()
+			}
+		}
+		yield(none, err)
+	}
 }

@@ -699,6 +699,20 @@ TEST(merged_value_is_reported_with_each_change) {
     CHECK(!*node.try_merged("free", cg::merge::max));
 }
 
+TEST(fold_reports_each_new_result) {
+    OPEN(node, "fold");
+    CHECK(node.try_set("name", "a"));
+    std::atomic<std::size_t> digits{0};  // one for each result
+    const auto fold = node.try_on_fold(
+        "name", [](const cg::entries &all) noexcept { return all.size(); },
+        [&](std::size_t count) noexcept { digits = digits * 10 + count; });
+    CHECK(fold);
+    CHECK(UNTIL(digits == 1));
+    CHECK(node.try_set("name", "b"));
+    CHECK(node.try_erase("name"));
+    CHECK(UNTIL(digits == 10));
+}
+
 // Has what cluster_gossip/protobuf.hpp uses of a generated message.
 struct order {
     struct description {
@@ -868,6 +882,7 @@ int main() {
     RUN(journal_is_followed_behind_a_position);
     RUN(json_is_read_as_its_text);
     RUN(merged_value_is_reported_with_each_change);
+    RUN(fold_reports_each_new_result);
     RUN(messages_are_read_as_their_type);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(throwing_forms_throw_the_same_errors);

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <utility>
 
 #include "cluster_gossip/subscription.hpp"
 
@@ -66,6 +67,29 @@ public:
         if (status != GOSSIP_OK) return error(status, message);
         return subscription(raw);
     }
+    /// Merges the entries of all present members under a key by your own rule. Calls `function`
+    /// with the first result of fold(const entries &), then with each that differs from the one
+    /// before. The result must not refer to the entries.
+    ///
+    /// Both run as the callback of try_subscribe does: declare them noexcept, or give `on_error`.
+    template <class R, class F, class... H>
+    result<subscription> try_on_fold(std::string_view key, R fold, F function, H... on_error) {
+        using T = std::decay_t<std::invoke_result_t<R &, const entries &>>;
+        auto update = [id = self(), name = std::string(key), rule = std::move(fold),
+                       report = std::move(function), is_listed = false,
+                       last = std::optional<T>()](const event &change) mutable
+            noexcept(std::is_nothrow_invocable_v<R &, const entries &> &&
+                     std::is_nothrow_invocable_v<F &, const T &>) {
+            is_listed = is_listed || change.kind() == event_kind::initial_done;
+            if (!is_listed || change.kind() == event_kind::closed) return;
+            gossip_entries *out = nullptr;
+            if (gossip_get(id, nullptr, name.data(), name.size(), 0, &out) != GOSSIP_OK) return;
+            T next = rule(entries(out));
+            if (!last || !(*last == next)) report(std::as_const(last.emplace(std::move(next))));
+        };
+        return try_subscribe(filter(event_kind::entries | event_kind::members).key(key).initial(),
+                             std::move(update), std::move(on_error)...);
+    }
     /// Subscribes a queue to the entries of a journal of all members: the existing ones, then an
     /// event_kind::initial_done, then new ones. Each comes once, in order, as
     /// event_kind::appended.
@@ -100,6 +124,11 @@ public:
     subscription subscribe_merged(std::string_view key, merge how, queue &sink,
                                   std::uint64_t tag = 0) {
         return try_subscribe_merged(key, how, sink, tag).value();
+    }
+    template <class R, class F, class... H>
+    subscription on_fold(std::string_view key, R fold, F function, H... on_error) {
+        return try_on_fold(key, std::move(fold), std::move(function), std::move(on_error)...)
+            .value();
     }
     subscription follow(std::string_view key, queue &sink,
                         const std::map<std::string, std::uint64_t> &after = {},

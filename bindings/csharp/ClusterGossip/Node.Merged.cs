@@ -51,5 +51,52 @@ namespace ClusterGossip
             return Changes(new ChangeFilter { Kinds = ChangeKind.Merged, Key = key, Merge = merge },
                 cancellationToken);
         }
+
+        /// <summary>
+        /// Merges the entries of all present members under a key by your own rule. Both functions
+        /// run as the handlers of <see cref="Subscribe(ChangeFilter, Action{Change})"/> do.
+        /// </summary>
+        /// <typeparam name="T">The result, compared by its <c>Equals</c>.</typeparam>
+        /// <param name="key">The key.</param>
+        /// <param name="fold">Computes the result from the entries, by member id.</param>
+        /// <param name="handler">Gets the first result, then each that differs.</param>
+        /// <returns>The subscription. Dispose of it to end the calls.</returns>
+        public Subscription OnFold<T>(string key, Func<IReadOnlyDictionary<string, Entry>, T> fold,
+            Action<T> handler)
+        {
+            _ = fold ?? throw new ArgumentNullException(nameof(fold));
+            _ = handler ?? throw new ArgumentNullException(nameof(handler));
+            ChangeFilter filter = new ChangeFilter
+            {
+                Kinds = ChangeKind.Entries | ChangeKind.Members,
+                Key = key ?? throw new ArgumentNullException(nameof(key)),
+                Initial = true,
+            };
+            bool isListed = false, hasResult = false;
+            T last = default!;
+            return Subscribe(filter, change =>
+            {
+                isListed |= change.Kind == ChangeKind.InitialDone;
+                if (!isListed)
+                {
+                    return;
+                }
+                IReadOnlyDictionary<string, Entry> entries;
+                try
+                {
+                    entries = Get(key);
+                }
+                catch (ObjectDisposedException)
+                {
+                    return;
+                }
+                T result = fold(entries);
+                if (!hasResult || !EqualityComparer<T>.Default.Equals(last, result))
+                {
+                    hasResult = true;
+                    handler(last = result);
+                }
+            });
+        }
     }
 }

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Linq;
 
@@ -61,6 +62,23 @@ namespace ClusterGossip.Tests
             Check.Equal("c", ((Dictionary<string, object>)entry.Value)["b"]);
             Check.Contains("only strings", Check.Throws<ArgumentException>(
                 () => node.SetJson("key", new Dictionary<int, int> { { 1, 1 } })).Message);
+        }
+
+        public void FoldReportsEachNewResult()
+        {
+            Node[] nodes = Pair();
+            nodes[0].Set("name", "a");
+            BlockingCollection<int> results = new BlockingCollection<int>();
+            Func<int> next = () => results.TryTake(out int result, 60000) ? result : -1;
+            using (nodes[0].OnFold("name", entries => entries.Count, results.Add))
+            {
+                Check.Equal(1, next());
+                nodes[0].Set("name", "b");
+                nodes[1].Set("name", "c");
+                Check.Equal(2, next());
+                nodes[1].Dispose();
+                Check.Equal(1, next());
+            }
         }
 
         public void MergedValueChangesWithMembers()

@@ -138,3 +138,16 @@ def test_messages_are_read_as_their_type(node: Node) -> None:
         node.set("order", value)
         with pytest.raises(cg.WrongTypeError, match=f"{is_type}, not shop.Order"):
             protobuf.get_state(node, "order", Order)
+
+
+def test_fold_reports_each_new_result(pair):
+    first, second = pair
+    first.set("name", "a")
+    results = []
+    first.on_fold("name", len, results.append)
+    until("the first result", lambda: results == [1])
+    first.set("name", "b")
+    second.set("name", "c")
+    until("both count", lambda: results == [1, 2])
+    second.close()
+    until("the departed member falls out", lambda: results == [1, 2, 1])

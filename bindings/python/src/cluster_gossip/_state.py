@@ -2,23 +2,27 @@
 
 from __future__ import annotations
 
+import inspect
 import operator
 from ctypes import byref, c_uint64, c_void_p
 from typing import Any as AnyType
-from typing import Dict, List, Mapping, Optional, Union, overload
+from typing import Callable, Dict, List, Mapping, Optional, TypeVar, Union, overload
 
-from . import _constants, _encoding, _records
+from . import _constants, _encoding, _records, errors
 from ._constants import Kind, Merge
+from ._dispatch import Subscription
 from ._feeds import AsyncChanges, Changes
 from ._native import ErrBuf, Key, argument_error, copy_bytes, key_bytes
 from ._open_node import COUNT_MAX, ERRBUF_LEN
-from ._records import Entry, ReadValue, Value
+from ._records import Change, Entry, ReadValue, Value
 from ._settings import c_text
 from ._subscriptions import Subscribing
 from ._times import Seconds, ttl_in_ms
 
 # Stands for an argument that was not given.
 _ABSENT: AnyType = object()
+
+T = TypeVar("T")
 
 
 def _entry_count(number: int) -> int:
@@ -196,6 +200,35 @@ class State(Subscribing):
     def merged_changes_async(self, key: Key, merge: Merge) -> AsyncChanges:
         """Like :meth:`merged_changes`, but returns an iterator for asyncio."""
         return AsyncChanges(self, self._merger(key, merge))
+
+    def on_fold(
+        self, key: Key, fold: Callable[[Dict[str, Entry]], T], callback: Callable[[T], object]
+    ) -> Subscription:
+        """Merges the entries of all present members under a key by your own rule.
+
+        ``fold`` gets the entries by member id. ``callback`` gets its first result, then each that
+        differs from the one before. Both run as the callbacks of :meth:`on_change` do.
+        """
+        for function in (fold, callback):
+            if not callable(function) or inspect.iscoroutinefunction(function):
+                raise TypeError(f"a fold needs plain functions, not {function!r:.100}")
+        is_listed, last = False, _ABSENT
+
+        def update(change: Change) -> None:
+            nonlocal is_listed, last
+            is_listed = is_listed or change.kind == Kind.INITIAL_DONE
+            if not is_listed:
+                return
+            try:
+                entries = self.get(key)
+            except errors.ClosedError:
+                return
+            result = fold(entries)
+            if last is _ABSENT or result != last:
+                last = result
+                callback(result)
+
+        return self.on_change(update, kinds=Kind.ENTRIES | Kind.MEMBERS, key=key, initial=True)
 
     # ---- journals
 

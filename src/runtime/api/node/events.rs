@@ -3,9 +3,11 @@
 use super::{Node, next_subscription};
 use crate::error::Result;
 use crate::runtime::api::change_stream::Changes;
+use crate::runtime::api::entry::Entry;
 use crate::runtime::api::event::Event;
-use crate::runtime::api::filter::Filter;
+use crate::runtime::api::filter::{EventKinds, Filter};
 use crate::runtime::api::subscription::Subscription;
+use crate::runtime::host::clock;
 use crate::store::events::queue::Queue;
 use crate::store::events::{Event as RawEvent, hub};
 
@@ -53,5 +55,46 @@ impl Node {
             self.subscribe_callback(filter.into().into_raw(), subscription, Box::new(call));
         subscribed.map_err(|(error, _)| error)?;
         Ok(Subscription::new(self.shared().clone(), subscription))
+    }
+
+    /// Merges the entries of all present members under `key` by your own rule. Calls `callback`
+    /// with the first result of `fold`, then with each that differs from the one before.
+    ///
+    /// Both functions run as the callback of [`Node::on_change`] does.
+    ///
+    /// ```
+    /// # use cluster_gossip::{Config, Node};
+    /// # let node = Node::open(&Config::new().bind("127.0.0.1:0"))?;
+    /// let (sender, results) = std::sync::mpsc::channel();
+    /// let _fold = node.on_fold("busy", |all| !all.is_empty(), move |any| _ = sender.send(*any))?;
+    /// assert_eq!(results.recv(), Ok(false));
+    /// node.set("busy", true)?;
+    /// assert_eq!(results.recv(), Ok(true));
+    /// # Ok::<(), cluster_gossip::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Node::get`].
+    pub fn on_fold<T: PartialEq + Send + 'static>(
+        &self,
+        key: &str,
+        mut fold: impl FnMut(&[Entry]) -> T + Send + 'static,
+        mut callback: impl FnMut(&T) + Send + 'static,
+    ) -> Result<Subscription> {
+        let filter = Filter::new(EventKinds::ENTRIES | EventKinds::MEMBERS).key(key).initial();
+        // Not a clone of the node, which would keep it open.
+        let (store, key) = (self.shared().store.clone(), key.to_owned());
+        let (mut is_listed, mut last) = (false, None);
+        self.on_change(filter, move |event| {
+            is_listed |= matches!(event, Event::InitialDone);
+            if !is_listed || matches!(event, Event::Closed { .. }) {
+                return;
+            }
+            let found = store.get(clock::now(), None, &key, false);
+            let result = fold(&found.into_iter().map(Entry::new).collect::<Vec<_>>());
+            if last.as_ref() != Some(&result) {
+                callback(last.insert(result));
+            }
+        })
     }
 }
