@@ -223,16 +223,23 @@ def event(name):
 
 
 def rows(function, *arguments):
-    """The rows of a table, each with its first two texts and its number."""
+    """The rows of a table, each with its first three texts and its number."""
     table = ffi.gc(written("gossip_table *", function, *arguments), lib.gossip_table_free)
     for row in range(lib.gossip_table_len(table)):
-        texts = [lib.gossip_table_text(table, row, column, ffi.NULL) for column in (0, 1)]
+        texts = [lib.gossip_table_text(table, row, column, ffi.NULL) for column in (0, 1, 2)]
         texts = [ffi.string(text).decode() if text else "" for text in texts]
         yield (*texts, lib.gossip_table_number(table, row))
 
 
 def bans(node):
-    return " ".join(f"{of}:{by}" for of, by, _ in rows(lib.gossip_bans_get, node)) or "none"
+    words = [":".join(row[:3]).rstrip(":") for row in rows(lib.gossip_bans_get, node)]
+    return " ".join(words) or "none"
+
+
+def merged(node, key, how):
+    merge = GOSSIP[f"MERGE_{how.decode().upper()}"]
+    made, entries = items("entries", lib.gossip_merge, node, key, len(key), merge)
+    return show(entries[0]) if entries else "none"
 
 
 def set_statistic(node, name, value):
@@ -249,7 +256,7 @@ def statistic(node, of, name):
         return "no_heartbeat"
     heartbeat = data(lib.gossip_entry_value, entries[0])
     statistics = rows(lib.gossip_statistics_read, heartbeat, len(heartbeat))
-    return str({each: number for each, _, number in statistics}.get(name.decode(), "none"))
+    return str({each: number for each, *_, number in statistics}.get(name.decode(), "none"))
 
 
 def consensus(node, name, key):
@@ -326,6 +333,11 @@ COMMANDS = {
         lib.gossip_reconfigure(node, name, value, *WITH_MESSAGE)
     ),
     "ban": lambda node, of: check(lib.gossip_ban(node, of, *WITH_MESSAGE)),
+    "ban_for": lambda node, of, reason, ms: check(
+        lib.gossip_ban_with(node, of, reason, int(ms), *WITH_MESSAGE)
+    ),
+    "forget": lambda node, of: check(lib.gossip_forget(node, of, *WITH_MESSAGE)),
+    "merged": merged,
     "unban": lambda node, of: check(lib.gossip_unban(node, of, *WITH_MESSAGE)),
     "bans": bans,
     "set_statistic": set_statistic,

@@ -224,7 +224,7 @@ async function event(name) {
   });
 }
 
-/// The rows of a table, each with its first two texts and its number.
+/// The rows of a table, each with its first three texts and its number.
 function rows(read) {
   const table = written(read);
   const text = (row, column) => {
@@ -233,20 +233,26 @@ function rows(read) {
   };
   const all = [];
   for (let row = 0; row < lib.gossip_table_len(table); row++)
-    all.push([text(row, 0), text(row, 1), lib.gossip_table_number(table, row)]);
+    all.push([text(row, 0), text(row, 1), text(row, 2), lib.gossip_table_number(table, row)]);
   lib.gossip_table_free(table);
   return all;
 }
 
 function bans(node) {
-  return rows((out) => lib.gossip_bans_get(node, out)).map(([id, by]) => `${id}:${by}`).join(" ") ||
-      "none";
+  const word = (row) => row.slice(0, 3).filter(Boolean).join(":");
+  return rows((out) => lib.gossip_bans_get(node, out)).map(word).join(" ") || "none";
+}
+
+function merged(node, key, how) {
+  const merge = C[`MERGE_${String(how).toUpperCase()}`];
+  const list = written((out) => lib.gossip_merge(node, key, key.length, merge, out));
+  return withItems("entries", list, ([entry]) => (entry ? show(entry) : "none"));
 }
 
 function statistic(heartbeat, name) {
   const all = rows((out) => lib.gossip_statistics_read(heartbeat, heartbeat.length, out));
   const found = all.find(([each]) => each === String(name));
-  return found ? String(found[2]) : "none";
+  return found ? String(found[3]) : "none";
 }
 
 function agreed(name, timeoutMs) {
@@ -321,6 +327,10 @@ const commands = {
   reconfigure: (node, name, value) =>
       check(lib.gossip_reconfigure(node, String(name), String(value), ...withMessage)),
   ban: (node, id) => check(lib.gossip_ban(node, String(id), ...withMessage)),
+  ban_for: (node, id, reason, ms) =>
+      check(lib.gossip_ban_with(node, String(id), String(reason), Number(ms), ...withMessage)),
+  forget: (node, id) => check(lib.gossip_forget(node, String(id), ...withMessage)),
+  merged,
   unban: (node, id) => check(lib.gossip_unban(node, String(id), ...withMessage)),
   bans,
   set_statistic: (node, name, value) => check(

@@ -360,13 +360,29 @@ static gossip_status count(gossip_node node, const word *key)
     return status;
 }
 
+static gossip_status merged(gossip_node node, const word *key, const char *how)
+{
+    const int32_t merge = strcmp(how, "max") == 0     ? GOSSIP_MERGE_MAX
+                          : strcmp(how, "min") == 0   ? GOSSIP_MERGE_MIN
+                          : strcmp(how, "sum") == 0   ? GOSSIP_MERGE_SUM
+                          : strcmp(how, "count") == 0 ? GOSSIP_MERGE_COUNT
+                                                      : GOSSIP_MERGE_VERSION;
+    gossip_entries *list = NULL;
+    const gossip_status status = gossip_merge(node, key->text, key->len, merge, &list);
+    if (status == GOSSIP_OK) print_value(gossip_entries_at(list, 0));
+    gossip_entries_free(list);
+    return status;
+}
+
 static gossip_status bans(gossip_node node)
 {
     gossip_table *bans = NULL;
     const gossip_status status = gossip_bans_get(node, &bans);
-    for (size_t i = 0; i < gossip_table_len(bans); i++)
-        fprintf(out, "%s%s:%s", i != 0 ? " " : "", gossip_table_text(bans, i, 0, NULL),
-                gossip_table_text(bans, i, 1, NULL));
+    for (size_t i = 0; i < gossip_table_len(bans); i++) {
+        const char *reason = gossip_table_text(bans, i, 2, NULL);
+        fprintf(out, "%s%s:%s%s%s", i != 0 ? " " : "", gossip_table_text(bans, i, 0, NULL),
+                gossip_table_text(bans, i, 1, NULL), *reason != '\0' ? ":" : "", reason);
+    }
     if (status == GOSSIP_OK && gossip_table_len(bans) == 0) fputs("none", out);
     gossip_table_free(bans);
     return status;
@@ -470,6 +486,11 @@ static gossip_status run(const word *words, int words_count)
     if (IS("reconfigure"))
         return gossip_reconfigure(node, words[0].text, words[1].text, message, sizeof message);
     if (IS("ban")) return gossip_ban(node, words[0].text, message, sizeof message);
+    if (IS("ban_for"))
+        return gossip_ban_with(node, words[0].text, words[1].text, atol(words[2].text), message,
+                               sizeof message);
+    if (IS("forget")) return gossip_forget(node, words[0].text, message, sizeof message);
+    if (IS("merged")) return merged(node, &words[0], words[1].text);
     if (IS("unban")) return gossip_unban(node, words[0].text, message, sizeof message);
     if (IS("bans")) return bans(node);
     if (IS("set_statistic"))

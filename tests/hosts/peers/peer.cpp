@@ -241,15 +241,28 @@ answer count(const cg::node &node, const string &key) {
     return std::to_string(entries->size());
 }
 
-// The library gives [{"by":"a","id":"b"},...].
+answer merged(const cg::node &node, const string &key, const string &how) {
+    static const std::map<string, cg::merge> merges = {
+        {"max", cg::merge::max},     {"min", cg::merge::min},        {"sum", cg::merge::sum},
+        {"count", cg::merge::count}, {"version", cg::merge::version}};
+    const auto entry = node.try_merged(key, merges.at(how));
+    if (!entry) return entry.error();
+    return *entry ? std::visit(show{}, (**entry).value()) : "none";
+}
+
+// The library gives [{"by":"a","id":"b"},{"by":"a","id":"c","left_ms":9,"reason":"r"}].
 answer bans(const cg::node &node) {
     const auto json = node.try_bans();
     if (!json) return json.error();
     string out;
-    char by[64], id[64];
-    for (auto at = json->find('{'); at != string::npos; at = json->find('{', at + 1))
-        if (std::sscanf(json->c_str() + at, R"({"by":"%63[^"]","id":"%63[^"]"})", by, id) == 2)
-            out += (out.empty() ? "" : " ") + string(id) + ":" + by;
+    char by[64], id[64], reason[64];
+    for (auto at = json->find('{'); at != string::npos; at = json->find('{', at + 1)) {
+        const int read = std::sscanf(
+            json->c_str() + at, R"({"by":"%63[^"]","id":"%63[^"]","left_ms":%*d,"reason":"%63[^"])",
+            by, id, reason);
+        if (read >= 2) out += (out.empty() ? "" : " ") + string(id) + ":" + by;
+        if (read == 3) out += ":" + string(reason);
+    }
     return out.empty() ? "none" : out;
 }
 
@@ -320,6 +333,9 @@ answer run(const words &w) {
     if (verb == "count") return count(node, w[2]);
     if (verb == "reconfigure") return done(node.try_reconfigure(w[2], w[3]));
     if (verb == "ban") return done(node.try_ban(w[2]));
+    if (verb == "ban_for") return done(node.try_ban(w[2], w[3], cg::milliseconds(std::stol(w[4]))));
+    if (verb == "forget") return done(node.try_forget(w[2]));
+    if (verb == "merged") return merged(node, w[2], w[3]);
     if (verb == "unban") return done(node.try_unban(w[2]));
     if (verb == "bans") return bans(node);
     if (verb == "set_statistic")

@@ -4,7 +4,7 @@ import json
 import sys
 from urllib.parse import unquote_to_bytes
 
-from cluster_gossip import Any, GossipError, Kind, Node
+from cluster_gossip import Any, GossipError, Kind, Merge, Node
 
 nodes, feeds, watches = {}, {}, {}
 
@@ -36,6 +36,8 @@ def parse(kind, word):
 
 
 def show(value):
+    if value is None:
+        return "none"
     # bool first: it is a subclass of int.
     if isinstance(value, bool):
         return f"bool {'true' if value else 'false'}"
@@ -146,7 +148,10 @@ COMMANDS = {
     "reconfigure": lambda node, name, value: node.reconfigure(**{name: value}),
     "ban": lambda node, id: node.ban(id),
     "unban": lambda node, id: node.unban(id),
-    "bans": lambda node: " ".join(f"{ban.member}:{ban.by}" for ban in node.bans()) or "none",
+    "ban_for": lambda node, id, reason, ms: node.ban(id, reason, int(ms) / 1e3),
+    "bans": lambda node: " ".join(":".join(ban[:3]).rstrip(":") for ban in node.bans()) or "none",
+    "forget": lambda node, id: node.forget(id),
+    "merged": lambda node, key, how: show(node.merged(key, Merge[how.upper()])),
     "set_statistic": set_statistic,
     "statistic": statistic,
     "consensus": consensus,

@@ -6,8 +6,8 @@ use std::io::BufRead;
 use std::time::Duration;
 
 use cluster_gossip::{
-    Changes, Config, Consensus, Entry, ErrorKind, Event, EventKinds, Filter, Holders, Node,
-    SetOptions, Value,
+    Ban, BanOptions, Changes, Config, Consensus, Entry, ErrorKind, Event, EventKinds, Filter,
+    Holders, Merge, Node, SetOptions, Value,
 };
 use prost::Message;
 
@@ -179,8 +179,10 @@ fn get(node: &Node, member: &str, key: &str) -> Answer {
 }
 
 fn bans(node: &Node) -> Answer {
-    let words: Vec<String> =
-        node.bans()?.iter().map(|ban| format!("{}:{}", ban.member, ban.by)).collect();
+    let word = |ban: &Ban| {
+        format!("{}:{}:{}", ban.member, ban.by, ban.reason).trim_end_matches(':').to_owned()
+    };
+    let words: Vec<String> = node.bans()?.iter().map(word).collect();
     Ok(or(words.join(" "), "none"))
 }
 
@@ -272,6 +274,16 @@ impl Peer {
             ("count", [key]) => return Ok(node.get(key)?.len().to_string()),
             ("reconfigure", [name, value]) => node.reconfigure(name, value)?,
             ("ban", [id]) => node.ban(id)?,
+            ("ban_for", [id, reason, ms]) => {
+                let duration = Duration::from_millis(ms.parse()?);
+                node.ban_with(id, BanOptions::new().reason(*reason).duration(duration))?;
+            }
+            ("forget", [id]) => node.forget(id)?,
+            ("merged", [key, how]) => {
+                let is_named = |merge: &Merge| format!("{merge:?}").eq_ignore_ascii_case(how);
+                let merge = Merge::ALL.into_iter().find(is_named).ok_or("a way to merge")?;
+                return Ok(show(node.merged(key, merge)?));
+            }
             ("unban", [id]) => node.unban(id)?,
             ("bans", []) => return bans(node),
             ("set_statistic", [name, ""]) => node.set_statistic(name, None)?,

@@ -120,12 +120,22 @@ internal static class Peer
             case "ban":
                 node.Ban(words[0]);
                 return null;
+            case "ban_for":
+                node.Ban(words[0], words[1],
+                    TimeSpan.FromMilliseconds(int.Parse(words[2], Invariant)));
+                return null;
+            case "forget":
+                node.Forget(words[0]);
+                return null;
+            case "merged":
+                Merge merge = (Merge)Enum.Parse(typeof(Merge), words[1], ignoreCase: true);
+                return Show(node.Merged(words[0], merge));
             case "unban":
                 node.Unban(words[0]);
                 return null;
             case "bans":
-                string bans =
-                    string.Join(" ", node.GetBans().Select(ban => ban.Member + ":" + ban.By));
+                string bans = string.Join(" ", node.GetBans().Select(
+                    ban => (ban.Member + ":" + ban.By + ":" + ban.Reason).TrimEnd(':')));
                 return OrElse(bans, "none");
             case "set_statistic":
                 if (words[1] == "")

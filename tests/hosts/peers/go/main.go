@@ -33,6 +33,11 @@ var (
 	ctx     = context.Background()
 )
 
+var merges = map[string]cg.Merge{
+	"max": cg.MergeMax, "min": cg.MergeMin, "sum": cg.MergeSum, "count": cg.MergeCount,
+	"version": cg.MergeVersion,
+}
+
 // must ends the peer if a command is malformed. The library's errors are answers instead.
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -231,7 +236,7 @@ func bans(node *cg.Node) (string, error) {
 	bans, err := node.Bans()
 	var words []string
 	for _, ban := range bans {
-		words = append(words, ban.Member+":"+ban.By)
+		words = append(words, strings.TrimSuffix(ban.Member+":"+ban.By+":"+ban.Reason, ":"))
 	}
 	return orElse(strings.Join(words, " "), "none"), err
 }
@@ -326,6 +331,14 @@ func run(command, name string, words []string) (string, error) {
 		return "", node.Reconfigure(cg.Config{words[0]: words[1]})
 	case "ban":
 		return "", node.Ban(words[0])
+	case "ban_for":
+		duration := time.Duration(integer(words[2])) * time.Millisecond
+		return "", node.BanWith(words[0], cg.BanOptions{Reason: words[1], Duration: duration})
+	case "forget":
+		return "", node.Forget(words[0])
+	case "merged":
+		value, err := node.Merged(words[0], merges[words[1]])
+		return show(value), err
 	case "unban":
 		return "", node.Unban(words[0])
 	case "bans":
