@@ -11,9 +11,11 @@ use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::forge::{Forger, raw, record_of, record_of_nobody};
 use gossip_sim::faults::lies::Lie;
+use gossip_sim::faults::script;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, World};
-use rand::Rng;
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
 
 /// Four members with some entries of each, some of them deleted and collected. The last one lies.
 fn four(seed: u64) -> World {
@@ -197,5 +199,15 @@ fn lies_among_other_faults_end_in_agreement() {
         let how =
             Adversary { members: 8, time: 60 * SECOND, faults: 30, only, ..Adversary::default() };
         must(seed, adversary::run(seed, &how));
+    }
+}
+
+/// The fuzz target `engine`, with random inputs.
+#[test]
+fn false_frames_of_all_kinds_do_no_lasting_damage() {
+    for seed in seeds(200) {
+        let mut bytes = [0; 1000];
+        SmallRng::seed_from_u64(seed).fill(&mut bytes[..]);
+        must(seed, script::play(&bytes));
     }
 }

@@ -7,6 +7,7 @@ mod inject;
 pub mod lies;
 pub mod minimize;
 mod roll_out;
+pub mod script;
 pub mod swarm;
 
 pub use fault::{FAULTS, Fault, USUAL_FAULTS};
