@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::members::member::Member;
 use crate::engine::members::peer::LocalState;
 use crate::engine::membership::removal;
 use crate::wire::frame::Purpose;
@@ -16,6 +17,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 /// Number of rounds in which all members are pruned, and minimum number of members in each.
 const PRUNE_ROUNDS: usize = 8;
 const PRUNE_MIN: usize = 64;
+
+/// Maximum number of owners whose floor is queried at a time. A newcomer may be behind all floors.
+const FLOOR_QUERIES_MAX: usize = 8;
 
 /// Expires entries whose time to live is over.
 pub(super) fn expire(cx: &mut Context) {
@@ -51,6 +55,17 @@ pub(super) fn retry_streams(cx: &mut Context) {
         if let Some(to) = cx.members.target(life) {
             cx.connect(to, CONNECT_TIMEOUT);
         }
+    }
+}
+
+/// Queries owners whose floor this node has not reached. Fingerprints and checksums do not show a
+/// false floor, so the owner would notice it only after its next write.
+pub(super) fn query_floors(cx: &mut Context) {
+    let is_behind = |m: &Member| m.is_responsive() && m.log.held().watermark < m.log.floor();
+    let behind = cx.members.others().filter(|(_, member)| is_behind(member));
+    let owners: Vec<_> = behind.take(FLOOR_QUERIES_MAX).map(|(_, m)| m.claim.target()).collect();
+    for to in owners {
+        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[to.nonce]));
     }
 }
 

@@ -97,7 +97,12 @@ impl Engine {
             Timer::TopologyPublish => self.topology.on_publish(cx),
             Timer::Heartbeat => self.heartbeat.on_timeout(cx),
             Timer::BanEnd => self.bans.on_changed(cx),
-            Timer::Content => self.sync.on_content_timeout(cx),
+            Timer::Content => {
+                self.sync.on_content_timeout(cx);
+                if cx.is_active() {
+                    housekeeping::query_floors(cx);
+                }
+            }
             Timer::Repair => self.sync.on_repair_timeout(cx),
             Timer::Backlog => pieces::on_timeout(cx),
             Timer::Unproven => proofs::on_timeout(cx),

@@ -6,10 +6,11 @@ use std::time::Duration;
 use cluster_gossip::model::{LifeId, MemberStatus, NodeState};
 use cluster_gossip::wire::frame::{Challenge, Frame, Record};
 use cluster_gossip::wire::packet;
+use cluster_gossip::wire::segment::SegmentHead;
 use gossip_sim::checks::aftermath;
 use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary};
-use gossip_sim::faults::forge::{Forger, raw, record_of, record_of_nobody};
+use gossip_sim::faults::forge::{Forger, raw, record_of, record_of_nobody, segment};
 use gossip_sim::faults::lies::Lie;
 use gossip_sim::faults::script;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
@@ -69,6 +70,20 @@ fn wrong_number_mutes_no_owner() {
             println!("{wrong:?}");
             recovers(&mut world, seed, 10 * SECOND);
         }
+    }
+}
+
+/// The false floor keeps the numbers of the segment from counting as held. The owner must learn of
+/// the false entry all the same, because it hides all later values of its key.
+#[test]
+fn false_entry_behind_false_floor_mutes_no_key() {
+    for reset in [false, true] {
+        let mut world = four(1);
+        let (owner, floor) = (world.nodes[1].nonce, issued(&world, 1) + 10);
+        let head = SegmentHead { owner, reset, floor, from: 1, to: 1000, end: 1000 };
+        let frame = segment(head, &[(1000, "own", b"false")]);
+        Forger::member(&world, LIAR).send(&mut world, 0, &[frame]);
+        recovers(&mut world, 1, 120 * SECOND);
     }
 }
 

@@ -78,6 +78,7 @@ impl Log {
         if !is_resetting && (self.held.watermark >= self.floor || head.from >= self.floor.max(1)) {
             self.held.add(head.from, head.to);
         }
+        self.hold_last();
         self.limit_tombstones(to, segment.count() + PIECE);
         if self.held.watermark >= self.doubts.end {
             self.settle_doubts(store, now);
@@ -86,6 +87,18 @@ impl Log {
         self.show_journals(store);
         done.advanced = self.held != before || is_resetting || is_repairing;
         done
+    }
+
+    /// Counts the highest entry as held, once this log has reached the floor. It may have arrived
+    /// while numbers did not count. If it is false, its owner notices that only by its number.
+    fn hold_last(&mut self) {
+        if self.reset.is_none()
+            && self.held.watermark >= self.floor
+            && let Some((&last, _)) = self.items.last_key_value()
+            && last > self.held.end()
+        {
+            self.held.add(last - 1, last);
+        }
     }
 
     /// Lets readers see the entries of journals up to the watermark.

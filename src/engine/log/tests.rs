@@ -647,6 +647,8 @@ fn entry_ahead_of_reset_outlives_older_statement() {
         builder.finish(to)
     };
     receiver.apply(&reset(4, 5, "k2", 5), at(1));
+    // The highest entry would count as held, unless a higher number does.
+    receiver.apply(&of_entries(9, 10, &[]), at(1));
     receiver.apply(&reset(0, 4, "k1", 4), at(1));
     assert_eq!(receiver.log.held().watermark, 4);
     receiver.log.restart_above(4, &receiver.store, at(2));
