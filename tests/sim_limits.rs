@@ -8,7 +8,7 @@ use cluster_gossip::wire::frame::{
 };
 use cluster_gossip::wire::packet;
 use cluster_gossip::wire::segment::{Segment, SegmentBuilder, WireEntry};
-use gossip_sim::checks;
+use gossip_sim::checks::{self, aftermath};
 use gossip_sim::faults::forge::Forger;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Network, World};
@@ -75,6 +75,7 @@ fn forged_numbers_keep_no_members_busy() {
         (0..3).for_each(|n| _ = world.set(n, "later", b"value", None));
         world.run(20 * SECOND);
         must(seed, checks::quiet(&mut world));
+        must(seed, aftermath::unharmed(&mut world));
         assert!(world.violations.is_empty(), "seed {seed}: {:?}", world.violations);
     }
 }
@@ -110,6 +111,7 @@ fn two_members_behind_a_floor_exchange_little() {
     let sent = world.traffic.datagrams - begin;
     assert!(sent < 2000, "{sent} datagrams in 5 s");
     must(6, checks::quiet(&mut world));
+    must(6, aftermath::unharmed(&mut world));
     assert!(world.violations.is_empty(), "{:?}", world.violations);
 }
 
@@ -175,23 +177,25 @@ fn work_for_one_message_is_bounded() {
     let seq = world.set(1, "large", &vec![1; 8 << 20], None);
     converge(&mut world, 1, 20 * SECOND);
     assert!(seq.is_some());
+    must(1, aftermath::unharmed(&mut world));
 }
 
 #[test]
 fn stranger_costs_no_decompression() {
     let mut world = four(2);
-    world.nodes[3].nonce = LifeId(4711);
     let from = world.nodes[3].address;
+    let stranger = Forger { address: from, ..Forger::stranger() };
     // Small enough to be read frame by frame. Larger packets of strangers are not read at all.
     let small = compressed(&frames(kind::STATEMENT, &statement(100), 8 << 20));
     assert!(small.1.len() + 100 < packet::STRANGER_MAX, "{} bytes", small.1.len());
     for frames in [vec![small], vec![(kind::PADDING, vec![0; 100_000])]] {
-        let bytes = packet_of(&world, 3, 0, &frames);
+        let bytes = stranger.packet(&world, 0, &frames);
         let statements = received(&world, 0, "statement");
         let is_large = world.call(0, |engine, now| engine.handle_stream(now, now, from, &bytes));
         assert!(!is_large || bytes.len() > 64 << 10);
         assert_eq!(received(&world, 0, "statement"), statements);
     }
+    must(2, aftermath::unharmed(&mut world));
 }
 
 /// Number up to which the member `at` holds the entries of `owner`.
@@ -221,6 +225,7 @@ fn deleted_keys_use_bounded_memory() {
     assert_eq!(watermark(&world, 0, "m3"), first + 10_000);
     let used = entry_memory(&world, 0) - before;
     assert!(used < 2 * KEYS * 400, "{used} bytes for deleted keys");
+    must(3, aftermath::unharmed(&mut world));
 }
 
 #[test]
@@ -258,6 +263,7 @@ fn entries_of_all_members_use_bounded_memory() {
     }
     (0..260).for_each(|i| _ = world.delete(3, &format!("big{i}")));
     converge(&mut world, 4, 120 * SECOND);
+    must(4, aftermath::unharmed(&mut world));
 }
 
 /// Four members. The last one sets more than there is memory for, and deletes most of it again.
@@ -331,4 +337,5 @@ fn forged_checksums_cause_no_transfer() {
     let sent = world.traffic.bytes() - before;
     assert!(sent < BYTES as u64 / 10, "{sent} bytes");
     assert_eq!(world.sum("content_differences"), 0);
+    must(5, aftermath::unharmed(&mut world));
 }
