@@ -9,6 +9,7 @@ use cluster_gossip::model::{Holders, LifeId, MemberStatus};
 use cluster_gossip::store::consensus::{Check, KeyPart, Part, Voters};
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::fields::FieldPath;
+use cluster_gossip::wire::{frame, packet};
 use gossip_sim::checks::{self, agreement};
 use gossip_sim::faults::forge::Forger;
 use gossip_sim::faults::lies::Lie;
@@ -158,6 +159,35 @@ fn large_cluster_agrees_on_its_topology() {
         println!("300 members, rumors {rumors}: {rounds:.1} rounds after the last was published");
         assert!(done, "rumors {rumors}");
     }
+}
+
+/// Proto.Actor's test of `GossipMaxSend`: a member gets all states, a few in each message.
+#[test]
+fn max_send_limits_the_states_in_a_message() {
+    let most_segments = |max_send| {
+        let mut world = World::new(1, Network::default());
+        (world.base.gossip_max_send, world.base.rumors) = (max_send, false);
+        cluster(&mut world, 8);
+        converge(&mut world, 1, 60 * SECOND);
+        world.partition(&[0]);
+        for node in 1..8 {
+            // Too large for datagrams. Random, so that messages are not compressed.
+            let value: Vec<u8> = (0..20_000).map(|_| world.rng.random()).collect();
+            world.set(node, "k", &value, None);
+        }
+        world.run(SECOND);
+        world.heal();
+        world.record = true;
+        converge(&mut world, 1, 60 * SECOND);
+        let segments = |bytes: &Vec<u8>| {
+            let frames = packet::frames(&bytes[packet::HEAD..]).flatten();
+            frames.filter(|(kind, _)| *kind == frame::kind::SEGMENT).count()
+        };
+        let messages = world.recorded.iter().filter(|bytes| bytes.len() > world.base.max_packet);
+        messages.map(segments).max()
+    };
+    assert_eq!(most_segments(2), Some(2));
+    assert!(most_segments(50) > Some(2));
 }
 
 /// A delivery that a host waits for.

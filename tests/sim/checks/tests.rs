@@ -12,6 +12,7 @@ use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::entries::entry::{Entry, EntryHead, Origin, TypeUrl};
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::members::MemberView;
+use cluster_gossip::store::merge::Merge;
 use cluster_gossip::store::{Store, Waker};
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::sealed;
@@ -624,4 +625,14 @@ fn delivery_that_is_not_so_is_found() {
     fails(proof(&world), "delivery");
     world.run(SECOND);
     assert_eq!(proof(&world), Ok(()));
+}
+
+#[test]
+fn outdated_merged_view_is_found() {
+    let mut world = at_rest(1, Network::default(), 2);
+    let mut view = checks::merged::MergedView::new(&world, 0, 100, Merge::Sum);
+    world.set_int(1, "n", 3);
+    world.run(SECOND);
+    fails(view.check(&world), "merged: ");
+    assert_eq!(view.take(&world).and_then(|()| view.check(&world)), Ok(()));
 }
