@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use cluster_gossip::{Config, ErrorKind, Event, Filter, Node, SealMode, Value, new_key};
+use cluster_gossip::{
+    Config, ErrorKind, Event, EventKinds, Filter, Level, Node, SealMode, Value, new_key,
+};
 
 /// Ends a wait that hangs.
 const LIMIT: Option<Duration> = Some(Duration::from_secs(60));
@@ -70,4 +72,22 @@ fn nodes_follow_their_keys_file() {
 
     let missing = Node::open(&config("keys-file").keys_file("/no/such/file")).unwrap_err();
     assert!(missing.message().starts_with("keys_file: "), "{missing}");
+}
+
+#[test]
+fn each_step_is_an_event_and_a_log_line() {
+    let config = Config::new().bind("127.0.0.1:0").log_level(Some(Level::Info));
+    let node = Node::open(&config).unwrap();
+    let mut events = node.changes(EventKinds::MEMBER_UPDATED | EventKinds::LOG).unwrap();
+    let [old, new] = [0, 1].map(gossip_sim::faults::swarm::key);
+    let (install, used) = (format!("{old},{new}"), format!("{new},{old}"));
+    let roll_out = [("keys", old), ("seal", "accept"), ("seal", "require")];
+    let rotation = [("keys", &*install), ("keys", &*used), ("keys", new)];
+    for (name, value) in roll_out.into_iter().chain(rotation) {
+        node.reconfigure(name, value).unwrap();
+        let seen: Vec<Event> = std::iter::from_fn(|| events.next_timeout(Duration::ZERO)).collect();
+        let is_line = |e: &Event| matches!(e, Event::Log { text, .. } if text.contains("key ids"));
+        assert!(seen.iter().any(is_line), "{name}: {seen:?}");
+        assert!(seen.iter().any(|e| matches!(e, Event::MemberUpdated(_))), "{name}: {seen:?}");
+    }
 }

@@ -75,7 +75,7 @@ use crate::collections::hash::HashMap;
 pub use crate::collections::hash::fix_seed;
 use crate::config::settings::Settings;
 use crate::error::{Result, Status};
-use crate::model::event::kind;
+use crate::model::event::{Level, kind};
 use crate::model::{BanOptions, Cause, Contact, Family, LifeId, MemberStatus, NodeState};
 use crate::store::Store;
 use crate::time::Time;
@@ -337,6 +337,10 @@ impl Engine {
             self.announce_update();
         }
         let cx = &mut self.cx;
+        if old.sealing() != settings.sealing() {
+            let (mode, keys) = (settings.seal.word(), settings.sealing().keys);
+            cx.log(Level::Info, || format!("sealing has changed: seal={mode}, key ids {keys:?}"));
+        }
         if old.seeds != settings.seeds {
             self.joining.on_settings(cx);
         }
