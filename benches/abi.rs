@@ -278,7 +278,8 @@ fn main() {
             .iter()
             .map(|f| {
                 serde_json::json!({
-                    "name": f.name, "unit": f.unit, "mark": f.mark, "ours": f.ours, "peer": null, "ratio": f.ours / f.mark,
+                    "name": f.name, "unit": f.unit, "mark": f.mark, "ours": f.ours,
+                    "peer": null, "ratio": f.ours / f.mark,
                 })
             })
             .collect();

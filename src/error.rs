@@ -29,7 +29,11 @@ macro_rules! statuses {
             pub const ALL: &'static [Status] = &[$(Status::$variant,)*];
 
             fn row(self) -> StatusRow {
-                match self { $(Status::$variant => StatusRow { name: $name, text: $text, can_retry: $retry },)* }
+                match self {
+                    $(Status::$variant => {
+                        StatusRow { name: $name, text: $text, can_retry: $retry }
+                    })*
+                }
             }
         }
     };

@@ -131,7 +131,7 @@ fn two_nodes_read_each_other_and_follow_changes() {
     assert_eq!(a.set_with("colour", b"red", SetOptions::new().if_changed()).unwrap(), seq);
     a.delete("colour").unwrap();
     assert!(
-        matches!(changes.next_timeout(LONG), Some(Event::EntryDeleted(gone)) if gone.value().is_none())
+        matches!(changes.next_timeout(LONG), Some(Event::EntryDeleted(e)) if e.value().is_none())
     );
     assert!(b.entry("a", "colour").unwrap().is_none());
     assert_eq!(a.delete("colour").unwrap_err().kind(), ErrorKind::NotFound);

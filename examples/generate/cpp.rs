@@ -34,7 +34,8 @@ pub fn functions(api: &Api) -> String {
 pub fn enums(api: &Api) -> String {
     let all = ENUMS.map(|(name, each)| enumeration(api, name, each));
     format!(
-        "// Cluster Gossip for C++17: enumerations. Programs include cluster_gossip.hpp, not this file.\n\
+        "// Cluster Gossip for C++17: enumerations. Programs include cluster_gossip.hpp, \
+         not this file.\n\
          // {NOTICE}\n#ifndef CLUSTER_GOSSIP_ENUMS_HPP\n#define CLUSTER_GOSSIP_ENUMS_HPP\n\n\
          #include <cstdint>\n\n\
          #include \"cluster_gossip/error.hpp\"\n\nnamespace cluster_gossip {{\n\

@@ -156,17 +156,21 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_map(steps in proptest::collection::vec((0u64..40, any::<u8>(), any::<bool>()), 0..300)) {
+        fn it_is_a_map(
+            steps in proptest::collection::vec((0u64..40, any::<u8>(), any::<bool>()), 0..300),
+        ) {
             let (mut rows, mut map) = (LifeMap::default(), BTreeMap::new());
             for (nonce, value, puts) in steps {
                 if puts {
-                    prop_assert_eq!(rows.insert(row(LifeId(nonce), value)).map(|r| r.1), map.insert(nonce, value));
+                    let former = rows.insert(row(LifeId(nonce), value)).map(|r| r.1);
+                    prop_assert_eq!(former, map.insert(nonce, value));
                 } else {
                     prop_assert_eq!(rows.remove(&LifeId(nonce)).map(|r| r.1), map.remove(&nonce));
                 }
                 prop_assert_eq!(rows.len(), map.len());
                 for nonce in 0..40 {
-                    prop_assert_eq!(rows.get(&LifeId(nonce)).map(|r| r.1), map.get(&nonce).copied());
+                    let found = rows.get(&LifeId(nonce)).map(|r| r.1);
+                    prop_assert_eq!(found, map.get(&nonce).copied());
                 }
             }
             let all: BTreeMap<u64, u8> = rows.iter().map(|(nonce, row)| (nonce.0, row.1)).collect();

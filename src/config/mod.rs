@@ -352,7 +352,8 @@ mod tests {
     #[test]
     fn from_text_reads_lines() {
         let config = Config::from_text(
-            "\u{feff}# a comment\r\n\r\n  cluster = shop \r\nseeds=a:1,b:2\ntags=zone=eu\ngossip_interval=1.5s\ncluster=market\n",
+            "\u{feff}# a comment\r\n\r\n  cluster = shop \r\nseeds=a:1,b:2\ntags=zone=eu\n\
+             gossip_interval=1.5s\ncluster=market\n",
         )
         .unwrap();
         let settings = config.settings().unwrap();

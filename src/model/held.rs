@@ -140,13 +140,15 @@ mod tests {
             prop_assert_eq!(numbers(&held), set.clone());
             prop_assert_eq!(held.missing(), held.end() - set.len() as u64);
             prop_assert!(held.above.windows(2).all(|w| w[0].1 < w[1].0));
-            prop_assert!(held.above.first().is_none_or(|&(from, to)| from > held.watermark && to > from));
+            let first = held.above.first();
+            prop_assert!(first.is_none_or(|&(from, to)| from > held.watermark && to > from));
             prop_assert!((1..70).all(|n| held.has(n) == set.contains(&n)));
         }
 
         #[test]
         fn beyond_and_covers_behave_like_sets((a, a_set) in held(), (b, b_set) in held()) {
-            let beyond: BTreeSet<u64> = a.beyond(&b).into_iter().flat_map(|(from, to)| from + 1..=to).collect();
+            let beyond: BTreeSet<u64> =
+                a.beyond(&b).into_iter().flat_map(|(from, to)| from + 1..=to).collect();
             prop_assert_eq!(&beyond, &(&a_set - &b_set));
             prop_assert_eq!(a.covers(&b), b_set.is_subset(&a_set));
         }

@@ -52,8 +52,8 @@ impl Store {
             return Err(Error::new(
                 Status::InvalidArgument,
                 format!(
-                    "the name of a statistic is 1 to {STATISTIC_NAME_MAX} bytes without a NUL; {name:?} has \
-                     {}",
+                    "the name of a statistic is 1 to {STATISTIC_NAME_MAX} bytes without a NUL; \
+                     {name:?} has {}",
                     name.len()
                 ),
             ));

@@ -182,7 +182,8 @@ mod tests {
 
         #[test]
         fn an_address_reads_back(v6: bool, ip: u128, port: u16) {
-            let ip: IpAddr = if v6 { Ipv6Addr::from(ip).into() } else { Ipv4Addr::from(ip as u32).into() };
+            let ip: IpAddr =
+                if v6 { Ipv6Addr::from(ip).into() } else { Ipv4Addr::from(ip as u32).into() };
             let mut bytes = Vec::new();
             bytes.put_address(SocketAddr::new(ip, port));
             prop_assert_eq!(Reader::new(&bytes).address(), Ok(SocketAddr::new(ip, port)));

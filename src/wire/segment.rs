@@ -344,16 +344,27 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_segment_reads_back(entries in vec(entry(), 0..30), from in 0u64..1 << 50, floor: u64, more in 0u64..100, reset: bool, end in 0u64..1 << 51) {
+        fn a_segment_reads_back(
+            entries in vec(entry(), 0..30),
+            from in 0u64..1 << 50,
+            floor: u64,
+            more in 0u64..100,
+            reset: bool,
+            end in 0u64..1 << 51,
+        ) {
             let mut builder = SegmentBuilder::new(LifeId(42), floor, from, reset);
             builder.set_end(end);
             let mut seq = from;
             let mut expected = Vec::new();
             for (step, deleted, key, type_url, value, age_ms, ttl_ms) in &entries {
                 seq += step;
-                let (type_url, value, ttl_ms) =
-                    if *deleted { ("", &[][..], None) } else { (type_url.as_str(), &value[..], *ttl_ms) };
-                let entry = WireEntry { seq, deleted: *deleted, key, type_url, value, age_ms: *age_ms, ttl_ms };
+                let (type_url, value, ttl_ms) = if *deleted {
+                    ("", &[][..], None)
+                } else {
+                    (type_url.as_str(), &value[..], *ttl_ms)
+                };
+                let (deleted, age_ms) = (*deleted, *age_ms);
+                let entry = WireEntry { seq, deleted, key, type_url, value, age_ms, ttl_ms };
                 let before = builder.len();
                 builder.push(&entry);
                 prop_assert!(builder.len() - before <= entry.size_bound());
@@ -362,7 +373,8 @@ mod tests {
             let body = builder.finish(seq + more);
             let segment = Segment::decode(&body).unwrap();
             prop_assert_eq!(segment.head, SegmentHead {
-                owner: LifeId(42), reset, floor, from, to: seq + more, end: if reset { end.max(seq + more) } else { 0 }
+                owner: LifeId(42), reset, floor, from, to: seq + more,
+                end: if reset { end.max(seq + more) } else { 0 }
             });
             prop_assert_eq!(segment.entries().collect::<Vec<_>>(), expected);
         }
@@ -374,7 +386,8 @@ mod tests {
             prop_assert_eq!(after.head, before.head);
             for (old, new) in before.entries().zip(after.entries()) {
                 let ttl_ms = old.ttl_ms.map(|ttl| ttl.saturating_sub(ms));
-                prop_assert_eq!(new, WireEntry { age_ms: old.age_ms.saturating_add(ms), ttl_ms, ..old });
+                let age_ms = old.age_ms.saturating_add(ms);
+                prop_assert_eq!(new, WireEntry { age_ms, ttl_ms, ..old });
             }
             prop_assert_eq!(after.entries().count(), before.entries().count());
         }
@@ -382,7 +395,8 @@ mod tests {
         #[test]
         fn any_bytes_are_read_without_a_panic(bytes in vec(any::<u8>(), 0..300)) {
             if let Ok(segment) = Segment::decode(&bytes) {
-                prop_assert!(segment.entries().all(|e| e.seq > segment.head.from && e.seq <= segment.head.to));
+                let head = segment.head;
+                prop_assert!(segment.entries().all(|e| e.seq > head.from && e.seq <= head.to));
             }
         }
     }

@@ -68,7 +68,7 @@ proptest! {
         world.record = false;
         let recorded = std::mem::take(&mut world.recorded);
         let cluster = packet::cluster_tag("default");
-        let nonce = |world: &World, n: usize| world.nodes[n].store.members.by_id(&format!("m{n}")).unwrap().life.nonce;
+        let nonce = |world: &World, n: usize| world.nodes[n].nonce;
         let from = SocketAddr::from(([10, 9, 9, 9], 999));
         for attack in attacks {
             let bytes = match attack {

@@ -40,7 +40,8 @@ def test_iterate(pair: List[Node]) -> None:
         "colour",
         "red",
     )
-    assert change.entry == reader.get(writer.id, "colour")._replace(age=change.age)  # type: ignore[union-attr]
+    entry = reader.get(writer.id, "colour")
+    assert entry is not None and change.entry == entry._replace(age=change.age)
     writer.delete("colour")
     change = next(changes)
     assert (change.kind, change.value) == (Kind.ENTRY_DELETED, None)
@@ -575,7 +576,8 @@ def test_async_wait_that_succeeded_does_not_look_again(
 def test_async_wait_ends_when_the_node_is_closed(node: Node) -> None:
     async def main() -> None:
         waiting = asyncio.ensure_future(node.wait_for_members_async(5))
-        while not waiting.done() and not asyncio.get_running_loop()._selector.get_map():  # type: ignore[attr-defined]
+        selector = asyncio.get_running_loop()._selector  # type: ignore[attr-defined]
+        while not waiting.done() and not selector.get_map():
             await asyncio.sleep(0)
         await node.aclose()
         # A node leaves the cluster before it closes. The wait may see either of the two first.

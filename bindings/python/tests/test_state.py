@@ -169,7 +169,7 @@ def test_time_to_live(pair: List[Node]) -> None:
     writer.set("long", 3, ttl=3600)
     until("the long one is there", lambda: reader.get(writer.id, "long"))
     for key in ("short", "as timedelta"):
-        until("it is gone", lambda key=key: all(node.get(writer.id, key) is None for node in pair))  # type: ignore[misc]
+        until("it is gone", lambda: all(node.get(writer.id, key) is None for node in pair))
     assert reader.get(writer.id, "long") is not None
 
 

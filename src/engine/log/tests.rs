@@ -182,7 +182,10 @@ proptest! {
     #[test]
     fn apply_ignores_order_and_repetition(
         ops in vec(op(), 1..60),
-        picks in vec((any::<prop::sample::Index>(), any::<prop::sample::Index>(), 60usize..400), 0..40),
+        picks in vec(
+            (any::<prop::sample::Index>(), any::<prop::sample::Index>(), 60usize..400),
+            0..40,
+        ),
         order in any::<u64>(),
     ) {
         let mut owner = Owner::new();
@@ -197,7 +200,8 @@ proptest! {
             for (a, b, room) in &picks {
                 if a.index(ops.len()) == i {
                     let theirs = Held { watermark: b.index(i + 1) as u64, above: vec![] };
-                    sent.extend(owner.log.segment_for(OWNER, to_send(&theirs, None, 0), *room, now).map(|(body, _)| body));
+                    let next = owner.log.segment_for(OWNER, to_send(&theirs, None, 0), *room, now);
+                    sent.extend(next.map(|(body, _)| body));
                 }
             }
             rng = rng.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
@@ -225,7 +229,8 @@ proptest! {
         // Late segments change nothing.
         let want: BTreeMap<String, (u64, Vec<u8>)> = (0..5)
             .map(|k| format!("k{k}"))
-            .filter_map(|key| owner.store.get_own(now, &key).map(|v| (key, (v.entry.seq(), v.entry.value().to_vec()))))
+            .filter_map(|key| owner.store.get_own(now, &key).map(|v| (key, v.entry)))
+            .map(|(key, entry)| (key, (entry.seq(), entry.value().to_vec())))
             .collect();
         prop_assert_eq!(&receiver.state(now), &want);
         for body in &sent {

@@ -4,6 +4,9 @@
 //! Some networks drop packets above a size without notice, and some firewalls pass UDP and not TCP.
 //! A node finds out from what is not acknowledged. What it has found is forgotten after a while,
 //! because networks change.
+//!
+//! Also knows detours ([`routes`]) and the tokens that prove addresses ([`address_token`]). Calls
+//! no other room. No frames and no timers: housekeeping prunes it.
 
 pub(in crate::engine) mod address_token;
 pub(in crate::engine) mod routes;

@@ -2,6 +2,9 @@
 //!
 //! A packet is built with the frames in plain, and sealed when the driver takes it. So a new salt
 //! holds for all packets that are still here, and a process that slept never repeats a number.
+//!
+//! Knows this node's salt and counters, and the replay windows of senders. May call `seal` and
+//! `wire`. No frames and no timers.
 
 pub(in crate::engine) mod arrivals;
 

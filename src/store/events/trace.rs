@@ -7,7 +7,9 @@ use crate::model::event::Level;
 /// Evaluates an expression with a level as a constant, because the macros of `tracing` need one.
 macro_rules! with_level {
     ($level:expr, $name:ident => $call:expr) => {
-        with_level!($level, $name => $call, Error ERROR, Warn WARN, Info INFO, Debug DEBUG, Trace TRACE)
+        with_level!(
+            $level, $name => $call, Error ERROR, Warn WARN, Info INFO, Debug DEBUG, Trace TRACE
+        )
     };
     ($level:expr, $name:ident => $call:expr, $($ours:ident $theirs:ident),*) => {
         match $level {
@@ -25,7 +27,9 @@ macro_rules! with_level {
 /// written in the midst of the protocol's work.
 pub(super) fn write(level: Level, member: &str, part: &str, text: &str) {
     let result = catch_unwind(AssertUnwindSafe(|| {
-        with_level!(level, LEVEL => tracing::event!(target: "cluster_gossip", LEVEL, member, part, "{text}"));
+        with_level!(level, LEVEL => {
+            tracing::event!(target: "cluster_gossip", LEVEL, member, part, "{text}")
+        });
     }));
     // Dropping a value of the host could panic again.
     result.unwrap_or_else(std::mem::forget);

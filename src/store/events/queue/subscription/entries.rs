@@ -108,7 +108,10 @@ impl Pending {
         lists: &mut Lists<'_>,
         nonce: LifeId,
     ) {
-        let of_life = |at: &u32| matches!(&lists.slab.get(*at).what, MarkKind::Entry(e, _) if e.head().life.nonce == nonce);
+        let of_life = |at: &u32| {
+            let mark = &lists.slab.get(*at).what;
+            matches!(mark, MarkKind::Entry(e, _) if e.head().life.nonce == nonce)
+        };
         let over: Vec<u32> = self.index.iter().map(|p| p.at).filter(of_life).collect();
         for at in over {
             self.remove(lists, at);

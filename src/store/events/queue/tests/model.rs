@@ -579,7 +579,11 @@ fn filters() -> impl Strategy<Value = Filter> {
         1 => any::<u32>().prop_map(|what| what & (BOTH | kind::MEMBERS)),
     ];
     let member = prop_oneof![4 => Just(None), 1 => Just(Some("m".to_owned()))];
-    let key = prop_oneof![4 => Just(None), 1 => Just(Some("a".to_owned())), 1 => Just(Some("a/".to_owned()))];
+    let key = prop_oneof![
+        4 => Just(None),
+        1 => Just(Some("a".to_owned())),
+        1 => Just(Some("a/".to_owned())),
+    ];
     (what, member, key, any::<bool>(), prop::bool::weighted(0.7), prop::bool::weighted(0.2))
         .prop_map(|(kinds, member, key, prefix, initial, no_self)| Filter {
             kinds,
@@ -622,7 +626,11 @@ fn steps(ttl: bool) -> impl Strategy<Value = Vec<Step>> {
         filter,
         during,
     });
-    let step = prop_oneof![12 => simple_steps(ttl), 2 => subscribe, 1 => (0..3usize).prop_map(Step::Unsubscribe)];
+    let step = prop_oneof![
+        12 => simple_steps(ttl),
+        2 => subscribe,
+        1 => (0..3usize).prop_map(Step::Unsubscribe),
+    ];
     vec(step, 1..120)
 }
 
