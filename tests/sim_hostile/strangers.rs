@@ -158,3 +158,20 @@ fn member_whose_address_is_taken_at_once_is_dead_soon() {
         }
     }
 }
+
+/// Such an id could add lines to a log, or commands to a terminal.
+#[test]
+fn id_or_tag_with_control_character_is_malformed() {
+    let mut world = at_rest(27, Network::default(), 3);
+    let (liar, nobody) = (Forger::member(&world, 1), Forger::stranger());
+    for (id, malformed) in [("plain", 0), ("two\nlines", 1), ("\u{1b}[2J", 2), ("\u{9b}2J", 3)] {
+        let record = record_of_nobody(id, nobody.life, nobody.address);
+        liar.send(&mut world, 0, &[raw(&Frame::Members(vec![record]))]);
+        assert_eq!(world.sum("dropped_malformed"), malformed, "{id:?}");
+    }
+    let mut record = record_of_nobody("plain", nobody.life, nobody.address);
+    record.tags.insert("role".into(), "two\nlines".into());
+    liar.send(&mut world, 0, &[raw(&Frame::Members(vec![record]))]);
+    assert_eq!(world.sum("dropped_malformed"), 4);
+    must(27, aftermath::unharmed(&mut world));
+}

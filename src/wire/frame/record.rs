@@ -106,7 +106,9 @@ impl Record {
         if !r.is_empty() {
             record.sealing = read_sealing(&mut r)?;
         }
+        // Logs and reports show the id, like the name.
         if record.id.is_empty()
+            || record.id.contains(char::is_control)
             || record.nonce == LifeId::NONE
             || !is_address_of_process(record.address)
         {
@@ -160,6 +162,7 @@ fn read_tags(r: &mut Reader<'_>) -> Decoded<Tags> {
         let (name, value) = (r.text()?, r.text()?);
         bytes += name.len() + value.len();
         if name.is_empty()
+            || name.chars().chain(value.chars()).any(char::is_control)
             || bytes > TAGS_MAX
             || tags.insert(name.to_owned(), value.to_owned()).is_some()
         {

@@ -50,7 +50,7 @@ fn row() -> impl Strategy<Value = DigestRow> {
 
 fn record() -> impl Strategy<Value = Record> {
     let tags = proptest::collection::btree_map("[a-z]{1,8}", "[ -~]{0,20}", 0..5);
-    let texts = ("[^\0]{1,60}", tags, "[ -~é]{0,30}");
+    let texts = (r"\P{Cc}{1,60}", tags, "[ -~é]{0,30}");
     (texts, any::<[u64; 2]>(), 1u64.., status(), 1u16.., (1u8..224, any::<[u8; 3]>())).prop_map(
         |((id, tags, name), [generation, age_ms], nonce, status, port, (a, [b, c, d]))| {
             let accused = status.is_accused();
