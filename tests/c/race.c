@@ -1,5 +1,6 @@
 /* Calls everything against everything: threads subscribe with GOSSIP_SUB_INITIAL, write, read and
- * take, while others end subscriptions, queue and node. ROUNDS=n multiplies the rounds. */
+ * take, while others end subscriptions, queue and node. ROUNDS=n multiplies the rounds, and
+ * RACE_SECONDS=n adds rounds until that time is over. */
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -118,9 +119,11 @@ static size_t rounds(void) {
 
 TEST(every_call_returns_whatever_ends_meanwhile) {
     const size_t count = rounds();
+    const char *seconds = getenv("RACE_SECONDS");
+    const int64_t end_ms = check_now_ms() + (seconds != NULL ? atol(seconds) : 0) * 1000;
     size_t round;
     uintptr_t i;
-    for (round = 0; round < count; ++round) {
+    for (round = 0; round < count || check_now_ms() < end_ms; ++round) {
         pthread_t threads[THREADS];
         node = open_node("race", NULL, NULL);
         CHECK_STILL();

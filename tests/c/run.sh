@@ -40,6 +40,7 @@ warnings="-Wall -Wextra -Werror -pedantic"
 debug="-g -O1"
 runner=""
 case $mode in
+    plain) export RACE_SECONDS="${RACE_SECONDS:-60}" ;;
     valgrind)
         if ! command -v valgrind >/dev/null 2>&1; then
             echo "skip everything: valgrind is not installed"
