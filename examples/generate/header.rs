@@ -144,6 +144,10 @@ const BEGIN: &str = "\
  *   (SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP), so that your threads receive the
  *   others. Callbacks run with this mask, and what they start inherits it. Runtimes that stop their
  *   threads by signals, as Mono does, must take events from a queue instead.
+ * - Floating point: on Linux the library's threads, and so callbacks, begin with the default mode.
+ *   A callback that changes the mode must restore it.
+ * - Exit: the library installs no exit handler. Call gossip_leave first, or in your own handler.
+ *   Otherwise the other members see a crash.
  * - Memory: a call that needs much memory for your data returns GOSSIP_ERR_NO_RESOURCES if the
  *   system has none. If another allocation fails, the process aborts. The settings max_* bound
  *   what a node keeps.

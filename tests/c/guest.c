@@ -1,8 +1,10 @@
 /* Tests of the library's effects on the host's process: fork, signals, output, and leaks. */
 #include <dirent.h>
+#include <fenv.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -161,6 +163,27 @@ TEST(library_threads_leave_all_signals_but_faults_to_the_host) {
     }
     CHECK_EQ(pthread_sigmask(SIG_SETMASK, &before, NULL), 0);
     CHECK_OK(gossip_close(node));
+}
+
+static void notes_rounding(void *mode, const gossip_event *event) {
+    (void)event;
+    *(atomic_int *)mode = fegetround();
+}
+
+TEST(callbacks_have_the_default_floating_point_mode) {
+    static atomic_int mode = -1;
+    const gossip_node node = open_node("floats", NULL, NULL);
+    gossip_status status;
+    gossip_sub sub;
+    CHECK_STILL();
+    fesetround(FE_UPWARD);
+    status = gossip_subscribe(node, GOSSIP_EVENTS_MEMBERS, NULL, NULL, 0, GOSSIP_SUB_INITIAL,
+                              notes_rounding, (void *)&mode, NULL, &sub);
+    fesetround(FE_TONEAREST);
+    CHECK_OK(status);
+    CHECK(UNTIL(mode != -1));
+    CHECK_OK(gossip_close(node));
+    CHECK_EQ(mode, FE_TONEAREST);
 }
 
 TEST(library_threads_have_names) {
@@ -610,6 +633,7 @@ int main(int argc, char **argv) {
     RUN(the_first_node_leaves_no_descriptor_behind);
     /* valgrind opens descriptors above a limit that the test sets. */
     if (!check_mode_is("valgrind")) RUN(without_descriptors_a_node_says_so_and_leaves_none_behind);
+    RUN(callbacks_have_the_default_floating_point_mode);
     RUN(library_threads_have_names);
     RUN(a_cancelled_thread_ends_after_its_call);
     /* The tools need more stack. */

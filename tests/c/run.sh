@@ -67,7 +67,7 @@ includes="-I$root/include -I$root/bindings/cpp"
 c11="$CC -std=c11 -D_GNU_SOURCE $warnings $debug $includes"
 cxx17="$CXX -std=c++17 -D_GNU_SOURCE $warnings $debug $includes"
 plain_cxx="-fno-exceptions -fno-rtti"
-link="-L$out/lib -lcluster_gossip -lpthread"
+link="-L$out/lib -lcluster_gossip -lpthread -lm"
 
 # A step that is a test by itself.
 one() { # NAME COMMAND...

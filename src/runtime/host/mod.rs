@@ -5,11 +5,14 @@
 //! nodes share, and their table of contacts. [`interfaces`] lists the host's addresses, [`memory`]
 //! finds out how much there is, and [`chosen`] has the settings that a node chooses itself.
 //! [`fork`], [`signals`] and [`panics`] keep forks, signals and panics from harming the host.
-//! [`waker`] keeps panics of the host's tasks from harming the library. Called by the other rooms
-//! of `runtime` and by the C ABI. Knows no node and no rule of the protocol.
+//! [`waker`] and [`floats`] keep the host's panics and floating-point mode from harming the
+//! library. Called by the other rooms of `runtime` and by the C ABI. Knows no node and no rule of
+//! the protocol.
 
 pub(crate) mod chosen;
 pub(crate) mod clock;
+#[allow(unsafe_code)] // fesetenv
+pub(crate) mod floats;
 #[allow(unsafe_code)] // pthread_atfork
 pub(crate) mod fork;
 pub(crate) mod interfaces;

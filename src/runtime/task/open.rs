@@ -15,7 +15,7 @@ use crate::model::event::Level;
 use crate::model::{LifeId, MemberId};
 use crate::runtime::host::chosen::in_force;
 use crate::runtime::host::fork::{self, FdGuard};
-use crate::runtime::host::{clock, pool, signals};
+use crate::runtime::host::{clock, floats, pool, signals};
 use crate::runtime::net::advertise::AddressPolicy;
 use crate::runtime::net::inbox::{INBOX, Input};
 use crate::runtime::net::io::Net;
@@ -57,6 +57,7 @@ pub(crate) fn open(config: &Config, id: u64) -> Result<Arc<Shared>> {
 }
 
 fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
+    floats::reset(); // The threads of the pool inherit it.
     if !settings.keys_file.is_empty() {
         settings.keys = keys_file::read(&settings.keys_file)?;
     }

@@ -15,7 +15,7 @@ use crate::error::{Error, Result, Status, node_closed};
 use crate::lock::{Condvar, Mutex};
 use crate::model::event::{Level, kind};
 use crate::runtime::host::panics::caught;
-use crate::runtime::host::{clock, fork, signals};
+use crate::runtime::host::{clock, floats, fork, signals};
 use crate::store::Store;
 use crate::store::consensus::Check;
 use crate::store::events::Event;
@@ -360,6 +360,7 @@ impl Dispatcher {
 
 impl Inner {
     fn run(self: Arc<Self>) {
+        floats::reset();
         let within = Within::new(self.address());
         // If the loop panics, the callbacks still end, so that closing the node does not wait for
         // ever.
