@@ -760,6 +760,7 @@ fn silent_seed_gives_warning() {
         let told =
             texts.iter().filter(|text| text.contains(expected) && text.contains("next in")).count();
         assert!((1..=3).contains(&told), "{expected}: {texts:?}");
+        assert!(texts[0].ends_with("/docs/troubleshooting.md#seeds"), "{texts:?}");
         world.kill(node);
     }
 }

@@ -410,6 +410,7 @@ impl Context {
     }
 
     /// Reports a problem to the host, at most every 30 s for each `cause`. Returns whether it did.
+    /// `cause` is a heading in docs/troubleshooting.md.
     pub(super) fn warn(
         &mut self,
         cause: &'static str,
@@ -420,13 +421,13 @@ impl Context {
             return false;
         }
         self.warnings.insert(cause, self.now + WARNING_INTERVAL);
-        self.warn_now(status, text());
+        self.warn_now(cause, status, text());
         true
     }
 
     /// Reports a problem to the host. The caller limits the rate.
-    pub(super) fn warn_now(&self, status: Status, text: String) {
-        self.store.warn(Level::Warn, status, TARGET, &text);
+    pub(super) fn warn_now(&self, cause: &str, status: Status, text: String) {
+        self.store.warn(cause, Level::Warn, status, TARGET, &text);
     }
 
     /// Writes a log line if the settings allow this level.

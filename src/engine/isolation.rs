@@ -55,6 +55,7 @@ impl Isolation {
         if is_cut_off {
             let all = lost + reached;
             cx.warn_now(
+                "isolated",
                 Status::Timeout,
                 format!(
                     "{lost} of {all} members that were there lately are out of reach: this node is \

@@ -38,6 +38,10 @@ use crate::store::members::contacts;
 use crate::store::merge::{Merge, Merged};
 use crate::time::Time;
 
+/// Address of the page that explains each warning.
+const TROUBLESHOOTING: &str =
+    concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/main/docs/troubleshooting.md");
+
 /// Notifications to the layer above. Called from any thread, partly under the store's locks: an
 /// implementation must be quick and must not call the store.
 pub trait Waker: Send + Sync {
@@ -133,8 +137,16 @@ impl Store {
     }
 
     /// Reports a problem: as a warning to hosts that want warnings, to the others as a log line of
-    /// this level.
-    pub fn warn(&self, level: Level, status: Status, target: &'static str, text: &str) {
+    /// this level. The text gets a link to the heading `cause` in docs/troubleshooting.md.
+    pub fn warn(
+        &self,
+        cause: &str,
+        level: Level,
+        status: Status,
+        target: &'static str,
+        text: &str,
+    ) {
+        let text = format!("{text}. See {TROUBLESHOOTING}#{cause}");
         let level = Some(level).filter(|level| self.logs(*level));
         self.hub.line(Line { level, warning: Some(status), target, text: text.into() });
     }

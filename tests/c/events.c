@@ -568,7 +568,7 @@ TEST(a_wrong_cluster_name_is_a_warning_in_words) {
     CHECK_STILL();
     events = take_kind(queue, GOSSIP_EVENT_WARNING, 1);
     CHECK(events != NULL);
-    CHECK(strstr(gossip_event_text(gossip_events_at(events, 0), NULL), "cluster") != NULL);
+    CHECK(strstr(gossip_event_text(gossip_events_at(events, 0), NULL), "another cluster") != NULL);
     gossip_events_free(events);
     CHECK_STATUS(gossip_wait_for_members(a, 2, 0), GOSSIP_ERR_TIMEOUT);
     CHECK_OK(gossip_close(b));

@@ -185,6 +185,13 @@ def test_relative_links_lead_somewhere(path):
     assert not broken_links(path)
 
 
+def test_each_warning_has_the_heading_that_it_links_to():
+    code = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "src").rglob("*.rs"))
+    causes = set(re.findall(r'\.warn(?:_now)?\(\s*"(\w+)"', code))
+    headings = set(re.findall(r"^### `(\w+)`$", prose(ROOT / "docs" / "troubleshooting.md"), re.M))
+    assert causes and causes == headings
+
+
 def test_make_targets_exist():
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.M))
     code = "\n".join(re.findall(r"`[^`\n]+`|^```.*?^```|^    .*$", TEXT, re.M | re.S))

@@ -475,7 +475,7 @@ fn displace(cx: &mut Context, other: &Claim) {
         other.life.id, other.address
     );
     cx.store.refuse_writes(Some(Status::IdTaken));
-    cx.store.warn(Level::Error, Status::IdTaken, TARGET, &text);
+    cx.store.warn("id_taken", Level::Error, Status::IdTaken, TARGET, &text);
     cx.store.set_state(NodeState::Failed, &text);
 }
 

@@ -63,7 +63,7 @@ impl Unreached {
                 "a newcomer at {from} advertises {advertised}, which does not answer: {why}. \
                  Correct the setting advertise of {id}, or let UDP pass"
             );
-            cx.warn_now(Status::Timeout, text);
+            cx.warn_now("unreached", Status::Timeout, text);
         }
         if from != advertised {
             cx.answer(newcomer, &Frame::Challenge(NOTICE));

@@ -55,7 +55,7 @@ pub(crate) async fn follow(shared: Arc<Shared>, path: String) {
         let error = adopted.err().map(|e| e.message().to_owned());
         if let Some(text) = error.as_ref().filter(|_| error != reported) {
             let text = format!("{text}; the former keys stay");
-            shared.store.warn(Level::Warn, Status::BadSetting, TARGET, &text);
+            shared.store.warn("keys_file", Level::Warn, Status::BadSetting, TARGET, &text);
         }
         reported = error;
     }

@@ -125,7 +125,9 @@ impl Core {
                 store.log(Level::Info, TARGET, || format!("advertised as {address}: {why}"));
                 self.engine.handle_address(now, address);
             }
-            Decision::Warn(text) => store.warn(Level::Warn, Status::Advertise, TARGET, &text),
+            Decision::Warn(text) => {
+                store.warn("advertise", Level::Warn, Status::Advertise, TARGET, &text)
+            }
         }
     }
 }
