@@ -93,10 +93,10 @@ mod wire;
 pub mod wire;
 
 pub use config::{Config, Profile};
-pub use engine::Metric;
+pub use engine::{Accusation, Metric};
 pub use error::{Error, ErrorKind, Result};
 pub use model::event::Level;
-pub use model::{Ban, BanOptions, Holders, MemberStatus, NodeState, SealMode};
+pub use model::{Ban, BanOptions, Cause, Holders, MemberStatus, NodeState, SealMode};
 pub use runtime::api::{
     Agreement, ChangeStream, Changes, Consensus, Entry, Event, EventKinds, Filter, Member, Metrics,
     Node, Query, SetOptions, Subscription, Topology, Value, cluster_name, new_key,

@@ -2,7 +2,7 @@
 //! prints the command that repeats it.
 
 use cluster_gossip::error::Status;
-use cluster_gossip::model::SealMode;
+use cluster_gossip::model::{Cause, SealMode};
 use cluster_gossip::seal::key::KeyRing;
 use cluster_gossip::store::SetRequest;
 use cluster_gossip::wire::frame::kind;
@@ -146,6 +146,32 @@ fn observer_follows_its_server_after_partition() {
         converge(&mut world, seed, 120 * SECOND);
         catch_up(&mut world, seed, 60);
     }
+}
+
+/// An operator looks at the cluster a minute after three failures and one orderly departure.
+#[test]
+fn late_observer_knows_who_has_died_and_why() {
+    let mut world = at_rest(1, Network::default(), 8);
+    world.leave(1);
+    world.run(5 * SECOND);
+    world.kill(2);
+    world.lose_host(3);
+    world.kill(4);
+    world.run(60 * SECOND);
+    let observer = observe(&mut world, 1)[0];
+    catch_up(&mut world, 1, 20);
+    let accused = |world: &World| world.nodes[observer].engine.accusations(world.now);
+    let all = accused(&world);
+    let causes: Vec<_> = all.iter().map(|each| (each.member.as_str(), each.cause)).collect();
+    assert_eq!(causes, [("m2", Cause::Refused), ("m3", Cause::Silent), ("m4", Cause::Refused)]);
+    assert!(all.iter().all(|each| each.by.is_some() && each.age > 30 * SECOND), "{all:?}");
+    assert_eq!(world.nodes[observer].engine.ring(), world.nodes[0].engine.ring());
+
+    world.start("m2", &[0], |_| ());
+    world.run(10 * SECOND);
+    assert_eq!(accused(&world).len(), 2, "a restart ends the accusation");
+    world.run(world.base.departed_grace);
+    assert_eq!(accused(&world), []);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use crate::engine::accusations::{self, Accusation};
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
 use crate::engine::{Engine, Metric};
@@ -64,7 +65,14 @@ impl Engine {
         }
         self.write_observers(page)?;
         self.write_members(page, now)?;
+        self.write_accusations(page, now)?;
         self.write_drops(page)
+    }
+
+    fn write_accusations(&self, page: &mut String, now: Time) -> std::fmt::Result {
+        let all = self.accusations(now);
+        writeln!(page, "accused: {}", all.len())?;
+        all.iter().take(MEMBER_LINES_MAX).try_for_each(|each| writeln!(page, "  {each}"))
     }
 
     fn write_observers(&self, page: &mut String) -> std::fmt::Result {
@@ -214,6 +222,18 @@ impl Engine {
             (m.claim.life.id.as_str().to_owned(), m.log.held().watermark)
         };
         self.cx.members.iter().map(held).collect()
+    }
+
+    /// Suspect members, and members that have died lately, ordered by id.
+    pub fn accusations(&self, now: Time) -> Vec<Accusation> {
+        accusations::list(&self.cx, now)
+    }
+
+    /// Ids of the present members in the order of the hash ring.
+    pub fn ring(&self) -> Vec<String> {
+        let members = &self.cx.members;
+        let claims = members.ring.members().iter().filter_map(|life| members.claim(*life));
+        claims.map(|claim| claim.life.id.as_str().to_owned()).collect()
     }
 
     /// Bans in force.

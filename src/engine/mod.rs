@@ -29,8 +29,9 @@
 //! [`drain`] is the loop that carries out what the engine wants. [`housekeeping`],
 //! [`local`], [`own_numbers`] and [`isolation`] work on all members or on this node's own entries.
 //! The engine itself handles the frames `COMPRESSED`, `PADDING` and `CLUSTER`, and the timers
-//! `Housekeeping` and `Expiry`.
+//! `Housekeeping` and `Expiry`. [`accusations`] reports suspect and dead members.
 
+mod accusations;
 mod budgets;
 mod context;
 mod describe;
@@ -81,6 +82,7 @@ use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::Record;
 use crate::wire::{packet, sealed};
+pub use accusations::Accusation;
 use context::Context;
 use detector::Detector;
 use effects::{Effect, Effects, Proven};

@@ -61,6 +61,7 @@ impl MemberStatus {
 /// probes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
+#[non_exhaustive]
 pub enum Cause {
     /// It is not accused, or the reason is unknown.
     #[default]
@@ -78,13 +79,13 @@ pub enum Cause {
 
 impl Cause {
     /// The number on the wire.
-    pub fn code(self) -> i32 {
+    pub(crate) fn code(self) -> i32 {
         self as i32
     }
 
     /// The cause with this number on the wire. Unknown numbers of later versions count as silent,
     /// which gives the member time to refute.
-    pub fn from_code(code: u8) -> Cause {
+    pub(crate) fn from_code(code: u8) -> Cause {
         match code {
             0 => Cause::None,
             2 => Cause::Stalled,

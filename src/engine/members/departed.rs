@@ -52,6 +52,11 @@ impl Departed {
         self.by_id.get(id).copied()
     }
 
+    /// The claims about all lives, the latest departure first.
+    pub(crate) fn newest_first(&self) -> impl Iterator<Item = &Claim> {
+        self.order.iter().rev().filter_map(|(_, life)| Some(&self.get(*life)?.claim))
+    }
+
     /// Number of lives.
     pub(crate) fn len(&self) -> usize {
         self.lives.len()

@@ -5,6 +5,7 @@
 //! that it lacks. No other member knows of it, so it costs the cluster nothing when it comes or
 //! goes.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use crate::engine::context::Context;
@@ -25,6 +26,9 @@ const SPREAD_MIN: usize = 8;
 
 /// Maximum number of rows in the notice of a change. The next comparison finds the others.
 const NOTICE_ROWS_MAX: usize = 240;
+
+/// Maximum number of dead members whose records a new observer gets: a few packets.
+const DEAD_MAX: usize = 32;
 
 /// Handles `OBSERVE`: challenges an unproven observer, serves a proven one or sends it on.
 pub(crate) fn on_observe(cx: &mut Context, sync: &mut Sync, from: Target, request: Observe) {
@@ -71,10 +75,20 @@ fn serve(cx: &mut Context, sync: &mut Sync, from: Target, record: Record) {
     observer.peer.contact_mut().heard = cx.now;
     cx.members.observers.insert(observer);
     cx.counters.observers_accepted += 1;
-    cx.send_records(from, &[cx.me()]);
+    let lives: Vec<LifeId> = std::iter::once(cx.me()).chain(last_dead(cx)).collect();
+    cx.send_records(from, &lives);
     // Measures the round trip, for the time in which it acknowledges entries.
     sync.request(cx, from.nonce);
     sync.send_all_rows(cx, from.nonce);
+}
+
+/// The members that have died last. Comparisons cover present members only, but an operator starts
+/// an observer after a failure.
+fn last_dead(cx: &Context) -> impl Iterator<Item = LifeId> {
+    let dead = cx.members.dead.iter().filter_map(|life| cx.members.get(*life));
+    let mut dead: Vec<&Member> = dead.collect();
+    dead.sort_by_key(|member| Reverse(member.claim.since));
+    dead.into_iter().take(DEAD_MAX).map(|member| member.claim.life.nonce)
 }
 
 /// Notifies the observers of what has changed since their last notice.

@@ -77,6 +77,9 @@ impl Observing {
         if !self.expected.is_some_and(|(life, until)| life == from.nonce && until > cx.now) {
             return false;
         }
+        if records.first().is_some_and(|first| first.status == MemberStatus::Dead) {
+            return false; // a later packet of the answer has overtaken the first one
+        }
         self.expected = None;
         let Some(following) = &mut cx.members.following else { return false };
         let Some(first) = records.first() else {

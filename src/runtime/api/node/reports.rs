@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Node;
 use crate::config;
+use crate::engine::Accusation;
 use crate::error::Result;
 use crate::runtime::api::report::{self, Metrics};
 use crate::runtime::host::clock;
@@ -40,6 +41,24 @@ impl Node {
     /// As [`Node::get`].
     pub fn describe(&self) -> Result<String> {
         report::describe(self.open_shared()?)
+    }
+
+    /// Suspect members, and members that have died within `departed_grace`, ordered by id. An
+    /// observer also knows the last deaths before its start.
+    ///
+    /// # Errors
+    /// As [`Node::get`].
+    pub fn accusations(&self) -> Result<Vec<Accusation>> {
+        self.open_shared()?.with_engine(|engine, now| engine.accusations(now))
+    }
+
+    /// Ids of the members in the order of the hash ring, banned ones included. Each member probes
+    /// the next one, and the last member probes the first.
+    ///
+    /// # Errors
+    /// As [`Node::get`].
+    pub fn ring(&self) -> Result<Vec<String>> {
+        self.open_shared()?.with_engine(|engine, _| engine.ring())
     }
 
     /// Counters and gauges.
