@@ -103,6 +103,29 @@ pub fn member(access: &Access) -> Outcome<Node> {
     open(access, false)
 }
 
+/// Opens an observer that gets the view of the member at `address`.
+pub fn visit(access: &Access, cluster: &str, address: &str) -> Outcome<Node> {
+    let mut config = config(access)?;
+    // A fixed port is taken by the command's first observer.
+    let bind = config.get("bind")?;
+    let bind = with_any_port(&bind);
+    let settings = [("observer", "on"), ("cluster", cluster), ("seeds", address), ("bind", &bind)];
+    for (name, value) in settings {
+        config.set(name, value)?;
+    }
+    let node = Node::open(&config)?;
+    catch_up(&node, access.timeout).map_err(Failure::NoAccess)?;
+    Ok(node)
+}
+
+/// A value of the setting `bind` with the port 0, if it has a port.
+fn with_any_port(bind: &str) -> String {
+    match bind.rsplit_once(':') {
+        Some((host, _)) if !host.contains(':') || host.ends_with(']') => format!("{host}:0"),
+        _ => bind.to_owned(),
+    }
+}
+
 /// Waits until the node has the state of the cluster, as long as more of it arrives. Shows the
 /// progress if that takes long. The error says what the seeds have answered.
 fn catch_up(node: &Node, timeout: Duration) -> Result<(), String> {
@@ -131,7 +154,10 @@ fn catch_up(node: &Node, timeout: Duration) -> Result<(), String> {
         }
         if is_shown && start.elapsed() >= PATIENCE {
             let (members, mib) = (now.0, now.1 as f64 / f64::from(1 << 20));
-            eprint!("\r\x1b[Kreading the state: {members} members, {mib:.1} MiB");
+            match members {
+                0 => eprint!("\r\x1b[Kwaiting for an answer: {} s", start.elapsed().as_secs()),
+                _ => eprint!("\r\x1b[Kreading the state: {members} members, {mib:.1} MiB"),
+            }
             let _ = std::io::stderr().flush();
         }
     }
@@ -153,4 +179,15 @@ fn explain(config: &Config, why: &str) -> Outcome<String> {
         }
     };
     Ok(format!("no access to the cluster: {why}\n{hint}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_port_keeps_the_host() {
+        let given = [":4711", "db:4711", "[::1]:4711", "db", "::1", "[::1]"];
+        assert_eq!(given.map(with_any_port), [":0", "db:0", "[::1]:0", "db", "::1", "[::1]"]);
+    }
 }

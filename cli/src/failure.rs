@@ -19,6 +19,8 @@ pub enum Failure {
     NoAccess(String),
     /// Anything else.
     Other(String),
+    /// `check` has found a problem, and has printed it.
+    Unhealthy,
     /// The reader of the output has ended, for example `head`.
     Closed,
 }
@@ -39,7 +41,7 @@ impl Failure {
             | Failure::Usage(text)
             | Failure::NoAccess(text)
             | Failure::Other(text) => Some(text),
-            Failure::Closed => None,
+            Failure::Unhealthy | Failure::Closed => None,
         }
     }
 
@@ -51,6 +53,7 @@ impl Failure {
             Failure::Usage(_) => ExitCode::from(2),
             Failure::NoAccess(_) => ExitCode::from(3),
             Failure::Other(_) => ExitCode::from(4),
+            Failure::Unhealthy => ExitCode::from(5),
         }
     }
 }

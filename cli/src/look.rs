@@ -1,35 +1,57 @@
 //! Commands that read. They use an observer, so no member notices them.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use cluster_gossip::{Entry, Event, EventKinds, Filter, Member, Query};
+use cluster_gossip::{Accusation, Entry, Event, EventKinds, Filter, Member, Query};
 use serde_json::json;
 
 use crate::access::observer;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Options, Selection};
-use crate::output::{Output, ban_json, entry_json, escape, member_json, show, time};
+use crate::output::{
+    Output, accusation_json, ban_json, entry_json, escape, member_json, show, time,
+};
 
 /// Lists the members.
 pub fn members(options: &Options, out: &mut Output, all: bool) -> Outcome {
     let node = observer(&options.access)?;
     let members = if all { node.all_members()? } else { node.members()? };
+    // Members that died before the command started are in no list of members.
+    let mut dead = if all { node.accusations()? } else { Vec::new() };
+    dead.retain(|dead| members.iter().all(|member| member.id() != dead.member));
     if out.is_json() {
-        return out.json(&members.iter().map(member_json).collect());
+        let dead = dead.iter().map(accusation_json);
+        return out.json(&members.iter().map(member_json).chain(dead).collect());
     }
     let row = |member: &Member| {
-        let tags = member.tags().iter().map(|(name, value)| format!("{name}={value}"));
         [
             escape(member.name()),
             member.status().word().to_owned(),
             time(member.status_age()),
             member.address().to_string(),
             escape(member.id()),
-            escape(&tags.collect::<Vec<_>>().join(" ")),
+            tags(member.tags()),
         ]
     };
-    let rows: Vec<_> = members.iter().map(row).collect();
+    let dead_row = |dead: &Accusation| {
+        let (status, address) = (dead.status.word().to_owned(), dead.address.to_string());
+        [
+            escape(&dead.name),
+            status,
+            time(dead.age),
+            address,
+            escape(&dead.member),
+            tags(&dead.tags),
+        ]
+    };
+    let rows: Vec<_> = members.iter().map(row).chain(dead.iter().map(dead_row)).collect();
     out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "TAGS"], &rows)
+}
+
+fn tags(tags: &BTreeMap<String, String>) -> String {
+    let tags: Vec<_> = tags.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    escape(&tags.join(" "))
 }
 
 /// Prints entries.
@@ -132,9 +154,11 @@ pub fn describe(options: &Options, out: &mut Output) -> Outcome {
     if out.is_json() {
         let bans: Vec<_> = bans.iter().map(ban_json).collect();
         let members: Vec<_> = node.all_members()?.iter().map(member_json).collect();
-        return out.json(&json!({ "members": members, "bans": bans, "text": page }));
+        let accused: Vec<_> = node.accusations()?.iter().map(accusation_json).collect();
+        let all = json!({ "members": members, "accused": accused, "bans": bans, "text": page });
+        return out.json(&all);
     }
-    out.line(&page)?;
+    page.lines().try_for_each(|line| out.line(&escape(line)))?;
     for ban in bans {
         out.line(&format!("ban of {} by {}", escape(&ban.member), escape(&ban.by)))?;
     }

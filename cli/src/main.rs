@@ -6,6 +6,7 @@
 mod access;
 mod activity;
 mod change;
+mod check;
 mod failure;
 mod look;
 mod options;
@@ -40,6 +41,7 @@ fn run(options: &Options) -> Outcome {
         Command::Members { all } => look::members(options, &mut out, *all),
         Command::Get(selection) => look::get(options, &mut out, selection),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
+        Command::Check => check::check(options, &mut out),
         Command::Top => top::top(options),
         Command::Serve { listen } => serve::serve(options, &mut out, *listen),
         Command::Describe => look::describe(options, &mut out),

@@ -13,7 +13,7 @@ CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_KEYS_FILE, then from the options above.
 A later one replaces an earlier one.
 
 Exit status: 0 success, 1 nothing found, 2 wrong arguments or settings,
-3 no access to the cluster, 4 another failure.";
+3 no access to the cluster, 4 another failure, 5 `check` has found a problem.";
 
 /// Looks into a running Cluster Gossip cluster.
 ///
@@ -60,9 +60,13 @@ fn seconds(text: &str) -> Result<Duration, String> {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Find crashed, stopped, separated and banned members, and name the remedy.
+    ///
+    /// With several addresses, also check that they belong to one cluster.
+    Check,
     /// List the members.
     Members {
-        /// Also those that have departed a short time ago.
+        /// Also banned members, and those that have died lately.
         #[arg(long)]
         all: bool,
     },

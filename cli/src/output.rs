@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use cluster_gossip::{Ban, Entry, Member, Value};
+use cluster_gossip::{Accusation, Ban, Entry, Member, Value};
 use serde_json::json;
 
 use crate::failure::{Failure, Outcome};
@@ -130,6 +130,20 @@ pub fn member_json(member: &Member) -> serde_json::Value {
         "since": member.status_age().as_secs_f64(),
         "address": member.address().to_string(),
         "tags": member.tags(),
+    })
+}
+
+/// An accused member as JSON: the fields of a member, its accuser and the cause.
+pub fn accusation_json(accusation: &Accusation) -> serde_json::Value {
+    json!({
+        "id": accusation.member,
+        "name": accusation.name,
+        "status": accusation.status.word(),
+        "since": accusation.age.as_secs_f64(),
+        "address": accusation.address.to_string(),
+        "tags": accusation.tags,
+        "by": accusation.by,
+        "cause": accusation.cause.text(),
     })
 }
 

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Config, Node, SealMode, new_key};
+use cluster_gossip::{Config, MemberStatus, Node, SealMode, new_key};
 use serde_json::Value;
 
 /// Timeout of every wait.
@@ -171,6 +171,87 @@ fn ban_stays_after_the_command_has_left() {
     until("it is banned", || a.bans().unwrap().iter().any(|ban| ban.member == "b"));
     text(&["-a", &seed, "unban", "b", "--timeout", "60"]);
     until("the ban is lifted", || a.bans().unwrap().is_empty() && b.set("k", 1).is_ok());
+}
+
+/// Starts the member `c` in a process of its own, and waits until `witness` knows it.
+fn third_member(witness: &Node, seed: &str) -> Running {
+    let name = witness.setting("cluster").unwrap();
+    let args = ["-a", seed, "-c", &name, "-o", "id=c", "-o", "bind=127.0.0.1:0", "set", "k", "v"];
+    let child = Running(command(&args).stdout(Stdio::null()).spawn().unwrap());
+    until("it has joined", || !witness.get("k").unwrap().is_empty());
+    child
+}
+
+fn until_dead(witness: &Node, id: &str) {
+    until("it is dead", || {
+        let members = witness.all_members().unwrap();
+        members.iter().any(|member| member.id() == id && member.status() == MemberStatus::Dead)
+    });
+}
+
+/// Repeats `check` until it reports exactly these kinds of problem, and returns the first. A busy
+/// machine may add a suspicion for a moment, or miss the short timeout.
+fn diagnosis(addresses: &str, kinds: &[&str]) -> Value {
+    let start = Instant::now();
+    loop {
+        let output = run(&["-a", addresses, "--timeout", "1", "check", "--json"]);
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        let problems = report["problems"].as_array().into_iter().flatten();
+        if problems.map(|problem| &problem["kind"]).eq(kinds) {
+            assert_eq!(output.status.code(), Some(5));
+            return report["problems"][0].clone();
+        }
+        assert!(start.elapsed() < LONG, "{kinds:?}: {output:?}");
+    }
+}
+
+#[test]
+fn check_finds_a_crash_before_its_start() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-crash"));
+    let child = third_member(&a, &seed);
+    until("all is well", || run(&["-a", &seed, "check"]).status.success());
+    drop(child);
+    until_dead(&a, "c");
+    assert_eq!(diagnosis(&seed, &["crashed"])["subject"], "c");
+    let dead = &json(&["-a", &seed, "members", "--all", "--json"])[2];
+    assert_eq!((&dead["id"], &dead["status"]), (&"c".into(), &"dead".into()));
+    assert!(text(&["-a", &seed, "members", "--all"]).contains(" dead "));
+    assert!(text(&["-a", &seed, "describe"]).contains(", accused by "));
+}
+
+#[test]
+fn check_finds_a_stopped_process() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-stop"));
+    let child = third_member(&a, &seed);
+    let signal = Command::new("kill").args(["-STOP", &child.0.id().to_string()]).status().unwrap();
+    assert!(signal.success());
+    assert_eq!(diagnosis(&seed, &["stalled"])["subject"], "c");
+}
+
+/// Loopback has no partitions. Instead, the member that is dead for one seed runs as another seed.
+#[test]
+fn check_finds_a_dead_member_alive_on_another_side() {
+    let config = Config::new().cluster("cli-sides");
+    let ([a, _b], seed) = cluster(&config);
+    let other = Node::open(&config.bind("127.0.0.1:0").id("c")).unwrap();
+    drop(third_member(&a, &seed));
+    until_dead(&a, "c");
+    let both = format!("{seed},{}", other.address().unwrap());
+    assert_eq!(diagnosis(&both, &["partition", "split"])["subject"], "c");
+}
+
+#[test]
+fn check_finds_separate_seeds_and_bans() {
+    let config = Config::new().cluster("cli-split");
+    let ([a, _b], seed) = cluster(&config);
+    let lonely = Node::open(&config.bind("127.0.0.1:0").name("lonely")).unwrap();
+    let address = lonely.address().unwrap().to_string();
+    let both = format!("{seed},{address}");
+    assert!(diagnosis(&both, &["split"])["text"].as_str().unwrap().contains("lists lonely"));
+    lonely.close().unwrap();
+    assert_eq!(diagnosis(&both, &["seed"])["subject"], address);
+    a.ban("b").unwrap();
+    assert_eq!(diagnosis(&seed, &["banned"])["subject"], "b");
 }
 
 /// Sends a request, and returns status and body of the answer.

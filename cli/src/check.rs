@@ -1,0 +1,139 @@
+//! `check`: finds crashed, stopped, separated and banned members, and names the remedy.
+//!
+//! One member cannot distinguish a lost host from a partition. The command therefore visits the
+//! accused members itself, each with an observer of its own.
+
+use std::collections::BTreeSet;
+
+use cluster_gossip::{Accusation, Ban, Cause, Member, MemberStatus, Node};
+use serde_json::json;
+
+use crate::access::{observer, visit};
+use crate::failure::{Failure, Outcome};
+use crate::options::{Access, Options};
+use crate::output::{Output, escape};
+
+/// Maximum number of accused members to visit, because each visit reads the whole state.
+const VISITS_MAX: usize = 8;
+
+/// Maximum number of members that a finding names.
+const NAMES_MAX: usize = 5;
+
+/// A problem of the cluster.
+struct Finding {
+    /// One word for scripts.
+    kind: &'static str,
+    /// Member id, or address of a seed.
+    subject: String,
+    text: String,
+    remedy: String,
+}
+
+/// Prints all problems. Fails if there is one.
+pub fn check(options: &Options, out: &mut Output) -> Outcome {
+    let node = observer(&options.access)?;
+    let members = node.members()?;
+    let findings = examine(&options.access, &node, &members)?;
+    let alive = members.iter().filter(|member| member.status() == MemberStatus::Alive).count();
+    if out.is_json() {
+        let row = |Finding { kind, subject, text, remedy }: &Finding| json!({ "kind": kind, "subject": subject, "text": text, "remedy": remedy });
+        let problems: Vec<_> = findings.iter().map(row).collect();
+        out.json(&json!({ "alive": alive, "problems": problems }))?;
+    } else {
+        for Finding { kind, text, remedy, .. } in &findings {
+            out.line(&format!("{kind}: {}\n    {}", escape(text), escape(remedy)))?;
+        }
+        out.line(&format!("members alive: {alive}, problems: {}", findings.len()))?;
+    }
+    if findings.is_empty() { Ok(()) } else { Err(Failure::Unhealthy) }
+}
+
+fn examine(access: &Access, node: &Node, members: &[Member]) -> Outcome<Vec<Finding>> {
+    let (cluster, seeds) = (node.setting("cluster")?, node.setting("seeds")?);
+    let mut seeds: Vec<&str> = seeds.split(',').map(str::trim).collect();
+    if seeds.len() == 1 {
+        seeds.clear(); // `node` has the view of this seed
+    }
+    let mut accusations = node.accusations()?;
+    // These need a visit most. A firewall that rejects packets can also fake an ended process.
+    accusations.sort_by_key(|accusation| accusation.cause != Cause::Silent);
+    let accused = accusations.iter().take(VISITS_MAX).map(|each| each.address.to_string());
+    let addresses: Vec<String> = seeds.iter().map(|&seed| seed.into()).chain(accused).collect();
+    let views: Vec<Outcome<Vec<Member>>> = std::thread::scope(|scope| {
+        let cluster = &cluster;
+        let start =
+            |address: String| scope.spawn(move || Ok(visit(access, cluster, &address)?.members()?));
+        let visits: Vec<_> = addresses.into_iter().map(start).collect();
+        visits.into_iter().map(|visit| visit.join().expect("a visit does not panic")).collect()
+    });
+    let accused = accusations.iter().map(|accusation| {
+        let runs = |m: &Member| m.id() == accusation.member && m.status() == MemberStatus::Alive;
+        let side = views.iter().flatten().find(|view| view.iter().any(runs));
+        of_accusation(accusation, side.map(Vec::as_slice))
+    });
+    let seeds = seeds.iter().zip(&views).filter_map(|(seed, view)| of_seed(seed, view, members));
+    Ok(accused.chain(seeds).chain(node.bans()?.iter().map(of_ban)).collect())
+}
+
+/// `side`: the list of a visited member in which the accused member is alive.
+fn of_accusation(accusation: &Accusation, side: Option<&[Member]>) -> Finding {
+    let (kind, remedy) = match (side, accusation.cause) {
+        (Some(_), _) if accusation.status == MemberStatus::Suspect => {
+            ("suspected", "It runs. If this recurs, look for lost packets or a busy host.".into())
+        }
+        (Some(side), _) => {
+            let remedy = "Repair the network or firewall between the sides.";
+            ("partition", format!("It runs, and its side has {}. {remedy}", names(side)))
+        }
+        (None, Cause::Refused | Cause::Replaced) => {
+            ("crashed", "It ended without leaving. Read its log, and start it again.".into())
+        }
+        (None, Cause::Stalled) => {
+            ("stalled", "Its process is stopped or starved, or a firewall drops UDP.".into())
+        }
+        (None, _) => {
+            ("unreachable", "Its host is down or cut off. Run this command on that host.".into())
+        }
+    };
+    Finding { kind, subject: accusation.member.clone(), text: accusation.to_string(), remedy }
+}
+
+/// Compares the members that a seed lists with `members`.
+fn of_seed(seed: &str, view: &Outcome<Vec<Member>>, members: &[Member]) -> Option<Finding> {
+    let ids: BTreeSet<&str> = members.iter().map(Member::id).collect();
+    let (kind, text, remedy) = match view {
+        // Lists that overlap differ whenever a member joins or leaves.
+        Ok(view) if view.iter().any(|member| ids.contains(member.id())) => return None,
+        Ok(view) => (
+            "split",
+            format!("{seed} lists {}, but another seed lists {}", names(view), names(members)),
+            "Give all members the same seeds, and let packets pass between them.",
+        ),
+        Err(failure) => (
+            "seed",
+            failure.text().unwrap_or(seed).to_owned(),
+            "Start a member of this cluster there, or correct the address.",
+        ),
+    };
+    Some(Finding { kind, subject: seed.to_owned(), text, remedy: remedy.to_owned() })
+}
+
+fn of_ban(ban: &Ban) -> Finding {
+    Finding {
+        kind: "banned",
+        subject: ban.member.clone(),
+        text: format!("{} by {}, so its entries are hidden", ban.member, ban.by),
+        remedy: "The command `unban` lifts the ban.".to_owned(),
+    }
+}
+
+/// The first members of a list, and the number of the others.
+fn names(members: &[Member]) -> String {
+    let first = members.iter().take(NAMES_MAX);
+    let names: Vec<_> =
+        first.map(|m| if m.name().is_empty() { m.id() } else { m.name() }).collect();
+    match members.len() - names.len() {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
+}
