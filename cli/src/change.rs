@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use cluster_gossip::{EventKinds, Node, Value};
+use serde_json::json;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::access::{member, observer};
@@ -38,7 +39,8 @@ pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
             .map_err(|e| Failure::Other(e.to_string()))?;
     }
     node.set(&entry.key, value)?;
-    out.line(&format!("{} is set by member {} until this command ends", entry.key, node.id()))?;
+    let text = format!("{} is set by member {} until this command ends", entry.key, node.id());
+    out.result(&text, &json!({ "member": node.id(), "key": entry.key }))?;
     let start = Instant::now();
     while !is_over.load(Ordering::Relaxed) && entry.time.is_none_or(|time| start.elapsed() < time) {
         std::thread::sleep(LOOK_INTERVAL);
@@ -46,10 +48,21 @@ pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
     Ok(node.leave(None)?)
 }
 
-/// Bans a member id, or lifts its ban. An observer confirms that the cluster has kept it after this
-/// member has left.
-pub fn ban(options: &Options, id: &str, is_banned: bool) -> Outcome {
+/// Bans a member id, or lifts its ban.
+pub fn ban(options: &Options, out: &mut Output, id: &str, is_banned: bool) -> Outcome {
     let witness = observer(&options.access)?;
+    // An id may be banned before it joins. More often, the user has given a name or a short id.
+    let is_known = witness.all_members()?.iter().any(|member| member.id() == id);
+    publish_ban(options, &witness, id, is_banned)?;
+    let state = if is_banned { "banned" } else { "not banned" };
+    let note = if is_known { "" } else { "; no member has this id now: see `members --all`" };
+    let result = json!({ "member": id, "banned": is_banned, "known": is_known });
+    out.result(&format!("{id} is {state}{note}"), &result)
+}
+
+/// Changes a ban as a member. `witness` confirms that the cluster has kept the change after this
+/// member has left.
+fn publish_ban(options: &Options, witness: &Node, id: &str, is_banned: bool) -> Outcome {
     let node = member(&options.access)?;
     if is_banned {
         node.ban(id)?
@@ -65,7 +78,7 @@ pub fn ban(options: &Options, id: &str, is_banned: bool) -> Outcome {
     let mut changes = witness.changes(EventKinds::MEMBERS)?;
     let mut has_left = false;
     while start.elapsed() < options.access.timeout {
-        if holds(&witness)? {
+        if holds(witness)? {
             let is_gone = witness.members()?.iter().all(|member| member.id() != own_id);
             if has_left && is_gone {
                 return Ok(());

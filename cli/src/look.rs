@@ -177,7 +177,14 @@ pub fn metrics(options: &Options, out: &mut Output) -> Outcome {
 
 /// Writes the whole state.
 pub fn snapshot(options: &Options, out: &mut Output, file: Option<&Path>) -> Outcome {
-    let state = observer(&options.access)?.snapshot()?;
+    let node = observer(&options.access)?;
+    let state = if out.is_json() {
+        let members: Vec<_> = node.members()?.iter().map(member_json).collect();
+        let entries: Vec<_> = node.get(Query::prefix(""))?.iter().map(entry_json).collect();
+        format!("{}\n", json!({ "members": members, "entries": entries })).into_bytes()
+    } else {
+        node.snapshot()?
+    };
     match file {
         None => out.bytes(&state),
         Some(path) => std::fs::write(path, state)

@@ -18,6 +18,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
 use cluster_gossip::{Config, new_key};
+use serde_json::json;
 
 use failure::{Failure, Outcome};
 use options::{Command, Options};
@@ -48,10 +49,13 @@ fn run(options: &Options) -> Outcome {
         Command::Metrics => look::metrics(options, &mut out),
         Command::Snapshot { file } => look::snapshot(options, &mut out, file.as_deref()),
         Command::Set(entry) => change::set(options, &mut out, entry),
-        Command::Ban { member } => change::ban(options, member, true),
-        Command::Unban { member } => change::ban(options, member, false),
+        Command::Ban { member } => change::ban(options, &mut out, member, true),
+        Command::Unban { member } => change::ban(options, &mut out, member, false),
         Command::Settings { name } => settings(&mut out, name.as_deref()),
-        Command::Keygen => out.line(&new_key()?),
+        Command::Keygen => {
+            let key = new_key()?;
+            out.result(&key, &json!({ "key": key }))
+        }
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Options::command(), "cluster-gossip", &mut script);
@@ -78,7 +82,7 @@ fn settings(out: &mut Output, name: Option<&str>) -> Outcome {
         rows.push([name.to_owned(), defaults.get(name)?, Config::describe(name)?.to_owned()]);
     }
     if out.is_json() {
-        let row = |[name, default, text]: &[String; 3]| serde_json::json!({ "name": name, "default": default, "text": text });
+        let row = |row: &[String; 3]| json!({ "name": row[0], "default": row[1], "text": row[2] });
         return out.json(&rows.iter().map(row).collect());
     }
     for [name, default, text] in rows {

@@ -94,7 +94,7 @@ pub enum Command {
     Describe,
     /// Print the metrics of this observer in the text format of Prometheus.
     Metrics,
-    /// Write the whole state as a protobuf message (`cluster.gossip.GossipState`).
+    /// Write the whole state as a protobuf message (`cluster.gossip.GossipState`), or as JSON.
     Snapshot {
         /// Where to write it. Without it: the standard output.
         file: Option<PathBuf>,

@@ -42,6 +42,11 @@ impl Output {
         self.line(&value.to_string())
     }
 
+    /// Writes the result of a command: `value` if JSON was requested, otherwise `text`.
+    pub fn result(&mut self, text: &str, value: &serde_json::Value) -> Outcome {
+        if self.is_json { self.json(value) } else { self.line(text) }
+    }
+
     /// Writes rows with aligned columns. The last column may be long.
     pub fn table<const N: usize>(&mut self, head: [&str; N], rows: &[[String; N]]) -> Outcome {
         let width = |i: usize| {

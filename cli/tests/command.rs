@@ -98,6 +98,7 @@ fn address_alone_shows_members_and_entries() {
     let figures = json(&["-a", &seed, "metrics", "--json"]);
     assert_eq!(figures["members_present"], 2);
     assert!(!run(&["-a", &seed, "snapshot"]).stdout.is_empty());
+    assert_eq!(json(&["-a", &seed, "snapshot", "--json"])["entries"].as_array().unwrap().len(), 4);
     for node in [&a, &b] {
         assert_eq!(node.all_members().unwrap().len(), 2, "no member notices the command");
     }
@@ -167,10 +168,12 @@ fn set_keeps_its_entry_while_it_runs() {
 #[test]
 fn ban_stays_after_the_command_has_left() {
     let ([a, b], seed) = cluster(&Config::new().cluster("cli-ban"));
-    text(&["-a", &seed, "ban", "b", "--timeout", "60"]);
+    let result = json(&["-a", &seed, "ban", "b", "--timeout", "60", "--json"]);
+    assert_eq!(result, serde_json::json!({ "member": "b", "banned": true, "known": true }));
     until("it is banned", || a.bans().unwrap().iter().any(|ban| ban.member == "b"));
     text(&["-a", &seed, "unban", "b", "--timeout", "60"]);
     until("the ban is lifted", || a.bans().unwrap().is_empty() && b.set("k", 1).is_ok());
+    assert!(text(&["-a", &seed, "ban", "x", "--timeout", "60"]).contains("no member has this id"));
 }
 
 /// Starts the member `c` in a process of its own, and waits until `witness` knows it.
@@ -379,6 +382,7 @@ fn commands_without_a_cluster() {
     assert_eq!(status, 2);
     assert!(why.contains("did you mean gossip_interval"), "{why}");
     assert_eq!(text(&["keygen"]).trim().len(), 44);
+    assert_eq!(json(&["keygen", "--json"])["key"].as_str().unwrap().len(), 44);
     assert!(text(&["completions", "bash"]).contains("cluster-gossip"));
     assert!(text(&["man"]).contains("cluster\\-gossip"));
 }

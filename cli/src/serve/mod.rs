@@ -45,7 +45,8 @@ pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr) -> Outcome
         let failed = |e| Failure::Usage(format!("cannot listen at {listen}: {e}"));
         let listener = tokio::net::TcpListener::bind(listen).await.map_err(failed)?;
         let address = listener.local_addr().map_err(other)?;
-        out.line(&format!("http://{address}"))?;
+        let url = format!("http://{address}");
+        out.result(&url, &json!({ "url": url }))?;
         axum::serve(listener, router(site, address.ip())).await.map_err(other)
     })
 }
