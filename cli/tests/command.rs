@@ -317,6 +317,8 @@ fn serve_answers_health_metrics_and_json() {
 fn page_shows_the_cluster_in_a_browser() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-page"));
     a.set("markup", "<b>bold</b>").unwrap();
+    drop(third_member(&a, &seed));
+    until_dead(&a, "c");
     let (_child, address) = serve(&seed);
     until("the entry is served", || http(&address, "localhost", "/api/entries").1.contains("bold"));
     let profile = std::env::temp_dir().join(format!("cluster-gossip-{}", std::process::id()));
@@ -334,6 +336,8 @@ fn page_shows_the_cluster_in_a_browser() {
     for text in ["joined, 2 members alive", "&lt;b&gt;bold&lt;/b&gt;", "role=web"] {
         assert!(page.contains(text), "{text} is missing: {page}");
     }
+    assert_eq!(page.matches(r#"class="alive"><title>"#).count(), 2, "dots of the ring: {page}");
+    assert!(page.contains(r#"class="dead">dead<"#), "the accused member is missing: {page}");
 }
 
 #[test]

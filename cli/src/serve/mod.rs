@@ -22,7 +22,7 @@ use crate::activity::Activity;
 use crate::failure::{Failure, Outcome};
 use crate::look::line;
 use crate::options::Options;
-use crate::output::{Output, ban_json, entry_json, member_json};
+use crate::output::{Output, accusation_json, ban_json, entry_json, member_json};
 
 /// Maximum number of entries in one answer, unless the request has a limit.
 const ENTRIES_MAX: usize = 1000;
@@ -144,6 +144,8 @@ async fn cluster(State(site): State<Arc<Site>>) -> Answer<Json<Value>> {
     Ok(Json(json!({
         "cluster": site.node.setting("cluster")?,
         "state": site.node.state().word(),
+        "ring": site.node.ring()?,
+        "accused": site.node.accusations()?.iter().map(accusation_json).collect::<Vec<_>>(),
         "bans": site.node.bans()?.iter().map(ban_json).collect::<Vec<_>>(),
         "events": events.collect::<Vec<_>>(),
     })))

@@ -2,6 +2,9 @@
 
 const INTERVAL_MS = 2000;
 const ENTRIES_MAX = 200;
+const RING_RADIUS = 75;
+// More names would overlap. Each dot also has its name as a tooltip.
+const RING_NAMES_MAX = 16;
 // Members with a problem come first.
 const RANKS = ["suspect", "dead", "banned", "alive", "left"];
 
@@ -49,6 +52,44 @@ function showMembers(members) {
   ]));
 }
 
+function shape(kind, attributes, ...children) {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", kind);
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
+  made.append(...children);
+  return made;
+}
+
+// Draws the members clockwise in the order of their probes, and a line for each suspicion.
+function showRing({ ring, accused }, members) {
+  const angles = new Map(ring.map((id, i) => [id, (2 * Math.PI * (i + 0.25)) / ring.length]));
+  const place = (id, radius = RING_RADIUS) =>
+    [radius * Math.sin(angles.get(id)), -radius * Math.cos(angles.get(id))];
+  const shapes = [shape("circle", { r: RING_RADIUS, class: "track" })];
+  for (const { id, by } of accused.filter(({ id, by }) => angles.has(id) && angles.has(by))) {
+    const [[x1, y1], [x2, y2]] = [place(by), place(id)];
+    shapes.push(shape("line", { x1, y1, x2, y2 }));
+  }
+  for (const { id, name, status } of members.filter(({ id }) => angles.has(id))) {
+    const [[cx, cy], [x, y]] = [place(id), place(id, RING_RADIUS + 14)];
+    shapes.push(shape("circle", { cx, cy, r: 6, class: status }, shape("title", {}, name || id)));
+    if (ring.length > RING_NAMES_MAX) continue;
+    const anchor = { "text-anchor": x < 0 ? "end" : "start", "dominant-baseline": "middle" };
+    shapes.push(shape("text", { x, y, ...anchor }, name || id));
+  }
+  element("ring").replaceChildren(...shapes);
+}
+
+function showAccused(accused, members) {
+  const names = new Map([...members, ...accused].map((member) => [member.id, member.name]));
+  fill("accused", accused.map((member) => [
+    member.name || member.id,
+    [member.status, member.status],
+    time(member.since),
+    names.get(member.by) || member.by || "",
+    member.cause,
+  ]));
+}
+
 function showEntries(entries, members) {
   const names = new Map(members.map((member) => [member.id, member.name]));
   const text = (value) => (typeof value === "string" ? value : JSON.stringify(value));
@@ -72,6 +113,8 @@ async function update() {
   const count = members.filter((member) => member.status === "alive").length;
   element("state").textContent = `${cluster.state}, ${count} members alive`;
   element("state").className = cluster.state;
+  showRing(cluster, members);
+  showAccused(cluster.accused, members);
   showMembers(members);
   showEntries(entries, members);
   fill("events", cluster.events.map((event) => [time(event.age), event.text]));
