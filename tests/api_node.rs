@@ -456,6 +456,23 @@ fn node_describes_itself_as_page_metrics_and_snapshot() {
     });
 }
 
+#[test]
+fn queue_age_counts_changes_but_no_initial_entries() {
+    let _turn = shared();
+    let node = open(&[]);
+    node.set("old", 1).unwrap();
+    let mut changes = node.changes(Filter::new(EventKinds::ENTRIES).initial()).unwrap();
+    while !matches!(changes.next_timeout(LONG).unwrap(), Event::InitialDone) {}
+    node.set("new", 1).unwrap();
+    let age = || node.get_own("new").unwrap().unwrap().age();
+    until("the event has waited", || age() > Duration::from_millis(30));
+    assert!(changes.next_timeout(LONG).is_some());
+    let text = node.metrics().unwrap().to_string();
+    for line in ["queue_age_seconds_count 1\n", "queue_age_seconds_bucket{le=\"0.01\"} 0\n"] {
+        assert!(text.contains(line), "{line} in\n{text}");
+    }
+}
+
 /// Names of metrics in a text, without the endings of histograms.
 fn metrics_in(text: &str) -> Vec<&str> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';

@@ -6,7 +6,7 @@ use crate::config::table::ROWS;
 use crate::config::value_of;
 use crate::engine::{Engine, Metric, Times};
 use crate::error::Result;
-use crate::model::{MemberStatus, NodeState};
+use crate::model::{Histogram, MemberStatus, NodeState};
 use crate::runtime::api::prometheus;
 use crate::runtime::task::node_core::Shared;
 
@@ -31,6 +31,7 @@ pub struct Metrics {
     statuses: Vec<MemberStatus>,
     all: Vec<Metric>,
     times: Times,
+    queue_ages: Histogram,
 }
 
 impl Metrics {
@@ -62,6 +63,7 @@ impl Metrics {
             statuses: shared.store.members.list(true).iter().map(|m| m.status).collect(),
             all,
             times,
+            queue_ages: shared.store.hub.queue_ages(),
         })
     }
 
@@ -126,7 +128,8 @@ impl fmt::Display for Metrics {
         for (name, help, times) in self.times.list() {
             prometheus::write_histogram(f, name, help, times)?;
         }
-        Ok(())
+        let help = "From the arrival of a changed entry until the host takes its event";
+        prometheus::write_histogram(f, "queue_age_seconds", help, &self.queue_ages)
     }
 }
 

@@ -14,8 +14,8 @@ use std::sync::{Arc, Weak};
 use crate::collections::hash::{HashSet, HashState};
 use crate::error::Status;
 use crate::lock::{Mutex, RwLock};
-use crate::model::LifeId;
 use crate::model::event::kind;
+use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
 use crate::store::events::lines::Line;
@@ -52,12 +52,18 @@ impl Hub {
             own_id: own_id.into(),
             members,
             journals: Arc::default(),
+            ages: Arc::default(),
             hasher: HashState,
             wanted: AtomicU32::new(0),
             table: RwLock::default(),
             backlog: Mutex::default(),
         };
         Hub { registry: Arc::new(registry) }
+    }
+
+    /// Ages of changed entries when the host took their events: the first one of each batch.
+    pub fn queue_ages(&self) -> Histogram {
+        self.registry.ages.lock().clone()
     }
 
     /// The journals that events of appended entries are read from.
@@ -268,6 +274,7 @@ impl Hub {
             initial: filter.initial,
             members: registry.members.clone(),
             journals: registry.journals.clone(),
+            ages: registry.ages.clone(),
             positions: std::mem::take(&mut filter.positions),
             merge: filter.merge,
             key: filter.key.clone().unwrap_or_default().into(),

@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::collections::hash::{HashSet, HashState};
 use crate::lock::{Mutex, RwLock};
-use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::model::keys::is_visible_to;
+use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
 use crate::store::events::lines::Backlog;
@@ -54,6 +54,8 @@ pub(super) struct Registry {
     pub(super) own_id: Box<str>,
     pub(super) members: Arc<Members>,
     pub(super) journals: Arc<Journals>,
+    /// Times for which changes have waited in queues. No other lock is taken under this one.
+    pub(super) ages: Arc<Mutex<Histogram>>,
     pub(super) hasher: HashState,
     /// All kinds that any subscription wants.
     pub(super) wanted: AtomicU32,

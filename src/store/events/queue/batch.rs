@@ -26,6 +26,8 @@ pub(super) struct Batch {
     runs: Vec<(usize, Arc<Members>)>,
     /// Changes of merged values, with the place of their event.
     unmerged: Vec<(usize, Unmerged)>,
+    /// The age of one change was measured. One for each batch keeps takes cheap.
+    is_measured: bool,
 }
 
 impl Batch {
@@ -65,6 +67,15 @@ impl Batch {
             return;
         }
         self.bytes += event.entry.as_ref().map_or(0, |view| view.entry.value().len());
+        // Initial entries may be far older than their subscription.
+        if !self.is_measured
+            && event.kind == kind::ENTRY_CHANGED
+            && !pending.is_initial()
+            && let Some(view) = &event.entry
+        {
+            pending.subscriber.ages.lock().add(view.age());
+            self.is_measured = true;
+        }
         let last = event.kind == kind::CLOSED;
         self.events.push(event);
         match self.runs.last_mut() {

@@ -110,4 +110,9 @@ impl Pending {
     pub(in crate::store::events::queue) fn initial_taken(&mut self) {
         self.initial = None;
     }
+
+    /// Whether the host has not taken all initial events yet.
+    pub(in crate::store::events::queue) fn is_initial(&self) -> bool {
+        self.initial.is_some()
+    }
 }

@@ -21,7 +21,8 @@ use hashbrown::HashTable;
 
 use crate::collections::hash::HashMap;
 use crate::error::Status;
-use crate::model::LifeId;
+use crate::lock::Mutex;
+use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Journals;
 use crate::store::events::queue::delivered::{
@@ -103,6 +104,8 @@ pub(in crate::store::events) struct Subscriber {
     pub members: Arc<Members>,
     /// The journals that appended entries are read from.
     pub journals: Arc<Journals>,
+    /// The node's histogram of the times for which changes have waited.
+    pub ages: Arc<Mutex<Histogram>>,
     /// Positions by member id, behind which events of journals begin.
     pub positions: BTreeMap<String, u64>,
     /// Reports the merged value of `key`, not the changes of entries and members.

@@ -720,6 +720,7 @@ fn members_that_change_while_the_table_is_read() {
         initial: true,
         members: b.members.clone(),
         journals: Arc::default(),
+        ages: Arc::default(),
         positions: Default::default(),
         merge: None,
         key: "".into(),
