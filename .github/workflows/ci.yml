@@ -56,6 +56,8 @@ jobs:
       TARGETS: >-
         aarch64-unknown-linux-gnu
         x86_64-unknown-linux-musl
+        i686-unknown-linux-gnu
+        armv7-unknown-linux-gnueabihf
         aarch64-apple-darwin
         x86_64-pc-windows-gnu
     steps:

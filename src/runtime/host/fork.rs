@@ -169,10 +169,11 @@ fn take_slot() -> &'static Slot {
 
 /// The inode of an open file; `None` if the descriptor is not open.
 #[cfg(unix)]
+#[allow(clippy::useless_conversion, reason = "ino_t has 32 bits on some platforms")]
 fn inode(fd: i32) -> Option<u64> {
     let mut stat = std::mem::MaybeUninit::<libc::stat>::uninit();
     // SAFETY: fstat fills `stat` if it returns 0, and works in a forked child.
-    unsafe { (libc::fstat(fd, stat.as_mut_ptr()) == 0).then(|| stat.assume_init().st_ino) }
+    unsafe { (libc::fstat(fd, stat.as_mut_ptr()) == 0).then(|| stat.assume_init().st_ino.into()) }
 }
 
 /// Guard: a forked child closes the file descriptor while this exists.
