@@ -511,6 +511,19 @@ fn blocked_tcp_with_working_udp_gives_warning() {
 }
 
 #[test]
+fn refused_entries_give_one_log_line_and_all_events() {
+    let mut world = cluster(1, 1, Network::default());
+    let strict = world.start("strict", &[0], |s| s.max_value_size = 100);
+    converge(&mut world, 1, 10 * SECOND);
+    let queues = [kind::LOG, kind::ENTRY_REFUSED].map(|what| listen(&world, strict, what));
+    for i in 0..20 {
+        world.set(0, &format!("k{i}"), &[0; 900], None);
+        world.run(100 * MS);
+    }
+    assert_eq!(queues.map(|queue| taken(&world, &queue).len()), [1, 20]);
+}
+
+#[test]
 fn death_during_transfer_gives_no_tcp_warning() {
     for seed in seeds(4) {
         let mut world = cluster(seed, 5, Network::default());

@@ -417,11 +417,19 @@ impl Context {
         status: Status,
         text: impl FnOnce() -> String,
     ) -> bool {
+        let is_due = self.may_warn(cause);
+        if is_due {
+            self.warn_now(cause, status, text());
+        }
+        is_due
+    }
+
+    /// Returns whether a warning with this cause is due, and notes it as sent.
+    pub(super) fn may_warn(&mut self, cause: &'static str) -> bool {
         if self.warnings.get(cause).is_some_and(|at| *at > self.now) {
             return false;
         }
         self.warnings.insert(cause, self.now + WARNING_INTERVAL);
-        self.warn_now(cause, status, text());
         true
     }
 

@@ -15,9 +15,6 @@ use crate::store::entries::entry::ENTRY_OVERHEAD;
 use crate::wire::frame::Part;
 use crate::wire::segment::Segment;
 
-/// Maximum number of log lines about refused entries of one segment. Events report all of them.
-const REFUSED_LINES_MAX: usize = 8;
-
 /// What has become of a segment.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Arrived {
@@ -143,12 +140,13 @@ fn report(cx: &mut Context, owner: LifeId, applied: Applied) {
     if applied.is_full {
         warn_full(cx, owner);
     }
-    for (i, (key, reason)) in applied.refused.into_iter().enumerate() {
+    for (key, reason) in applied.refused {
         let Some(view) = cx.members.view(owner) else { break };
         let text = format!("{key:?} of member {} is not kept here: {reason}", view.label());
         cx.store.hub.entry_refused(&view, &key, &text);
-        if i < REFUSED_LINES_MAX {
-            cx.log(Level::Warn, || text);
+        if cx.may_warn("refused") {
+            let count = cx.counters.entries_refused;
+            cx.log(Level::Warn, || format!("{text} ({count} refused so far)"));
         }
     }
 }
