@@ -197,8 +197,8 @@ def test_relative_links_lead_somewhere(path):
 def test_each_warning_has_the_heading_that_it_links_to():
     code = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "src").rglob("*.rs"))
     causes = set(re.findall(r'\.warn(?:_now)?\(\s*"(\w+)"', code))
-    headings = set(re.findall(r"^### `(\w+)`$", prose(ROOT / "docs" / "troubleshooting.md"), re.M))
-    assert causes and causes == headings
+    headings = re.findall(r"^### `(\w+)`$", prose(ROOT / "docs" / "troubleshooting.md"), re.M)
+    assert causes and sorted(causes) == sorted(headings)
 
 
 def test_make_targets_exist():

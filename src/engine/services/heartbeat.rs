@@ -105,7 +105,7 @@ impl Heartbeat {
             let text = format!(
                 "the heartbeat of member {id:?} has expired; ban it if it should no longer count"
             );
-            cx.warn_now("heartbeat", Status::Timeout, text);
+            cx.warn_now("heartbeat_expired", Status::Timeout, text);
         }
         self.reported = expired;
         Vec::new()
