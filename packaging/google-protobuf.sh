@@ -17,4 +17,5 @@ mkdir -p "$folder"
 cp -r "$here/../build/google-protobuf/csharp" "$source"
 cp "$here/google-protobuf.csproj" "$source/Google.Protobuf.csproj"
 "$here/../tools/dotnet.sh" pack "$source" --output "$folder" \
-    "-p:Version=$version" "-p:RestoreSources=$source" "-p:AfterMicrosoftNETSdkTargets=$here/references.targets"
+    "-p:Version=$version" "-p:RestoreSources=$source" \
+    "-p:AfterMicrosoftNETSdkTargets=$here/references.targets"

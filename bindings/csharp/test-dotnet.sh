@@ -99,7 +99,8 @@ warns() {
         --output "$work/$1" "$sources" | grep -q 'GOSSIP001: .* no native library for'
 }
 check "a platform without a library is a warning" warns freebsd-x64
-check "a platform with a library is none" eval "! warns linux-$(uname -m | sed 's/x86_64/x64/;s/aarch64/arm64/')"
+check "a platform with a library is none" \
+    eval "! warns linux-$(uname -m | sed 's/x86_64/x64/;s/aarch64/arm64/')"
 
 # The file is copied by the project, so that no build for .NET Framework is needed here.
 copies() {

@@ -36,7 +36,11 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
     let findings = examine(&options.access, &node, &members)?;
     let alive = members.iter().filter(|member| member.status() == MemberStatus::Alive).count();
     if out.is_json() {
-        let row = |Finding { kind, subject, text, remedy }: &Finding| json!({ "kind": kind, "subject": subject, "text": text, "remedy": remedy });
+        let row = |Finding { kind, subject, text, remedy }: &Finding| {
+            json!({
+                "kind": kind, "subject": subject, "text": text, "remedy": remedy,
+            })
+        };
         let problems: Vec<_> = findings.iter().map(row).collect();
         out.json(&json!({ "alive": alive, "problems": problems }))?;
     } else {

@@ -49,7 +49,8 @@ pub struct Access {
     #[arg(short = 'o', long = "setting", value_name = "NAME=VALUE", global = true)]
     pub settings: Vec<String>,
     /// Give up after this time without progress, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds, global = true)]
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    #[arg(global = true)]
     pub timeout: Duration,
 }
 

@@ -175,7 +175,9 @@ pub fn detection(options: &Options, figures: &mut Figures) -> Result<(), String>
                 );
                 figures.keep(
                     &format!("crash, N {n}, loss {loss}, {word}"),
-                    serde_json::json!({"first": first, "p50": p50, "p99": p99, "max": max, "missed": found.missed}),
+                    serde_json::json!({
+                        "first": first, "p50": p50, "p99": p99, "max": max, "missed": found.missed,
+                    }),
                 );
             }
         }

@@ -181,7 +181,9 @@ impl<C: Cluster> Bench<'_, C> {
         let ratio = caused / needed;
         say(
             "bytes",
-            json!({"ratio": ratio, "updates": updates, "idle_bytes_per_second": idle, "by_kind": kinds}),
+            json!({
+                "ratio": ratio, "updates": updates, "idle_bytes_per_second": idle, "by_kind": kinds,
+            }),
         );
     }
 

@@ -104,7 +104,8 @@ namespace Proto.Tests
             ActorSystem system = new ActorSystem(nodes[0]);
             await new Prices(new ActorSystem(nodes[1])).Publish("abc", 3);
             Until("it arrives", () => nodes[0].Get("packed").Count == 1);
-            GossipKeyValue entry = (await system.Cluster().Gossip.GetStateEntry("packed"))[nodes[1].Id];
+            GossipKeyValue entry =
+                (await system.Cluster().Gossip.GetStateEntry("packed"))[nodes[1].Id];
             Check.Equal("abc", entry.Value.Unpack<StringValue>().Value);
             Check.Equal((long)nodes[0].Get(nodes[1].Id, "packed").Seq, entry.SequenceNumber);
             Check.True(entry.Age < Patience, "the age");

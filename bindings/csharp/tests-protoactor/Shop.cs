@@ -34,7 +34,8 @@ namespace Shop
                 select (MemberId: memberId, Kind: y.Key, Count: y.Value))
                 .ToList();
 
-            return stats.Select(stat => stat.MemberId + " " + stat.Kind + " " + stat.Count).ToList();
+            return stats.Select(stat => stat.MemberId + " " + stat.Kind + " " + stat.Count)
+                .ToList();
         }
     }
 
@@ -69,7 +70,8 @@ namespace Shop
         internal void Follow(Action<string> changed) =>
             subscription = cluster.System.EventStream.Subscribe<GossipUpdate>(
                 update => update.Key == "prices",
-                update => changed(update.MemberId + " " + update.Value.Unpack<StringValue>().Value));
+                update =>
+                    changed(update.MemberId + " " + update.Value.Unpack<StringValue>().Value));
 
         internal void Unfollow() => cluster.System.EventStream.Unsubscribe(subscription);
     }

@@ -211,7 +211,8 @@ namespace ClusterGossip.Tests
         public void LibraryForAnotherCLibraryIsExplained()
         {
             // As every library for Alpine Linux, it needs musl's.
-            string musl = Path.Combine(AppDomain.CurrentDomain.BaseDirectory, "libc.musl-test.so.1");
+            string musl =
+                Path.Combine(AppDomain.CurrentDomain.BaseDirectory, "libc.musl-test.so.1");
             File.Copy(Compile("int musl;\n", "-Wl,-soname,libc.musl-test.so.1"), musl, true);
             string path =
                 Compile("extern int musl; int *use(void) { return &musl; }\n", "\"" + musl + "\"");
