@@ -145,11 +145,11 @@ class Peer:
             self.recent.append(exchange)
         return answer[:-1]
 
-    def expect(self, command, expected="ok"):
+    def expect(self, command, expected="ok", once=False):
         """Sends a command until the answer is the expected one. "ok" and errors are final."""
         deadline = time.monotonic() + LIMIT_SECONDS
         while (answer := normal(self.ask(command))) != expected:
-            if re.match(r"ok$|error ", answer) or time.monotonic() > deadline:
+            if once or re.match(r"ok$|error ", answer) or time.monotonic() > deadline:
                 self.fail(f"answers {answer[:99]!r}, not {expected[:99]!r}: {command[:99]}")
             time.sleep(0.01)
 
@@ -166,17 +166,18 @@ def play(*peers):
     for number, line in enumerate(lines, 1):
         if not line or line.startswith("#"):
             continue
-        command, _, expected = line.partition(" -> ")
+        once = " => " in line
+        command, _, expected = line.partition(" => " if once else " -> ")
         verb, name, *words = command.split(" ")
         if verb == "open":
             home[name] = next(turns)
-        elif verb in ("subscribe", "follow", "consensus"):
+        elif verb in ("subscribe", "subscribe_merged", "follow", "fold", "consensus"):
             home[words[0]] = home[name]
         try:
             command = re.sub(
                 r"@(\w)", lambda match: home[match[1]].ask(f"address {match[1]}"), command
             )
-            home[name].expect(command, expected or "ok")
+            home[name].expect(command, expected or "ok", once)
         except AssertionError as error:
             raise AssertionError(f"scenario.txt, line {number}: {line}\n{error}") from None
     assert home, "scenario.txt has no steps"

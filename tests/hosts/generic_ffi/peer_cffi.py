@@ -1,5 +1,6 @@
 """The cffi peer (../README.md): it knows the library from its header alone, in ABI mode."""
 
+import math
 import os
 import pathlib
 import sys
@@ -21,7 +22,7 @@ MESSAGE = ffi.new("char[]", GOSSIP["ERRBUF"])
 WITH_MESSAGE = (MESSAGE, len(MESSAGE))
 TAG = 7
 
-nodes, queues, subs, watches = {}, {}, {}, {}
+nodes, queues, subs, folds, watches = {}, {}, {}, {}, {}
 
 
 class Failed(Exception):
@@ -71,6 +72,8 @@ def name_of(prefix, number):
 
 def show(entry):
     kind = lib.gossip_entry_value_kind(entry)
+    if kind == GOSSIP["VALUE_NONE"]:
+        return "none"
     if kind == GOSSIP["VALUE_TEXT"]:
         return f"text {word(lib.gossip_entry_text, entry)}"
     if kind == GOSSIP["VALUE_BOOL"]:
@@ -211,6 +214,8 @@ def event(name):
     assert lib.gossip_event_tag(taken) == TAG
     words = [name_of("EVENT_", lib.gossip_event_kind(taken))]
     entry, about = lib.gossip_event_entry(taken), lib.gossip_event_member(taken)
+    if words[0] == "merged":
+        return f"merged {word(lib.gossip_entry_key, entry)} {show(entry)}"
     if entry:
         words += [word(lib.gossip_entry_member, entry), word(lib.gossip_entry_key, entry)]
     if words[0] in ("entry_changed", "appended"):
@@ -242,6 +247,24 @@ def merged(node, key, how):
     return show(entries[0]) if entries else "none"
 
 
+def subscribe_merged(node, name, key, how):
+    queues[name] = written("gossip_queue", lib.gossip_queue_new, 0)
+    arguments = (node, key, len(key), GOSSIP[f"MERGE_{how.decode().upper()}"], queues[name], TAG)
+    subs[name] = written("gossip_sub", lib.gossip_merge_queue, *arguments, then=WITH_MESSAGE)
+
+
+def fold(node, name, key):
+    def products(last=None):
+        while event(name) != "closed":
+            made, entries = items("entries", lib.gossip_get, node, ffi.NULL, key, len(key), 0)
+            product = math.prod(written("int64_t", lib.gossip_entry_int, each) for each in entries)
+            if product != last:
+                yield (last := product)
+
+    subscribe(node, name, b"all", b"", key, b"initial")
+    folds[name] = products()
+
+
 def set_statistic(node, name, value):
     if value:
         check(lib.gossip_statistic_set(node, name, int(value), *WITH_MESSAGE))
@@ -259,23 +282,25 @@ def statistic(node, of, name):
     return str({each: number for each, *_, number in statistics}.get(name.decode(), "none"))
 
 
-def consensus(node, name, key):
+def consensus(node, name, key, field=ffi.NULL, other=None, other_field=None):
     watches[name] = written(
         "gossip_watch",
         lib.gossip_watch_consensus,
         node,
         key,
         len(key),
-        ffi.NULL,
+        field,
         0,
         ffi.NULL,
         then=WITH_MESSAGE,
     )
+    if other:
+        check(lib.gossip_watch_key(watches[name], other, len(other), other_field, *WITH_MESSAGE))
 
 
-def agreed(name, timeout_ms):
+def agreed(name, timeout_ms, flags=0):
     found = ffi.new("gossip_entries **")
-    status = lib.gossip_watch_wait(watches[name], 0, timeout_ms, found, ffi.NULL, 0)
+    status = lib.gossip_watch_wait(watches[name], flags, timeout_ms, found, ffi.NULL, 0)
     if status == GOSSIP["ERR_TIMEOUT"]:
         return "none"
     check(status)
@@ -338,6 +363,8 @@ COMMANDS = {
     ),
     "forget": lambda node, of: check(lib.gossip_forget(node, of, *WITH_MESSAGE)),
     "merged": merged,
+    "subscribe_merged": subscribe_merged,
+    "fold": fold,
     "unban": lambda node, of: check(lib.gossip_unban(node, of, *WITH_MESSAGE)),
     "bans": bans,
     "set_statistic": set_statistic,
@@ -362,6 +389,10 @@ def run(command, name, *words):
         return agreed(name, 0)
     elif command == b"wait_agreed":
         return agreed(name, -1)
+    elif command == b"next_agreed":
+        return agreed(name, int(words[0]), GOSSIP["WATCH_NEXT"])
+    elif command == b"folded":
+        return f"int {next(folds[name])}"
     elif command == b"unsubscribe":
         check(lib.gossip_unsubscribe(subs[name]))
         check(lib.gossip_queue_free(queues[name]))

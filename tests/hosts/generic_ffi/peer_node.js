@@ -54,6 +54,7 @@ const TAG = 7;
 const nodes = {};
 const queues = {};
 const subs = {};
+const folds = {};
 const watches = {};
 
 class Failed extends Error {}
@@ -116,6 +117,8 @@ function decode(word) {
 
 function show(entry) {
   switch (lib.gossip_entry_value_kind(entry)) {
+    case C.VALUE_NONE:
+      return "none";
     case C.VALUE_TEXT:
       return "text " + encode(sized(lib.gossip_entry_text, entry));
     case C.VALUE_BOOL:
@@ -212,6 +215,8 @@ async function event(name) {
     const words = [nameOf("EVENT_", lib.gossip_event_kind(taken))];
     const entry = lib.gossip_event_entry(taken);
     const member = lib.gossip_event_member(taken);
+    if (words[0] === "merged")
+      return `merged ${encode(sized(lib.gossip_entry_key, entry))} ${show(entry)}`;
     if (entry)
       words.push(
           encode(sized(lib.gossip_entry_member, entry)),
@@ -249,15 +254,33 @@ function merged(node, key, how) {
   return withItems("entries", list, ([entry]) => (entry ? show(entry) : "none"));
 }
 
+function subscribeMerged(node, name, key, how) {
+  const merge = C[`MERGE_${String(how).toUpperCase()}`];
+  queues[name] = writtenId((out) => lib.gossip_queue_new(0, out));
+  subs[name] = writtenId(
+      (out) => lib.gossip_merge_queue(
+          node, key, key.length, merge, queues[name], TAG, out, ...withMessage));
+}
+
+async function folded(name) {
+  const fold = folds[name];
+  const times = (product, entry) => product * written((out) => lib.gossip_entry_int(entry, out));
+  for (const before = fold.last; fold.last === before;) {
+    await event(name);
+    fold.last = entries(fold.node, null, fold.key, (all) => all.reduce(times, 1));
+  }
+  return `int ${fold.last}`;
+}
+
 function statistic(heartbeat, name) {
   const all = rows((out) => lib.gossip_statistics_read(heartbeat, heartbeat.length, out));
   const found = all.find(([each]) => each === String(name));
   return found ? String(found[3]) : "none";
 }
 
-function agreed(name, timeoutMs) {
+function agreed(name, timeoutMs, flags = 0) {
   const out = [null];
-  const status = lib.gossip_watch_wait(watches[name], 0, timeoutMs, out, null, 0);
+  const status = lib.gossip_watch_wait(watches[name], flags, timeoutMs, out, null, 0);
   if (status === C.ERR_TIMEOUT) return "none";
   check(status);
   return withItems("entries", out[0], ([entry]) => show(entry));
@@ -331,6 +354,12 @@ const commands = {
       check(lib.gossip_ban_with(node, String(id), String(reason), Number(ms), ...withMessage)),
   forget: (node, id) => check(lib.gossip_forget(node, String(id), ...withMessage)),
   merged,
+  subscribe_merged: subscribeMerged,
+  fold(node, name, key) {
+    subscribe(node, name, "all", "", key, "initial");
+    folds[name] = {node, key, last: null};
+  },
+  folded: (_, name) => folded(name),
   unban: (node, id) => check(lib.gossip_unban(node, String(id), ...withMessage)),
   bans,
   set_statistic: (node, name, value) => check(
@@ -341,13 +370,17 @@ const commands = {
   statistic: (node, member, name) => entries(
       node, String(member), Buffer.from("cluster:heartbeat"),
       ([entry]) => entry ? statistic(sized(lib.gossip_entry_value, entry), name) : "no_heartbeat"),
-  consensus(node, name, key) {
+  consensus(node, name, key, field, other, otherField) {
     watches[name] = writtenId(
         (out) => lib.gossip_watch_consensus(
-            node, key, key.length, null, 0, null, out, ...withMessage));
+            node, key, key.length, field ? String(field) : null, 0, null, out, ...withMessage));
+    if (other)
+      check(lib.gossip_watch_key(
+          watches[name], other, other.length, String(otherField), ...withMessage));
   },
   agreed: (_, name) => agreed(name, 0),
   wait_agreed: (_, name) => agreed(name, -1),
+  next_agreed: (_, name, ms) => agreed(name, Number(ms), C.WATCH_NEXT),
   set_held(node, key, kind, text) {
     const seq = set(node, key, String(kind), String(text));
     check(lib.gossip_wait_held(node, seq, C.HELD_ALL, null, 0, -1, ...withMessage));
@@ -362,7 +395,7 @@ const commands = {
 };
 
 /// Commands on a new node, a subscription or a watch, whose name stands where others have a node's.
-const ofName = ["open", "event", "unsubscribe", "agreed", "wait_agreed"];
+const ofName = ["open", "event", "unsubscribe", "folded", "agreed", "wait_agreed", "next_agreed"];
 
 async function main() {
   if (lib.gossip_abi_version() !== C.ABI_VERSION)

@@ -20,6 +20,11 @@ static gossip_node nodes[128];
 static gossip_sub subs[128];
 static gossip_queue queues[128];
 static gossip_watch watches[128];
+static struct fold {
+    gossip_node node;
+    char key[256];
+    int64_t last; /* 0 before the first result: no product of the scenario is 0 */
+} folds[128];
 static char message[GOSSIP_ERRBUF];
 /* The answer to the command; "ok" if it stays empty. */
 static FILE *out;
@@ -213,6 +218,7 @@ static gossip_status event(int name)
         {GOSSIP_EVENT_ENTRY_CHANGED,   "entry_changed"  },
         {GOSSIP_EVENT_ENTRY_DELETED,   "entry_deleted"  },
         {GOSSIP_EVENT_APPENDED,        "appended"       },
+        {GOSSIP_EVENT_MERGED,          "merged"         },
         {GOSSIP_EVENT_MEMBER_JOINED,   "member_joined"  },
         {GOSSIP_EVENT_MEMBER_DEAD,     "member_dead"    },
         {GOSSIP_EVENT_MEMBER_LEFT,     "member_left"    },
@@ -235,10 +241,12 @@ static gossip_status event(int name)
     fprintf(out, "%s", kinds[i].name);
     if (entry != NULL) {
         const char *key = gossip_entry_key(entry, &len);
-        fprintf(out, " %s ", gossip_entry_member(entry, NULL));
+        if (kinds[i].kind != GOSSIP_EVENT_MERGED)
+            fprintf(out, " %s", gossip_entry_member(entry, NULL));
+        putc(' ', out);
         print_text(key, len);
     }
-    if (kinds[i].kind == GOSSIP_EVENT_ENTRY_CHANGED || kinds[i].kind == GOSSIP_EVENT_APPENDED) {
+    if (entry != NULL && kinds[i].kind != GOSSIP_EVENT_ENTRY_DELETED) {
         putc(' ', out);
         print_value(entry);
     }
@@ -360,18 +368,64 @@ static gossip_status count(gossip_node node, const word *key)
     return status;
 }
 
+static int32_t merge_of(const char *how)
+{
+    return strcmp(how, "union") == 0   ? GOSSIP_MERGE_UNION
+           : strcmp(how, "max") == 0   ? GOSSIP_MERGE_MAX
+           : strcmp(how, "min") == 0   ? GOSSIP_MERGE_MIN
+           : strcmp(how, "sum") == 0   ? GOSSIP_MERGE_SUM
+           : strcmp(how, "count") == 0 ? GOSSIP_MERGE_COUNT
+                                       : GOSSIP_MERGE_VERSION;
+}
+
 static gossip_status merged(gossip_node node, const word *key, const char *how)
 {
-    const int32_t merge = strcmp(how, "max") == 0     ? GOSSIP_MERGE_MAX
-                          : strcmp(how, "min") == 0   ? GOSSIP_MERGE_MIN
-                          : strcmp(how, "sum") == 0   ? GOSSIP_MERGE_SUM
-                          : strcmp(how, "count") == 0 ? GOSSIP_MERGE_COUNT
-                                                      : GOSSIP_MERGE_VERSION;
     gossip_entries *list = NULL;
-    const gossip_status status = gossip_merge(node, key->text, key->len, merge, &list);
+    const gossip_status status = gossip_merge(node, key->text, key->len, merge_of(how), &list);
     if (status == GOSSIP_OK) print_value(gossip_entries_at(list, 0));
     gossip_entries_free(list);
     return status;
+}
+
+static gossip_status subscribe_merged(gossip_node node, const word *words)
+{
+    const int name = *words[0].text;
+    const gossip_status status = gossip_queue_new(0, &queues[name]);
+    if (status != GOSSIP_OK) return status;
+    return gossip_merge_queue(node, words[1].text, words[1].len, merge_of(words[2].text),
+                              queues[name], 0, &subs[name], message, sizeof message);
+}
+
+static gossip_status fold(gossip_node node, int name, const word *key)
+{
+    folds[name] = (struct fold){.node = node};
+    snprintf(folds[name].key, sizeof folds[name].key, "%s", key->text);
+    const gossip_status status = gossip_queue_new(0, &queues[name]);
+    if (status != GOSSIP_OK) return status;
+    return gossip_subscribe_queue(node, GOSSIP_EVENTS_ENTRIES | GOSSIP_EVENTS_MEMBERS, NULL,
+                                  key->text, key->len, GOSSIP_SUB_INITIAL, queues[name], 0,
+                                  &subs[name]);
+}
+
+static gossip_status folded(int name)
+{
+    struct fold *of = &folds[name];
+    for (const int64_t before = of->last; of->last == before;) {
+        gossip_events *events = NULL;
+        gossip_entries *list = NULL;
+        int64_t factor = 0;
+        gossip_status status = gossip_queue_take(queues[name], 1, -1, &events);
+        gossip_events_free(events);
+        if (status == GOSSIP_OK) status = gossip_get(of->node, NULL, of->key, GOSSIP_NUL, 0, &list);
+        if (status != GOSSIP_OK) return status;
+        of->last = 1;
+        for (size_t i = 0; i < gossip_entries_len(list); i++)
+            if (gossip_entry_int(gossip_entries_at(list, i), &factor) == GOSSIP_OK)
+                of->last *= factor;
+        gossip_entries_free(list);
+    }
+    fprintf(out, "int %" PRId64, of->last);
+    return GOSSIP_OK;
 }
 
 static gossip_status bans(gossip_node node)
@@ -410,15 +464,20 @@ static gossip_status statistic(gossip_node node, const char *id, const word *nam
 
 static gossip_status consensus(gossip_node node, const word *words)
 {
-    return gossip_watch_consensus(node, words[1].text, words[1].len, NULL, 0, NULL,
-                                  &watches[(int)*words[0].text], message, sizeof message);
+    gossip_watch *watch = &watches[(int)*words[0].text];
+    const char *field = words[2].len ? words[2].text : NULL;
+    const gossip_status status = gossip_watch_consensus(node, words[1].text, words[1].len, field, 0,
+                                                        NULL, watch, message, sizeof message);
+    if (status != GOSSIP_OK || words[3].len == 0) return status;
+    return gossip_watch_key(*watch, words[3].text, words[3].len, words[4].text, message,
+                            sizeof message);
 }
 
-static gossip_status agreed(int name, int32_t timeout_ms)
+static gossip_status agreed(int name, uint32_t flags, int32_t timeout_ms)
 {
     gossip_entries *found = NULL;
     const gossip_status status =
-        gossip_watch_wait(watches[name], 0, timeout_ms, &found, NULL, 0);
+        gossip_watch_wait(watches[name], flags, timeout_ms, &found, NULL, 0);
     if (status == GOSSIP_ERR_TIMEOUT) return fputs("none", out), GOSSIP_OK;
     if (status == GOSSIP_OK) print_value(gossip_entries_at(found, 0));
     gossip_entries_free(found);
@@ -491,6 +550,9 @@ static gossip_status run(const word *words, int words_count)
                                sizeof message);
     if (IS("forget")) return gossip_forget(node, words[0].text, message, sizeof message);
     if (IS("merged")) return merged(node, &words[0], words[1].text);
+    if (IS("subscribe_merged")) return subscribe_merged(node, words);
+    if (IS("fold")) return fold(node, *words[0].text, &words[1]);
+    if (IS("folded")) return folded(name);
     if (IS("unban")) return gossip_unban(node, words[0].text, message, sizeof message);
     if (IS("bans")) return bans(node);
     if (IS("set_statistic"))
@@ -500,8 +562,9 @@ static gossip_status run(const word *words, int words_count)
                    : gossip_statistic_delete(node, words[0].text, message, sizeof message);
     if (IS("statistic")) return statistic(node, words[0].text, &words[1]);
     if (IS("consensus")) return consensus(node, words);
-    if (IS("agreed")) return agreed(name, 0);
-    if (IS("wait_agreed")) return agreed(name, -1);
+    if (IS("agreed")) return agreed(name, 0, 0);
+    if (IS("wait_agreed")) return agreed(name, 0, -1);
+    if (IS("next_agreed")) return agreed(name, GOSSIP_WATCH_NEXT, atoi(words[0].text));
     if (IS("set_held")) return set_held(node, words);
     if (IS("topology")) return topology(node);
     if (IS("leave")) return leave(node);

@@ -2,10 +2,14 @@
 // It uses the try_ forms, so that it also compiles with -fno-exceptions -fno-rtti.
 #include <cluster_gossip.hpp>
 
+#include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <map>
+#include <mutex>
+#include <optional>
+#include <queue>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,8 +26,16 @@ struct feed {
     cg::queue queue;
     cg::subscription subscription;
 };
+struct products {
+    std::mutex mutex;
+    std::condition_variable arrived;
+    std::queue<std::int64_t> unread;
+    // Last, so that the callbacks end before the other fields do.
+    std::optional<cg::subscription> subscription;
+};
 std::map<string, cg::node> nodes;
 std::map<string, feed> feeds;
+std::map<string, products> folds;
 std::map<string, cg::consensus> watches;
 
 [[noreturn]] void malformed(const string &what) {
@@ -174,6 +186,7 @@ answer event(feed &from) {
     static const std::map<kind, string> names = {{kind::entry_changed, "entry_changed"},
                                                  {kind::entry_deleted, "entry_deleted"},
                                                  {kind::appended, "appended"},
+                                                 {kind::merged, "merged"},
                                                  {kind::member_joined, "member_joined"},
                                                  {kind::member_dead, "member_dead"},
                                                  {kind::member_left, "member_left"},
@@ -189,7 +202,8 @@ answer event(feed &from) {
     const auto name = names.find(taken.kind());
     string out = name == names.end() ? "other" : name->second;
     if (const auto entry = taken.entry()) {
-        out += " " + encode(entry->member()) + " " + encode(entry->key());
+        if (taken.kind() != kind::merged) out += " " + encode(entry->member());
+        out += " " + encode(entry->key());
         if (taken.kind() != kind::entry_deleted) out += " " + std::visit(show{}, entry->value());
     }
     if (const auto member = taken.member()) out += " " + encode(member->id());
@@ -241,13 +255,47 @@ answer count(const cg::node &node, const string &key) {
     return std::to_string(entries->size());
 }
 
+const std::map<string, cg::merge> merges = {
+    {"union", cg::merge::set_union}, {"max", cg::merge::max},     {"min", cg::merge::min},
+    {"sum", cg::merge::sum},         {"count", cg::merge::count}, {"version", cg::merge::version}};
+
 answer merged(const cg::node &node, const string &key, const string &how) {
-    static const std::map<string, cg::merge> merges = {
-        {"max", cg::merge::max},     {"min", cg::merge::min},        {"sum", cg::merge::sum},
-        {"count", cg::merge::count}, {"version", cg::merge::version}};
     const auto entry = node.try_merged(key, merges.at(how));
     if (!entry) return entry.error();
     return *entry ? std::visit(show{}, (**entry).value()) : "none";
+}
+
+answer subscribe_merged(cg::node &node, const words &w) {
+    auto queue = cg::queue::try_create();
+    if (!queue) return queue.error();
+    auto subscription = node.try_subscribe_merged(w[3], merges.at(w[4]), *queue);
+    if (!subscription) return subscription.error();
+    feeds.insert_or_assign(w[2], feed{std::move(*queue), std::move(*subscription)});
+    return string();
+}
+
+answer fold(cg::node &node, products &to, const string &key) {
+    const auto multiply = [](const cg::entries &entries) noexcept {
+        std::int64_t product = 1;
+        for (const auto entry : entries) product *= std::get<std::int64_t>(entry.value());
+        return product;
+    };
+    auto subscription = node.try_on_fold(key, multiply, [&to](std::int64_t product) noexcept {
+        const std::lock_guard lock(to.mutex);
+        to.unread.push(product);
+        to.arrived.notify_one();
+    });
+    if (!subscription) return subscription.error();
+    to.subscription = std::move(*subscription);
+    return string();
+}
+
+answer folded(products &from) {
+    std::unique_lock lock(from.mutex);
+    from.arrived.wait(lock, [&] { return !from.unread.empty(); });
+    const auto product = from.unread.front();
+    from.unread.pop();
+    return show{}(product);
 }
 
 // The library gives [{"by":"a","id":"b"},{"by":"a","id":"c","left_ms":9,"reason":"r"}].
@@ -276,14 +324,15 @@ answer statistic(const cg::node &node, const string &member, const string &name)
 }
 
 answer consensus(const cg::node &node, const words &w) {
-    auto watch = node.try_consensus(cg::agreement(w[3]));
+    auto on = w.size() > 4 ? cg::agreement(w[3], w[4]) : cg::agreement(w[3]);
+    if (w.size() > 6) on.also(w[5], w[6]);
+    auto watch = node.try_consensus(on);
     if (!watch) return watch.error();
     watches.insert_or_assign(w[2], std::move(*watch));
     return string();
 }
 
-answer agreed(const cg::consensus &watch, cg::milliseconds timeout) {
-    const auto entry = watch.try_wait(timeout);
+answer agreed(const cg::result<cg::maybe_entry> &entry) {
     if (!entry) return entry.error();
     return *entry ? std::visit(show{}, (**entry).value()) : "none";
 }
@@ -307,8 +356,11 @@ answer run(const words &w) {
     const string &verb = w[0];
     if (verb == "open") return open(w);
     if (verb == "event") return event(feeds.at(w[1]));
-    if (verb == "agreed") return agreed(watches.at(w[1]), cg::milliseconds(0));
-    if (verb == "wait_agreed") return agreed(watches.at(w[1]), cg::forever);
+    if (verb == "agreed") return agreed(watches.at(w[1]).try_wait(cg::milliseconds(0)));
+    if (verb == "wait_agreed") return agreed(watches.at(w[1]).try_wait(cg::forever));
+    if (verb == "next_agreed")
+        return agreed(watches.at(w[1]).try_wait_next(cg::milliseconds(std::stol(w[2]))));
+    if (verb == "folded") return folded(folds.at(w[1]));
     if (verb == "unsubscribe") return done(feeds.at(w[1]).subscription.try_unsubscribe());
     cg::node &node = nodes.at(w[1]);
     if (verb == "address") return node.try_address();
@@ -336,6 +388,8 @@ answer run(const words &w) {
     if (verb == "ban_for") return done(node.try_ban(w[2], w[3], cg::milliseconds(std::stol(w[4]))));
     if (verb == "forget") return done(node.try_forget(w[2]));
     if (verb == "merged") return merged(node, w[2], w[3]);
+    if (verb == "subscribe_merged") return subscribe_merged(node, w);
+    if (verb == "fold") return fold(node, folds[w[2]], w[3]);
     if (verb == "unban") return done(node.try_unban(w[2]));
     if (verb == "bans") return bans(node);
     if (verb == "set_statistic")

@@ -1,12 +1,14 @@
 """The Python peer: one command a line on its standard input, one answer a line (../README.md)."""
 
 import json
+import math
+import queue
 import sys
 from urllib.parse import unquote_to_bytes
 
 from cluster_gossip import Any, GossipError, Kind, Merge, Node
 
-nodes, feeds, watches = {}, {}, {}
+nodes, feeds, folds, watches = {}, {}, {}, {}
 
 
 def decode(word):
@@ -47,7 +49,7 @@ def show(value):
         return f"double {value!r}"
     if isinstance(value, str):
         return f"text {encode(value)}"
-    if isinstance(value, dict):
+    if isinstance(value, (dict, list)):
         return f"json {encode(json.dumps(value, separators=(',', ':'), ensure_ascii=False))}"
     if isinstance(value, Any):
         return f"message:{value.type_url} {value.value.hex() or '-'}"
@@ -62,6 +64,8 @@ def show_event(change):
         return f"{kind} {encode(change.member)} {encode(change.key)} {show(change.value)}"
     if change.kind == Kind.ENTRY_DELETED:
         return f"{kind} {encode(change.member)} {encode(change.key)}"
+    if change.kind == Kind.MERGED:
+        return f"{kind} {encode(change.key)} {show(change.value)}"
     if change.kind == Kind.TOPOLOGY:
         return f"{kind} {len(change.topology.members)} {change.topology.hash}"
     return f"{kind} {encode(change.member)}" if change.kind & Kind.MEMBERS else kind
@@ -93,8 +97,26 @@ def journal(node, member, key):
     return " ".join(("gap " if e.gap else "") + show(e.value) for e in entries) or "none"
 
 
-def consensus(node, watch, key):
-    watches[watch] = node.consensus(key)
+def subscribe_merged(node, feed, key, how):
+    feeds[feed] = node.merged_changes(key, Merge[how.upper()])
+
+
+def fold(node, name, key):
+    folds[name] = queue.SimpleQueue()
+    feeds[name] = node.on_fold(
+        key, lambda entries: math.prod(entry.value for entry in entries.values()), folds[name].put
+    )
+
+
+def consensus(node, watch, key, field=None, *also):
+    watches[watch] = node.consensus(key, field, also=dict([also]) if also else None)
+
+
+def next_agreed(watch, ms):
+    try:
+        return show(watch.wait_next(int(ms) / 1e3).value)
+    except TimeoutError:
+        return "none"
 
 
 def set_same(node, key, value):
@@ -152,6 +174,8 @@ COMMANDS = {
     "bans": lambda node: " ".join(":".join(ban[:3]).rstrip(":") for ban in node.bans()) or "none",
     "forget": lambda node, id: node.forget(id),
     "merged": lambda node, key, how: show(node.merged(key, Merge[how.upper()])),
+    "subscribe_merged": subscribe_merged,
+    "fold": fold,
     "set_statistic": set_statistic,
     "statistic": statistic,
     "consensus": consensus,
@@ -173,6 +197,10 @@ def run(command, name, *words):
         return "none" if entry is None else show(entry.value)
     if command == "wait_agreed":
         return show(watches[name].wait().value)
+    if command == "next_agreed":
+        return next_agreed(watches[name], *words)
+    if command == "folded":
+        return show(folds[name].get())
     if command == "unsubscribe":
         return feeds[name].close()
     return COMMANDS[command](nodes[name], *words)

@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 use std::error::Error;
 use std::io::BufRead;
+use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use cluster_gossip::{
-    Ban, BanOptions, Changes, Config, Consensus, Entry, ErrorKind, Event, EventKinds, Filter,
-    Holders, Merge, Node, SetOptions, Value,
+    Agreement, Ban, BanOptions, Changes, Config, Consensus, Entry, ErrorKind, Event, EventKinds,
+    Filter, Holders, Merge, Node, SetOptions, Subscription, Value,
 };
 use prost::Message;
 
@@ -106,6 +107,9 @@ fn show_event(event: &Event) -> String {
         Event::MemberBanned(_) => "member_banned",
         Event::MemberUnbanned(_) => "member_unbanned",
         Event::InitialDone => "initial_done",
+        Event::Merged(entry) => {
+            return format!("merged {} {}", encode(entry.key()), show(entry.value()));
+        }
         Event::Topology { members, hash, .. } => return format!("topology {members} {hash:016x}"),
         _ => "other",
     };
@@ -178,6 +182,39 @@ fn get(node: &Node, member: &str, key: &str) -> Answer {
     Ok(show(entry.and_then(|entry| entry.value())))
 }
 
+fn merge(how: &str) -> Result<Merge, &'static str> {
+    let is_named = |merge: &Merge| format!("{merge:?}").eq_ignore_ascii_case(how);
+    Merge::ALL.into_iter().find(is_named).ok_or("a way to merge")
+}
+
+fn fold(node: &Node, key: &str) -> cluster_gossip::Result<(Subscription, Receiver<i64>)> {
+    let factor =
+        |entry: &Entry| if let Some(Value::Int(value)) = entry.value() { value } else { 1 };
+    let (sender, products) = channel();
+    let subscription = node.on_fold(
+        key,
+        move |entries| entries.iter().map(factor).product(),
+        move |product| _ = sender.send(*product),
+    )?;
+    Ok((subscription, products))
+}
+
+fn agreement(words: &[&str]) -> Result<Agreement, &'static str> {
+    match *words {
+        [key] => Ok(Agreement::on(key)),
+        [key, field] => Ok(Agreement::on_field(key, field)),
+        [ref first @ .., key, field] => Ok(agreement(first)?.and_field(key, field)),
+        [] => Err("a consensus needs a key"),
+    }
+}
+
+fn next_agreed(watch: &Consensus, timeout_ms: u64) -> Answer {
+    match watch.wait_next(Some(Duration::from_millis(timeout_ms))) {
+        Err(error) if error.kind() == ErrorKind::Timeout => Ok(show(None)),
+        entry => Ok(show(entry?.value())),
+    }
+}
+
 fn bans(node: &Node) -> Answer {
     let word = |ban: &Ban| {
         format!("{}:{}:{}", ban.member, ban.by, ban.reason).trim_end_matches(':').to_owned()
@@ -206,11 +243,12 @@ fn topology(node: &Node) -> Answer {
     Ok(members.iter().map(|member| encode(member.id())).collect::<Vec<_>>().join(" "))
 }
 
-/// The nodes, subscriptions and watches by name.
+/// The nodes, subscriptions, folds and watches by name.
 #[derive(Default)]
 struct Peer {
     nodes: HashMap<String, Node>,
     feeds: HashMap<String, Changes>,
+    folds: HashMap<String, (Subscription, Receiver<i64>)>,
     watches: HashMap<String, Consensus>,
 }
 
@@ -234,13 +272,22 @@ impl Peer {
                 let changes = follow(&self.nodes[node], key, member, skip.parse()?)?;
                 self.feeds.insert(name.into(), changes);
             }
-            ["consensus", node, name, key] => {
-                self.watches.insert(name.into(), self.nodes[node].consensus(key)?);
+            ["subscribe_merged", node, name, key, how] => {
+                let changes = self.nodes[node].changes(Filter::merged(key, merge(how)?))?;
+                self.feeds.insert(name.into(), changes);
+            }
+            ["fold", node, name, key] => {
+                self.folds.insert(name.into(), fold(&self.nodes[node], key)?);
+            }
+            ["folded", name] => return Ok(format!("int {}", self.folds[name].1.recv()?)),
+            ["consensus", node, name, ref on @ ..] => {
+                self.watches.insert(name.into(), self.nodes[node].consensus(agreement(on)?)?);
             }
             ["agreed", name] => {
                 return Ok(show(self.watches[name].entry()?.and_then(|entry| entry.value())));
             }
             ["wait_agreed", name] => return Ok(show(self.watches[name].wait(None)?.value())),
+            ["next_agreed", name, ms] => return next_agreed(&self.watches[name], ms.parse()?),
             [verb, name, ref words @ ..] => return Self::ask(&self.nodes[name], verb, words),
             _ => return Err("a command has two words at least".into()),
         }
@@ -279,11 +326,7 @@ impl Peer {
                 node.ban_with(id, BanOptions::new().reason(*reason).duration(duration))?;
             }
             ("forget", [id]) => node.forget(id)?,
-            ("merged", [key, how]) => {
-                let is_named = |merge: &Merge| format!("{merge:?}").eq_ignore_ascii_case(how);
-                let merge = Merge::ALL.into_iter().find(is_named).ok_or("a way to merge")?;
-                return Ok(show(node.merged(key, merge)?));
-            }
+            ("merged", [key, how]) => return Ok(show(node.merged(key, merge(how)?)?)),
             ("unban", [id]) => node.unban(id)?,
             ("bans", []) => return bans(node),
             ("set_statistic", [name, ""]) => node.set_statistic(name, None)?,

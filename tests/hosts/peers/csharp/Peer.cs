@@ -1,6 +1,7 @@
 // The C# peer: one command a line on its standard input, one answer a line (../../README.md).
 
 using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Globalization;
 using System.IO;
@@ -20,6 +21,9 @@ internal static class Peer
 
     private static readonly Dictionary<string, Consensus> Watches =
         new Dictionary<string, Consensus>();
+
+    private static readonly Dictionary<string, BlockingCollection<long>> Folds =
+        new Dictionary<string, BlockingCollection<long>>();
 
     private static void Main()
     {
@@ -128,8 +132,17 @@ internal static class Peer
                 node.Forget(words[0]);
                 return null;
             case "merged":
-                Merge merge = (Merge)Enum.Parse(typeof(Merge), words[1], ignoreCase: true);
-                return Show(node.Merged(words[0], merge));
+                return Show(node.Merged(words[0], ParseMerge(words[1])));
+            case "subscribe_merged":
+                Feeds[words[0]] = node.MergedChanges(words[1], ParseMerge(words[2]));
+                Events[words[0]] = Feeds[words[0]].GetEnumerator();
+                return null;
+            case "fold":
+                Folds[words[0]] = new BlockingCollection<long>();
+                node.OnFold<long>(words[1], Multiply, Folds[words[0]].Add);
+                return null;
+            case "folded":
+                return Show(Folds[name].Take());
             case "unban":
                 node.Unban(words[0]);
                 return null;
@@ -150,13 +163,17 @@ internal static class Peer
             case "statistic":
                 return Statistic(node, words[0], words[1]);
             case "consensus":
-                Watches[words[0]] = node.Consensus(words[1]);
+                Watches[words[0]] = words.Length > 3
+                    ? node.Consensus(new Agreement(words[1], words[2]).And(words[3], words[4]))
+                    : node.Consensus(words[1], words.ElementAtOrDefault(2));
                 return null;
             case "agreed":
                 Entry agreed = Watches[name].Entry;
                 return agreed == null ? "none" : Show(agreed.Value);
             case "wait_agreed":
                 return Show(Watches[name].Wait().Value);
+            case "next_agreed":
+                return NextAgreed(Watches[name], int.Parse(words[0], Invariant));
             case "set_held":
                 node.WaitHeld(Set(node, words));
                 return null;
@@ -218,6 +235,28 @@ internal static class Peer
         Events[words[0]] = Feeds[words[0]].GetEnumerator();
     }
 
+    private static long Multiply(IReadOnlyDictionary<string, Entry> entries)
+    {
+        return entries.Values.Aggregate(1L, (product, entry) => product * (long)entry.Value);
+    }
+
+    private static string NextAgreed(Consensus watch, int timeoutMs)
+    {
+        try
+        {
+            return Show(watch.WaitNext(TimeSpan.FromMilliseconds(timeoutMs)).Value);
+        }
+        catch (GossipTimeoutException)
+        {
+            return "none";
+        }
+    }
+
+    private static Merge ParseMerge(string word)
+    {
+        return (Merge)Enum.Parse(typeof(Merge), word, ignoreCase: true);
+    }
+
     private static object Parse(string kind, string word)
     {
         switch (kind)
@@ -252,7 +291,7 @@ internal static class Peer
             case "int":
                 return node.Set(key, long.Parse(word, Invariant), ttl, ifChanged);
             case "json":
-                return node.SetJson(key, Json, ttl, ifChanged);
+                return node.SetJson(key, word[0] == '[' ? ParseIntegers(word) : Json, ttl, ifChanged);
             case "double":
                 return node.Set(key, ParseDouble(word), ttl, ifChanged);
             default:
@@ -261,7 +300,12 @@ internal static class Peer
         }
     }
 
-    /// <summary>The one JSON value of the scenario, as C# writes it.</summary>
+    private static object ParseIntegers(string list)
+    {
+        return list.Trim('[', ']').Split(',').Select(each => long.Parse(each, Invariant)).ToList();
+    }
+
+    /// <summary>The one JSON object of the scenario, as C# writes it.</summary>
     private static readonly Dictionary<string, object> Json = new Dictionary<string, object>
     {
         { "a", new List<object> { 1, 2.5, true, null, "\u00e9" } },
@@ -289,7 +333,8 @@ internal static class Peer
             : message != null ? "message:" + message.TypeUrl + " " + ToHex(message.Value)
             : value is string ? "text " + Encode((string)value)
             : value is bool ? "bool " + ((bool)value ? "true" : "false")
-            : value is Dictionary<string, object> ? "json " + Encode(ShowJson(value))
+            : value is Dictionary<string, object> || value is List<object>
+                ? "json " + Encode(ShowJson(value))
             : value is long ? "int " + ((long)value).ToString(Invariant)
             : "double " + ShowDouble((double)value);
     }
@@ -306,6 +351,8 @@ internal static class Peer
                 return entry + " " + Show(change.Value);
             case ChangeKind.EntryDeleted:
                 return entry;
+            case ChangeKind.Merged:
+                return kind + " " + Encode(change.Key) + " " + Show(change.Value);
             case ChangeKind.Topology:
                 return kind + " " + change.Topology.Members.Count + " " + change.Topology.Hash;
             default:

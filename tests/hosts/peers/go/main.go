@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/url"
 	"os"
 	"regexp"
@@ -29,13 +30,14 @@ type feed struct {
 var (
 	nodes   = map[string]*cg.Node{}
 	feeds   = map[string]feed{}
+	folds   = map[string]func() (cg.Int, error, bool){}
 	watches = map[string]*cg.Consensus{}
 	ctx     = context.Background()
 )
 
 var merges = map[string]cg.Merge{
 	"max": cg.MergeMax, "min": cg.MergeMin, "sum": cg.MergeSum, "count": cg.MergeCount,
-	"version": cg.MergeVersion,
+	"version": cg.MergeVersion, "union": cg.MergeUnion,
 }
 
 // must ends the peer if a command is malformed. The library's errors are answers instead.
@@ -85,7 +87,7 @@ func parse(kind, word string) cg.Value {
 	case "text":
 		return cg.Text(word)
 	case "json":
-		var value map[string]any
+		var value any
 		must(0, json.Unmarshal([]byte(word), &value))
 		return must(cg.JSONOf(value))
 	case "bool":
@@ -111,7 +113,7 @@ func show(value cg.Value) string {
 	case cg.Float:
 		return fmt.Sprint("double ", float64(value))
 	case cg.JSON:
-		var decoded map[string]any
+		var decoded any
 		must(0, value.Into(&decoded))
 		return "json " + encode(string(must(json.Marshal(decoded))))
 	case cg.Message:
@@ -130,6 +132,8 @@ func showChange(change cg.Change) string {
 			[]string{kind, encode(change.Member), encode(change.Key), show(change.Value)}, " ")
 	case change.Kind == cg.KindEntryDeleted:
 		return strings.Join([]string{kind, encode(change.Member), encode(change.Key)}, " ")
+	case change.Kind == cg.KindMerged:
+		return strings.Join([]string{kind, encode(change.Key), show(change.Value)}, " ")
 	case change.Kind == cg.KindTopology:
 		return fmt.Sprint(kind, " ", len(change.Topology().Members), " ", change.Topology().Hash)
 	case change.Kind&cg.KindMembers != 0:
@@ -254,10 +258,53 @@ func statistic(node *cg.Node, member, name string) (string, error) {
 	return fmt.Sprint(value), err
 }
 
-func consensus(node *cg.Node, name, key string) error {
-	watch, err := node.Consensus(cg.Agreement{KeyPart: cg.KeyPart{Key: key}})
+func subscribeMerged(node *cg.Node, name, key, how string) error {
+	subscription, err := node.MergedChanges(key, merges[how])
+	if err != nil {
+		return err
+	}
+	changes := make(chan cg.Change)
+	feeds[name] = feed{changes, func() { subscription.Close() }}
+	go func() {
+		defer close(changes)
+		for batch, err := subscription.Take(ctx); err == nil; batch, err = subscription.Take(ctx) {
+			for _, change := range batch {
+				changes <- change
+			}
+		}
+	}()
+	return nil
+}
+
+func multiply(entries map[string]cg.Entry) cg.Int {
+	product := cg.Int(1)
+	for _, entry := range entries {
+		product *= entry.Value.(cg.Int)
+	}
+	return product
+}
+
+func consensus(node *cg.Node, name string, words []string) error {
+	on := cg.Agreement{KeyPart: cg.KeyPart{Key: words[0]}}
+	if len(words) > 1 {
+		on.Field = words[1]
+	}
+	if len(words) > 2 {
+		on.Also = []cg.KeyPart{{Key: words[2], Field: words[3]}}
+	}
+	watch, err := node.Consensus(on)
 	watches[name] = watch
 	return err
+}
+
+func nextAgreed(watch *cg.Consensus, timeoutMs int64) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(timeoutMs)*time.Millisecond)
+	defer cancel()
+	entry, err := watch.WaitNext(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "none", nil
+	}
+	return show(entry.Value), err
 }
 
 func topology(node *cg.Node) (string, error) {
@@ -339,6 +386,14 @@ func run(command, name string, words []string) (string, error) {
 	case "merged":
 		value, err := node.Merged(words[0], merges[words[1]])
 		return show(value), err
+	case "subscribe_merged":
+		return "", subscribeMerged(node, words[0], words[1], words[2])
+	case "fold":
+		folds[words[0]], _ = iter.Pull2(cg.Fold(ctx, node, words[1], multiply))
+		return "", nil
+	case "folded":
+		product, err, _ := folds[name]()
+		return show(product), err
 	case "unban":
 		return "", node.Unban(words[0])
 	case "bans":
@@ -351,13 +406,15 @@ func run(command, name string, words []string) (string, error) {
 	case "statistic":
 		return statistic(node, words[0], words[1])
 	case "consensus":
-		return "", consensus(node, words[0], words[1])
+		return "", consensus(node, words[0], words[1:])
 	case "agreed":
 		entry, _, err := watches[name].Entry()
 		return show(entry.Value), err
 	case "wait_agreed":
 		entry, err := watches[name].Wait(ctx)
 		return show(entry.Value), err
+	case "next_agreed":
+		return nextAgreed(watches[name], integer(words[0]))
 	case "set_held":
 		_, err := node.SetAndWait(ctx, words[0], parse(words[1], words[2]), cg.HeldByAll())
 		return "", err
