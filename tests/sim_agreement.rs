@@ -247,6 +247,7 @@ fn delivery_is_proven_soon_and_costs_nothing_without_a_wait() {
         assert!(world.run_until(SECOND, MS / 10, |_| pending.outcome.get() == Some(&None)));
         let proven = world.now.since(pending.since);
         println!("100 members, rumors {rumors}: spread {spread:?}, proven after {proven:?}");
+        assert!(proven <= spread * 2);
         let present = agreement::present(&world.nodes[7]);
         assert_eq!(present.len(), 100);
         must(1, agreement::delivery(&world, 7, ("config", pending.seq), &present));

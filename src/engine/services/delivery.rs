@@ -20,8 +20,9 @@ use crate::model::{Held, Holders, LifeId, MemberStatus, NodeState};
 use crate::time::Time;
 use crate::wire::frame::Purpose;
 
-/// Time in which a rumor passes a member, besides the round trip.
-const HOP_TIME: Duration = Duration::from_millis(1);
+/// Time in which a rumor passes a member, besides the way to it. A member that is queried too
+/// early gets the entry twice.
+const HOP_TIME: Duration = Duration::from_micros(250);
 
 /// Number of members that one member passes a rumor on to.
 const FANOUT: f64 = 4.0;
@@ -298,7 +299,7 @@ fn spread_time(cx: &Context, seq: u64) -> Duration {
     let before = Held { watermark: seq - 1, above: Vec::new() };
     let bytes = cx.members.local().log.missing_bytes(&before, usize::MAX) as f64;
     let rtt = cx.members.rtt(cx.me()).unwrap_or_default();
-    (rtt + HOP_TIME + Duration::from_secs_f64(bytes / RATE_MIN)).mul_f64(hops)
+    (rtt / 2 + HOP_TIME + Duration::from_secs_f64(bytes / RATE_MIN)).mul_f64(hops)
 }
 
 #[cfg(test)]
