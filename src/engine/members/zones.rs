@@ -34,7 +34,7 @@ struct Zone {
 pub(crate) struct Zones(BTreeMap<ZoneId, Zone>);
 
 impl Zones {
-    /// Whether members are told apart by zone.
+    /// Whether rumors and timeouts follow the zones.
     pub(super) fn apply(&self) -> bool {
         (2..=ZONES_MAX).contains(&self.0.len())
     }

@@ -8,7 +8,7 @@ use crate::time::Time;
 use crate::wire::frame::Segments;
 use crate::wire::segment::{self, Segment};
 
-/// Minimum time between a batch and a next one that is not full.
+/// Minimum time between two batches, unless the second is full.
 const GATHER_TIME: Duration = Duration::from_millis(10);
 
 /// Maximum size of all waiting segments in bytes. Further ones are left to the gossip interval.
