@@ -239,6 +239,8 @@ impl Run<'_> {
         self.world
             .run_until(PAUSE_MAX, 100 * MS, |w| w.members().into_iter().all(|n| !w.is_paused(n)));
         self.world.run(checks::spreads_within(&self.world).max(5 * SECOND));
+        // An entry may have expired at its owner a moment ago. Readers follow within one trip.
+        self.world.run_until(100 * MS, 5 * MS, World::converged);
         let members = self.world.members();
         let observers: Vec<usize> =
             members.iter().copied().step_by(members.len().div_ceil(20)).collect();
