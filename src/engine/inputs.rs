@@ -217,6 +217,14 @@ impl Engine {
         self.finish();
     }
 
+    /// Handles a connection that was [`Reached::Accepted`], and whose greeting got no answer.
+    pub fn handle_greeting_unanswered(&mut self, now: Time, to: SocketAddr) {
+        self.begin(now);
+        let to = self.cx.outbox.routes.advertised(to);
+        self.detector.on_greeting_unanswered(&mut self.cx, to);
+        self.finish();
+    }
+
     /// Handles the network's report that a datagram to `to` could not be delivered.
     pub fn handle_unreachable(&mut self, now: Time, to: SocketAddr) {
         self.begin(now);

@@ -88,8 +88,8 @@ pub enum Reached {
     Refused,
     /// No answer in time, or no route.
     Silent,
-    /// Accepted by another process than the expected one: it has answered, or has closed the
-    /// connection. A member does neither, not even while it is stopped.
+    /// Accepted by another process than the expected one: it has closed the connection, or has
+    /// not answered as a member does.
     Other,
 }
 

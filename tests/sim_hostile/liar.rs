@@ -7,7 +7,6 @@ use cluster_gossip::model::{LifeId, MemberStatus, NodeState};
 use cluster_gossip::wire::frame::{Challenge, Frame, Record};
 use cluster_gossip::wire::packet;
 use cluster_gossip::wire::segment::SegmentHead;
-use gossip_sim::checks::aftermath;
 use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::forge::{Forger, raw, record_of, record_of_nobody, segment};
@@ -17,6 +16,8 @@ use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, World};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
+
+use crate::assert_unharmed;
 
 /// Four members with some entries of each, some of them deleted and collected. The last one lies.
 fn four(seed: u64) -> World {
@@ -53,7 +54,7 @@ fn lie(world: &mut World, at: usize, owner: usize, lie: Lie) {
 /// remained.
 fn recovers(world: &mut World, seed: u64, within: Duration) {
     converge(world, seed, within);
-    must(seed, aftermath::unharmed(world));
+    assert_unharmed(world, seed);
     assert!(world.violations.is_empty(), "seed {seed}: {:?}", world.violations);
 }
 

@@ -20,6 +20,15 @@ use gossip_sim::world::{Network, World};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
+/// Maximum memory in bytes of a small cluster after an attack, the simulator's own included.
+const HELD_MAX: isize = 8 << 20;
+
+/// Checks that an attack has left neither damage nor much memory behind.
+fn assert_unharmed(world: &mut World, seed: u64) {
+    must(seed, aftermath::unharmed(world));
+    assert!(memory::held() < HELD_MAX, "seed {seed}: {} bytes are held", memory::held());
+}
+
 /// A packet that an attacker sends to a member.
 #[derive(Clone, Debug)]
 enum Hostile {
@@ -252,5 +261,5 @@ fn frames_of_stranger_leave_no_trace() {
     assert!(memory.held < 1 << 20 && memory.peak < 1 << 20, "{memory:?}");
     let answered = world.astray(stranger.address);
     assert!(answered.bytes <= sent as u64 && answered.connections == 0, "{answered:?}");
-    must(15, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 15);
 }

@@ -25,6 +25,11 @@ pub fn of(work: impl FnOnce()) -> Memory {
     Memory { held: after.held - before, peak: after.peak - before }
 }
 
+/// Bytes that this thread holds.
+pub fn held() -> isize {
+    USED.get().held
+}
+
 fn note(bytes: isize) {
     // While a thread ends, its values are gone already.
     _ = USED.try_with(|used| {

@@ -5,12 +5,11 @@ use std::net::SocketAddr;
 use cluster_gossip::model::MemberStatus::{self, Alive, Dead, Suspect};
 use cluster_gossip::model::{LifeId, RingRange};
 use cluster_gossip::wire::frame::{Claims, Frame, Join, Purpose, Record, Statement};
-use gossip_sim::checks::aftermath;
 use gossip_sim::faults::forge::{Forger, RawFrame, raw, record_of_nobody};
-use gossip_sim::run::{MS, SECOND, at_rest, must, status};
+use gossip_sim::run::{MS, SECOND, at_rest, status};
 use gossip_sim::world::{Network, Start, World};
 
-use crate::memory;
+use crate::{assert_unharmed, memory};
 
 #[test]
 fn forged_wrong_target_ends_nobody() {
@@ -27,7 +26,7 @@ fn forged_wrong_target_ends_nobody() {
         world.run(8 * MS);
     }
     assert_eq!(world.sum("suspicions"), before);
-    must(21, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 21);
 }
 
 /// Bodies of frames that introduce a life that was never started, at an address without a process.
@@ -70,7 +69,7 @@ fn made_up_life_gets_one_small_packet() {
         for node in &world.nodes {
             assert_eq!(node.store.members.present(), 5, "seed {seed}: at {}", node.id);
         }
-        must(seed, aftermath::unharmed(&mut world));
+        assert_unharmed(&mut world, seed);
     }
 }
 
@@ -97,7 +96,7 @@ fn made_up_lives_fill_nothing() {
     });
     assert!(memory.held < 1 << 20 && memory.peak < 8 << 20, "{memory:?}");
     assert!(world.nodes.iter().all(|n| n.store.members.list(true).len() == 4));
-    must(25, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 25);
 }
 
 /// Bytes that the members send because of a packet to the node 0.
@@ -128,7 +127,7 @@ fn repeated_questions_get_one_answer() {
         let (sent, answered) = caused(&mut world, sender, &frames);
         assert!(answered < sent, "{answered} B for {sent} B of {:?}", frames[0]);
     }
-    must(26, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 26);
 }
 
 /// Seconds until no member holds m1 to be present.
@@ -159,6 +158,20 @@ fn member_whose_address_is_taken_at_once_is_dead_soon() {
     }
 }
 
+#[test]
+fn silent_server_at_port_is_told_from_stopped_member() {
+    for seed in 0..8 {
+        let mut world = at_rest(seed, Network::default(), 5);
+        world.pause(1, 10 * SECOND);
+        world.run(20 * SECOND);
+        assert_eq!(world.sum("deaths"), 0, "seed {seed}");
+        world.kill(1);
+        world.nodes[1].port_taken = true;
+        let took = until_gone(&mut world);
+        assert!(took < 3.0, "seed {seed}: after {took:.1} s");
+    }
+}
+
 /// Such an id could add lines to a log, or commands to a terminal.
 #[test]
 fn id_or_tag_with_control_character_is_malformed() {
@@ -173,5 +186,5 @@ fn id_or_tag_with_control_character_is_malformed() {
     record.tags.insert("role".into(), "two\nlines".into());
     liar.send(&mut world, 0, &[raw(&Frame::Members(vec![record]))]);
     assert_eq!(world.sum("dropped_malformed"), 4);
-    must(27, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 27);
 }

@@ -6,6 +6,7 @@
 //! `PING`, `ACK`, `PING_REQ`, `NACK`, `SUSPECT_QUERY`, `SUSPECT_VOTE`, `WRONG_TARGET`. Timers:
 //! `RingProbe`, `RandomProbe`, `ProbeDue`, `Suspicion`, `Reconnect`.
 
+mod closed_ports;
 mod indirect;
 mod path;
 mod probe;
@@ -26,6 +27,7 @@ use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::{Cause, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{Accusation, Frame, Ping, PingReq, Record};
+use closed_ports::ClosedPorts;
 use path::Lost;
 use probe::{Probe, ProbeReason, Probes};
 use reconnect::Reconnect;
@@ -44,6 +46,7 @@ pub(in crate::engine) struct Detector {
     probes: Probes,
     suspicions: Suspicions,
     reconnect: Reconnect,
+    closed_ports: ClosedPorts,
 }
 
 /// Result of comparing the digest in the answer to a probe.
@@ -62,6 +65,7 @@ impl Detector {
             probes: Probes::new(cx),
             suspicions: Suspicions::default(),
             reconnect: Reconnect::new(cx),
+            closed_ports: ClosedPorts::default(),
         }
     }
 
@@ -210,6 +214,7 @@ impl Detector {
                     request_from_accuser(cx, life);
                     self.probes.start(cx, life, ProbeReason::Overdue);
                 }
+                SuspicionDue::Notify(life) => cx.notify_accused(life, None),
                 SuspicionDue::Reconnect(life) => {
                     let Some(to) = cx.members.target(life) else { continue };
                     cx.connect(to, cx.settings.probe_timeout * 2);
@@ -414,7 +419,17 @@ impl Detector {
 
     /// Handles the network's report that an address is unreachable.
     pub(super) fn on_unreachable(&mut self, cx: &mut Context, to: SocketAddr) {
-        self.probes.on_unreachable(cx, to);
+        if self.probes.on_unreachable(cx, to) {
+            self.closed_ports.note(cx.now, to);
+        }
+    }
+
+    /// Handles a connection that was accepted, and whose greeting got no answer.
+    pub(super) fn on_greeting_unanswered(&mut self, cx: &mut Context, to: SocketAddr) {
+        if self.closed_ports.take(cx.now, to) {
+            cx.counters.connects_other += 1;
+            self.on_connected(cx, to, Reached::Other);
+        }
     }
 
     /// Notes that a message of a member is arriving. Only a process on its host can send it.

@@ -443,8 +443,8 @@ impl Probes {
     }
 
     /// Handles the network's report that an address is unreachable. This is no verdict, but the
-    /// indirect stage starts at once.
-    pub(super) fn on_unreachable(&mut self, cx: &mut Context, to: SocketAddr) {
+    /// indirect stage starts at once. Returns whether a probe of that address is open.
+    pub(super) fn on_unreachable(&mut self, cx: &mut Context, to: SocketAddr) -> bool {
         let waits = |probe: &Probe| {
             let is_own = !matches!(probe.reason, ProbeReason::Relay { .. });
             probe.stage == Stage::Direct && is_own
@@ -453,6 +453,7 @@ impl Probes {
             self.start_indirect(cx, seq);
         }
         self.schedule(cx);
+        !self.find(cx, to, |_| true).is_empty()
     }
 
     /// Open probes of members at an address, in order.

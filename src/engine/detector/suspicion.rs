@@ -24,7 +24,11 @@ const BYSTANDER_DELAY: Duration = Duration::from_secs(1);
 /// of an earlier one may be lost.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(300);
 
-/// Number of suspects above which that interval grows, because each connection needs a descriptor.
+/// Interval at which the accuser notifies a suspect that accepts connections. The suspect may have
+/// missed the accusation, and no member probes a suspect.
+const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Number of suspects above which the intervals grow, because each connection needs a descriptor.
 const RECONNECTS_MAX: usize = 32;
 
 /// Maximum number of votes that count.
@@ -39,15 +43,15 @@ struct Suspicion {
     is_own: bool,
     since: Time,
     deadline: Time,
-    /// When to try a connection next, while the cause is silence.
-    reconnect_at: Time,
+    /// When to contact the suspect next, while its process may run.
+    contact_at: Time,
     voters: Vec<LifeId>,
 }
 
 impl Suspicion {
     fn due(&self) -> Time {
-        if self.is_own && self.cause <= Cause::Silent {
-            self.deadline.min(self.reconnect_at)
+        if self.is_own && self.cause <= Cause::Stalled {
+            self.deadline.min(self.contact_at)
         } else {
             self.deadline
         }
@@ -63,6 +67,8 @@ pub(super) enum SuspicionDue {
     Overdue(LifeId),
     /// Try a connection again.
     Reconnect(LifeId),
+    /// Send the suspect its accusation again.
+    Notify(LifeId),
 }
 
 /// Suspicions by member.
@@ -93,7 +99,7 @@ impl Suspicions {
             is_own,
             since,
             deadline,
-            reconnect_at: cx.now,
+            contact_at: cx.now,
             voters: Vec::new(),
         };
         self.due.insert((suspicion.due(), life));
@@ -169,8 +175,12 @@ impl Suspicions {
         let (is_own, cause) = (suspicion.is_own, suspicion.cause);
         let due = if suspicion.deadline > cx.now {
             let turns = self.all.len().div_ceil(RECONNECTS_MAX) as u32;
-            self.change(life, |s| s.reconnect_at = cx.now + RECONNECT_INTERVAL * turns);
-            SuspicionDue::Reconnect(life)
+            let (interval, due) = match cause {
+                Cause::Stalled => (NOTIFY_INTERVAL, SuspicionDue::Notify(life)),
+                _ => (RECONNECT_INTERVAL, SuspicionDue::Reconnect(life)),
+            };
+            self.change(life, |s| s.contact_at = cx.now + interval * turns);
+            due
         } else if is_own {
             self.remove(life);
             SuspicionDue::Dead(life, cause)
@@ -228,7 +238,7 @@ impl Suspicions {
     pub(super) fn adopt(&mut self, cx: &mut Context, life: LifeId, cause: Cause) {
         let now = cx.now;
         if !self
-            .change(life, |s| (s.is_own, s.cause, s.reconnect_at) = (true, s.cause.max(cause), now))
+            .change(life, |s| (s.is_own, s.cause, s.contact_at) = (true, s.cause.max(cause), now))
         {
             return;
         }
@@ -256,7 +266,7 @@ impl Suspicions {
                 // member dead.
                 s.since = (s.since + pause).min(now);
                 s.voters.clear();
-                s.reconnect_at = now;
+                s.contact_at = now;
             });
             self.reschedule(cx, life);
             let deadline_min = now + cx.settings.suspicion_min;
@@ -302,5 +312,29 @@ fn refutation_time(cx: &Context, cause: Cause, votes: usize) -> Duration {
             };
             min + (max - min).mul_f64(1.0 - share.clamp(0.0, 1.0))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine, record};
+
+    #[test]
+    fn stalled_suspect_is_notified_until_its_deadline() {
+        let (mut engine, life) = (engine(Settings::default()), LifeId(2));
+        engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+        let (cx, detector) = (&mut engine.cx, &mut engine.detector);
+        detector.accuse(cx, life, Cause::Stalled);
+        let mut notified = 0;
+        while detector.suspicions.is_suspect(life) {
+            cx.now = detector.suspicions.next_timeout();
+            detector.on_suspicion_timeout(cx);
+            cx.outbox.flush(&mut cx.counters);
+            notified += std::iter::from_fn(|| cx.outbox.pop()).count() as u64;
+        }
+        assert_eq!(cx.now, START + cx.settings.suspicion_stalled);
+        assert_eq!(notified, cx.settings.suspicion_stalled.as_secs());
     }
 }

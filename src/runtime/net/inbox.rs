@@ -28,6 +28,8 @@ pub(crate) enum Input {
     Advertise(Result<SocketAddr, String>),
     /// The node at this address cannot reach this one.
     Unreached(SocketAddr),
+    /// A process has accepted a connection, and has not answered on it.
+    GreetingUnanswered(SocketAddr),
     /// It is time to check whether the host still has the advertised address.
     CheckAddress,
 }

@@ -14,7 +14,7 @@ use crate::runtime::net::inbox::Input;
 use crate::runtime::net::resolve::{literal, reachable, resolve};
 use crate::runtime::net::socket::is_too_big;
 use crate::runtime::net::stats::Stats;
-use crate::runtime::net::stream::{Uploads, is_other, reach};
+use crate::runtime::net::stream::{Greeted, Uploads, greet, reach};
 use crate::runtime::net::tasks::Tasks;
 use crate::runtime::net::udp::Udp;
 
@@ -122,11 +122,13 @@ impl Io for Net {
             };
             // An error means that the node has ended.
             let _ = inbox.send(Input::Connected { to, reached }).await;
-            if let Some(connection) = connection
-                && is_other(connection, &greeting, GREETING_TIMEOUT).await
-            {
-                let _ = inbox.send(Input::Connected { to, reached: Reached::Other }).await;
-            }
+            let Some(connection) = connection else { return };
+            let input = match greet(connection, &greeting, GREETING_TIMEOUT).await {
+                Greeted::Member => return,
+                Greeted::Other => Input::Connected { to, reached: Reached::Other },
+                Greeted::Nobody => Input::GreetingUnanswered(to),
+            };
+            let _ = inbox.send(input).await;
         });
     }
 }

@@ -105,6 +105,7 @@ impl Core {
                 let decision = self.address.on_looked_up(result);
                 self.advertise(store, now, decision);
             }
+            Input::GreetingUnanswered(to) => self.engine.handle_greeting_unanswered(now, to),
             Input::Unreached(by) => {
                 if let Some(decision) = self.address.on_unreached(by) {
                     self.advertise(store, now, decision);

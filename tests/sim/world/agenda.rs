@@ -38,6 +38,11 @@ pub enum SimEvent {
         to: SocketAddr,
         reached: Reached,
     },
+    /// A process has accepted a connection, and has not answered on it.
+    GreetingUnanswered {
+        node: usize,
+        to: SocketAddr,
+    },
     /// The network reports that an address is unreachable.
     Unreachable {
         node: usize,

@@ -34,6 +34,9 @@ use crate::checks::{self, Oracle, Seals};
 /// Interval of reports about unfinished messages.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Time for which the runtime waits for the answer to a greeting.
+const GREETING_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Number of packets to print of a storm.
 const STORM_SHOWN: u32 = 60;
 
@@ -436,7 +439,7 @@ impl World {
             });
         let reached = match target {
             Some(n) if passes && !self.nodes[n].host_lost => {
-                if self.nodes[n].running() {
+                if self.nodes[n].running() || self.nodes[n].port_taken {
                     Reached::Accepted
                 } else {
                     Reached::Refused
@@ -458,8 +461,11 @@ impl World {
                 || head.cluster != packet::cluster_tag(&node.settings.cluster)
                 || !node.engine.gate().admits(&node.store.settings(), greeting, greeting.len())
         };
-        if reached == Reached::Accepted && target.is_some_and(|n| !self.is_paused(n) && is_other(n))
-        {
+        let Some(target) = target.filter(|_| reached == Reached::Accepted) else { return };
+        if !self.nodes[target].running() || self.is_paused(target) {
+            let at = self.now + way + GREETING_TIMEOUT;
+            self.agenda.add(at, SimEvent::GreetingUnanswered { node, to });
+        } else if is_other(target) {
             let reached = Reached::Other;
             self.agenda.add(self.now + way * 2, SimEvent::Connected { node, to, reached });
         }
@@ -571,6 +577,7 @@ impl World {
             SimEvent::StreamFailed { node, .. } | SimEvent::Resolved { node, .. } => Some(*node),
             SimEvent::Connected { node, .. } | SimEvent::Unreachable { node, .. } => Some(*node),
             SimEvent::Awake { node } | SimEvent::Timer { node } => Some(*node),
+            SimEvent::GreetingUnanswered { node, .. } => Some(*node),
             SimEvent::Progress { node, other, .. } => {
                 Some(*node).filter(|_| self.nodes[*other].running())
             }
@@ -661,6 +668,7 @@ impl World {
             }
             SimEvent::Progress { progress, .. } => engine.handle_progress(now, progress),
             SimEvent::Connected { to, reached, .. } => engine.handle_connected(now, to, reached),
+            SimEvent::GreetingUnanswered { to, .. } => engine.handle_greeting_unanswered(now, to),
             SimEvent::Unreachable { to, .. } => engine.handle_unreachable(now, to),
             SimEvent::Resolved { seed, result, .. } => engine.handle_resolved(now, &seed, result),
             SimEvent::Timer { .. } => {

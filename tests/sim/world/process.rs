@@ -101,6 +101,8 @@ pub struct SimNode {
     /// The host has failed, not only the process. Connections to a lost host get no answer, not
     /// even a refusal.
     pub host_lost: bool,
+    /// After its end a TCP server of another program has its port, and answers nothing.
+    pub port_taken: bool,
     pub(super) asleep_until: Time,
     /// Time that the process needs for each packet.
     pub work: Duration,
@@ -241,6 +243,7 @@ impl World {
             consensus,
             flags,
             host_lost: false,
+            port_taken: false,
             asleep_until: START,
             work: Duration::ZERO,
             inbox: VecDeque::new(),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -22,7 +22,7 @@ use crate::runtime::net::inbox::{Input, MemoryShare};
 use crate::runtime::net::socket::is_out_of_descriptors;
 use crate::runtime::net::stats::Stats;
 use crate::runtime::net::stream::visitors::{Visit, Visitors};
-use crate::runtime::net::stream::{Connection, PROGRESS_INTERVAL, StreamLimits};
+use crate::runtime::net::stream::{Connection, GREETING_ANSWER, PROGRESS_INTERVAL, StreamLimits};
 use crate::runtime::net::tasks::Tasks;
 use crate::time::Time;
 use crate::wire::packet::{self, HEAD, Head, STRANGER_MAX};
@@ -128,7 +128,14 @@ impl Inbound {
                 };
             self.stats.tcp_received_messages.one();
             self.stats.tcp_received_bytes.add(bytes.len());
-            if self.inbox.send(Input::Stream { from, began, bytes, share }).await.is_err() {
+            let empty = if sealed::is_sealed(&bytes) { sealed::OVERHEAD } else { HEAD };
+            let is_greeting = bytes.len() == empty;
+            if is_greeting {
+                // Fails if this process was stopped for longer than the peer has waited.
+                let _ = connection.stream.write_u8(GREETING_ANSWER).await;
+            }
+            let message = Input::Stream { from, began, bytes, share };
+            if self.inbox.send(message).await.is_err() || is_greeting {
                 return;
             }
         }

@@ -432,13 +432,32 @@ pub(crate) async fn reach(to: SocketAddr, limit: Duration) -> Result<Connection,
     Connection::open(to, limit, usize::MAX).await
 }
 
-/// Sends a packet for the process that is expected at the other end. Returns whether another one
-/// shows itself within `limit`: it answers, or it closes the connection.
-pub(crate) async fn is_other(mut connection: Connection, greeting: &[u8], limit: Duration) -> bool {
+/// The byte with which a member answers a greeting. It begins no text in UTF-8.
+const GREETING_ANSWER: u8 = 0xc1;
+
+/// Who has answered a greeting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Greeted {
+    /// The expected member.
+    Member,
+    /// Another process. It has sent other bytes, or has closed the connection.
+    Other,
+    /// Nobody: the member is stopped, or another process is silent.
+    Nobody,
+}
+
+/// Sends a packet for the process that is expected at the other end, and waits up to `limit` for
+/// its answer.
+pub(crate) async fn greet(mut connection: Connection, greeting: &[u8], limit: Duration) -> Greeted {
     let stream = &mut connection.stream;
     match write(stream, greeting, limit, || ()).await {
-        Ok(()) => timeout(limit, stream.read(&mut [0])).await.is_ok(),
-        Err(e) => e.kind() != io::ErrorKind::TimedOut,
+        Ok(()) => match timeout(limit, stream.read_u8()).await {
+            Ok(Ok(GREETING_ANSWER)) => Greeted::Member,
+            Ok(_) => Greeted::Other,
+            Err(_) => Greeted::Nobody,
+        },
+        Err(e) if e.kind() == io::ErrorKind::TimedOut => Greeted::Nobody,
+        Err(_) => Greeted::Other,
     }
 }
 

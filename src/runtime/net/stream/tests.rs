@@ -209,15 +209,14 @@ async fn other_process_is_known_by_its_answer_or_silence() {
     // The kernel accepts connections for a stopped process, which answers nothing.
     let stopped = TcpListener::bind("127.0.0.1:0").await.unwrap();
     for (to, greeting, limit, expected) in [
-        (member.address, greeting(CLUSTER, ME), short, false),
-        (member.address, greeting(CLUSTER, LifeId::NONE), short, false),
-        (member.address, other_life.clone(), long, true),
-        (member.address, greeting(CLUSTER + 1, ME), long, true),
-        (stopped.local_addr().unwrap(), other_life, short, false),
+        (member.address, greeting(CLUSTER, ME), long, Greeted::Member),
+        (member.address, greeting(CLUSTER, LifeId::NONE), long, Greeted::Member),
+        (member.address, other_life.clone(), long, Greeted::Other),
+        (member.address, greeting(CLUSTER + 1, ME), long, Greeted::Other),
+        (stopped.local_addr().unwrap(), other_life, short, Greeted::Nobody),
     ] {
         let connection = reach(to, long).await.unwrap();
-        let is_other = is_other(connection, &greeting, limit).await;
-        assert_eq!(is_other, expected, "{greeting:02x?}");
+        assert_eq!(greet(connection, &greeting, limit).await, expected, "{greeting:02x?}");
     }
 }
 
