@@ -6,6 +6,8 @@ use std::time::Duration;
 use cluster_gossip::engine::{Path, SendFailure};
 use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
+use gossip_sim::faults::Fault;
+use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::run::{MS, SECOND, all_hold, converge, seeds};
 use gossip_sim::world::{Network, World};
 
@@ -230,5 +232,15 @@ fn loss_is_not_taken_for_a_narrow_path() {
         for wrong in ["MTU", "by TCP", "only through others"] {
             assert!(!texts.iter().any(|text| text.contains(wrong)), "seed {seed}: {texts:?}");
         }
+    }
+}
+
+/// The predecessor of a dead member may lack its IP version, so others must probe it.
+#[test]
+fn members_with_one_ip_version_pass_other_faults() {
+    use Fault::*;
+    for seed in seeds(16) {
+        let only = vec![OneVersion, Kill, Restart, Join, Leave, Pause, Partition, Loss, LoseHost];
+        must(seed, adversary::run(seed, &Adversary { members: 8, only, ..Adversary::default() }));
     }
 }

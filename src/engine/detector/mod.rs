@@ -83,8 +83,12 @@ impl Detector {
     /// Probes a member in random order.
     pub(super) fn on_random_timeout(&mut self, cx: &mut Context) {
         if cx.is_active() {
-            let interval = cx.settings.probe_random_interval * (cx.health.score() + 1);
-            cx.timers.set(Timer::RandomProbe, cx.now + interval);
+            let mut interval = cx.settings.probe_random_interval;
+            // The predecessor of a member may lack its IP version. Then only these probes reach it.
+            if cx.members.mixes_ip_versions() {
+                interval = interval.min(cx.settings.probe_interval);
+            }
+            cx.timers.set(Timer::RandomProbe, cx.now + interval * (cx.health.score() + 1));
             self.probes.start_random(cx);
         }
     }

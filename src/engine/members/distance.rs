@@ -33,6 +33,12 @@ impl Members {
         self.ring_of(self.zone(self.me))
     }
 
+    /// Whether present members advertise addresses of both IP versions.
+    pub(crate) fn mixes_ip_versions(&self) -> bool {
+        let is_ipv4 = self.local().claim.address.is_ipv4();
+        self.table.values().any(|m| m.is_present() && m.claim.address.is_ipv4() != is_ipv4)
+    }
+
     /// Adds a measured round trip to a member. Returns its new average in µs.
     pub(crate) fn add_rtt(&mut self, life: LifeId, rtt: Duration) -> Option<u32> {
         if let Some(observer) = self.observers.get_mut(&life) {
