@@ -8,7 +8,7 @@ use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
 use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary};
-use gossip_sim::run::{MS, SECOND, all_hold, converge, seeds};
+use gossip_sim::run::{MS, SECOND, all_hold, converge, must, seeds};
 use gossip_sim::world::{Network, World};
 
 /// Number of small values that a newcomer must get.

@@ -8,6 +8,7 @@ use rand::Rng;
 use super::figures::{Figures, processor_time};
 use super::options::Options;
 use super::{MS, SECOND, checked, grown};
+use gossip_sim::surges::{self, Cost};
 use gossip_sim::world::World;
 
 /// Wall time of a stage.
@@ -101,69 +102,59 @@ fn crash(world: &mut World, figures: &mut Figures, name: &str, host: bool) -> Re
     Ok(())
 }
 
-/// Cuts off a share of the members. Waits until the others hold them to be gone, and without
-/// `--apart-for` also the other way round. Then heals the partition and waits until all members are
-/// equal.
+/// Cuts off a share of the members, and waits until each side holds the other to be gone. Then
+/// heals the partition and waits until all members are equal.
 fn partition(world: &mut World, options: &Options, figures: &mut Figures) -> Result<(), String> {
     let members = world.members();
     let cut = ((members.len() as f64 * options.apart) as usize).clamp(1, members.len() - 1);
     let (side, rest) = members.split_at(cut);
-    let see = |w: &World, who: &[usize], n: usize| {
-        who.iter().all(|m| w.nodes[*m].store.members.present() == n)
-    };
     world.partition(side);
-    let (start, before) = (world.now, world.traffic.bytes());
-    if !world.run_until(600 * SECOND, SECOND / 2, |w| see(w, rest, rest.len())) {
-        return Err("the others do not hold those cut off to be gone after 600 s".into());
-    }
-    figures.add(
-        "partition: those cut off are gone for the others",
-        world.now.since(start).as_secs_f64(),
-        "s",
-    );
-    if options.apart_for.is_none() {
-        if !world.run_until(600 * SECOND, SECOND / 2, |w| see(w, side, side.len())) {
-            return Err("those cut off do not hold the others to be gone after 600 s".into());
-        }
-        figures.add(
-            "partition: the others are gone for those cut off",
-            world.now.since(start).as_secs_f64(),
-            "s",
-        );
-    }
+    let start = world.now;
+    measure(figures, "each side is gone for the other", || surges::settle(world, &[side, rest]))?;
     for one in [side[0], rest[0]] {
         world
             .set(one, "while apart", &vec![1; options.size], None)
             .ok_or("the value was refused")?;
     }
-    world.run(
-        options
-            .apart_for
-            .map_or(5 * SECOND, |wanted| wanted.saturating_sub(world.now.since(start))),
-    );
-    let held = side.iter().map(|m| world.nodes[*m].store.members.present() as f64).sum::<f64>()
-        / side.len() as f64;
-    figures.add("partition: members that one cut off still holds to be there", held, "");
-    figures.add(
-        "... bytes until then a member",
-        (world.traffic.bytes() - before) as f64 / members.len() as f64,
-        "B",
-    );
+    let mut moving = members.clone();
+    moving.retain(|_| world.rng.random_bool(options.moved));
+    surges::renumber(world, &moving);
+    let left = options.apart_for.unwrap_or_default().saturating_sub(world.now.since(start));
+    world.run(left.max(5 * SECOND));
     world.heal();
-    let (start, before) = (world.now, world.traffic.bytes());
-    let equal = |w: &World| {
-        let digest = w.nodes[members[0]].engine.digest();
-        see(w, &members, members.len())
-            && members.iter().all(|m| w.nodes[*m].engine.digest() == digest)
-    };
-    if !world.run_until(300 * SECOND, SECOND / 2, equal) {
-        return Err("the members are not equal 300 s after the partition".into());
+    measure(figures, "healed", || surges::settle_all(world))
+}
+
+/// Members join at the same time, while hosts of present members are lost.
+pub fn surge(options: &Options, figures: &mut Figures) -> Result<(), String> {
+    let n = options.members();
+    if options.dying >= n {
+        return Err(format!("--dying {} leaves none of {n} members", options.dying));
     }
-    figures.add("healed: all are equal", world.now.since(start).as_secs_f64(), "s");
-    figures.add(
-        "... bytes until then a member",
-        (world.traffic.bytes() - before) as f64 / members.len() as f64,
-        "B",
-    );
+    let mut world = grown(options, n, 0)?;
+    let staying = n - options.dying;
+    (staying..n).for_each(|node| world.lose_host(node));
+    surges::start(&mut world, options.joining, staying.min(3));
+    measure(figures, "all are equal", || surges::settle_all(&mut world))?;
+    figures.add("refutations", world.sum("refutations"), "");
+    figures.totals(&world);
+    Ok(())
+}
+
+/// Runs a step and adds its cost.
+fn measure(
+    figures: &mut Figures,
+    name: &str,
+    step: impl FnOnce() -> Result<Cost, String>,
+) -> Result<(), String> {
+    let before = processor_time();
+    let cost = step().map_err(|why| format!("{name}: {why}"))?;
+    figures.add(name, cost.time.as_secs_f64(), "s");
+    figures.add(&format!("{name}: bytes a member"), cost.bytes, "B");
+    figures.add(&format!("{name}: datagrams a member"), cost.datagrams, "");
+    if let Some((before, after)) = before.zip(processor_time()) {
+        figures.add(&format!("{name}: processor time"), (after - before).as_secs_f64(), "s");
+    }
+    println!("bytes a member by frame: {:?}", cost.frames);
     Ok(())
 }

@@ -38,6 +38,7 @@ fn main() -> ExitCode {
         Scenario::Pause => members::pause(&options, &mut figures),
         Scenario::Detection => members::detection(&options, &mut figures),
         Scenario::Large => large::large(&options, &mut figures),
+        Scenario::Surge => large::surge(&options, &mut figures),
         Scenario::Adversary => return adversary::runs(&options),
     };
     figures.add("wall time", start.elapsed().as_secs_f64(), "s");

@@ -68,10 +68,19 @@ pub struct Options {
     /// Share of members that the partition of large cuts off
     #[arg(long, default_value_t = 0.5, value_parser = share)]
     pub apart: f64,
-    /// Seconds that the partition of large lasts (default: until each side holds the other to be
-    /// gone)
+    /// Seconds that the partition of large lasts, and at least until each side holds the other to
+    /// be gone
     #[arg(long, value_parser = seconds)]
     pub apart_for: Option<Duration>,
+    /// Share of members that get a new address during the partition of large
+    #[arg(long, default_value_t = 0.0, value_parser = share)]
+    pub moved: f64,
+    /// Members that join in surge
+    #[arg(long, default_value_t = 0)]
+    pub joining: usize,
+    /// Members whose hosts are lost in surge
+    #[arg(long, default_value_t = 0)]
+    pub dying: usize,
     /// Virtual seconds of idle (60), partition (3600), pause, churn and adversary (600)
     #[arg(long, value_parser = seconds)]
     pub time: Option<Duration>,
@@ -143,6 +152,8 @@ pub enum Scenario {
     /// Spread of up to 3 values, two crashes and a partition on one cluster of thousands (with
     /// --begin acquainted)
     Large,
+    /// --joining members start at once while --dying are lost: time and traffic until all are equal
+    Surge,
     /// Members come, leave and crash while values are set: time until all agree
     Churn,
     /// Faults of all kinds, and all checks: --seeds runs, or as many as fit into --wall seconds

@@ -23,6 +23,7 @@ use crate::engine::metrics::{Counters, Times};
 use crate::engine::outbox::{Form, Outbox, Target};
 use crate::engine::paths::address_token::AddressTokens;
 use crate::engine::sealing::Sealer;
+use crate::engine::surge::SurgeMeter;
 use crate::engine::timers::{Timer, Timers};
 use crate::error::Status;
 use crate::model::event::Level;
@@ -91,6 +92,8 @@ pub(super) struct Context {
     pub health: LocalHealth,
     /// Whether many members write at once.
     pub load: LoadMeter,
+    /// Whether many members change at once.
+    pub surge: SurgeMeter,
     /// Bytes that answers to an unproven sender may still have.
     pub reply: ReplyBudget,
     /// Work that the current packet may still cause.
@@ -400,6 +403,11 @@ impl Context {
     /// Notes that a rumor of an owner has caused work.
     pub(super) fn note_load(&mut self, owner: LifeId) {
         self.load.note(self.now, owner, self.members.peer_count(), self.health.lag());
+    }
+
+    /// Notes a number of new claims.
+    pub(super) fn note_claims(&mut self, claims: usize) {
+        self.surge.note_claims(self.now, claims, self.members.len());
     }
 
     /// Changes Lifeguard's local health by `points`; more is worse.

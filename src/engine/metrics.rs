@@ -85,7 +85,7 @@ pub struct Metric {
 macro_rules! counters {
     ($($name:ident: $help:literal,)*) => {
         /// Counters since the start of the engine.
-        #[derive(Clone, Debug, Default)]
+        #[derive(Clone, Debug)]
         pub struct Counters {
             $(#[doc = $help] pub $name: u64,)*
             /// Frames sent, by kind.
@@ -94,6 +94,17 @@ macro_rules! counters {
             pub frame_bytes_sent: [u64; FRAME_KINDS],
             /// Frames received, by kind.
             pub frames_received: [u64; FRAME_KINDS],
+        }
+
+        impl Default for Counters {
+            fn default() -> Counters {
+                Counters {
+                    $($name: 0,)*
+                    frames_sent: [0; FRAME_KINDS],
+                    frame_bytes_sent: [0; FRAME_KINDS],
+                    frames_received: [0; FRAME_KINDS],
+                }
+            }
         }
 
         impl Counters {
@@ -189,6 +200,7 @@ counters! {
     suspicions: "Members suspected because of this node's own probes",
     confirmations: "Votes of other members for a suspicion of this node",
     deaths: "Members declared dead by this node",
+    members_revived: "Dead members that returned together after a partition",
     claims_told: "Rumors of claims about members sent or passed on",
     claims_doubted: "Claims ignored or verified first: old, or from an accuser that was suspect \
         itself",

@@ -23,8 +23,8 @@
 //!
 //! The other files are parts of the engine itself. [`inputs`], [`receive`] (with [`senders`] and
 //! [`rejected`]), [`observer`], [`describe`] and [`roll_out`] have its methods. All rooms use
-//! [`context`], [`effects`], [`timers`], [`outbox`], [`metrics`], [`health`], [`load`] and the
-//! types in [`interface`].
+//! [`context`], [`effects`], [`timers`], [`outbox`], [`metrics`], [`health`], [`load`], [`surge`]
+//! and the types in [`interface`].
 //!
 //! [`drain`] is the loop that carries out what the engine wants. [`housekeeping`],
 //! [`local`], [`own_numbers`] and [`isolation`] work on all members or on this node's own entries.
@@ -60,6 +60,7 @@ mod rumor;
 mod sealing;
 mod senders;
 mod services;
+mod surge;
 mod sync;
 #[cfg(test)]
 mod testing;
@@ -94,6 +95,8 @@ use members::claim::ClaimSource;
 use members::claim::{Claim, shared_tags};
 use members::following::Following;
 use membership::merge::MergeOutcome;
+use membership::revival::Revival;
+use membership::vouching::Vouching;
 use membership::{merge, pieces, proofs, removal, update};
 pub use metrics::{Counters, Metric, Times};
 use outbox::Outbox;
@@ -102,6 +105,7 @@ use paths::address_token::AddressTokens;
 use rumor::batches::BatchRumors;
 use rumor::claims::ClaimRumors;
 use rumor::entries::EntryRumors;
+use rumor::groups::GroupRumors;
 use rumor::tree::Branch;
 use sealing::Sealer;
 pub use sealing::arrivals::Gate;
@@ -126,6 +130,9 @@ pub struct Engine {
     entry_rumors: EntryRumors,
     batch_rumors: BatchRumors,
     claim_rumors: ClaimRumors,
+    group_rumors: GroupRumors,
+    vouching: Vouching,
+    revival: Revival,
     detector: Detector,
     joining: Joining,
     leaving: Option<Leaving>,
@@ -166,6 +173,7 @@ impl Engine {
             effects: Effects::default(),
             health: LocalHealth::new(now),
             load: Default::default(),
+            surge: Default::default(),
             reply: Default::default(),
             work: Default::default(),
             memory: Default::default(),
@@ -191,6 +199,9 @@ impl Engine {
             entry_rumors: EntryRumors::new(now),
             batch_rumors: BatchRumors::new(now),
             claim_rumors: ClaimRumors::new(now),
+            group_rumors: GroupRumors::new(now),
+            vouching: Vouching::default(),
+            revival: Revival::default(),
             detector: Detector::new(&mut cx),
             joining: Joining::new(&mut cx),
             leaving: None,
@@ -253,7 +264,7 @@ impl Engine {
                         self.bans.forget_own(cx);
                     }
                 }
-                Effect::Announce(life) => self.claim_rumors.announce(cx, life),
+                Effect::Announce(life) => self.announce(life),
                 Effect::FirstPeer => self.on_first_peer(),
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),
                 Effect::NeedsConfirmation(record, sender, source) => {
@@ -278,6 +289,17 @@ impl Engine {
         }
     }
 
+    /// Sends the claim about a life to all members. A node that leaves cannot wait for a group.
+    fn announce(&mut self, life: LifeId) {
+        let cx = &mut self.cx;
+        cx.note_claims(1);
+        if cx.surge.is_high(cx.now) && cx.is_staying() {
+            self.group_rumors.announce(cx, life);
+        } else {
+            self.claim_rumors.announce(cx, life);
+        }
+    }
+
     fn on_first_peer(&mut self) {
         let cx = &mut self.cx;
         if matches!(cx.store.state(), NodeState::Starting | NodeState::Alone) {
@@ -295,6 +317,9 @@ impl Engine {
             _ if outcome != MergeOutcome::Applied => {}
             ClaimSource::Tree(range) => self.claim_rumors.spread(cx, Branch::Local(range), &[life]),
             _ => self.claim_rumors.note_learned(cx.now, life, rank),
+        }
+        if cx.surge.is_high(cx.now) && !matches!(proven.source, ClaimSource::Tree(_)) {
+            return; // no sender waits, and a packet for each record would be too many
         }
         for sender in proven.senders {
             let touched = Touched { lives: vec![life], ..Touched::default() };
@@ -369,6 +394,8 @@ impl Engine {
         } else if self.cx.is_staying() {
             housekeeping::expire(&mut self.cx);
             self.batch_rumors.on_leave(&mut self.cx);
+            let waiting = self.group_rumors.take_waiting();
+            self.claim_rumors.spread(&mut self.cx, Branch::Root, &waiting);
             leave::publish(&mut self.cx);
             local::drain(&mut self.cx);
             self.settle();
@@ -537,6 +564,7 @@ impl Engine {
         self.entry_rumors.check_invariants(cx)?;
         self.batch_rumors.check_invariants(cx)?;
         self.claim_rumors.check_invariants(cx)?;
+        self.group_rumors.check_invariants(cx)?;
         self.deliveries.check_invariants(cx)?;
         self.detector.check_invariants(cx)
     }

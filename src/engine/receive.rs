@@ -6,7 +6,7 @@ use crate::engine::context::Context;
 use crate::engine::detector::Comparison;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
-use crate::engine::membership::proofs;
+use crate::engine::membership::{proofs, queries};
 use crate::engine::outbox::{Form, Target};
 use crate::engine::senders::{
     Sender, answer_where_sent, identify, locate, note_heard, send_requested,
@@ -15,7 +15,7 @@ use crate::engine::sync::{Touched, largest_read};
 use crate::engine::{Engine, Path, housekeeping, metrics, rejected};
 use crate::model::{LifeId, NodeState, SealMode, claim_rank};
 use crate::wire::codec::Malformed;
-use crate::wire::frame::{Challenge, Frame, Ping, Purpose, Record, kind};
+use crate::wire::frame::{Challenge, Frame, Ping, Purpose, Record, Vouch, kind};
 use crate::wire::packet::{self, Reject, STRANGER_MAX};
 use crate::wire::sealed;
 
@@ -110,13 +110,16 @@ impl Engine {
         if cx.work.read() > STRANGER_MAX && !cx.members.contains(head.sender) {
             return identify(cx, sender);
         }
+        let is_expected = self.revival.on_packet(cx, back);
         let mut touched = Touched::default();
         for frame in frames {
             // Compressed frames are valid on streams only, because a small datagram could expand to
             // many frames.
             let frame = frame.and_then(|(kind, body)| {
                 let is_allowed = kind != kind::COMPRESSED || path == Path::Stream;
-                if is_allowed {
+                if is_expected && !is_about_proof(kind) {
+                    self.handle_frame_of_expected(sender, kind, body, &mut touched)
+                } else if is_allowed {
                     self.handle_frame(sender, kind, body, &mut touched)
                 } else {
                     Err(Malformed)
@@ -140,7 +143,7 @@ impl Engine {
         // An accused member that is alive may not know of the accusation. It is notified at its
         // known address, because a small packet from elsewhere may be forged.
         let is_accused = cx.members.get(head.sender).is_some_and(|m| m.claim.status.is_accused());
-        if is_accused && cx.may_send_record(head.sender, head.sender) {
+        if is_accused && !is_expected && cx.may_send_record(head.sender, head.sender) {
             cx.notify_accused(head.sender, None);
         }
     }
@@ -189,6 +192,30 @@ impl Engine {
         Ok(())
     }
 
+    /// Handles a frame of a dead member that may be revived in a moment. Only a newer record of the
+    /// member itself counts: it has refuted, or leaves.
+    fn handle_frame_of_expected(
+        &mut self,
+        sender: Sender,
+        kind: u8,
+        body: &[u8],
+        touched: &mut Touched,
+    ) -> Result<(), Malformed> {
+        let mut records =
+            match (kind == kind::MEMBERS).then(|| Frame::decode(kind, body)).transpose()? {
+                Some(Frame::Members(records)) => records,
+                _ => Vec::new(),
+            };
+        let known = self.cx.members.claim(sender.life).map(|claim| claim.rank());
+        records.retain(|r| {
+            r.nonce == sender.life && Some(claim_rank(r.incarnation, r.status)) > known
+        });
+        self.cx.counters.dropped_unknown_sender += u64::from(records.is_empty());
+        self.handle_records(sender.life, records, touched);
+        self.settle();
+        Ok(())
+    }
+
     /// Handles a frame of a member.
     pub(super) fn handle_member_frame(
         &mut self,
@@ -207,7 +234,10 @@ impl Engine {
             Frame::Claims(claims) => {
                 touched.lives.extend(self.claim_rumors.on_claims(cx, life, claims))
             }
+            Frame::Group(group) => self.group_rumors.on_group(cx, life, group),
+            Frame::GroupAck(id) => self.group_rumors.on_ack(life, id),
             Frame::MembersRequest(lives) => touched.requested.extend(lives),
+            Frame::Statement(statement) if self.revival.on_rows(cx, life, &statement.rows) => {}
             Frame::Statement(statement) => {
                 // The answer may be large, so one packet gets one.
                 if statement.purpose != Purpose::Request || cx.reply.may_compare() {
@@ -252,7 +282,9 @@ impl Engine {
                 handle_prove(cx, sender, token);
                 self.detector.on_introduced(cx, life);
             }
-            Frame::Proof(token) => handle_proof(cx, sender, token),
+            Frame::Proof(token) => self.handle_proof(sender, token),
+            Frame::VouchQuery(query) => queries::answer(cx, sender.source(), &query),
+            Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::Busy(other) => self.sync.on_busy(cx, life, other),
             Frame::TransferBegin(owner, to) => self.sync.on_transfer_begin(cx, life, owner, to),
             Frame::Buckets(buckets) => self.sync.on_buckets(cx, life, &buckets),
@@ -295,7 +327,9 @@ impl Engine {
             }
             Frame::WrongTarget(life, token) => self.handle_wrong_target(sender, life, token),
             Frame::Prove(token) => handle_prove(cx, sender, token),
-            Frame::Proof(token) => handle_proof(cx, sender, token),
+            Frame::Proof(token) => self.handle_proof(sender, token),
+            Frame::VouchQuery(query) => queries::answer(cx, sender.source(), &query),
+            Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::MembersRequest(lives) if lives.iter().all(|life| *life == cx.me()) => {
                 let departed = cx.members.departed.get(life).filter(|d| d.is_proven);
                 match departed.map(|d| d.claim.target()) {
@@ -328,11 +362,21 @@ impl Engine {
         }
     }
 
+    fn handle_proof(&mut self, sender: Sender, token: u64) {
+        proofs::on_proof(&mut self.cx, sender.source(), token);
+        self.revival.on_proof(&mut self.cx, sender.life, token);
+    }
+
+    fn handle_vouch(&mut self, sender: LifeId, vouch: Vouch, touched: &mut Touched) {
+        touched.lives.extend(self.vouching.on_vouch(&mut self.cx, sender, vouch));
+        self.revival.on_vouch(&mut self.cx, sender, vouch);
+    }
+
     fn handle_challenge(&mut self, sender: Sender, challenge: Challenge) {
         match &mut self.leaving {
             Some(leaving) => leaving.on_challenge(&mut self.cx, sender.life, challenge),
             None => {
-                let from = Target { address: sender.address, nonce: sender.life };
+                let from = sender.source();
                 self.joining.on_challenge(&mut self.cx, from, challenge);
             }
         }
@@ -357,7 +401,7 @@ impl Engine {
         // neither receives anything at its old one. There is no room for the ACK and the request
         // for a record; the sender repeats its probe after that request.
         if cx.outbox.routes.towards(to.address) != sender.address && !sender.has_moved {
-            cx.answer(Target { address: sender.address, nonce: sender.life }, &ack);
+            cx.answer(sender.source(), &ack);
         }
         if is_equal {
             self.sync.on_equal(cx, sender.life, cx.members.changes.head());
@@ -368,17 +412,16 @@ impl Engine {
 /// Whether a sender that is not a member may send this kind of frame. Others are not decoded.
 fn is_introduction(kind: u8) -> bool {
     use kind::*;
-    matches!(
-        kind,
-        JOIN | CHALLENGE
-            | MEMBERS
-            | MEMBERS_REQUEST
-            | WRONG_TARGET
-            | PADDING
-            | PROVE
-            | PROOF
-            | OBSERVE
-    )
+    is_about_proof(kind)
+        || matches!(
+            kind,
+            JOIN | CHALLENGE | MEMBERS | MEMBERS_REQUEST | WRONG_TARGET | PADDING | OBSERVE
+        )
+}
+
+/// Whether this kind of frame only shows who is alive at an address.
+fn is_about_proof(kind: u8) -> bool {
+    matches!(kind, kind::PROVE | kind::PROOF | kind::VOUCH_QUERY | kind::VOUCH)
 }
 
 /// Whether only a known sender can be answered, so that its record is needed. The others are
@@ -388,6 +431,7 @@ fn expects_answer(kind: u8) -> bool {
     matches!(
         kind,
         CLAIMS
+            | GROUP
             | STATEMENT
             | SEGMENT
             | PART
@@ -401,15 +445,11 @@ fn expects_answer(kind: u8) -> bool {
     )
 }
 
-fn handle_proof(cx: &mut Context, sender: Sender, token: u64) {
-    proofs::on_proof(cx, Target { address: sender.address, nonce: sender.life }, token);
-}
-
 /// Returns a token to the address from which it was requested, even if the sender is unknown. A
 /// member may send from another address than it advertises. The records that it requests go to the
 /// advertised one, and the token must arrive with them.
 pub(super) fn handle_prove(cx: &mut Context, sender: Sender, token: u64) {
-    cx.answer(Target { address: sender.address, nonce: sender.life }, &Frame::Proof(token));
+    cx.answer(sender.source(), &Frame::Proof(token));
     if let Some(to) = cx.members.target(sender.life)
         && cx.outbox.routes.towards(to.address) != sender.address
     {

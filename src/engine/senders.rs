@@ -27,6 +27,13 @@ pub(super) struct Sender {
     pub has_moved: bool,
 }
 
+impl Sender {
+    /// The life at the address from which it has sent.
+    pub(super) fn source(self) -> Target {
+        Target { address: self.address, nonce: self.life }
+    }
+}
+
 /// Notes that a member is alive. Returns true if it sends from an unexpected address and
 /// [`locate`] should follow.
 pub(super) fn note_heard(cx: &mut Context, life: LifeId, from: SocketAddr, path: Path) -> bool {

@@ -30,6 +30,12 @@ impl Roots {
 
 /// The part of a member's log in the state fingerprint.
 pub fn state_term(cluster: u32, nonce: LifeId, held: &Held) -> u64 {
+    let seed = u64::from(cluster) << 32 | 1;
+    if held.above.is_empty() {
+        // The usual case needs no allocation.
+        let words = [nonce.to_le_bytes(), held.watermark.to_le_bytes()];
+        return xxh3_64_with_seed(words.as_flattened(), seed);
+    }
     let mut bytes = Vec::with_capacity(16 + held.above.len() * 16);
     bytes.extend_from_slice(&nonce.to_le_bytes());
     bytes.extend_from_slice(&held.watermark.to_le_bytes());
@@ -37,7 +43,7 @@ pub fn state_term(cluster: u32, nonce: LifeId, held: &Held) -> u64 {
         bytes.extend_from_slice(&from.to_le_bytes());
         bytes.extend_from_slice(&to.to_le_bytes());
     }
-    xxh3_64_with_seed(&bytes, u64::from(cluster) << 32 | 1)
+    xxh3_64_with_seed(&bytes, seed)
 }
 
 /// The part of a member's record in the membership fingerprint.

@@ -16,4 +16,5 @@ pub mod checks;
 pub mod faults;
 pub mod measure;
 pub mod run;
+pub mod surges;
 pub mod world;

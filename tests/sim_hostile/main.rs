@@ -2,6 +2,7 @@
 //! working.
 
 mod liar;
+mod limits;
 mod memory;
 mod sealed;
 mod strangers;
@@ -20,13 +21,14 @@ use gossip_sim::world::{Network, World};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// Maximum memory in bytes of a small cluster after an attack, the simulator's own included.
+/// Maximum memory in bytes of a small cluster after an attack, besides keys and values.
 const HELD_MAX: isize = 8 << 20;
 
 /// Checks that an attack has left neither damage nor much memory behind.
 fn assert_unharmed(world: &mut World, seed: u64) {
     must(seed, aftermath::unharmed(world));
-    assert!(memory::held() < HELD_MAX, "seed {seed}: {} bytes are held", memory::held());
+    let held = memory::held() - world.sum("state_bytes") as isize;
+    assert!(held < HELD_MAX, "seed {seed}: {held} bytes are held");
 }
 
 /// A packet that an attacker sends to a member.

@@ -366,6 +366,17 @@ impl Detector {
     pub(super) fn on_suspect_vote(&mut self, cx: &mut Context, sender: LifeId, vote: Accusation) {
         let is_trusted =
             cx.members.get(sender).is_some_and(|m| m.claim.status == MemberStatus::Alive);
+        // This node never probes a member that it has no way to. Relays may have one.
+        let is_unprobed = cx.members.get(vote.target).is_some_and(|m| {
+            m.claim.status == MemberStatus::Alive && !cx.outbox.routes.reaches(m.claim.address)
+        });
+        if is_trusted
+            && is_unprobed
+            && vote.target != cx.me()
+            && !self.probes.any(vote.target, ProbeReason::is_turn)
+        {
+            self.probes.start(cx, vote.target, ProbeReason::Ring);
+        }
         let known = self.suspicions.own_cause(vote.target);
         if !is_trusted || !self.suspicions.on_vote(cx, sender, vote) {
             return;
@@ -406,10 +417,11 @@ impl Detector {
             }
         }
         self.probes.on_connected(cx, to, reached);
-        let Some(life) = present_at(cx, to).filter(|life| cx.outbox.paths.lacks_streams(*life))
-        else {
-            return;
+        let is_there = |life: &LifeId| {
+            cx.members.get(*life).is_some_and(|m| m.is_present() && m.claim.address == to)
+                && !cx.members.is_observer(*life)
         };
+        let Some(life) = cx.outbox.paths.without_streams().find(is_there) else { return };
         match reached {
             Reached::Accepted => {
                 cx.outbox.paths.on_accepted(life);

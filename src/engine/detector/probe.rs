@@ -519,11 +519,10 @@ fn request_relayed_probes(
     let is_fit =
         |m: &Member| m.claim.status == MemberStatus::Alive && routes.reaches(m.claim.address);
     let heard_after = cx.now.back(HEARD_LATELY);
-    let is_heard = |life: &&LifeId| {
-        let member = cx.members.get(**life).filter(|m| m.peer.contact().heard > heard_after);
-        **life != cx.members.me && **life != target && member.is_some_and(is_fit)
+    let is_heard = |(life, member): &(LifeId, &Member)| {
+        member.peer.contact().heard > heard_after && *life != target && is_fit(member)
     };
-    let heard: Vec<LifeId> = cx.members.ring.members().iter().filter(is_heard).copied().collect();
+    let heard: Vec<LifeId> = cx.members.others().filter(is_heard).map(|(life, _)| life).collect();
     let known = known.filter(|relay| cx.members.get(*relay).is_some_and(is_fit));
     let mut found: Vec<LifeId> = known.into_iter().collect();
     found.extend(heard.choose(&mut cx.rng));

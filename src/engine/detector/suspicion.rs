@@ -110,6 +110,9 @@ impl Suspicions {
     fn remove(&mut self, life: LifeId) {
         if let Some(old) = self.all.remove(&life) {
             self.due.remove(&(old.due(), life));
+            if self.all.len() * 8 < self.all.capacity() {
+                self.all.shrink_to_fit();
+            }
         }
     }
 

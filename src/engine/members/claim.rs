@@ -144,6 +144,8 @@ pub(crate) enum ClaimSource {
     Peer,
     /// By a rumor, to be passed on within this range.
     Tree(RingRange),
+    /// In a group that names this witness.
+    Group(LifeId),
     /// From anybody, after a round trip to the address in it.
     Direct,
     /// From the member itself, together with a token that proves its address.
@@ -155,7 +157,7 @@ pub(crate) enum ClaimSource {
 impl ClaimSource {
     /// Whether the address in the record is proven.
     pub(crate) fn is_proven(self) -> bool {
-        !matches!(self, ClaimSource::Peer | ClaimSource::Tree(_))
+        !matches!(self, ClaimSource::Peer | ClaimSource::Tree(_) | ClaimSource::Group(_))
     }
 }
 

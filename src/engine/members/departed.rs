@@ -111,6 +111,10 @@ impl Departed {
         if self.latest(id) == Some(life) {
             self.by_id.remove(id);
         }
+        if self.lives.len() * 8 < self.lives.capacity() {
+            self.lives.shrink_to_fit();
+            self.by_id.shrink_to_fit();
+        }
         Some(departed)
     }
 

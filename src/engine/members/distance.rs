@@ -36,7 +36,8 @@ impl Members {
     /// Whether present members advertise addresses of both IP versions.
     pub(crate) fn mixes_ip_versions(&self) -> bool {
         let is_ipv4 = self.local().claim.address.is_ipv4();
-        self.table.values().any(|m| m.is_present() && m.claim.address.is_ipv4() != is_ipv4)
+        self.ip_versions == [true; 2]
+            && self.table.values().any(|m| m.is_present() && m.claim.address.is_ipv4() != is_ipv4)
     }
 
     /// Adds a measured round trip to a member. Returns its new average in µs.

@@ -1,11 +1,17 @@
 //! A member: its claim, its entries, and its state as a peer.
 
+use std::time::Duration;
+
 use crate::collections::lazy::Lazy;
 use crate::collections::life_map::HasLife;
 use crate::engine::log::Log;
 use crate::engine::members::claim::Claim;
 use crate::engine::members::peer::Peer;
 use crate::model::{Life, MemberStatus, Roots};
+use crate::time::Time;
+
+/// Time after its start or return at which a member probably knows all others.
+const ESTABLISHED_AFTER: Duration = Duration::from_secs(5);
 
 /// A member whose state is kept here.
 #[derive(Debug)]
@@ -50,6 +56,11 @@ impl Member {
         self.claim.status == MemberStatus::Alive
             && self.peer.unanswered == 0
             && !self.peer.missed_ack
+    }
+
+    /// Whether it is responsive, and probably knows all members.
+    pub(crate) fn is_established(&self, now: Time) -> bool {
+        self.is_responsive() && now.since(self.claim.since) >= ESTABLISHED_AFTER
     }
 }
 

@@ -5,6 +5,7 @@
 //! [`crate::engine::membership`] does. It may use the logs and types of the store. No frames and no
 //! timers.
 
+mod address_filter;
 pub(in crate::engine) mod backlog;
 mod brake;
 pub(in crate::engine) mod change_log;
@@ -32,6 +33,7 @@ use crate::model::{Held, LifeId, MemberStatus, Roots, member_term, state_term};
 use crate::store::members::MemberView;
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
+use address_filter::AddressFilter;
 use backlog::Backlog;
 use change_log::ChangeLog;
 use claim::Claim;
@@ -64,6 +66,10 @@ pub(in crate::engine) struct Members {
     pub departed: Departed,
     /// Former members that count as dead, with their state here or only remembered.
     pub dead: BTreeSet<LifeId>,
+    /// Addresses of departed members whose state is here, and some more.
+    pub vacated: AddressFilter,
+    /// Time of the last revival.
+    pub revived_at: Time,
     /// Members with entries that expire, by the next time.
     pub expiries: BTreeSet<(Time, LifeId)>,
     /// Logs that are changed in pieces.
@@ -75,6 +81,8 @@ pub(in crate::engine) struct Members {
     pub tracked: HashMap<LifeId, u32>,
     /// Smoothed round-trip time in this node's zone, for members without a measured one.
     local_rtt_us: Option<u32>,
+    /// Whether a member has ever advertised an IPv4 address, and an IPv6 address.
+    ip_versions: [bool; 2],
     /// Observers that this node serves. They are peers of sync, but no members.
     pub observers: LifeMap<Member>,
     /// What an observer knows of the member that serves it. `None`: this node is a member.
@@ -95,11 +103,14 @@ impl Members {
             unproven: Unproven::default(),
             departed: Departed::default(),
             dead: BTreeSet::new(),
+            vacated: AddressFilter::default(),
+            revived_at: Time::default(),
             expiries: BTreeSet::new(),
             backlog: Backlog::default(),
             banned: HashSet::default(),
             tracked: HashMap::default(),
             local_rtt_us: None,
+            ip_versions: [false; 2],
             observers: LifeMap::default(),
             following: None,
         }
@@ -292,8 +303,24 @@ impl Members {
         let changed = if is_present { self.ring.insert(life) } else { self.ring.remove(life) };
         let zone = self.get(life).filter(|_| is_present).map(|m| ZoneId::of(&m.claim.contact));
         self.zones.put(&self.ring, life, zone);
+        if let Some(address) = self.table.get(&life).map(|m| m.claim.address) {
+            self.ip_versions[usize::from(address.is_ipv6())] = true;
+            if !is_present {
+                self.vacated.insert(address);
+            }
+        }
         self.refresh_dead(life);
         changed
+    }
+
+    /// Removes addresses from `vacated` if most of their members are removed or present again.
+    pub(super) fn prune_vacated(&mut self) {
+        if self.vacated.len() > 2 * (self.table.len() - self.ring.len()) {
+            self.vacated = AddressFilter::default();
+            for member in self.table.values().filter(|m| !m.is_present()) {
+                self.vacated.insert(member.claim.address);
+            }
+        }
     }
 
     /// Whether a life is a present member. An observer is none.

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use crate::collections::hash::HashMap;
-use crate::engine::members::claim::ClaimSource;
+use crate::engine::members::claim::{Claim, ClaimSource};
 use crate::engine::outbox::Target;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -15,6 +15,10 @@ use crate::wire::frame::Record;
 /// Maximum number of lives that have answered before their record came, and how long each counts.
 const ANSWERED_MAX: usize = 1024;
 const ANSWERED_KEPT: Duration = Duration::from_secs(10);
+
+/// Number of candidates that make comparisons useless, and for how long at most. They may be false.
+const LEARNING_MIN: usize = 128;
+const LEARNING_TIME: Duration = Duration::from_secs(2);
 
 /// A life and the address that a record states for it. A false address does not displace the true
 /// one.
@@ -39,10 +43,38 @@ pub(crate) struct Waiting {
     pub due: Time,
 }
 
+/// A record that counts when two members have vouched for it.
+#[derive(Debug)]
+pub(crate) struct Candidate {
+    pub claim: Claim,
+    /// The first member that has vouched; 0 until then.
+    pub voucher: LifeId,
+    /// The member that has sent the record.
+    pub sender: LifeId,
+    /// End of the first round, and the number of rounds since.
+    pub due: Time,
+    pub rounds: u8,
+}
+
+/// Members that probably know a candidate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Informants {
+    pub sender: LifeId,
+    /// The member from which the sender has the record; 0 if unknown.
+    pub witness: LifeId,
+}
+
 /// All records that do not count yet.
 #[derive(Debug, Default)]
 pub(crate) struct Unproven {
     pub waiting: BTreeMap<Place, Waiting>,
+    /// See [`crate::engine::membership::vouching`].
+    pub candidates: HashMap<LifeId, Candidate>,
+    /// Arrival of the first candidate since there was none, and the number of tags since then.
+    pub candidates_since: Time,
+    pub candidate_tags: usize,
+    /// Candidates before their first round.
+    pub arrived: BTreeMap<Informants, Vec<LifeId>>,
     /// Lives that have answered at an address, but are no members.
     pub answered: HashMap<LifeId, Answered>,
 }
@@ -57,6 +89,11 @@ pub(crate) struct Answered {
 }
 
 impl Unproven {
+    /// Whether many members are about to be added.
+    pub(crate) fn is_learning(&self, now: Time) -> bool {
+        self.candidates.len() >= LEARNING_MIN && now.since(self.candidates_since) < LEARNING_TIME
+    }
+
     /// Whether a record of this life waits.
     pub(crate) fn contains(&self, life: LifeId) -> bool {
         self.addresses(life).next().is_some()

@@ -27,7 +27,8 @@ pub(in crate::engine) fn follow(cx: &mut Context, record: &Record) -> MergeOutco
     let (life, server) = (record.nonce, server(cx));
     let rank = claim_rank(record.incarnation, record.status);
     let known = cx.members.claim(life).map(Claim::rank);
-    if life == cx.me() || known.is_some_and(|known| rank < known) && !has_lasted(cx, life) {
+    let is_older = known.is_some_and(|known| rank < known) && !is_revived(cx, record);
+    if life == cx.me() || is_older && !has_lasted(cx, life) {
         return MergeOutcome::Stale;
     }
     agree(cx, life);
@@ -46,6 +47,15 @@ pub(in crate::engine) fn follow(cx: &mut Context, record: &Record) -> MergeOutco
         removal::forget(cx, life);
     }
     outcome
+}
+
+/// Whether the server has revived a member after its death; see [`super::revival`].
+fn is_revived(cx: &Context, record: &Record) -> bool {
+    cx.members.claim(record.nonce).is_some_and(|known| {
+        (known.status, record.status) == (MemberStatus::Dead, MemberStatus::Alive)
+            && known.incarnation == record.incarnation
+            && record.age_ms < cx.now.millis_since(known.since)
+    })
 }
 
 /// Handles a member that the server does not know. If that lasts, the member counts as dead.

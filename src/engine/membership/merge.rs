@@ -222,6 +222,13 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     let Some(member) = cx.members.get(record.nonce).filter(|_| record.status.is_accused()) else {
         return false;
     };
+    // The sender is about to revive this member too.
+    let since_revival = cx.now.since(cx.members.revived_at);
+    if member.claim.since == cx.members.revived_at
+        && since_revival < OLD_CLAIM.min(Duration::from_millis(record.age_ms))
+    {
+        return true;
+    }
     let queued = cx.health.queued_time(cx.now);
     match member.claim.status {
         MemberStatus::Alive | MemberStatus::Leaving => {}
@@ -242,7 +249,10 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     let age_max = if is_stalled { cx.settings.suspicion_stalled } else { OLD_CLAIM };
     let age = Duration::from_millis(record.age_ms).saturating_add(queued);
     // An accuser that was suspect itself shortly before may have been cut off from all members.
-    let was_away = accuser.is_some_and(|a| a.claim.since + OLD_CLAIM > cx.now.back(age));
+    // In a surge that is not assumed of newcomers, because they make most accusations.
+    let was_away = accuser
+        .filter(|a| a.claim.incarnation > 1 || !cx.surge.is_high(cx.now))
+        .is_some_and(|a| a.claim.since + OLD_CLAIM > cx.now.back(age));
     let is_doubtful = age > age_max || is_troubled || was_away;
     if is_doubtful {
         cx.counters.claims_doubted += 1;
@@ -337,7 +347,9 @@ fn add_newcomer(cx: &mut Context, claim: Claim, former: Option<LifeId>, returned
     cx.log(Level::Info, || format!("member {} joined at {address}", claim.label()));
     warn_if_unreachable(cx, &claim);
     // A departed member with the same address is gone for good.
-    removal::end_grace(cx, |m| m.claim.address == address);
+    if cx.members.vacated.may_contain(address) {
+        removal::end_grace(cx, |m| m.claim.address == address);
+    }
     update::insert(cx, claim);
     proofs::learn_route(cx, life, address);
     if let Some(known) = returned.filter(|known| *known > 0)

@@ -2,18 +2,24 @@
 //! when a member is gone.
 //!
 //! [`merge`] compares claims, [`refute`] answers wrong ones about this node, [`proofs`] keeps
-//! records with unproven addresses, [`update`] reports each change, [`removal`] ends the state of
-//! members that are gone, [`pieces`] changes large logs in steps, and [`follow`] is what an
-//! observer does instead of all that. The room changes the table of [`crate::engine::members`], may
-//! call the logs and the store, and reports to the rooms above by
-//! [`crate::engine::effects::Effect`]. Frames: `MEMBERS`, `MEMBERS_REQUEST`, `PROVE`, `PROOF`.
-//! Timers: `Backlog`, `Unproven`.
+//! records with unproven addresses, [`vouching`] proves many of them at once, [`revival`] brings
+//! back the other side of a partition, both by [`queries`]. [`update`] reports each change,
+//! [`removal`] ends the state of members that are gone, [`pieces`] changes large logs in steps, and
+//! [`follow`] is what an observer does instead of all that.
+//!
+//! The room changes the table of [`crate::engine::members`], may call the logs and the store, and
+//! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,
+//! `MEMBERS_REQUEST`, `PROVE`, `PROOF`, `VOUCH_QUERY`, `VOUCH`. Timers: `Backlog`, `Unproven`,
+//! `Vouching`, `Revival`.
 
 pub(in crate::engine) mod follow;
 pub(in crate::engine) mod merge;
 pub(in crate::engine) mod pieces;
 pub(in crate::engine) mod proofs;
+pub(in crate::engine) mod queries;
 pub(in crate::engine) mod refute;
 pub(in crate::engine) mod removal;
+pub(in crate::engine) mod revival;
 pub(in crate::engine) mod unreached;
 pub(in crate::engine) mod update;
+pub(in crate::engine) mod vouching;

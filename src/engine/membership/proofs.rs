@@ -15,15 +15,15 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::{Effect, Proven};
-use crate::engine::members::claim::ClaimSource;
+use crate::engine::members::claim::{Claim, ClaimSource};
 use crate::engine::members::member::Member;
-use crate::engine::members::unproven::{Answered, Place, Waiting};
+use crate::engine::members::unproven::{Answered, Candidate, Informants, Place, Waiting};
 use crate::engine::membership::unreached;
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
-use crate::model::{LifeId, MemberStatus, claim_rank};
+use crate::model::{Cause, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
-use crate::wire::frame::{Frame, Record};
+use crate::wire::frame::{Accusation, Frame, Record};
 
 /// Interval at which the waiting records are looked through.
 const INTERVAL: Duration = Duration::from_millis(20);
@@ -34,6 +34,15 @@ const ANSWER_TIMEOUT_MIN: Duration = Duration::from_millis(50);
 /// Maximum number of waiting records, and maximum number up to which strangers can add one.
 const WAITING_MAX: usize = 4096;
 const WAITING_MAX_STRANGERS: usize = 256;
+
+/// Maximum number of records that get a `PROVE` at once. Further ones become candidates.
+const SINGLES_MAX: usize = 32;
+
+/// Maximum number of tags of all candidates, because each tag has allocations of its own.
+const CANDIDATE_TAGS_MAX: usize = 1 << 17;
+
+/// Time for which candidates gather before their first round.
+const GATHER_TIME: Duration = Duration::from_millis(2);
 
 /// Number of members that must know a life that does not answer this node. See [`is_vouched`].
 const VOUCHERS: usize = 2;
@@ -65,8 +74,58 @@ pub(crate) fn is_proven(cx: &Context, record: &Record) -> bool {
         })
 }
 
-/// Keeps a record that `sender` has sent until its life has answered, and requests that answer.
+/// Keeps a record that `sender` has sent until its address is proven.
 pub(crate) fn add(cx: &mut Context, sender: LifeId, record: &Record, source: ClaimSource) {
+    if !add_candidate(cx, sender, record, source) {
+        add_single(cx, sender, record, source);
+    }
+}
+
+/// Keeps one of many records for [`super::vouching`]. Returns false if it needs a proof of its own.
+fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: ClaimSource) -> bool {
+    let witness = match source {
+        ClaimSource::Peer => LifeId::NONE,
+        // Near the origin of a group no second member knows its lives.
+        ClaimSource::Group(witness) if witness != LifeId::NONE => witness,
+        _ => return false,
+    };
+    let (life, unproven) = (record.nonce, &cx.members.unproven);
+    let is_one_of_many = witness != LifeId::NONE
+        || unproven.waiting.len() + unproven.candidates.len() >= SINGLES_MAX;
+    if !is_one_of_many
+        || record.status != MemberStatus::Alive
+        || sender == life
+        || unproven.contains(life)
+        || unproven.candidates.len() >= cx.settings.max_members
+        || !cx.members.contains(sender)
+        || !cx.outbox.routes.family.reaches(record.address)
+    {
+        return false;
+    }
+    let Some(claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else { return false };
+    let due = cx.now + answer_timeout(cx, sender);
+    let unproven = &mut cx.members.unproven;
+    if let Some(known) = unproven.candidates.get(&life) {
+        // A false record must not displace the true one.
+        return known.claim.contact == claim.contact && known.claim.rank() >= claim.rank();
+    }
+    if unproven.candidates.is_empty() {
+        (unproven.candidates_since, unproven.candidate_tags) = (cx.now, 0);
+    }
+    if unproven.candidate_tags + record.tags.len() > CANDIDATE_TAGS_MAX {
+        return false;
+    }
+    unproven.candidate_tags += record.tags.len();
+    unproven
+        .candidates
+        .insert(life, Candidate { claim, voucher: LifeId::NONE, sender, due, rounds: 0 });
+    unproven.arrived.entry(Informants { sender, witness }).or_default().push(life);
+    cx.timers.set(Timer::Vouching, cx.timers.get(Timer::Vouching).min(cx.now + GATHER_TIME));
+    true
+}
+
+/// Keeps a record until its life has answered, and requests that answer.
+pub(super) fn add_single(cx: &mut Context, sender: LifeId, record: &Record, source: ClaimSource) {
     let (now, at) = (cx.now, Target { address: record.address, nonce: record.nonce });
     let (place, is_member) = ((record.nonce, record.address), cx.members.contains(sender));
     let can_answer = cx.outbox.routes.family.reaches(record.address);
@@ -134,7 +193,7 @@ fn request_proof(cx: &mut Context, to: Target, is_member: bool) {
 }
 
 /// Time within which a life or a member answers.
-fn answer_timeout(cx: &Context, life: LifeId) -> Duration {
+pub(super) fn answer_timeout(cx: &Context, life: LifeId) -> Duration {
     cx.ack_timeout(life).max(ANSWER_TIMEOUT_MIN)
 }
 
@@ -226,7 +285,7 @@ fn schedule(cx: &mut Context) {
 pub(crate) fn on_timeout(cx: &mut Context) {
     let (now, timeout) = (cx.now, answer_timeout(cx, cx.me()));
     let (mut late, mut senders, mut unreached) = (Vec::new(), Vec::new(), Vec::new());
-    let before = cx.members.unproven.waiting.len();
+    let (before, mut dropped) = (cx.members.unproven.waiting.len(), Vec::new());
     cx.members.unproven.waiting.retain(|(life, address), waiting| {
         let is_late = waiting.due <= now;
         if is_late && waiting.rounds < ROUNDS_MAX {
@@ -238,8 +297,12 @@ pub(crate) fn on_timeout(cx: &mut Context) {
         if is_late && waiting.is_own {
             unreached.push((*life, *address, waiting.record.id.clone()));
         }
+        if is_late && let Some(sender) = waiting.senders.first() {
+            dropped.push((*sender, waiting.record.clone()));
+        }
         !is_late
     });
+    dropped.iter().for_each(|(sender, record)| notify_sender(cx, *sender, record));
     for (life, advertised, id) in unreached {
         notify_unreached(cx, life, advertised, &id);
     }
@@ -252,6 +315,18 @@ pub(crate) fn on_timeout(cx: &mut Context) {
         request_from_members(cx, lives, senders.get(i % senders.len().max(1)).copied());
     }
     schedule(cx);
+}
+
+/// Notifies the sender of a record that its life has not answered, if the sender may lack the IP
+/// version to find that out. All members that could probe the life may be gone.
+fn notify_sender(cx: &mut Context, sender: LifeId, record: &Record) {
+    if let Some(to) = cx.members.target(sender)
+        && to.address.is_ipv4() != record.address.is_ipv4()
+        && cx.outbox.routes.family.reaches(record.address)
+    {
+        let (target, incarnation) = (record.nonce, record.incarnation);
+        cx.send(to, &Frame::SuspectVote(Accusation { target, incarnation, cause: Cause::Silent }));
+    }
 }
 
 /// Notifies a life that has answered for a while, but never at the address that it states.
@@ -282,8 +357,10 @@ fn request_from_members(cx: &mut Context, lives: &[LifeId], sender: Option<LifeI
 
 /// Checks that the timer runs while records wait.
 pub(crate) fn check_invariants(cx: &Context) -> Result<(), String> {
-    let has_timer = cx.timers.get(Timer::Unproven) != Time::NEVER;
-    if cx.members.unproven.waiting.is_empty() || has_timer {
+    let (unproven, runs) = (&cx.members.unproven, |timer| cx.timers.get(timer) != Time::NEVER);
+    if (unproven.waiting.is_empty() || runs(Timer::Unproven))
+        && (unproven.candidates.is_empty() || runs(Timer::Vouching))
+    {
         return Ok(());
     }
     Err("unproven records wait without a timer".to_owned())

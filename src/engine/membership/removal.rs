@@ -153,6 +153,7 @@ pub(crate) fn forget(cx: &mut Context, life: LifeId) {
 pub(crate) fn prune(cx: &mut Context) {
     let (now, grace, record) = (cx.now, cx.settings.departed_grace, record_time(&cx.settings));
     end_grace(cx, |m| m.claim.since + grace <= now);
+    cx.members.prune_vacated();
     while let Some((_, life)) =
         cx.members.departed.oldest().filter(|(since, _)| *since + record <= now)
     {
@@ -190,7 +191,7 @@ pub(crate) fn end_grace_of(cx: &mut Context, id: &str) -> Result<()> {
 /// Removes the departed members that satisfy `ends`.
 pub(crate) fn end_grace(cx: &mut Context, ends: impl Fn(&Member) -> bool) {
     if cx.members.len() == cx.members.ring.len() {
-        return; // Nobody has departed. The usual case, and checked for each newcomer.
+        return; // Nobody has departed, which is the usual case.
     }
     let gone = cx.members.others().filter(|(_, m)| !m.is_present() && ends(m));
     let mut gone: Vec<LifeId> = gone.map(|(life, _)| life).collect();

@@ -58,6 +58,11 @@ struct PathLimits {
 pub(super) struct Paths(BTreeMap<LifeId, PathLimits>);
 
 impl Paths {
+    /// The members for which [`Paths::lacks_streams`] holds.
+    pub(super) fn without_streams(&self) -> impl Iterator<Item = LifeId> + '_ {
+        self.0.keys().copied().filter(|life| self.lacks_streams(*life))
+    }
+
     fn change(&mut self, life: LifeId) -> &mut PathLimits {
         if self.0.len() >= PATHS_MAX && !self.0.contains_key(&life) {
             self.0.pop_first();

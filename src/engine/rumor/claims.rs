@@ -13,7 +13,9 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
-use crate::engine::rumor::{BRANCH_TRIES, COALESCE_TIME, FAILED_MAX, ack_timeout, rumor_room};
+use crate::engine::rumor::{
+    BRANCH_TRIES, COALESCE_TIME, FAILED_MAX, ack_timeout, record_size, rumor_room,
+};
 use crate::engine::timers::Timer;
 use crate::model::{ClaimRank, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
@@ -61,6 +63,8 @@ pub(crate) struct ClaimRumors {
     /// Recent claims that did not arrive by a rumor. Members in this node's range may still lack
     /// them.
     not_passed_on: BTreeMap<LifeId, (ClaimRank, Time)>,
+    /// Time at which old ones of these claims were removed.
+    pruned: Time,
 }
 
 impl ClaimRumors {
@@ -72,6 +76,7 @@ impl ClaimRumors {
             pending: PendingAcks::default(),
             budget: TokenBucket::new(now, RATE, BURST),
             not_passed_on: BTreeMap::new(),
+            pruned: now,
         }
     }
 
@@ -98,7 +103,8 @@ impl ClaimRumors {
 
     /// Notes a claim that did not arrive by a rumor.
     pub(crate) fn note_learned(&mut self, now: Time, life: LifeId, rank: ClaimRank) {
-        if self.not_passed_on.len() >= WAITING_MAX {
+        if self.not_passed_on.len() >= WAITING_MAX && now.since(self.pruned) >= PASS_ON_WINDOW {
+            self.pruned = now;
             self.not_passed_on.retain(|_, (_, at)| now.since(*at) < PASS_ON_WINDOW);
         }
         if self.not_passed_on.len() < WAITING_MAX {
@@ -129,6 +135,7 @@ impl ClaimRumors {
                 news.push(life);
             }
         }
+        cx.note_claims(news.len());
         self.spread(cx, Branch::Local(claims.range), &news);
         merged
     }
@@ -258,12 +265,4 @@ fn untrack(cx: &mut Context, lives: &[LifeId]) {
     if tracked.is_empty() {
         *tracked = Default::default(); // Frees the table.
     }
-}
-
-fn record_size(cx: &Context, life: LifeId) -> usize {
-    let mut bytes = Vec::new();
-    if let Some(claim) = cx.members.claim(life) {
-        claim.to_record(cx.now).put(&mut bytes);
-    }
-    bytes.len()
 }

@@ -3,16 +3,18 @@
 //!
 //! The origin splits the ring into ranges ([`tree`]) and sends a rumor to one member of each. That
 //! member does the same within its range. [`entries`] sends the entries of one owner, [`batches`]
-//! those of many, and [`claims`] records. A rumor may be lost; the exchanges of
-//! [`crate::engine::sync`] find what is missing. The room may call the table of members and `sync`.
-//! Frames: `RUMOR`, `ANNOUNCEMENT`, `BATCH`, `BATCH_ACK`, `CLAIMS`. Timers: `LocalRumor`,
-//! `RumorAck`, `Pull`, `Batch`, `BatchAck`, `ClaimRumor`, `ClaimAck`.
+//! those of many, [`claims`] records, and [`groups`] the records of many origins. A rumor may be
+//! lost; the exchanges of [`crate::engine::sync`] find what is missing. The room may call the table
+//! of members and `sync`. Frames: `RUMOR`, `ANNOUNCEMENT`, `BATCH`, `BATCH_ACK`, `CLAIMS`, `GROUP`,
+//! `GROUP_ACK`. Timers: `LocalRumor`, `RumorAck`, `Pull`, `Batch`, `BatchAck`, `ClaimRumor`,
+//! `ClaimAck`, `Group`, `GroupAck`.
 
 pub(in crate::engine) mod batches;
 pub(in crate::engine) mod claims;
 mod collector;
 pub(in crate::engine) mod entries;
 mod flight;
+pub(in crate::engine) mod groups;
 mod pending_acks;
 pub(in crate::engine) mod tree;
 
@@ -58,4 +60,13 @@ fn ack_timeout(cx: &Context, peer: LifeId) -> Duration {
     let rtt = rtt.map(|us| us.min(usual.map_or(us, |usual| usual.saturating_mul(8))));
     let timeout = rtt.map_or(ACK_TIMEOUT_UNMEASURED, |us| Duration::from_micros(us.into()) * 3);
     timeout.max(ACK_TIMEOUT_MIN) + cx.health.lag() * 4
+}
+
+/// Size in bytes of the record of a life; 0 if the life is unknown.
+fn record_size(cx: &Context, life: LifeId) -> usize {
+    let mut bytes = Vec::with_capacity(128);
+    if let Some(claim) = cx.members.claim(life) {
+        claim.to_record(cx.now).put(&mut bytes);
+    }
+    bytes.len()
 }

@@ -6,7 +6,6 @@
 use rand::Rng;
 
 use crate::engine::context::Context;
-use crate::engine::members::Members;
 use crate::engine::members::ring::Ring;
 use crate::engine::members::zones::ZoneId;
 use crate::model::{LifeId, RingRange};
@@ -14,6 +13,9 @@ use crate::model::{LifeId, RingRange};
 /// Number of parts into which a hop splits its range. With more of them the tree is flatter and
 /// faster, and the burst of each hop larger.
 pub(super) const TREE_FANOUT: usize = 4;
+
+/// Maximum number of members among which an established one is searched.
+const SEARCHED_MAX: usize = 64;
 
 /// The members that a rumor must reach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +60,7 @@ pub(super) fn split(
     let mut hops = Vec::new();
     for zone in remote {
         let members = members_in(cx.members.ring_of(zone), branch.range(cx), &without);
-        let server = pick_server(&cx.members, &mut cx.rng, &members);
+        let server = pick_server(cx, &members);
         hops.extend(server.map(|peer| (peer, Branch::Remote(zone))));
     }
     if !matches!(branch, Branch::Remote(_)) {
@@ -88,7 +90,7 @@ fn split_range(
             let piece = &members[part * members.len() / parts..(part + 1) * members.len() / parts];
             let Some(last) = piece.last() else { continue };
             let to = if part + 1 == parts { range.to } else { cx.members.ring.place(*last) };
-            if let Some(peer) = pick_server(&cx.members, &mut cx.rng, piece) {
+            if let Some(peer) = pick_server(cx, piece) {
                 hops.push((peer, Branch::Local(RingRange { from, to })));
             }
             from = to;
@@ -97,12 +99,20 @@ fn split_range(
 }
 
 /// A random member, and a responsive one if there is one, so that a dead member costs no time.
-fn pick_server(members: &Members, rng: &mut impl Rng, lives: &[LifeId]) -> Option<LifeId> {
+fn pick_server(cx: &mut Context, lives: &[LifeId]) -> Option<LifeId> {
     if lives.is_empty() {
         return None;
     }
-    let start = rng.random_range(0..lives.len());
+    let (start, members) = (cx.rng.random_range(0..lives.len()), &cx.members);
     let mut order = lives[start..].iter().chain(&lives[..start]);
+    // In a surge, newcomers know only a part of their range.
+    let is_established =
+        |life: &&LifeId| members.get(**life).is_some_and(|m| m.is_established(cx.now));
+    if cx.surge.is_high(cx.now)
+        && let Some(life) = order.clone().take(SEARCHED_MAX).find(is_established)
+    {
+        return Some(*life);
+    }
     let is_responsive = |life: &&LifeId| members.get(**life).is_some_and(|m| m.is_responsive());
     let is_alive = |life: &&LifeId| members.claim(**life).is_some_and(|c| !c.status.is_accused());
     let best = order.clone().find(is_responsive).or_else(|| order.clone().find(is_alive));

@@ -262,7 +262,9 @@ impl Joining {
 
     fn send_join_to(&mut self, cx: &mut Context, i: usize) {
         let others = cx.members.others().filter(|(_, m)| m.is_present());
-        let present: HashSet<SocketAddr> = others.map(|(_, m)| m.claim.address).collect();
+        let addresses: HashSet<SocketAddr> = self.seeds[i].addresses.iter().copied().collect();
+        let present: HashSet<SocketAddr> =
+            others.map(|(_, m)| m.claim.address).filter(|at| addresses.contains(at)).collect();
         let (is_served, observes) = (server(cx) != LifeId::NONE, cx.members.observes());
         let own = cx.members.local().claim.address;
         let seed = &mut self.seeds[i];

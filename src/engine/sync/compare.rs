@@ -13,6 +13,10 @@ use crate::model::{Held, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
 
+/// Maximum number of records that are sent for a range without a request. A peer that lacks more
+/// compares with several members at once, and would get all records from each.
+const ABSENT_MAX: usize = 128;
+
 /// Actions that follow from a statement.
 #[derive(Debug, Default)]
 pub(super) struct Plan {
@@ -96,6 +100,7 @@ impl Plan {
             }
             Some(known) if known == rank => {}
             None if !row.status.is_present() => {}
+            _ if cx.members.unproven.candidates.contains_key(&row.nonce) => {}
             _ if cx.may_request_record(sender, row) => self.request_records.push(row.nonce),
             _ => {}
         }
@@ -140,7 +145,7 @@ impl Plan {
             .iter()
             .filter(|life| (lo..=hi).contains(*life) && !listed.contains(*life));
         // Records only: when the peer has a record, it requests the entries.
-        let mut records: Vec<LifeId> = absent.copied().collect();
+        let mut records: Vec<LifeId> = absent.copied().take(ABSENT_MAX).collect();
         records.sort_unstable();
         self.send_records.extend(records);
     }

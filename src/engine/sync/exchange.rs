@@ -31,6 +31,9 @@ use crate::wire::frame::{DigestRow, Frame, Purpose, Statement};
 /// Maximum number of rows of recent changes in one statement.
 const RECENT_ROWS_MAX: usize = 60;
 
+/// Number of missing records in one statement that shows a large difference.
+const MANY_RECORDS: usize = 32;
+
 /// Interval at which a newcomer compares with random peers.
 const BOOTSTRAP_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -49,12 +52,33 @@ pub(super) struct Exchange {
     last_head: u64,
     /// End of bootstrapping.
     bootstrap_until: Time,
+    /// The peer from which many records are requested, and until when.
+    supplier: (LifeId, Time),
 }
 
 impl Exchange {
     /// No exchange yet.
     pub(super) fn new(now: Time) -> Exchange {
-        Exchange { next_id: 1, has_differed: false, agreed: 0, last_head: 0, bootstrap_until: now }
+        Exchange {
+            next_id: 1,
+            has_differed: false,
+            agreed: 0,
+            last_head: 0,
+            bootstrap_until: now,
+            supplier: (LifeId::NONE, now),
+        }
+    }
+
+    /// Returns whether a number of records may be requested from a peer, and notes the request.
+    /// Many are requested from one peer at a time, because the others would send the same.
+    fn may_request(&mut self, cx: &Context, peer: LifeId, records: usize) -> bool {
+        if records < MANY_RECORDS {
+            return true;
+        }
+        if self.supplier.1 <= cx.now {
+            self.supplier = (peer, cx.now + cx.ack_timeout(peer));
+        }
+        self.supplier.0 == peer
     }
 }
 
@@ -69,7 +93,8 @@ impl Sync {
         let has_differed = std::mem::replace(&mut self.exchange.has_differed, false);
         let is_behind = |m: &crate::engine::members::member::Member| m.peer.contact().proven < head;
         // Overloaded members always differ, and more comparisons would only add to their queues.
-        if !cx.settings.rumors || has_differed && !cx.load.is_overload(cx.now) {
+        let is_busy = cx.load.is_overload(cx.now) || ranges::is_changing(cx);
+        if !cx.settings.rumors || has_differed && !is_busy {
             let fanout = cx.settings.gossip_fanout;
             for peer in cx.members.pick_peers(&mut cx.rng, fanout, is_behind) {
                 self.request(cx, peer);
@@ -101,7 +126,9 @@ impl Sync {
     pub(crate) fn on_bootstrap(&mut self, cx: &mut Context) {
         if cx.is_active() && self.is_bootstrapping(cx) {
             cx.timers.set(Timer::Bootstrap, cx.now + BOOTSTRAP_INTERVAL);
-            if let Some(peer) = cx.members.pick_peers(&mut cx.rng, 1, |_| true).pop() {
+            if !ranges::is_changing(cx)
+                && let Some(peer) = cx.members.pick_peers(&mut cx.rng, 1, |_| true).pop()
+            {
                 self.request(cx, peer);
             }
         }
@@ -224,7 +251,9 @@ impl Sync {
         }
         plan.send_records.retain(|life| cx.may_send_record(sender, *life));
         cx.send_records(to, &plan.send_records);
-        cx.request_records(to, &plan.request_records);
+        if self.exchange.may_request(cx, sender, plan.request_records.len()) {
+            cx.request_records(to, &plan.request_records);
+        }
         plan
     }
 

@@ -34,6 +34,11 @@ pub(super) fn send_all(cx: &mut Context, requests: &Requests, peer: LifeId) {
     }
 }
 
+/// Whether rumors or proofs are about to remove most of the difference to other members.
+pub(super) fn is_changing(cx: &Context) -> bool {
+    cx.members.unproven.is_learning(cx.now) || cx.surge.is_spreading(cx.now)
+}
+
 fn may_send(cx: &mut Context, peer: LifeId) -> bool {
     let now = cx.now;
     let Some(member) = cx.members.get_mut(peer) else { return false };
@@ -46,6 +51,9 @@ fn may_send(cx: &mut Context, peer: LifeId) -> bool {
 
 /// Sends sums, so that the peer can find the ranges that differ. With few members sends all rows.
 pub(super) fn send_buckets(cx: &mut Context, requests: &Requests, peer: LifeId) {
+    if is_changing(cx) && !cx.members.is_observer(peer) {
+        return;
+    }
     let n = cx.members.ring.len();
     if n <= ROWS_ONLY_MAX {
         return send_all(cx, requests, peer);

@@ -13,14 +13,16 @@ mod rumor;
 mod statement;
 #[cfg(test)]
 mod tests;
+mod vouch;
 
 pub use content::{Buckets, ContentQuery, ContentRow, ContentRows};
 pub use join::{Challenge, Join, Observe};
 pub use part::{PART_HEAD, Part};
 pub use probe::{Accusation, Ping, PingReq};
 pub use record::{COUNTER_LIMIT, Record};
-pub use rumor::{Announcement, Batch, Claims, Rumor, Segments};
+pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
 pub use statement::{DigestRow, Purpose, Statement};
+pub use vouch::{Vouch, VouchQuery};
 
 use super::codec::{Decoded, Malformed, Put, Reader};
 use super::segment::Segment;
@@ -87,6 +89,10 @@ frames! {
     28 CLUSTER "cluster" "Requests the name of the cluster at an address, or returns it.",
     29 BATCH "batch" "Fresh entries of several owners, to be passed on or collected.",
     30 BATCH_ACK "batch_ack" "Acknowledges a `BATCH`.",
+    31 GROUP "group" "Fresh records of many members, to be passed on or collected.",
+    32 GROUP_ACK "group_ack" "Acknowledges a `GROUP`.",
+    33 VOUCH_QUERY "vouch_query" "Requests which of many lives the receiver holds to be alive.",
+    34 VOUCH "vouch" "Answers a `VOUCH_QUERY`.",
 }
 
 /// A decoded frame.
@@ -154,6 +160,14 @@ pub enum Frame<'a> {
     Batch(Batch<'a>),
     /// See [`kind::BATCH_ACK`]: id of the batch.
     BatchAck(u32),
+    /// See [`kind::GROUP`].
+    Group(Group),
+    /// See [`kind::GROUP_ACK`]: id of the group.
+    GroupAck(u32),
+    /// See [`kind::VOUCH_QUERY`].
+    VouchQuery(VouchQuery),
+    /// See [`kind::VOUCH`].
+    Vouch(Vouch),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -166,7 +180,7 @@ impl<'a> Frame<'a> {
             kind::SEGMENT => Frame::Segment(Segment::decode(body)?),
             kind::PART => Frame::Part(Part::read(r)?),
             kind::COMPRESSED => Frame::Compressed(body),
-            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::BATCH_ACK if body.len() > BODY_MAX => {
+            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::VOUCH if body.len() > BODY_MAX => {
                 return Err(Malformed);
             }
             kind::JOIN => Frame::Join(Join::read(r)?),
@@ -200,6 +214,10 @@ impl<'a> Frame<'a> {
             }
             kind::BATCH => Frame::Batch(Batch::read(r)?),
             kind::BATCH_ACK => Frame::BatchAck(r.u32()?),
+            kind::GROUP => Frame::Group(Group::read(r)?),
+            kind::GROUP_ACK => Frame::GroupAck(r.u32()?),
+            kind::VOUCH_QUERY => Frame::VouchQuery(VouchQuery::read(r)?),
+            kind::VOUCH => Frame::Vouch(Vouch::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -237,6 +255,10 @@ impl<'a> Frame<'a> {
             Frame::Cluster(_) => kind::CLUSTER,
             Frame::Batch(_) => kind::BATCH,
             Frame::BatchAck(_) => kind::BATCH_ACK,
+            Frame::Group(_) => kind::GROUP,
+            Frame::GroupAck(_) => kind::GROUP_ACK,
+            Frame::VouchQuery(_) => kind::VOUCH_QUERY,
+            Frame::Vouch(_) => kind::VOUCH,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -289,7 +311,10 @@ impl<'a> Frame<'a> {
             Frame::Batch(batch) => {
                 out = Batch::encode(batch.id, batch.range, batch.segments.bytes())
             }
-            Frame::BatchAck(id) => out.extend_from_slice(&id.to_le_bytes()),
+            Frame::Group(group) => group.put(&mut out),
+            Frame::VouchQuery(query) => query.put(&mut out),
+            Frame::Vouch(vouch) => vouch.put(&mut out),
+            Frame::BatchAck(id) | Frame::GroupAck(id) => out.extend_from_slice(&id.to_le_bytes()),
             Frame::Unknown(_) => {}
         }
         out

@@ -18,6 +18,21 @@ fn put_range(range: RingRange, out: &mut Vec<u8>) {
     out.extend_from_slice(&range.to.to_le_bytes());
 }
 
+fn read_optional_range(r: &mut Reader<'_>) -> Decoded<Option<RingRange>> {
+    match r.u8()? {
+        0 => Ok(None),
+        1 => read_range(r).map(Some),
+        _ => Err(Malformed),
+    }
+}
+
+fn put_optional_range(range: Option<RingRange>, out: &mut Vec<u8>) {
+    out.push(range.is_some().into());
+    if let Some(range) = range {
+        put_range(range, out);
+    }
+}
+
 /// Body of `RUMOR`: fresh entries of one owner.
 #[derive(Clone, Copy, Debug)]
 pub struct Rumor<'a> {
@@ -80,6 +95,40 @@ impl Claims {
 
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         put_range(self.range, out);
+        self.records.iter().for_each(|record| record.put(out));
+    }
+}
+
+/// Maximum number of records in a group. More do not fit the 1,200 bytes that correct members send.
+const GROUP_RECORDS_MAX: usize = 64;
+
+/// Body of `GROUP`: new records of many members.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Group {
+    /// Chosen by the sender. The `GROUP_ACK` and a repeat have the same.
+    pub id: u32,
+    /// The range that the receiver passes them on in. `None`: the receiver collects them.
+    pub range: Option<RingRange>,
+    /// Another member that knows the records, and so can vouch for them; 0 if there is none.
+    pub witness: LifeId,
+    /// The records.
+    pub records: Vec<Record>,
+}
+
+impl Group {
+    pub(super) fn read(r: &mut Reader<'_>) -> Decoded<Group> {
+        let (id, range, witness) = (r.u32()?, read_optional_range(r)?, r.life()?);
+        let records = Record::read_all(r)?;
+        if records.len() > GROUP_RECORDS_MAX {
+            return Err(Malformed);
+        }
+        Ok(Group { id, range, witness, records })
+    }
+
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.id.to_le_bytes());
+        put_optional_range(self.range, out);
+        out.extend_from_slice(&self.witness.to_le_bytes());
         self.records.iter().for_each(|record| record.put(out));
     }
 }
@@ -157,21 +206,14 @@ impl<'a> Batch<'a> {
     pub fn encode(id: u32, range: Option<RingRange>, segments: &[u8]) -> Vec<u8> {
         let mut out = Vec::with_capacity(21 + segments.len());
         out.extend_from_slice(&id.to_le_bytes());
-        out.push(range.is_some().into());
-        if let Some(range) = range {
-            put_range(range, &mut out);
-        }
+        put_optional_range(range, &mut out);
         out.extend_from_slice(segments);
         out
     }
 
     pub(super) fn read(r: &mut Reader<'a>) -> Decoded<Batch<'a>> {
         let id = r.u32()?;
-        let range = match r.u8()? {
-            0 => None,
-            1 => Some(read_range(r)?),
-            _ => return Err(Malformed),
-        };
+        let range = read_optional_range(r)?;
         Ok(Batch { id, range, segments: Segments::decode(r.bytes(r.len())?)? })
     }
 }

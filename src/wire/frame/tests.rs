@@ -196,6 +196,15 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         "[a-zü]{0,9}".prop_map(Frame::Cluster),
         (any::<u32>(), proptest::option::of(range())).prop_map(|(id, range)| batch(id, range)),
         any::<u32>().prop_map(Frame::BatchAck),
+        (any::<(u32, u64)>(), proptest::option::of(range()), vec(record(), 0..4)).prop_map(
+            |((id, witness), range, records)| {
+                Frame::Group(Group { id, range, witness: LifeId(witness), records })
+            }
+        ),
+        any::<u32>().prop_map(Frame::GroupAck),
+        (any::<u64>(), vec((any::<u64>().prop_map(LifeId), any::<u32>()), 0..=128))
+            .prop_map(|(token, lives)| Frame::VouchQuery(VouchQuery { token, lives })),
+        any::<(u64, u128)>().prop_map(|(token, alive)| Frame::Vouch(Vouch { token, alive })),
         any::<(u32, u32)>().prop_map(move |(offset, rest)| Frame::Part(Part {
             offset: offset.into(),
             total: u64::from(offset) + u64::from(rest) + 5,
@@ -332,6 +341,15 @@ fn samples() -> Vec<Frame<'static>> {
         Frame::Cluster("shop".into()),
         batch(4, Some(range)),
         Frame::BatchAck(4),
+        Frame::Group(Group {
+            id: 4,
+            range: Some(range),
+            witness: LifeId(7),
+            records: vec![record(MemberStatus::Alive)],
+        }),
+        Frame::GroupAck(4),
+        Frame::VouchQuery(VouchQuery { token: 77, lives: vec![(LifeId(7), 9)] }),
+        Frame::Vouch(Vouch { token: 77, alive: 1 << 64 | 5 }),
     ]
 }
 

@@ -348,7 +348,8 @@ impl Run<'_> {
             membership::departures(&self.world)?;
         }
         if drawn.is_multiple_of(5) {
-            membership::check(&self.world, Bounds::of(&self.world))?;
+            membership::check(&self.world, Bounds::of(&self.world))
+                .inspect_err(|_| self.world.describe())?;
         }
         Ok(())
     }

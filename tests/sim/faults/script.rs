@@ -5,8 +5,9 @@
 
 use cluster_gossip::model::{Cause, Held, LifeId, MemberStatus, RingRange};
 use cluster_gossip::wire::frame::{
-    Accusation, Announcement, Buckets, Challenge, Claims, ContentQuery, ContentRow, ContentRows,
-    DigestRow, Frame, Join, Observe, Part, Ping, PingReq, Purpose, Record, Rumor, Statement, kind,
+    Accusation, Announcement, Batch, Buckets, Challenge, Claims, ContentQuery, ContentRow,
+    ContentRows, DigestRow, Frame, Group, Join, Observe, Part, Ping, PingReq, Purpose, Record,
+    Rumor, Segments, Statement, Vouch, VouchQuery, kind,
 };
 use cluster_gossip::wire::segment::{Segment, SegmentBuilder, WireEntry};
 
@@ -180,6 +181,12 @@ impl Script<'_> {
                 let Ok(segment) = Segment::decode(&body) else { return (kind::RUMOR, body) };
                 return raw(&Frame::Rumor(Rumor { range: self.range(), segment }));
             }
+            kind::BATCH => {
+                let mut segments = Vec::new();
+                self.list(|s| Segments::put(&s.segment(b"false"), &mut segments));
+                let (id, range) = (self.byte().into(), self.flag().then(|| self.range()));
+                return (kind::BATCH, Batch::encode(id, range, &segments));
+            }
             kind::PART => {
                 let body = Part::encode(self.number(), self.number(), &self.segment(b""), b"no");
                 return (kind::PART, body);
@@ -228,6 +235,14 @@ impl Script<'_> {
             }
             kind::SUSPECT_QUERY => Frame::SuspectQuery(self.accusation()),
             kind::SUSPECT_VOTE => Frame::SuspectVote(self.accusation()),
+            kind::GROUP => {
+                let (range, witness) = (self.flag().then(|| self.range()), self.life());
+                Frame::Group(Group { id: seq, range, witness, records: self.list(Self::record) })
+            }
+            kind::VOUCH_QUERY => {
+                Frame::VouchQuery(VouchQuery { token, lives: self.list(|s| (s.life(), seq)) })
+            }
+            kind::VOUCH => Frame::Vouch(Vouch { token, alive: u128::MAX }),
             kind::PROVE => Frame::Prove(token),
             kind::PROOF => Frame::Proof(token),
             _ => return (kind, (0..self.byte() % 16).map(|_| self.byte()).collect()),

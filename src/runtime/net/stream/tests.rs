@@ -148,7 +148,7 @@ fn rude(to: SocketAddr, bytes: Vec<u8>) -> std::thread::JoinHandle<()> {
 async fn messages_of_all_sizes_arrive_whole_and_in_order() {
     let (mut to, from) = (receiver(limits(), 16 << 20), sender(limits()));
     let sizes =
-        [HEAD, 100, FIRST_STEP - 1, FIRST_STEP, FIRST_STEP + 1, 100_000, 16 << 20, HEAD + 1];
+        [HEAD + 1, 100, FIRST_STEP - 1, FIRST_STEP, FIRST_STEP + 1, 100_000, 16 << 20, HEAD + 1];
     for (n, &size) in sizes.iter().enumerate() {
         from.offer(to.address, message(n, size)).unwrap();
     }

@@ -8,12 +8,14 @@ use cluster_gossip::wire::frame::{
 };
 use cluster_gossip::wire::packet;
 use cluster_gossip::wire::segment::{Segment, SegmentBuilder, WireEntry};
-use gossip_sim::checks::{self, aftermath};
+use gossip_sim::checks;
 use gossip_sim::faults::forge::Forger;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Network, World};
 use rand::Rng;
 use rand::seq::IndexedRandom;
+
+use crate::assert_unharmed;
 
 /// A packet from the member `by` to the member `at`.
 fn packet_of(world: &World, by: usize, at: usize, frames: &[(u8, Vec<u8>)]) -> Vec<u8> {
@@ -75,7 +77,7 @@ fn forged_numbers_keep_no_members_busy() {
         (0..3).for_each(|n| _ = world.set(n, "later", b"value", None));
         world.run(20 * SECOND);
         must(seed, checks::quiet(&mut world));
-        must(seed, aftermath::unharmed(&mut world));
+        assert_unharmed(&mut world, seed);
         assert!(world.violations.is_empty(), "seed {seed}: {:?}", world.violations);
     }
 }
@@ -111,7 +113,7 @@ fn two_members_behind_a_floor_exchange_little() {
     let sent = world.traffic.datagrams - begin;
     assert!(sent < 2000, "{sent} datagrams in 5 s");
     must(6, checks::quiet(&mut world));
-    must(6, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 6);
     assert!(world.violations.is_empty(), "{:?}", world.violations);
 }
 
@@ -173,11 +175,12 @@ fn work_for_one_message_is_bounded() {
     let before = world.nodes[0].metric("dropped_malformed");
     send(&mut world, &[(kind::STATEMENT, statement(10_000))]);
     assert_eq!(world.nodes[0].metric("dropped_malformed"), before + 1);
+    drop((many, repeated));
     // A large value passes.
     let seq = world.set(1, "large", &vec![1; 8 << 20], None);
     converge(&mut world, 1, 20 * SECOND);
     assert!(seq.is_some());
-    must(1, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 1);
 }
 
 #[test]
@@ -195,7 +198,7 @@ fn stranger_costs_no_decompression() {
         assert!(!is_large || bytes.len() > 64 << 10);
         assert_eq!(received(&world, 0, "statement"), statements);
     }
-    must(2, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 2);
 }
 
 /// Number up to which the member `at` holds the entries of `owner`.
@@ -225,7 +228,7 @@ fn deleted_keys_use_bounded_memory() {
     assert_eq!(watermark(&world, 0, "m3"), first + 10_000);
     let used = entry_memory(&world, 0) - before;
     assert!(used < 2 * KEYS * 400, "{used} bytes for deleted keys");
-    must(3, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 3);
 }
 
 #[test]
@@ -263,7 +266,7 @@ fn entries_of_all_members_use_bounded_memory() {
     }
     (0..260).for_each(|i| _ = world.delete(3, &format!("big{i}")));
     converge(&mut world, 4, 120 * SECOND);
-    must(4, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 4);
 }
 
 /// Four members. The last one sets more than there is memory for, and deletes most of it again.
@@ -337,5 +340,5 @@ fn forged_checksums_cause_no_transfer() {
     let sent = world.traffic.bytes() - before;
     assert!(sent < BYTES as u64 / 10, "{sent} bytes");
     assert_eq!(world.sum("content_differences"), 0);
-    must(5, aftermath::unharmed(&mut world));
+    assert_unharmed(&mut world, 5);
 }

@@ -1,0 +1,95 @@
+//! Queries about many lives. A member answers with the lives that it holds to be alive.
+
+use std::collections::BTreeMap;
+
+use triomphe::Arc;
+
+use crate::engine::context::Context;
+use crate::engine::outbox::Target;
+use crate::model::{Contact, LifeId, MemberStatus};
+use crate::wire::frame::{Frame, Vouch, VouchQuery};
+
+/// Maximum number of open queries. A further one replaces the oldest.
+const OPEN_MAX: usize = 1024;
+
+/// A query that is not answered yet.
+#[derive(Debug)]
+struct Query {
+    peer: LifeId,
+    token: u64,
+    contacts: Vec<Arc<Contact>>,
+}
+
+impl Query {
+    fn send(&self, cx: &mut Context, to: Target) {
+        let (token, mut buffer) = (self.token, Vec::new());
+        let life = |c: &Arc<Contact>| (c.life.nonce, VouchQuery::checksum(token, c, &mut buffer));
+        let lives = self.contacts.iter().map(life).collect();
+        cx.send(to, &Frame::VouchQuery(VouchQuery { token, lives }));
+    }
+}
+
+/// Open queries by their number, which is the low part of their token.
+#[derive(Debug, Default)]
+pub(super) struct Queries {
+    open: BTreeMap<u16, Query>,
+    last: u16,
+}
+
+impl Queries {
+    /// Sends as many queries as the contacts need.
+    pub(super) fn send(&mut self, cx: &mut Context, to: Target, contacts: &[Arc<Contact>]) {
+        for contacts in contacts.chunks(capacity(cx)) {
+            self.last = self.last.wrapping_add(1);
+            self.open.remove(&self.last.wrapping_sub(OPEN_MAX as u16));
+            // The first life keeps the tokens of two users of this type apart.
+            let secret = cx.address_token(to) ^ contacts[0].life.nonce.0;
+            let token = secret << u16::BITS | u64::from(self.last);
+            let query = Query { peer: to.nonce, token, contacts: contacts.to_vec() };
+            query.send(cx, to);
+            self.open.insert(self.last, query);
+        }
+    }
+
+    /// Closes the query that `sender` has answered. Returns the contacts that are alive there.
+    pub(super) fn close(&mut self, sender: LifeId, vouch: Vouch) -> Option<Vec<Arc<Contact>>> {
+        let number = vouch.token as u16;
+        self.open.get(&number).filter(|q| (q.peer, q.token) == (sender, vouch.token))?;
+        let contacts = self.open.remove(&number)?.contacts.into_iter().enumerate();
+        Some(contacts.filter(|(i, _)| vouch.alive >> i & 1 == 1).map(|(_, c)| c).collect())
+    }
+
+    /// Sends the open queries to a member again.
+    pub(super) fn repeat(&self, cx: &mut Context, to: Target) {
+        self.open.values().filter(|q| q.peer == to.nonce).for_each(|query| query.send(cx, to));
+    }
+
+    /// Closes all queries.
+    pub(super) fn close_all(&mut self) {
+        self.open.clear();
+    }
+
+    /// Number of open queries.
+    pub(super) fn len(&self) -> usize {
+        self.open.len()
+    }
+}
+
+/// Number of lives in one query.
+pub(super) fn capacity(cx: &Context) -> usize {
+    VouchQuery::capacity(cx.outbox.room())
+}
+
+/// Handles `VOUCH_QUERY`. The sender may be unknown: a newcomer, or a member behind a partition.
+pub(crate) fn answer(cx: &mut Context, from: Target, query: &VouchQuery) {
+    let (token, mut alive, mut buffer) = (query.token, 0, Vec::new());
+    for (i, (life, checksum)) in query.lives.iter().enumerate() {
+        let member = cx.members.get(*life).filter(|_| !cx.members.is_observer(*life));
+        let is_alive = member.is_some_and(|m| {
+            m.claim.status == MemberStatus::Alive
+                && VouchQuery::checksum(token, &m.claim, &mut buffer) == *checksum
+        });
+        alive |= u128::from(is_alive) << i;
+    }
+    cx.answer(from, &Frame::Vouch(Vouch { token, alive }));
+}

@@ -1,0 +1,255 @@
+//! Revival: the other side of a healed partition returns as a whole, without refutations.
+//!
+//! 1. A packet of a dead member arrives, or a peer states that many dead members are alive.
+//! 2. This node queries that peer about the dead members whose process may still run.
+//! 3. A random sample of the members that are alive there must answer a `PROVE`.
+//! 4. All of them are alive again, with the incarnation that they had. A few peers are notified,
+//!    and do the same.
+//!
+//! Deaths from before the revival are ignored for two seconds, while it spreads. Apart from that a
+//! death outranks such a claim. So a member that is revived by mistake is dead again as soon as a
+//! probe of it fails.
+
+use std::time::Duration;
+
+use rand::seq::{IndexedRandom, SliceRandom};
+use triomphe::Arc;
+
+use crate::engine::context::Context;
+use crate::engine::members::claim::{Claim, ClaimSource};
+use crate::engine::members::member::Member;
+use crate::engine::membership::queries::{self, Queries};
+use crate::engine::membership::{merge, pieces, proofs, removal};
+use crate::engine::outbox::Target;
+use crate::engine::timers::Timer;
+use crate::model::event::Level;
+use crate::model::{Cause, Contact, LifeId, MemberStatus};
+use crate::time::Time;
+use crate::wire::frame::{DigestRow, Purpose, Record, Vouch};
+
+/// Minimum number of members that are revived together. Fewer refute their deaths one by one.
+const SIDE_MIN: usize = 32;
+
+/// Number of dead members in a statement that show a side.
+const STATED_MIN: usize = 8;
+
+/// Size of the sample, and the number of its members that must answer.
+const SAMPLE: usize = 8;
+const ANSWERS_MIN: usize = 7;
+
+/// Maximum number of open queries, so that they fit the socket buffer of the peer.
+const WINDOW: usize = 8;
+
+/// Number of timeouts in a row that end an attempt.
+const TIMEOUTS_MAX: u32 = 4;
+
+/// Maximum length of an attempt, because a broken peer may answer slowly.
+const ATTEMPT_TIME: Duration = Duration::from_secs(5);
+
+/// Minimum time between two attempts. Meanwhile dead members refute one by one.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Number of random peers that are notified, besides the successor on the ring.
+const NOTIFIED: usize = 2;
+
+/// A revival in progress.
+#[derive(Debug)]
+struct Attempt {
+    peer: Target,
+    /// Dead members that the peer is not queried about yet, in random order.
+    unknown: Vec<Arc<Contact>>,
+    /// Dead members that are alive at the peer.
+    side: Vec<Arc<Contact>>,
+    /// Members of the sample that have not answered. Empty until all queries are answered.
+    sample: Vec<Target>,
+    timeouts: u32,
+    deadline: Time,
+}
+
+/// State of revivals.
+#[derive(Debug, Default)]
+pub(crate) struct Revival {
+    attempt: Option<Attempt>,
+    queries: Queries,
+    /// Earliest time of the next attempt.
+    next: Time,
+}
+
+impl Revival {
+    /// Starts an attempt if a packet is from a dead member. Returns whether its sender may be
+    /// revived in a moment. Such a sender is not notified of its death, because each refutation
+    /// would have to reach all members.
+    pub(crate) fn on_packet(&mut self, cx: &mut Context, from: Target) -> bool {
+        let is_there = |claim: &Claim| cx.outbox.routes.towards(claim.address) == from.address;
+        if cx.members.dead.len() < SIDE_MIN || !lost(cx, from.nonce).is_some_and(is_there) {
+            return false;
+        }
+        self.start(cx, from.nonce);
+        self.concerns(from.nonce)
+    }
+
+    /// Whether an attempt queries this member, has just begun, or has found a side.
+    fn concerns(&self, life: LifeId) -> bool {
+        self.attempt
+            .as_ref()
+            .is_some_and(|a| a.peer.nonce == life || a.timeouts == 0 || !a.side.is_empty())
+    }
+
+    /// Starts an attempt if a member states that many dead members are alive. Returns whether the
+    /// statement can be ignored because of that.
+    pub(crate) fn on_rows(&mut self, cx: &mut Context, sender: LifeId, rows: &[DigestRow]) -> bool {
+        let is_back = |row: &&DigestRow| {
+            row.status == MemberStatus::Alive
+                && lost(cx, row.nonce).is_some_and(|claim| claim.incarnation == row.incarnation)
+        };
+        if cx.members.dead.len() < SIDE_MIN || rows.iter().filter(is_back).count() < STATED_MIN {
+            return false;
+        }
+        self.start(cx, sender);
+        self.concerns(sender)
+    }
+
+    fn start(&mut self, cx: &mut Context, peer: LifeId) {
+        let is_observed = cx.members.observes() || cx.members.is_observer(peer);
+        if self.attempt.is_some() || cx.now < self.next || is_observed || !cx.is_staying() {
+            return;
+        }
+        let Some(peer) = cx.members.claim(peer).map(Claim::target) else { return };
+        self.next = cx.now + PAUSE;
+        let lost = cx.members.dead.iter().filter_map(|life| lost(cx, *life));
+        let mut unknown: Vec<_> = lost.map(|claim| claim.contact.clone()).collect();
+        if unknown.len() >= SIDE_MIN {
+            unknown.shuffle(&mut cx.rng);
+            let (side, sample) = (Vec::new(), Vec::new());
+            self.attempt = Some(Attempt {
+                peer,
+                unknown,
+                side,
+                sample,
+                timeouts: 0,
+                deadline: cx.now + ATTEMPT_TIME,
+            });
+            self.advance(cx);
+        }
+    }
+
+    /// Sends the next queries, or a `PROVE` to the sample.
+    fn advance(&mut self, cx: &mut Context) {
+        let Some(attempt) = &mut self.attempt else { return };
+        if attempt.deadline <= cx.now {
+            return self.give_up(cx);
+        }
+        // The first query shows whether there is a side at all.
+        let window = if attempt.side.is_empty() { 1 } else { WINDOW };
+        let count = window.saturating_sub(self.queries.len()) * queries::capacity(cx);
+        let next = attempt.unknown.split_off(attempt.unknown.len().saturating_sub(count));
+        self.queries.send(cx, attempt.peer, &next);
+        if self.queries.len() == 0 && attempt.sample.is_empty() {
+            if attempt.side.len() < SIDE_MIN {
+                return self.give_up(cx);
+            }
+            let target = |c: &Arc<Contact>| Target { address: c.address, nonce: c.life.nonce };
+            attempt.sample =
+                attempt.side.choose_multiple(&mut cx.rng, SAMPLE).map(target).collect();
+        }
+        attempt.sample.iter().for_each(|to| cx.prove(*to));
+        // The other side may be much farther away than the members that are present.
+        let timeout = proofs::answer_timeout(cx, attempt.peer.nonce) * (1 << attempt.timeouts);
+        cx.timers.set(Timer::Revival, cx.now + timeout);
+    }
+
+    /// Handles `VOUCH`.
+    pub(crate) fn on_vouch(&mut self, cx: &mut Context, sender: LifeId, vouch: Vouch) {
+        let Some(attempt) = &mut self.attempt else { return };
+        let Some(alive) = self.queries.close(sender, vouch) else { return };
+        attempt.side.extend(alive);
+        attempt.timeouts = 0;
+        if attempt.side.is_empty() { self.give_up(cx) } else { self.advance(cx) }
+    }
+
+    /// Handles `PROOF`: revives the side when enough of its sample have answered.
+    pub(crate) fn on_proof(&mut self, cx: &mut Context, sender: LifeId, token: u64) {
+        let Some(attempt) = self.attempt.as_mut().filter(|a| !a.sample.is_empty()) else { return };
+        attempt.sample.retain(|to| {
+            let address = cx.outbox.routes.towards(to.address);
+            to.nonce != sender || !cx.is_proof(Target { address, ..*to }, token)
+        });
+        if SAMPLE - attempt.sample.len() >= ANSWERS_MIN
+            && let Some(attempt) = self.end(cx)
+        {
+            // There may be a third side.
+            self.next = cx.now;
+            revive_side(cx, &attempt.side);
+        }
+    }
+
+    /// Repeats the open queries or proofs.
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
+        let Some(attempt) = &mut self.attempt else { return };
+        attempt.timeouts += 1;
+        if attempt.timeouts >= TIMEOUTS_MAX {
+            return self.give_up(cx);
+        }
+        self.queries.repeat(cx, attempt.peer);
+        self.advance(cx);
+    }
+
+    fn give_up(&mut self, cx: &mut Context) {
+        self.next = cx.now + PAUSE;
+        if let Some(Attempt { peer, .. }) = self.end(cx)
+            && lost(cx, peer.nonce).is_some()
+        {
+            cx.notify_accused(peer.nonce, None);
+        }
+    }
+
+    fn end(&mut self, cx: &mut Context) -> Option<Attempt> {
+        cx.timers.stop(Timer::Revival);
+        self.queries.close_all();
+        self.attempt.take()
+    }
+}
+
+/// The claim about a former member that is dead, and whose process may still run.
+fn lost(cx: &Context, life: LifeId) -> Option<&Claim> {
+    let is_lost = |c: &&Claim| c.status == MemberStatus::Dead && c.cause < Cause::Refused;
+    cx.members.claim(life).filter(is_lost).filter(|_| cx.members.was_member(life))
+}
+
+/// Revives members, and notifies peers that probably hold them to be dead.
+fn revive_side(cx: &mut Context, side: &[Arc<Contact>]) {
+    let mut peers = cx.members.pick_peers(&mut cx.rng, NOTIFIED, Member::is_responsive);
+    peers.extend(cx.members.ring.after(cx.me()).next());
+    let mut lives: Vec<LifeId> = side.iter().map(|contact| contact.life.nonce).collect();
+    lives.retain(|life| revive(cx, *life));
+    cx.counters.members_revived += lives.len() as u64;
+    cx.log(Level::Info, || format!("a partition has healed: {} members are back", lives.len()));
+    cx.members.revived_at = cx.now;
+    cx.note_claims(lives.len());
+    cx.surge.note_spreading(cx.now);
+    lives.truncate(STATED_MIN * 2);
+    for peer in peers {
+        if let Some(to) = cx.members.target(peer) {
+            cx.send_rows(to, Purpose::Ack, cx.members.digest_rows(&lives));
+        }
+    }
+}
+
+/// Returns whether a dead member is alive again.
+fn revive(cx: &mut Context, life: LifeId) -> bool {
+    let Some(claim) = lost(cx, life).filter(|_| !pieces::is_clearing(cx, life)) else {
+        return false;
+    };
+    let (status, cause, accuser) = (MemberStatus::Alive, Cause::None, LifeId::NONE);
+    let record = Record { status, cause, accuser, ..claim.to_record(cx.now) };
+    if cx.members.contains(life) {
+        merge::replace(cx, life, &record);
+        return true;
+    }
+    merge::merge_new_life(cx, life, &record, ClaimSource::Vouched);
+    let is_back = cx.members.contains(life);
+    if is_back {
+        removal::forget(cx, life);
+    }
+    is_back
+}
