@@ -1,5 +1,5 @@
-//! Containers that know nothing of the protocol: hash maps, a map by life, lazily allocated state,
-//! a token bucket, memory for large buffers.
+//! Containers that know nothing of the protocol: hash maps, maps by life and by number, lazily
+//! allocated state, a token bucket, memory for large buffers.
 //!
 //! May use `model`, `error` and `time`. The containers have no locks and no timers: callers pass
 //! the time.
@@ -8,4 +8,5 @@ pub(crate) mod allocation;
 pub(crate) mod hash;
 pub(crate) mod lazy;
 pub(crate) mod life_map;
+pub(crate) mod seq_map;
 pub(crate) mod token_bucket;

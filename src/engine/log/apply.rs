@@ -94,7 +94,7 @@ impl Log {
     fn hold_last(&mut self) {
         if self.reset.is_none()
             && self.held.watermark >= self.floor
-            && let Some((&last, _)) = self.items.last_key_value()
+            && let Some(last) = self.items.last_key()
             && last > self.held.end()
         {
             self.held.add(last - 1, last);

@@ -18,11 +18,12 @@ pub(in crate::engine) mod serve;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::time::Duration;
 
 use crate::collections::lazy::Empty;
+use crate::collections::seq_map::SeqMap;
 use crate::model::{Held, LifeRef};
 use crate::store::Store;
 use crate::store::entries::entry::Entry;
@@ -69,7 +70,7 @@ pub(super) struct Applied {
 /// Entries of one owner.
 #[derive(Debug, Default)]
 pub(super) struct Log {
-    items: BTreeMap<u64, Item>,
+    items: SeqMap<Item>,
     held: Held,
     /// Tombstones up to this number are collected.
     floor: u64,
@@ -105,7 +106,7 @@ pub(super) struct Log {
 impl Empty for Log {
     fn empty() -> &'static Log {
         static EMPTY: Log = Log {
-            items: BTreeMap::new(),
+            items: SeqMap::new(),
             held: Held { watermark: 0, above: Vec::new() },
             floor: 0,
             reset: None,

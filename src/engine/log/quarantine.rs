@@ -58,7 +58,7 @@ impl Log {
 
     /// Highest number that was ever known of this owner.
     pub(crate) fn known(&self) -> u64 {
-        let last = self.items.last_key_value().map_or(0, |(seq, _)| *seq);
+        let last = self.items.last_key().unwrap_or(0);
         let hidden = self.quarantine.as_ref().map_or(0, |quarantine| quarantine.until);
         self.held.end().max(last).max(hidden)
     }

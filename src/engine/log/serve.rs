@@ -52,7 +52,7 @@ impl Log {
     /// entries were refused, a reset is under way or needed, or entries above a gap have replaced
     /// others that the peer still has.
     pub(crate) fn checksum(&self, owner: LifeId) -> Option<u128> {
-        let last = self.items.last_key_value().map_or(0, |(seq, _)| *seq);
+        let last = self.items.last_key().unwrap_or(0);
         if last.max(self.floor) > self.held.watermark {
             return None;
         }
@@ -211,7 +211,7 @@ impl Log {
 
     /// Highest number that this log holds or knows to lack.
     fn end(&self) -> u64 {
-        let last = self.items.last_key_value().map_or(0, |(seq, _)| *seq);
+        let last = self.items.last_key().unwrap_or(0);
         self.held.end().max(last).max(self.doubts.end)
     }
 

@@ -428,7 +428,7 @@ fn stubs_are_bounded() {
         log.insert_stub(seq);
     }
     assert_eq!(log.stubs.len(), STUBS_MAX);
-    assert_eq!(log.items.len(), STUBS_MAX);
+    assert_eq!(log.items.values().count(), STUBS_MAX);
     assert_eq!(log.serve_after, 10_000 - STUBS_MAX as u64);
 }
 
