@@ -314,6 +314,30 @@ fn serve_answers_health_metrics_and_json() {
 }
 
 #[test]
+fn serve_reports_how_long_a_change_was_held_up() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-spread"));
+    let (child, address) = serve(&seed);
+    let get =
+        |path| -> Value { serde_json::from_str(&http(&address, "localhost", path).1).unwrap() };
+    let pid = child.0.id().to_string();
+    let signal =
+        |name: &str| assert!(Command::new("kill").args([name, &pid]).status().unwrap().success());
+    let entry = || a.get("late").unwrap().remove(0);
+    let start = Instant::now();
+    // Repeats, because a request that is under way gets the entry at once.
+    until("a change is late", || {
+        signal("-STOP");
+        a.set("late", 1).unwrap();
+        until("the entry is old", || entry().age() > Duration::from_millis(400));
+        signal("-CONT");
+        until("it has arrived", || get("/api/entries?key=late")[0]["seq"] == entry().seq());
+        get("/api/spread")["max"].as_f64() > Some(0.3)
+    });
+    assert!(get("/api/spread")["max"].as_f64() < Some(start.elapsed().as_secs_f64()));
+    assert_eq!(entry().delay(), Duration::ZERO);
+}
+
+#[test]
 fn page_shows_the_cluster_in_a_browser() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-page"));
     a.set("markup", "<b>bold</b>").unwrap();
@@ -321,6 +345,10 @@ fn page_shows_the_cluster_in_a_browser() {
     until_dead(&a, "c");
     let (_child, address) = serve(&seed);
     until("the entry is served", || http(&address, "localhost", "/api/entries").1.contains("bold"));
+    until("a change is timed", || {
+        a.set("load", 1).unwrap();
+        http(&address, "localhost", "/api/spread").1.contains("load")
+    });
     let profile = std::env::temp_dir().join(format!("cluster-gossip-{}", std::process::id()));
     let mut browser = Command::new("chromium");
     browser.args(["--headless", "--disable-gpu", "--disable-background-networking", "--dump-dom"]);
@@ -333,9 +361,11 @@ fn page_shows_the_cluster_in_a_browser() {
     let output = browser.arg(format!("http://{address}/")).output().unwrap();
     let _ = std::fs::remove_dir_all(profile);
     let page = String::from_utf8(output.stdout).unwrap();
-    for text in ["joined, 2 members alive", "&lt;b&gt;bold&lt;/b&gt;", "role=web"] {
+    for text in ["joined, 2 members alive", "&lt;b&gt;bold&lt;/b&gt;", "role=web", " ms (load of "]
+    {
         assert!(page.contains(text), "{text} is missing: {page}");
     }
+    assert!(page.contains(r#"<div title="load of "#), "the change has no bar: {page}");
     assert_eq!(page.matches(r#"class="alive"><title>"#).count(), 2, "dots of the ring: {page}");
     assert!(page.contains(r#"class="dead">dead<"#), "the accused member is missing: {page}");
 }

@@ -1,5 +1,7 @@
 //! `serve`: a page about the cluster, its JSON, metrics and a health check over HTTP.
 
+mod spread;
+
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,7 +14,7 @@ use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use cluster_gossip::{Changes, Error, Member, Node, NodeState};
+use cluster_gossip::{Changes, Error, Event, Member, Node, NodeState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -23,6 +25,7 @@ use crate::failure::{Failure, Outcome};
 use crate::look::line;
 use crate::options::Options;
 use crate::output::{Output, accusation_json, ban_json, entry_json, member_json};
+use spread::Spread;
 
 /// Maximum number of entries in one answer, unless the request has a limit.
 const ENTRIES_MAX: usize = 1000;
@@ -31,7 +34,9 @@ const ENTRIES_MAX: usize = 1000;
 pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr) -> Outcome {
     let node = observer(&options.access)?;
     let changes = node.changes(Activity::filter())?;
-    let site = Arc::new(Site { node, activity: Mutex::new(Activity::new(Instant::now())) });
+    let now = Instant::now();
+    let (activity, spread) = (Mutex::new(Activity::new(now)), Mutex::new(Spread::new(now)));
+    let site = Arc::new(Site { node, activity, spread });
     let follower = site.clone();
     std::thread::spawn(move || follower.follow(changes));
     // An observer need not leave. As the first process of a container, this one would ignore the
@@ -68,6 +73,7 @@ fn router(site: Arc<Site>, address: IpAddr) -> Router {
         .route("/api/cluster", get(cluster))
         .route("/api/members", get(members))
         .route("/api/entries", get(entries))
+        .route("/api/spread", get(last_changes))
         .with_state(site);
     if address.is_loopback() { router.layer(from_fn(only_local_names)) } else { router }
 }
@@ -89,6 +95,7 @@ async fn only_local_names(request: Request, next: Next) -> Response {
 struct Site {
     node: Node,
     activity: Mutex<Activity>,
+    spread: Mutex<Spread>,
 }
 
 impl Site {
@@ -96,8 +103,15 @@ impl Site {
         self.activity.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn spread(&self) -> MutexGuard<'_, Spread> {
+        self.spread.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn follow(&self, changes: Changes) {
         for event in changes {
+            if let Event::EntryChanged(entry) = &event {
+                self.spread().add(entry, Instant::now());
+            }
             self.activity().add(event, Instant::now());
         }
     }
@@ -157,6 +171,10 @@ async fn members(State(site): State<Arc<Site>>) -> Answer<Json<Value>> {
     let rates = activity.member_rates(Instant::now());
     let rate = |member: &Member| rates.get(member.id()).copied().unwrap_or(0.0);
     Ok(Json(members.iter().map(|m| with_rate(member_json(m), rate(m))).collect()))
+}
+
+async fn last_changes(State(site): State<Arc<Site>>) -> Json<Value> {
+    Json(site.spread().json(Instant::now()))
 }
 
 /// Parameters of `/api/entries`.

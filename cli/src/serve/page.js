@@ -102,12 +102,30 @@ function showEntries(entries, members) {
   ]));
 }
 
+// Draws one bar for each change. The newest one is on the right.
+function showSpread({ median, max, changes }, members) {
+  const names = new Map(members.map((member) => [member.id, member.name]));
+  const label = ({ key, member }) => `${key} of ${names.get(member) || member}`;
+  const ms = (seconds) => `${Math.round(seconds * 1000)} ms`;
+  element("spread").replaceChildren(...changes.map((change) => {
+    const bar = document.createElement("div");
+    bar.title = `${label(change)}: ${ms(change.delay)}, ${time(change.age)} ago`;
+    bar.style.height = `${(100 * change.delay) / (max || 1)}%`;
+    return bar;
+  }));
+  const slowest = changes.find((change) => change.delay === max);
+  element("delays").textContent = slowest
+    ? `Median ${ms(median)}, slowest ${ms(max)} (${label(slowest)}).`
+    : "No entry has changed yet.";
+}
+
 async function update() {
   const prefix = encodeURIComponent(element("prefix").value);
-  const [cluster, members, entries] = await Promise.all([
+  const [cluster, members, entries, spread] = await Promise.all([
     read("api/cluster"),
     read("api/members"),
     read(`api/entries?limit=${ENTRIES_MAX}&prefix=${prefix}`),
+    read("api/spread"),
   ]);
   document.title = element("cluster").textContent = cluster.cluster;
   const count = members.filter((member) => member.status === "alive").length;
@@ -115,6 +133,7 @@ async function update() {
   element("state").className = cluster.state;
   showRing(cluster, members);
   showAccused(cluster.accused, members);
+  showSpread(spread, members);
   showMembers(members);
   showEntries(entries, members);
   fill("events", cluster.events.map((event) => [time(event.age), event.text]));

@@ -81,6 +81,15 @@ impl Entry {
         self.view.age()
     }
 
+    /// Time that the entry waited at its owner and at other members before it arrived at this node.
+    ///
+    /// Each member adds whole milliseconds, so no clocks are compared. The time of packets in the
+    /// network is missing. Zero for an entry of this node.
+    pub fn delay(&self) -> Duration {
+        let head = self.view.entry.head();
+        head.received.since(head.written())
+    }
+
     /// Whether entries before this one are missing, because the bound of their journal has cut them
     /// off. Always false for an entry that belongs to no journal.
     pub fn gap(&self) -> bool {
