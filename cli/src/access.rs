@@ -1,15 +1,13 @@
 //! Gets into the cluster, or says why that fails.
 
-use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Config, Node, cluster_name};
+use cluster_gossip::{Config, Node, NodeState, cluster_name};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
-
-/// Time after which the progress is shown.
-const PATIENCE: Duration = Duration::from_secs(2);
+use crate::output::time;
+use crate::progress::Progress;
 
 /// Interval at which the progress is looked at.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -129,17 +127,10 @@ fn with_any_port(bind: &str) -> String {
 /// Waits until the node has the state of the cluster, as long as more of it arrives. Shows the
 /// progress if that takes long. The error says what the seeds have answered.
 fn catch_up(node: &Node, timeout: Duration) -> Result<(), String> {
-    let start = Instant::now();
-    let (mut last, mut progress) = (start, (0, 0));
-    let is_shown = std::io::stderr().is_terminal();
-    let clear = || {
-        if is_shown {
-            eprint!("\r\x1b[K");
-        }
-    };
+    let mut bar = Progress::start();
+    let (mut last, mut progress) = (Instant::now(), (0, 0));
     loop {
         let Err(error) = node.wait_synced(Some(LOOK_INTERVAL)) else {
-            clear();
             return Ok(());
         };
         let metrics = node.metrics().map_err(|e| e.message().to_owned())?;
@@ -149,16 +140,15 @@ fn catch_up(node: &Node, timeout: Duration) -> Result<(), String> {
             (last, progress) = (Instant::now(), now);
         }
         if last.elapsed() >= timeout {
-            clear();
             return Err(error.message().to_owned());
         }
-        if is_shown && start.elapsed() >= PATIENCE {
-            let (members, mib) = (now.0, now.1 as f64 / f64::from(1 << 20));
-            match members {
-                0 => eprint!("\r\x1b[Kwaiting for an answer: {} s", start.elapsed().as_secs()),
-                _ => eprint!("\r\x1b[Kreading the state: {members} members, {mib:.1} MiB"),
-            }
-            let _ = std::io::stderr().flush();
+        let (members, mib) = (now.0, now.1 as f64 / f64::from(1 << 20));
+        if node.state() == NodeState::Joined {
+            // No member announces the size of the state.
+            bar.sweep(&format!("reading the state: {members} members, {mib:.1} MiB"));
+        } else {
+            let text = format!("waiting for an answer, {} at most", time(timeout));
+            bar.fill(last.elapsed().div_duration_f64(timeout), &text);
         }
     }
 }

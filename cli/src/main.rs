@@ -11,6 +11,7 @@ mod failure;
 mod look;
 mod options;
 mod output;
+mod progress;
 mod serve;
 mod top;
 

@@ -370,18 +370,34 @@ fn page_shows_the_cluster_in_a_browser() {
     assert!(page.contains(r#"class="dead">dead<"#), "the accused member is missing: {page}");
 }
 
+/// Runs the command in a terminal of its own.
+fn in_terminal(args: &str) -> Running {
+    let program = env!("CARGO_BIN_EXE_cluster-gossip");
+    let shell = format!("stty rows 40 cols 160; exec {program} {args}");
+    let mut child = Command::new("script");
+    child.args(["--quiet", "--return", "--command", &shell, "/dev/null"]);
+    let child = child.stdin(Stdio::piped()).stdout(Stdio::piped()).env("TERM", "xterm").spawn();
+    Running(child.unwrap())
+}
+
+#[test]
+fn long_wait_shows_a_bar_in_a_terminal_only() {
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let seed = silent.local_addr().unwrap().to_string();
+    let mut child = in_terminal(&format!("-a {seed} -c cli-bar --timeout 60 members"));
+    let (status, why) = failure(&["-a", &seed, "-c", "cli-bar", "--timeout", "3", "members"]);
+    assert!(status == 3 && !why.contains('\r'), "{why:?}");
+    let lines = BufReader::new(child.0.stdout.take().unwrap()).split(b'\r');
+    let mut lines = lines.map(|line| String::from_utf8(line.unwrap()).unwrap());
+    assert!(lines.any(|line| line.contains("[#") && line.contains("-] waiting for an answer")));
+}
+
 #[test]
 fn top_shows_the_cluster_in_a_terminal() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-top"));
     let mut beat = 0;
     a.set("load", beat).unwrap();
-    // `script` runs the command in a terminal of its own.
-    let program = env!("CARGO_BIN_EXE_cluster-gossip");
-    let shell = format!("stty rows 40 cols 160; exec {program} -a {seed} top");
-    let mut child = Command::new("script");
-    child.args(["--quiet", "--return", "--command", &shell, "/dev/null"]);
-    let child = child.stdin(Stdio::piped()).stdout(Stdio::piped()).env("TERM", "xterm").spawn();
-    let mut child = Running(child.unwrap());
+    let mut child = in_terminal(&format!("-a {seed} top"));
     let (mut keys, mut screen) = (child.0.stdin.take().unwrap(), child.0.stdout.take().unwrap());
     let (mut seen, mut part) = (String::new(), [0; 4096]);
     let mut read_until = |text: &str| {
