@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{EventKinds, Node, Value};
+use cluster_gossip::{BanOptions, EventKinds, Node, Value};
 use serde_json::json;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::access::{member, observer};
 use crate::failure::{Failure, Outcome};
-use crate::options::{Kind, NewEntry, Options};
+use crate::options::{Kind, NewBan, NewEntry, Options};
 use crate::output::Output;
 
 /// Interval at which `set` looks for a signal.
@@ -48,33 +48,47 @@ pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
     Ok(node.leave(None)?)
 }
 
-/// Bans a member id, or lifts its ban.
-pub fn ban(options: &Options, out: &mut Output, id: &str, is_banned: bool) -> Outcome {
+/// Bans a member id, or lifts its bans if `ban` is `None`.
+pub fn ban(options: &Options, out: &mut Output, id: &str, ban: Option<&NewBan>) -> Outcome {
     let witness = observer(&options.access)?;
     // An id may be banned before it joins. More often, the user has given a name or a short id.
     let is_known = witness.all_members()?.iter().any(|member| member.id() == id);
-    publish_ban(options, &witness, id, is_banned)?;
+    publish_ban(options, &witness, id, ban)?;
+    let is_banned = ban.is_some();
     let state = if is_banned { "banned" } else { "not banned" };
     let note = if is_known { "" } else { "; no member has this id now: see `members --all`" };
     let result = json!({ "member": id, "banned": is_banned, "known": is_known });
     out.result(&format!("{id} is {state}{note}"), &result)
 }
 
+fn ban_options(ban: &NewBan) -> BanOptions {
+    let options = BanOptions::new().reason(ban.reason.as_deref().unwrap_or_default());
+    match ban.time {
+        Some(time) => options.duration(time),
+        None => options,
+    }
+}
+
 /// Changes a ban as a member. `witness` confirms that the cluster has kept the change after this
 /// member has left.
-fn publish_ban(options: &Options, witness: &Node, id: &str, is_banned: bool) -> Outcome {
+fn publish_ban(options: &Options, witness: &Node, id: &str, ban: Option<&NewBan>) -> Outcome {
     let node = member(&options.access)?;
-    if is_banned {
-        node.ban(id)?
-    } else {
-        node.unban(id)?
+    let start = Instant::now();
+    match ban {
+        Some(ban) => node.ban_with(id, ban_options(ban))?,
+        None => node.unban(id)?,
     }
     let own_id = node.id().to_owned();
     // Other members take over the bans of a member that leaves.
     let holds = |node: &Node| -> Outcome<bool> {
-        Ok(node.bans()?.iter().any(|ban| ban.member == id) == is_banned)
+        let mut bans = node.bans()?.into_iter().filter(|ban| ban.member == id);
+        Ok(match ban {
+            // A short ban may end before its confirmation.
+            Some(ban) if ban.time.is_some_and(|time| start.elapsed() >= time) => true,
+            Some(_) => bans.any(|ban| ban.by == own_id),
+            None => bans.next().is_none(),
+        })
     };
-    let start = Instant::now();
     let mut changes = witness.changes(EventKinds::MEMBERS)?;
     let mut has_left = false;
     while start.elapsed() < options.access.timeout {

@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::access::{observer, visit};
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options};
-use crate::output::{Output, escape};
+use crate::output::{Output, ban_text, escape};
 
 /// Maximum number of accused members to visit, because each visit reads the whole state.
 const VISITS_MAX: usize = 8;
@@ -126,7 +126,7 @@ fn of_ban(ban: &Ban) -> Finding {
     Finding {
         kind: "banned",
         subject: ban.member.clone(),
-        text: format!("{} by {}, so its entries are hidden", ban.member, ban.by),
+        text: format!("{}, so its entries are hidden", ban_text(ban)),
         remedy: "The command `unban` lifts the ban.".to_owned(),
     }
 }

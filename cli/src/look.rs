@@ -10,7 +10,7 @@ use crate::access::observer;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Options, Selection};
 use crate::output::{
-    Output, accusation_json, ban_json, entry_json, escape, member_json, show, time,
+    Output, accusation_json, ban_json, ban_text, entry_json, escape, member_json, show, time,
 };
 
 /// Lists the members.
@@ -160,7 +160,7 @@ pub fn describe(options: &Options, out: &mut Output) -> Outcome {
     }
     page.lines().try_for_each(|line| out.line(&escape(line)))?;
     for ban in bans {
-        out.line(&format!("ban of {} by {}", escape(&ban.member), escape(&ban.by)))?;
+        out.line(&format!("ban of {}", escape(&ban_text(&ban))))?;
     }
     Ok(())
 }

@@ -50,8 +50,8 @@ fn run(options: &Options) -> Outcome {
         Command::Metrics => look::metrics(options, &mut out),
         Command::Snapshot { file } => look::snapshot(options, &mut out, file.as_deref()),
         Command::Set(entry) => change::set(options, &mut out, entry),
-        Command::Ban { member } => change::ban(options, &mut out, member, true),
-        Command::Unban { member } => change::ban(options, &mut out, member, false),
+        Command::Ban(ban) => change::ban(options, &mut out, &ban.member, Some(ban)),
+        Command::Unban { member } => change::ban(options, &mut out, member, None),
         Command::Settings { name } => settings(&mut out, name.as_deref()),
         Command::Keygen => {
             let key = new_key()?;

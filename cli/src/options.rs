@@ -104,11 +104,8 @@ pub enum Command {
     ///
     /// An entry belongs to the member that has set it, and goes with it.
     Set(NewEntry),
-    /// Ban a member id, until the ban is lifted.
-    Ban {
-        /// Id of the member.
-        member: String,
-    },
+    /// Ban a member id, for a time or until the ban is lifted.
+    Ban(NewBan),
     /// Lift the ban of a member id.
     Unban {
         /// Id of the member.
@@ -153,6 +150,19 @@ pub struct NewEntry {
     #[arg(short = 't', long = "type", value_enum, default_value = "text")]
     pub kind: Kind,
     /// End after this time, in seconds.
+    #[arg(long = "for", value_name = "SECONDS", value_parser = seconds)]
+    pub time: Option<Duration>,
+}
+
+/// The ban of `ban`.
+#[derive(Args, Debug)]
+pub struct NewBan {
+    /// Id of the member.
+    pub member: String,
+    /// A text for people, which all members can read.
+    #[arg(long, value_name = "TEXT")]
+    pub reason: Option<String>,
+    /// End the ban after this time, in seconds.
     #[arg(long = "for", value_name = "SECONDS", value_parser = seconds)]
     pub time: Option<Duration>,
 }

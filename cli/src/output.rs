@@ -123,7 +123,15 @@ pub fn entry_json(entry: &Entry) -> serde_json::Value {
 
 /// A ban as JSON.
 pub fn ban_json(ban: &Ban) -> serde_json::Value {
-    json!({ "member": ban.member, "by": ban.by })
+    let left = ban.left.map(|left| left.as_secs_f64());
+    json!({ "member": ban.member, "by": ban.by, "reason": ban.reason, "left": left })
+}
+
+/// A ban for people: `b by a (disk full) for another 5 min`.
+pub fn ban_text(ban: &Ban) -> String {
+    let reason = if ban.reason.is_empty() { String::new() } else { format!(" ({})", ban.reason) };
+    let left = ban.left.map(|left| format!(" for another {}", time(left))).unwrap_or_default();
+    format!("{} by {}{reason}{left}", ban.member, ban.by)
 }
 
 /// A member as JSON.

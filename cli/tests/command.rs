@@ -176,6 +176,19 @@ fn ban_stays_after_the_command_has_left() {
     assert!(text(&["-a", &seed, "ban", "x", "--timeout", "60"]).contains("no member has this id"));
 }
 
+#[test]
+fn ban_has_reason_and_duration() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-ban-for"));
+    let ban = ["-a", &seed, "--timeout", "60", "ban", "--reason", "disk full", "--for"];
+    text(&[&ban[..], &["7000", "x"]].concat());
+    let found = diagnosis(&seed, &["banned"]);
+    assert!(found["text"].as_str().unwrap().contains("(disk full) for another 1 h"), "{found}");
+    assert_eq!(json(&["-a", &seed, "describe", "--json"])["bans"][0]["reason"], "disk full");
+    text(&[&ban[..], &["0.001", "y"]].concat());
+    until("the short ban has ended", || a.bans().unwrap().iter().all(|ban| ban.member == "x"));
+    assert_eq!(failure(&[&ban[..], &["0", "z"]].concat()).0, 2);
+}
+
 /// Starts the member `c` in a process of its own, and waits until `witness` knows it.
 fn third_member(witness: &Node, seed: &str) -> Running {
     let name = witness.setting("cluster").unwrap();
