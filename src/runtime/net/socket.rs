@@ -314,13 +314,17 @@ pub(crate) fn undelivered(socket: &impl std::os::fd::AsRawFd) -> io::Result<Opti
         unsafe { (std::mem::zeroed(), std::mem::zeroed()) };
     // An array of `u64`, for the alignment of control messages.
     let mut control = [0u64; 64];
+    // Without a buffer for data, QEMU reports success for ever and reads nothing.
+    let mut byte = 0u8;
+    let mut data = libc::iovec { iov_base: (&raw mut byte).cast(), iov_len: 1 };
+    message.msg_iov = &raw mut data;
+    message.msg_iovlen = 1;
     message.msg_name = (&raw mut name).cast();
     message.msg_namelen = size_of_val(&name) as libc::socklen_t;
     message.msg_control = control.as_mut_ptr().cast();
     message.msg_controllen = size_of_val(&control) as _;
     let flags = libc::MSG_ERRQUEUE | libc::MSG_DONTWAIT;
-    // SAFETY: name and control of the message are the buffers above, with their sizes; there is no
-    // buffer for data.
+    // SAFETY: name, data and control of the message are the buffers above, with their sizes.
     if unsafe { libc::recvmsg(socket.as_raw_fd(), &mut message, flags) } < 0 {
         return Err(io::Error::last_os_error());
     }
