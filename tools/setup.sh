@@ -9,7 +9,8 @@
 # - .NET SDK: the one in the PATH if it is new enough, otherwise installed into build/dotnet.
 # - Rust: only checked. `dist` adds the standard libraries of other platforms with rustup.
 # - Python tools: installed into build/venv, for `dist` into build/venv-dist.
-# - Tools for the documentation: installed from conda-forge into build/docs-tools.
+# - promtool: the one in the PATH, otherwise Debian's, as build/promtool.
+# - Other tools: installed from conda-forge into folders of build/.
 #
 # A second run changes nothing.
 set -euo pipefail
@@ -31,7 +32,7 @@ test            | valgrind libc6-dbg    | command -v valgrind && valgrind --erro
 test            | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
 test            | libclang-dev          | ls -d /usr/lib/clang/*/include
 test            | nodejs npm            | command -v node && command -v npm
-test            | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
+test bench      | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
 test            | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
 test            | chromium              | command -v chromium
 test            | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v dnsmasq
@@ -209,21 +210,51 @@ python_tools() {
 }
 case $suite in
 test | lint) python_tools build/venv tools/requirements.txt ;;
+bench) python_tools build/venv-bench benches/processes/requirements.txt ;;
 docs) python_tools build/venv-docs tools/requirements-docs.txt ;;
 check | dist | dist-test) python_tools build/venv-dist tools/requirements-dist.txt ;;
 esac
 
-docs_tools=("mdbook 0.5.*" "mdbook-mermaid 0.17.*" "doxygen 1.18.*" "lychee 0.23.*")
-if [[ $suite == docs && $(cat build/docs-tools/stamp 2>/dev/null) != "${docs_tools[*]}" ]]; then
-    say "installing ${docs_tools[*]} into build/docs-tools"
+# conda_tools FOLDER PACKAGE...: installs programs from conda-forge, unless they are there
+conda_tools() {
+    local folder=$1 log=build/setup-conda.log
+    shift
+    [[ $(cat "$folder/stamp" 2>/dev/null) != "$*" ]] || return 0
+    say "installing $* into $folder"
     mkdir -p build
-    rm -rf build/docs-tools
-    if ! conda_forge tools/conda_install.py build/docs-tools "${docs_tools[@]}" \
-        >build/setup-docs.log 2>&1; then
-        tail -n 3 build/setup-docs.log >&2
-        fail "the tools could not be installed (the whole output: build/setup-docs.log)"
+    rm -rf "$folder"
+    if ! conda_forge tools/conda_install.py "$folder" "$@" >"$log" 2>&1; then
+        tail -n 3 "$log" >&2
+        fail "the tools could not be installed (the whole output: $log)"
     fi
-    printf '%s\n' "${docs_tools[*]}" >build/docs-tools/stamp
+    printf '%s\n' "$*" >"$folder/stamp"
+}
+case $suite in
+dist-test) conda_tools build/vcpkg "vcpkg 2023.*" ;;
+docs)
+    conda_tools build/docs-tools \
+        "mdbook 0.5.*" "mdbook-mermaid 0.17.*" "doxygen 1.18.*" "lychee 0.23.*"
+    ;;
+esac
+
+# Unpacks Debian's package, because installing it would start a server.
+promtool_get() (
+    mkdir -p build/prometheus && cd build/prometheus || exit
+    ((EUID != 0)) || apt-get update
+    # Since Debian 13, it has a package of its own.
+    { apt-get download promtool || apt-get download prometheus; } &&
+        dpkg-deb --extract ./*.deb . && mv usr/bin/promtool ..
+)
+if [[ $suite == test && ! -x build/promtool ]]; then
+    if command -v promtool >/dev/null; then
+        ln -sfn "$(command -v promtool)" build/promtool
+    else
+        say "installing build/promtool"
+        promtool_get >build/setup-promtool.log 2>&1 ||
+            fail "promtool could not be installed (the whole output: build/setup-promtool.log)." \
+                "Get it (https://prometheus.io), put it into the PATH, and run it again."
+        rm -rf build/prometheus
+    fi
 fi
 
 targets=
