@@ -93,6 +93,7 @@ SUITES = [
     Suite("go", "go gofmt cc", "bindings/go/test.sh", closing_line),
     Suite("csharp", "build/dotnet/dotnet mono cc", "bindings/csharp/test.sh", closing_line),
     Suite("exports", f"{PYTHON} nm", f"{PYTEST} tests/exports.py", pytest),
+    Suite("monitoring", f"{PYTHON} build/promtool", f"{PYTEST} tests/monitoring.py", pytest),
     Suite(
         "scenario",
         f"{PYTHON} cargo cc c++ go build/dotnet/dotnet",

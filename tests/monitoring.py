@@ -1,0 +1,87 @@
+"""Loads the alert rules and the queries of the dashboard with Prometheus's `promtool`.
+
+The series are those of a real node, so a wrong name or label fails too.
+"""
+
+import json
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parent.parent
+PROMTOOL = ROOT / "build" / "promtool"
+ALERTS = ROOT / "docs" / "prometheus" / "alerts.yml"
+DASHBOARD = ALERTS.with_name("dashboard.json")
+
+# For each alert: series of the broken node, and their values in 20 minutes.
+FAULTS = {
+    "GossipNodeCutOff": ("isolated", "1+0x20"),
+    "GossipMembersDisagree": ('members{status="alive"}', "7+0x20"),
+    "GossipNodeNotJoined": ('state{state="starting"}', "1+0x20"),
+    "GossipMembersFlap": ("refutations_total", "0+1x20"),
+    "GossipTimersLate": ('timer_lateness_seconds_bucket{le="+Inf"}', "0+60x20"),
+    "GossipPacketsRefused": ('dropped_total{reason="key"}', "0+60x20"),
+    "GossipEntriesRefused": ('entries_total{result="refused"}', "0+1x20"),
+}
+
+
+@pytest.fixture(scope="module")
+def metrics():
+    sys.path.insert(0, str(ROOT / "bindings" / "python" / "src"))
+    from cluster_gossip import Node
+
+    with Node(cluster="monitoring", bind="127.0.0.1:0") as node:
+        node.wait_synced()
+        return node.metrics_text()
+
+
+def promtool(*arguments, text=""):
+    done = subprocess.run([PROMTOOL, *arguments], input=text, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def scraped(metrics, instance, fault=(None, None)):
+    """Yields the series of a node. They are constant, except that of the fault."""
+    for name, labels, value in re.findall(r"^cluster_gossip_(\w+)({.*})? (\S+)$", metrics, re.M):
+        yield {
+            "series": f'cluster_gossip_{name}{{job="shop",instance="{instance}",{labels[1:-1]}}}',
+            "values": fault[1] if name + labels == fault[0] else f"{value}+0x20",
+        }
+
+
+def expect(folder, series, results):
+    """Checks that each query returns series with exactly these labels, and the value 1."""
+    queries = [
+        {"expr": query, "eval_time": "20m", "exp_samples": [{"labels": x, "value": 1} for x in ids]}
+        for query, ids in results.items()
+    ]
+    test = {"interval": "1m", "input_series": list(series), "promql_expr_test": queries}
+    # JSON is YAML.
+    (folder / "test.yml").write_text(json.dumps({"rule_files": [str(ALERTS)], "tests": [test]}))
+    promtool("test", "rules", folder / "test.yml")
+
+
+def test_metrics_follow_the_conventions(metrics):
+    # promtool wants seconds, but gauges are whole numbers.
+    promtool("check", "metrics", text=metrics.replace("load_lag_microseconds", "load_lag"))
+
+
+def test_healthy_nodes_raise_no_alert(metrics, tmp_path):
+    expect(tmp_path, [*scraped(metrics, "a"), *scraped(metrics, "b")], {"ALERTS": []})
+
+
+@pytest.mark.parametrize("alert", re.findall(r"- alert: (\w+)", ALERTS.read_text()))
+def test_fault_raises_its_alert_only(metrics, tmp_path, alert):
+    series = [*scraped(metrics, "a"), *scraped(metrics, "b", FAULTS[alert])]
+    firing = 'count by (alertname) (ALERTS{alertstate="firing"})'
+    expect(tmp_path, series, {firing: [f'{{alertname="{alert}"}}']})
+
+
+def test_each_query_of_the_dashboard_finds_series(metrics, tmp_path):
+    text = DASHBOARD.read_text().replace("$job", "shop").replace("$__rate_interval", "5m")
+    queries = [each["expr"] for panel in json.loads(text)["panels"] for each in panel["targets"]]
+    assert queries
+    expect(tmp_path, scraped(metrics, "a"), {f"group({query})": ["{}"] for query in queries})
