@@ -2,7 +2,8 @@
 
 The client of each language installs from files, without a network. The program in test/ is then
 built with what was installed. At the end, all programs run as one cluster and must see each other.
-The installed commands `cluster-gossip` must see them too.
+The installed commands `cluster-gossip` must see them too. The tests of the C interface run against
+the packaged libraries for Linux.
 
 The last line is "N passed, N failed, N skipped".
 """
@@ -20,21 +21,26 @@ from typing import Callable
 
 from archives import MULTIARCH, NAME
 from go_module import PATH as GO_MODULE
+from libraries import check_library
 from nuget import DOTNET, ENVIRONMENT, LOCAL
-from platforms import DIST, ROOT, VERSION, WORK, output, run
+from platforms import DIST, PLATFORMS, ROOT, VERSION, WORK, output, run
 
 PROGRAMS = ROOT / "packaging" / "test"
+VCPKG = ROOT / "build" / "vcpkg"
 EMULATOR = ["qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu"]
 ZIG = f"{sys.executable} -m ziglang cc -target"
 # Ends a test run that hangs. A machine under load needs a fraction of it for one cluster.
 PATIENCE_SECONDS = 300
 # Building from source shall show that nothing is missing, not give a fast library.
 QUICK_BUILD = {"CARGO_PROFILE_RELEASE_LTO": "off", "CARGO_PROFILE_RELEASE_OPT_LEVEL": "0"}
+QUICK_BUILD["CARGO_PROFILE_RELEASE_DEBUG"] = "0"
+C_TESTS = ["contract", "state", "events", "cluster", "agreement", "callbacks"]
 
 Command = list[str]
 MEMBERS: dict[str, Callable[[Path], Command]] = {}
 # Installed commands `cluster-gossip`, by the name of their package.
 LOOKS: dict[str, Command] = {}
+CHECKS: dict[str, Callable[[Path], None]] = {}
 
 
 def member(install: Callable[[Path], Command]) -> Callable[[Path], Command]:
@@ -42,6 +48,17 @@ def member(install: Callable[[Path], Command]) -> Callable[[Path], Command]:
     and returns the command that runs the program."""
     MEMBERS[install.__name__.replace("_", "-")] = install
     return install
+
+
+def check(test: Callable[[Path], None]) -> Callable[[Path], None]:
+    """Registers a test that adds no member to the cluster. It gets an empty folder."""
+    CHECKS[test.__name__.replace("_", "-")] = test
+    return test
+
+
+@check
+def checksums(_: Path) -> None:
+    run("sha256sum", "--check", "--quiet", "SHA256SUMS", cwd=DIST)
 
 
 def unpacked(folder: Path, name: str) -> Path:
@@ -150,6 +167,24 @@ def c_conan(folder: Path) -> Command:
 
 
 @member
+def cpp_vcpkg(folder: Path) -> Command:
+    """vcpkg finds the source archive among its downloads."""
+    shutil.copy(DIST / f"{NAME}-source.tar.gz", folder)
+    run(
+        *("vcpkg", "install", "cluster-gossip", f"--overlay-ports={DIST}/vcpkg"),
+        *(f"--x-{name}-root={folder}/{name}" for name in ("install", "buildtrees", "packages")),
+        *(f"--downloads-root={folder}", "--binarysource=clear", "--disable-metrics"),
+        cwd=folder,
+        PATH=f"{VCPKG}/bin:{os.environ['PATH']}",
+        VCPKG_ROOT=str(VCPKG / "share" / "vcpkg"),
+        VCPKG_FORCE_SYSTEM_BINARIES="1",
+        **QUICK_BUILD,
+    )
+    find, root = "find_package(cluster_gossip REQUIRED)", folder / "install" / "x64-linux"
+    return cmake(folder, find, "cluster_gossip", CMAKE_PREFIX_PATH=root)
+
+
+@member
 def c_aarch64(folder: Path) -> Command:
     root = unpacked(folder, "linux-aarch64")
     compile_with(f"{ZIG} aarch64-linux-gnu.2.17", root, folder, "-lcluster_gossip")
@@ -178,6 +213,30 @@ def compile_with(compiler: str, root: Path, folder: Path, library: str) -> None:
     include, libraries = f"-I{root}/include", f"-L{root}/lib"
     program = PROGRAMS / "member.c"
     run(*compiler.split(), program, "-o", folder / "member", include, libraries, library)
+
+
+@check
+def interface_glibc(folder: Path) -> None:
+    run_c_tests(unpacked(folder, "linux-x86_64"), "cc", [])
+
+
+@check
+def interface_musl(folder: Path) -> None:
+    run_c_tests(unpacked(folder, "linux-musl-x86_64"), "musl-gcc", [])
+
+
+@check
+def interface_aarch64(folder: Path) -> None:
+    run_c_tests(unpacked(folder, "linux-aarch64"), f"{ZIG} aarch64-linux-gnu", EMULATOR)
+
+
+def run_c_tests(root: Path, compiler: str, emulator: Command) -> None:
+    flags = ["-std=c11", "-D_GNU_SOURCE", f"-I{root}/include", f"-L{root}/lib"]
+    flags += [f"-Wl,-rpath,{root}/lib", "-lcluster_gossip", "-lpthread", "-lm"]
+    # QEMU has threads of its own, and may fail in a forked child.
+    for name in C_TESTS if emulator else [*C_TESTS, "guest", "fork"]:
+        run(*compiler.split(), ROOT / "tests" / "c" / f"{name}.c", "-o", root / name, *flags)
+        run("timeout", str(PATIENCE_SECONDS), *emulator, root / name)
 
 
 def wine() -> Command:
@@ -227,6 +286,29 @@ def python_source(folder: Path) -> Command:
     (source,) = DIST.glob("cluster_gossip-*.tar.gz")
     run(*pip, "--target", target, source, **QUICK_BUILD)
     return ["env", f"PYTHONPATH={target}", "python3", str(PROGRAMS / "member.py")]
+
+
+@check
+def python_without_cargo(folder: Path) -> None:
+    """The source package names the missing tool."""
+    pip = [sys.executable, "-m", "pip", "wheel", "--no-index", "--no-build-isolation"]
+    command = [*pip, "--no-cache-dir", *DIST.glob("cluster_gossip-*.tar.gz")]
+    done = subprocess.run(command, cwd=folder, env={"PATH": str(folder)}, capture_output=True)
+    if not done.returncode or b"cargo was not found" not in done.stderr:
+        raise SystemExit(f"pip does not miss cargo: {done.stderr.decode()}")
+
+
+@check
+def python_platforms(folder: Path) -> None:
+    """pip chooses the wheel of each platform. This machine has no Python to run the others."""
+    pip = [sys.executable, "-m", "pip", "install", "--no-index", "--only-binary=:all:"]
+    for platform in PLATFORMS:
+        to, tag = folder / platform.name, platform.wheel.split(".")[-1]
+        run(*pip, "--find-links", DIST, "--platform", tag, "--target", to, "cluster-gossip")
+        run("cmp", platform.command, to / "bin" / platform.command.name)
+        library = to / "cluster_gossip" / "_native" / platform.shared
+        if wrong := check_library(library, platform):
+            raise SystemExit(f"{library}: {'; '.join(wrong)}")
 
 
 # ---- Go
@@ -362,12 +444,9 @@ def run_cluster(commands: dict[str, Command]) -> list[str]:
             entries = [] if done.returncode else json.loads(done.stdout)
             if sorted(entry["value"] for entry in entries) != sorted(commands):
                 wrong.append(f"{waiting} ends with status {done.returncode}: {done.stdout}")
-        # QEMU 7 hangs when the system reports a refused packet, which happens when members end. So
-        # emulated members are killed below.
-        ending = {name: each for name, each in processes.items() if EMULATOR[0] not in each.args}
-        for process in ending.values():
+        for process in processes.values():
             process.stdin.close()
-        for name, process in ending.items():
+        for name, process in processes.items():
             waiting = name
             if status := process.wait():
                 wrong.append(f"{name} ends with status {status}")
@@ -382,26 +461,29 @@ def run_cluster(commands: dict[str, Command]) -> list[str]:
 
 
 def main(names: list[str]) -> int:
-    if unknown := set(names) - set(MEMBERS):
-        print(f"there is no {', '.join(unknown)}, only {', '.join(MEMBERS)}", file=sys.stderr)
+    tests = {**MEMBERS, **CHECKS}
+    if unknown := set(names) - set(tests):
+        print(f"there is no {', '.join(unknown)}, only {', '.join(tests)}", file=sys.stderr)
         return 2
     os.environ.pop("CLUSTER_GOSSIP_LIBRARY", None)
     commands, failed = {}, []
-    for name in names or MEMBERS:
+    for name in names or tests:
         print(f"--- {name}", flush=True)
         folder = WORK / "test" / name
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
         try:
-            commands[name] = MEMBERS[name](folder)
+            if command := tests[name](folder):
+                commands[name] = command
         except (OSError, SystemExit) as error:
-            failed.append(f"{name} was not installed or built: {error}")
+            failed.append(f"{name}: {error}")
     print(f"--- one cluster of {' '.join(commands)}", flush=True)
-    wrong = run_cluster(commands) if commands else ["there is no program for a cluster"]
+    wrong = run_cluster(commands) if commands else []
     for text in [*failed, *wrong]:
         print(f"FAILED: {text}")
     # Each package is a test, and so is the cluster.
-    print(f"{len(commands) + (not wrong)} passed, {len(failed) + bool(wrong)} failed, 0 skipped")
+    count, failures = len(names or tests) + bool(commands), len(failed) + bool(wrong)
+    print(f"{count - failures} passed, {failures} failed, 0 skipped")
     return 1 if failed or wrong else 0
 
 
