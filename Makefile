@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-dotnet build check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
-	plots soak sim-soak sim-coverage mutants
+	bench-apart plots soak sim-soak sim-coverage mutants
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -62,6 +62,13 @@ ifndef BENCH
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 \
 		tools/dotnet.sh build/csharp/bench.exe --json build/bench/csharp.json
 endif
+
+bench-apart: ## Compares with Proto.Actor and zenoh, with one process for each member (MEMBERS=20).
+	@tools/setup.sh bench
+	@$(MAKE) --no-print-directory build
+	bindings/go/repo-go build -C bindings/go/protoactor -o $(CURDIR)/build/protoactor/ ./bench/member
+	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 PYTHONPATH=bindings/python/src \
+		unshare --map-root-user --net build/venv-bench/bin/python benches/processes/run.py $(MEMBERS)
 
 ROUNDS ?= 20
 
