@@ -23,8 +23,8 @@ const BATCH: usize = 64;
 /// Events of a node, made by [`Node::changes`](crate::Node::changes): an iterator that blocks.
 /// [`Changes::into_stream`] makes it a [`Stream`].
 ///
-/// The last event is [`Event::Closed`]: the node has left, has failed or was closed. Dropping this
-/// ends the subscription; until then it keeps the node open.
+/// The last event is [`Event::Closed`]: the node has left, has failed or was closed, or this is a
+/// forked child. Dropping this ends the subscription; until then it keeps the node open.
 ///
 /// A slow reader loses nothing and uses bounded memory: changes of one entry that nobody took in
 /// between become one event with the latest value, and [`Entry::changes`](crate::Entry::changes)
@@ -123,6 +123,10 @@ impl Changes {
             if self.ended {
                 return Poll::Ready(None);
             }
+            if !self.handles.shared.is_own_process() {
+                // A thread of the parent may hold the waker's lock. This does not wait.
+                return Poll::Ready(self.wait(None));
+            }
             // Registered before the queue is read, so that an event right after the read wakes the
             // task.
             let waker = guarded(context.waker());
@@ -137,6 +141,11 @@ impl Changes {
     }
 
     fn take(&mut self, timeout: Option<Duration>) -> Result<(), TakeError> {
+        if let Err(forked) = self.handles.shared.check_process() {
+            self.taken.push_back(Event::Closed(forked));
+            self.ended = true;
+            return Ok(());
+        }
         let events = self.queue.take(BATCH, timeout, &clock::now);
         self.ended |= matches!(events, Err(TakeError::Closed));
         self.taken.extend(events?.iter().filter_map(Event::new));
