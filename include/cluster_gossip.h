@@ -29,15 +29,19 @@
  * - After fork() the child has none of the library's threads. Ids of the parent cause
  *   GOSSIP_ERR_FORKED there; lists and bytes stay valid; the child may open its own nodes.
  * - Descriptors: exec closes those of the library. A program that closes all descriptors at its
- *   start must open its nodes after that. Otherwise they stop, and gossip_close waits for ever.
+ *   start must open its nodes after that. Otherwise they fail within a second
+ *   (GOSSIP_ERR_FAILED); close them and open new ones. Until they have failed, the library may use
+ *   the closed numbers, so open no file before. Free queues that have a descriptor first too.
  * - Signals: the library installs no handler. Its threads block all signals except those of faults
  *   (SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP), so that your threads receive the
  *   others. Callbacks run with this mask, and what they start inherits it. Runtimes that stop their
  *   threads by signals, as Mono does, must take events from a queue instead.
  * - Floating point: on Linux the library's threads, and so callbacks, begin with the default mode.
  *   A callback that changes the mode must restore it.
- * - Exit: the library installs no exit handler. Call gossip_leave first, or in your own handler.
- *   Otherwise the other members see a crash.
+ * - Exit: on Linux and macOS, a node that is open at exit announces its departure, after your exit
+ *   handlers and static destructors; on Linux also at quick_exit. Your threads get no error from
+ *   that. Only gossip_leave waits for acknowledgements and repeats a lost notice. The other members
+ *   see a crash after _exit, abort or a fatal signal, and on Windows: call gossip_leave first.
  * - Memory: a call that needs much memory for your data returns GOSSIP_ERR_NO_RESOURCES if the
  *   system has none. If another allocation fails, the process aborts. The settings max_* bound
  *   what a node keeps.

@@ -913,7 +913,7 @@ mod guest {
             let nodes: Vec<Node> = (0..3).map(|_| open(&[("cluster", "gone")])).collect();
             let _subscription = nodes[0].on_change(Filter::entries(), |_| ()).unwrap();
             // A thread sets its name when it starts to run.
-            until("two workers and the one for callbacks have started", || threads() == 3);
+            until("two workers, the keeper and the dispatcher have started", || threads() == 4);
             nodes.iter().for_each(|node| node.close().unwrap());
             // The kernel may list a joined thread for a moment.
             until("all threads are gone", || threads() == 0);
@@ -924,8 +924,8 @@ mod guest {
     fn threads_are_few_and_shared_by_all_nodes() {
         let _turn = alone();
         let nodes: Vec<Node> = (0..50).map(|_| open(&[("cluster", "many")])).collect();
-        until("the workers have started", || threads() >= 2);
-        assert_eq!(threads(), 2);
+        until("the workers have started", || threads() >= 3);
+        assert_eq!(threads(), 3);
         drop(nodes);
         until("all threads are gone", || threads() == 0);
     }

@@ -21,7 +21,7 @@ pub mod statistics;
 pub use entries::writer::SetRequest;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 
 use crate::config::settings::Settings;
 use crate::error::Status;
@@ -81,6 +81,7 @@ pub struct Store {
     /// [`highest_level`] of the settings.
     log_level: AtomicI32,
     progress: Mutex<Progress>,
+    is_frozen: AtomicBool,
     waker: Arc<dyn Waker>,
 }
 
@@ -118,6 +119,7 @@ impl Store {
                 synced: false,
                 leave: None,
             }),
+            is_frozen: AtomicBool::new(false),
             waker,
         }
     }
@@ -152,7 +154,7 @@ impl Store {
     }
 
     fn logs(&self, level: Level) -> bool {
-        level as i32 <= self.log_level.load(Ordering::Relaxed)
+        level as i32 <= self.log_level.load(Ordering::Relaxed) && !self.is_frozen()
     }
 
     /// Puts new settings in force.
@@ -295,14 +297,29 @@ impl Store {
     /// Notes that the node has left, and whether enough members acknowledged it. Ends the
     /// subscriptions like `Failed`.
     pub fn set_left(&self, acknowledged: bool, why: &str) {
+        if self.is_frozen() {
+            return;
+        }
         self.change_state(NodeState::Left, why, Some(acknowledged));
         self.hub.finish(Status::Left, format!("the node has left the cluster: {why}"));
+    }
+
+    /// Hides the coming departure from the host: state and members stay, writes are accepted and
+    /// nothing is logged. A later call that leaves has nothing to wait for.
+    pub fn freeze(&self) {
+        self.is_frozen.store(true, Ordering::SeqCst);
+        self.progress.lock().leave.get_or_insert(true);
+    }
+
+    /// Whether [`Store::freeze`] was called.
+    pub fn is_frozen(&self) -> bool {
+        self.is_frozen.load(Ordering::SeqCst)
     }
 
     fn change_state(&self, state: NodeState, why: &str, leave: Option<bool>) {
         {
             let mut progress = self.progress.lock();
-            if progress.state == state {
+            if progress.state == state || self.is_frozen() {
                 return;
             }
             // Together, because callers that see the state look for the result once more.
@@ -426,6 +443,9 @@ impl Store {
 
     /// Adds or replaces a life in the table of members.
     pub fn put_member(&self, view: members::MemberView, now: Time) {
+        if self.is_frozen() {
+            return;
+        }
         let life = view.life.nonce;
         self.members.put(view);
         self.check_member(life, now);
@@ -439,6 +459,9 @@ impl Store {
 
     /// Notifies subscriptions of a change of a member, which `members` has already.
     pub fn member_changed(&self, kind: u32, view: &members::MemberView) {
+        if self.is_frozen() {
+            return;
+        }
         self.hub.member(kind, view);
         self.waker.progress();
     }

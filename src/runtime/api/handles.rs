@@ -12,7 +12,7 @@ pub(in crate::runtime) struct Handles {
 impl Drop for Handles {
     fn drop(&mut self) {
         if self.shared.is_own_process() {
-            self.shared.begin_close();
+            self.shared.abandon();
         } else {
             // Threads of the parent process may hold locks in the node, so it is never dropped.
             std::mem::forget(self.shared.clone());

@@ -43,6 +43,14 @@ impl<T: Send + Sync + 'static> PerProcess<T> {
         PerProcess { current: AtomicPtr::new(std::ptr::null_mut()) }
     }
 
+    /// The value of this process, if it has one.
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    pub(crate) fn existing(&self) -> Option<&'static T> {
+        // SAFETY: only pointers from boxes that are never freed are stored.
+        let (of, value) = unsafe { self.current.load(Ordering::Acquire).as_ref() }?;
+        (*of == epoch()).then_some(value)
+    }
+
     /// The value of this process, made by `make` if there is none. In a race, one of two new values
     /// is dropped.
     pub(crate) fn get(&self, make: impl Fn() -> T) -> &'static T {
@@ -203,6 +211,44 @@ impl FdGuard {
     }
 }
 
+/// A descriptor that shows whether the host has closed all descriptors. It is a pipe, because the
+/// event loop's own descriptors have no inode that tells them from the host's.
+pub(crate) struct Canary {
+    pipe: Option<io::PipeReader>,
+    #[cfg_attr(not(unix), allow(dead_code))]
+    guard: FdGuard,
+}
+
+impl Canary {
+    /// Opens the descriptor.
+    pub(crate) fn new() -> io::Result<Canary> {
+        let (pipe, _) = io::pipe()?;
+        Ok(Canary { guard: FdGuard::new(&pipe), pipe: Some(pipe) })
+    }
+
+    /// Whether the descriptor is closed, or its number names another file.
+    #[cfg(unix)]
+    pub(crate) fn is_gone(&self) -> bool {
+        self.guard.0.is_some_and(|slot| {
+            inode(slot.fd.load(Ordering::SeqCst)) != Some(slot.inode.load(Ordering::SeqCst))
+        })
+    }
+
+    /// This system has no call that closes all descriptors.
+    #[cfg(not(unix))]
+    pub(crate) fn is_gone(&self) -> bool {
+        false
+    }
+}
+
+impl Drop for Canary {
+    fn drop(&mut self) {
+        if self.is_gone() {
+            std::mem::forget(self.pipe.take());
+        }
+    }
+}
+
 /// Number of tries of [`guarded`], and the pause between them: about a second.
 const GUARDED_TRIES: usize = 1000;
 const GUARDED_PAUSE: Duration = Duration::from_millis(1);
@@ -289,6 +335,8 @@ extern "C" fn in_child() {
     let mut chunk: Option<&'static Chunk> = Some(&FIRST);
     while let Some(c) = chunk {
         for slot in &c.slots {
+            // A free slot that also counted as released would be given out twice.
+            slot.is_released.store(false, Ordering::SeqCst);
             let fd = slot.fd.swap(FREE, Ordering::Acquire);
             if fd >= 0 && inode(fd) == Some(slot.inode.load(Ordering::Relaxed)) {
                 // SAFETY: the descriptor belongs to the library, and no object of the parent is

@@ -5,17 +5,21 @@
 //! nodes share, and their table of contacts. [`interfaces`] lists the host's addresses, [`memory`]
 //! finds out how much there is, and [`chosen`] has the settings that a node chooses itself.
 //! [`fork`], [`signals`] and [`panics`] keep forks, signals and panics from harming the host.
+//! [`exit`] and [`keeper`] act when the host exits, or closes the library's descriptors.
 //! [`waker`] and [`floats`] keep the host's panics and floating-point mode from harming the
 //! library. Called by the other rooms of `runtime` and by the C ABI. Knows no node and no rule of
 //! the protocol.
 
 pub(crate) mod chosen;
 pub(crate) mod clock;
+#[allow(unsafe_code)] // link sections
+pub(crate) mod exit;
 #[allow(unsafe_code)] // fesetenv
 pub(crate) mod floats;
 #[allow(unsafe_code)] // pthread_atfork
 pub(crate) mod fork;
 pub(crate) mod interfaces;
+pub(crate) mod keeper;
 pub(crate) mod memory;
 #[allow(unsafe_code)] // gethostname
 pub(crate) mod name;

@@ -1,15 +1,17 @@
 //! The tokio runtime that all nodes of this process share. The first node to open starts it, the
 //! last to end stops it.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
 use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
+use crate::runtime::host::keeper::Keeper;
 use crate::runtime::host::panics::caught;
-use crate::runtime::host::{fork, signals};
+use crate::runtime::host::{exit, fork, signals};
 use crate::store::members::contacts::Contacts;
 
 /// Maximum time to wait for the runtime's threads at its end. Workers end at once; only a look-up
@@ -19,22 +21,22 @@ const END_WAIT: Duration = Duration::from_secs(1);
 /// Maximum number of parallel look-ups of names, over all nodes of the process.
 const BLOCKING_MAX: usize = 8;
 
-#[derive(Default)]
-struct Pool {
-    users: usize,
-    runtime: Option<Runtime>,
+/// The runtime and its keeper. Dropping this ends both without waiting. Dropping a bare runtime
+/// waits, or panics where waiting is forbidden.
+struct EventLoop {
+    /// `None` once it has ended.
+    running: Option<(Runtime, JoinHandle<()>)>,
+    handle: Handle,
+    keeper: Arc<Keeper>,
     contacts: Arc<Contacts>,
 }
+
+type Pool = Weak<EventLoop>;
 
 static POOL: fork::PerProcess<Mutex<Pool>> = fork::PerProcess::new();
 
 /// A share in the runtime. Dropping the last one ends the runtime without waiting for its threads.
-pub(crate) struct PoolRef {
-    state: &'static Mutex<Pool>,
-    handle: Handle,
-    contacts: Arc<Contacts>,
-    released: bool,
-}
+pub(crate) struct PoolRef(Arc<EventLoop>);
 
 /// Takes a share in the runtime; starts it with `worker_threads` workers if there is none.
 pub(crate) fn acquire(worker_threads: usize) -> Result<PoolRef> {
@@ -42,39 +44,49 @@ pub(crate) fn acquire(worker_threads: usize) -> Result<PoolRef> {
 }
 
 fn share(pool: &'static Mutex<Pool>, worker_threads: usize) -> Result<PoolRef> {
-    let mut state = pool.lock();
-    let handle = match &state.runtime {
-        Some(runtime) => runtime.handle().clone(),
-        None => {
-            let runtime = make(worker_threads)?;
-            let handle = runtime.handle().clone();
-            state.runtime = Some(runtime);
-            handle
-        }
-    };
-    state.users += 1;
-    let contacts = state.contacts.clone();
-    Ok(PoolRef { state: pool, handle, contacts, released: false })
+    let mut current = pool.lock();
+    if let Some(event_loop) = current.upgrade().filter(|it| !it.keeper.detect_loss()) {
+        return Ok(PoolRef(event_loop));
+    }
+    exit::link();
+    let (keeper, thread) = Keeper::start().map_err(not_started)?;
+    let runtime = make(worker_threads, keeper.clone()).inspect_err(|_| keeper.stop())?;
+    let event_loop = Arc::new(EventLoop {
+        handle: runtime.handle().clone(),
+        running: Some((runtime, thread)),
+        keeper,
+        contacts: Arc::default(),
+    });
+    *current = Arc::downgrade(&event_loop);
+    Ok(PoolRef(event_loop))
 }
 
-fn make(worker_threads: usize) -> Result<Runtime> {
+fn not_started(why: std::io::Error) -> Error {
+    Error::new(Status::NoResources, format!("the library's event loop cannot be started: {why}"))
+}
+
+fn make(worker_threads: usize, keeper: Arc<Keeper>) -> Result<Runtime> {
+    // The numbers of lost descriptors may name other files, so the workers stop for good.
+    let halt_if_lost = move || {
+        while keeper.is_lost() {
+            std::thread::park();
+        }
+    };
     let build = || {
         Builder::new_multi_thread()
             .worker_threads(worker_threads.max(1))
             .max_blocking_threads(BLOCKING_MAX)
             .thread_keep_alive(Duration::from_secs(1))
             .thread_name("gossip-worker")
+            .on_thread_park(halt_if_lost.clone())
+            .on_thread_unpark(halt_if_lost)
             .enable_io()
             .enable_time()
             .build()
     };
     // tokio panics if the system refuses a thread.
     match signals::with_quiet_mask(|| caught(build)) {
-        Ok(Ok(runtime)) => Ok(runtime),
-        Ok(Err(e)) => Err(Error::new(
-            Status::NoResources,
-            format!("the library's event loop cannot be started: {e}"),
-        )),
+        Ok(built) => built.map_err(not_started),
         Err(_) => Err(Error::new(
             Status::NoResources,
             "the operating system refuses the library's threads",
@@ -85,18 +97,23 @@ fn make(worker_threads: usize) -> Result<Runtime> {
 impl PoolRef {
     /// The runtime.
     pub(crate) fn handle(&self) -> &Handle {
-        &self.handle
+        &self.0.handle
+    }
+
+    /// The keeper of the runtime.
+    pub(crate) fn keeper(&self) -> Arc<Keeper> {
+        self.0.keeper.clone()
     }
 
     /// The contacts of members, shared by all nodes of this process.
     pub(crate) fn contacts(&self) -> Arc<Contacts> {
-        self.contacts.clone()
+        self.0.contacts.clone()
     }
 
     /// Releases the share. If it is the last one, waits for the runtime's threads, at most
     /// [`END_WAIT`].
-    pub(crate) fn release_and_wait(mut self) {
-        let Some(mut runtime) = self.release().map(|r| Ending(Some(r))) else { return };
+    pub(crate) fn release_and_wait(self) {
+        let Some(mut runtime) = Arc::into_inner(self.0) else { return };
         if Handle::try_current().is_ok() {
             // tokio panics if a thread of one runtime, the host's, waits for the end of another; a
             // new thread may wait.
@@ -108,42 +125,33 @@ impl PoolRef {
             runtime.wait();
         }
     }
-
-    fn release(&mut self) -> Option<Runtime> {
-        if std::mem::replace(&mut self.released, true) {
-            return None;
-        }
-        let mut state = self.state.lock();
-        state.users = state.users.saturating_sub(1);
-        if state.users > 0 {
-            return None;
-        }
-        state.contacts = Arc::default();
-        state.runtime.take()
-    }
 }
 
-impl Drop for PoolRef {
-    fn drop(&mut self) {
-        drop(self.release().map(|r| Ending(Some(r))));
+impl EventLoop {
+    /// Stops the keeper, and returns the threads to end. A runtime that has lost its descriptors is
+    /// leaked, because it would close their numbers.
+    fn stop(&mut self) -> Option<(Runtime, JoinHandle<()>)> {
+        let (runtime, keeper) = self.running.take()?;
+        if self.keeper.detect_loss() {
+            std::mem::forget(runtime);
+            return None;
+        }
+        self.keeper.stop();
+        Some((runtime, keeper))
     }
-}
 
-/// Ends a runtime without waiting when dropped. Dropping a bare runtime waits, or panics where
-/// waiting is forbidden.
-struct Ending(Option<Runtime>);
-
-impl Ending {
     fn wait(&mut self) {
-        if let Some(runtime) = self.0.take() {
+        if let Some((runtime, keeper)) = self.stop() {
             runtime.shutdown_timeout(END_WAIT);
+            // Joining panics if the host has ended the thread by other means.
+            let _ = caught(|| keeper.join());
         }
     }
 }
 
-impl Drop for Ending {
+impl Drop for EventLoop {
     fn drop(&mut self) {
-        if let Some(runtime) = self.0.take() {
+        if let Some((runtime, _)) = self.stop() {
             runtime.shutdown_background();
         }
     }

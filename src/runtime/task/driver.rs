@@ -50,6 +50,10 @@ pub(crate) async fn run(driver: Driver) {
     if let Err(panic) = polled(Box::pin(drive(driver))).await {
         shared.fail(&format!("the node's task has died: {panic}"));
     }
+    if shared.keeper.detect_loss() {
+        // The keeper ends the node. This task would close numbers that may name other files.
+        return std::future::pending().await;
+    }
     tasks.end().await;
     // An engine that panicked may panic again while it is dropped.
     let core = shared.core.lock().take();
@@ -77,7 +81,11 @@ async fn drive(mut driver: Driver) {
         shared.signals.wake_async_callers();
         let round = RECEIVED.with_borrow_mut(|buffer| driver.round(buffer, first.take()));
         if shared.is_closing() {
-            return;
+            return shared.depart();
+        }
+        if shared.store.is_frozen() {
+            shared.signals.task_woken().await;
+            continue;
         }
         if driver.tasks.reap() {
             panic!("a task of its streams or look-ups has panicked");
@@ -125,7 +133,7 @@ impl Driver {
         shared.core.let_others_in();
         let mut guard = shared.core.lock();
         let now = clock::now();
-        let Some(core) = guard.as_mut() else {
+        let Some(core) = guard.as_mut().filter(|_| !store.is_frozen()) else {
             return Round { now, more: false, next: Time::NEVER };
         };
         core.note_sleep(now);

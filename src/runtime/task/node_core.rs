@@ -11,11 +11,12 @@ use std::time::Duration;
 use crate::config::settings::Settings;
 use crate::engine::Engine;
 use crate::engine::drain::drain;
-use crate::error::{Result, Status, node_closed};
+use crate::error::{Error, Result, Status, node_closed};
 use crate::lock::Mutex;
 use crate::model::NodeState;
 use crate::model::event::Level;
 use crate::runtime::host::chosen::in_force;
+use crate::runtime::host::keeper::{Keeper, Tenant};
 use crate::runtime::host::pool::PoolRef;
 use crate::runtime::host::{clock, fork};
 use crate::runtime::net::advertise::{AddressPolicy, Decision};
@@ -37,6 +38,8 @@ pub(crate) const DRAIN: usize = 256;
 /// Minimum sleep of the host that counts. Shorter ones are noise, because the two clocks are not
 /// read at the same moment.
 const SLEEP: Duration = Duration::from_millis(500);
+
+const LOST: &str = "the program has closed the library's file descriptors";
 
 const OPEN: u8 = 0;
 const CLOSING: u8 = 1;
@@ -171,7 +174,10 @@ pub(crate) struct Shared {
     pub core: Mutex<Option<Core>>,
     /// The address to which the sockets are bound.
     pub local: SocketAddr,
+    pub keeper: Arc<Keeper>,
     phase: AtomicU8,
+    /// The last handle was dropped while the node was open.
+    is_dropped: AtomicBool,
     /// The log has the line about closing.
     is_close_logged: AtomicBool,
     /// Set when the task has died.
@@ -187,6 +193,8 @@ impl Shared {
     /// An open node, whose task is still to be started.
     pub(crate) fn new(parts: Parts) -> Arc<Shared> {
         let Parts { member, settings, store, signals, stats, core, local, pool } = parts;
+        let keeper = pool.keeper();
+        keeper.allow_at_exit(settings.leave_timeout);
         Arc::new(Shared {
             member,
             epoch: fork::epoch(),
@@ -197,7 +205,9 @@ impl Shared {
             stats,
             core: Mutex::new(Some(core)),
             local,
+            keeper,
             phase: AtomicU8::new(OPEN),
+            is_dropped: AtomicBool::new(false),
             is_close_logged: AtomicBool::new(false),
             failed: AtomicBool::new(false),
             task_ended: AtomicBool::new(false),
@@ -252,6 +262,9 @@ impl Shared {
     /// this returns, even if the process ends right after.
     pub(crate) fn with_engine<R>(&self, call: impl FnOnce(&mut Engine, Time) -> R) -> Result<R> {
         self.check()?;
+        if self.keeper.detect_loss() {
+            return Err(Error::new(Status::Failed, LOST));
+        }
         let mut guard = self.core.lock();
         let Some(core) = guard.as_mut() else { return Err(node_closed()) };
         let now = clock::now();
@@ -277,6 +290,7 @@ impl Shared {
         self.with_engine(|engine, now| {
             engine.check_sealing(&in_force).map(|()| engine.reconfigure(now, in_force))
         })??;
+        self.keeper.allow_at_exit(changed.leave_timeout);
         *settings = changed;
         Ok(())
     }
@@ -303,13 +317,40 @@ impl Shared {
         let first =
             self.phase.compare_exchange(OPEN, CLOSING, Ordering::SeqCst, Ordering::SeqCst).is_ok();
         if first {
-            self.signals.wake_task();
+            if !self.keeper.detect_loss() {
+                self.signals.wake_task();
+            }
             self.signals.wake_all();
         }
         if self.task_ended.load(Ordering::SeqCst) {
             self.end_events();
         }
         first
+    }
+
+    /// Starts to close a node whose last handle was dropped. The task announces the departure,
+    /// because this thread may hold the engine's lock: a waker of the host may own the handle.
+    pub(crate) fn abandon(self: &Arc<Self>) {
+        self.is_dropped.store(!self.is_closing(), Ordering::SeqCst);
+        self.begin_close();
+    }
+
+    /// Announces the departure once, unless the host has closed the node. The engine stops then.
+    ///
+    /// The host notices nothing. At exit, an error in one of its threads would change the exit
+    /// status, and a callback would find static objects destroyed.
+    pub(crate) fn depart(&self) {
+        let mut guard = self.core.lock();
+        let Some(core) = guard.as_mut() else { return };
+        let is_closed = self.is_closing() && !self.is_dropped.load(Ordering::SeqCst);
+        if is_closed || self.failed.load(Ordering::SeqCst) || self.store.is_frozen() {
+            return;
+        }
+        self.store.freeze();
+        let now = clock::now();
+        core.note_sleep(now);
+        core.engine.leave(now);
+        core.drain(&self.store, now, usize::MAX);
     }
 
     /// Calls `call` once nothing of the node runs any more, perhaps at once. For one caller.
@@ -370,5 +411,22 @@ impl Shared {
             pool.release_and_wait();
         }
         self.dispatcher.join();
+    }
+}
+
+impl Tenant for Shared {
+    fn on_exit(&self) {
+        self.depart();
+    }
+
+    fn on_lost(self: Arc<Self>) {
+        if self.task_ended.load(Ordering::SeqCst) {
+            return;
+        }
+        self.fail(LOST);
+        let core = self.core.lock().take();
+        // Dropping the sockets would close their numbers, which may name files of the host by now.
+        std::mem::forget(core.map(|core| core.net));
+        self.task_ended();
     }
 }

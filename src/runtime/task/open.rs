@@ -104,6 +104,7 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
         tasks.spawn(keys_file::follow(shared.clone(), keys_file));
     }
     runtime.spawn(driver::run(Driver { shared: shared.clone(), udp, tasks, inbox: incoming }));
+    shared.keeper.add(shared.clone());
     Ok(shared)
 }
 

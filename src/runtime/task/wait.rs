@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
 use crate::lock::{Condvar, Mutex};
+use crate::runtime::host::panics::caught;
 use crate::runtime::host::signals;
 use crate::runtime::host::waker::guarded;
 use crate::store::Waker;
@@ -43,7 +44,8 @@ impl Drop for Caller<'_> {
 impl Signals {
     /// Wakes the task, because an API call has driven the engine or the node is closing.
     pub(crate) fn wake_task(&self) {
-        self.task.notify_one();
+        // tokio panics if the host has closed its descriptors. The keeper ends the node then.
+        let _ = caught(|| self.task.notify_one());
     }
 
     /// Completes after [`Signals::wake_task`].
@@ -129,7 +131,7 @@ impl Signals {
 impl Waker for Signals {
     fn wake_engine(&self) {
         if !self.dirty.swap(true, Ordering::AcqRel) {
-            signals::uncancelled(|| self.task.notify_one());
+            signals::uncancelled(|| self.wake_task());
         }
     }
 
@@ -140,7 +142,7 @@ impl Waker for Signals {
         if self.async_callers.load(Ordering::Relaxed) > 0
             && !self.wakes_async.swap(true, Ordering::AcqRel)
         {
-            signals::uncancelled(|| self.task.notify_one());
+            signals::uncancelled(|| self.wake_task());
         }
     }
 }

@@ -354,7 +354,9 @@ impl Store {
 
     /// Refuses writes with `status` from now on; `None` allows them again.
     pub fn refuse_writes(&self, status: Option<Status>) {
-        self.writer.lock().refused = status;
+        if !self.is_frozen() {
+            self.writer.lock().refused = status;
+        }
     }
 
     /// Adopts `life`, this node's life with a higher generation, for new entries. Drained entries

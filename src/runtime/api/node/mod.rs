@@ -40,9 +40,12 @@ pub(in crate::runtime) fn next_subscription() -> u64 {
 /// thread and have a twin whose name ends in `_async`, which works with every async runtime, and
 /// often another that ends in `_nowait`.
 ///
-/// [`Node::close`] ends the node. Dropping the last handle ends it as well, without waiting. The
-/// other members see either as a crash unless [`Node::leave`] came first. A callback that holds a
-/// handle keeps the node open until its subscription ends.
+/// [`Node::close`] ends the node. The other members see a crash unless [`Node::leave`] came first.
+/// Dropping the last handle announces the departure and ends the node, without waiting. A callback
+/// that holds a handle keeps the node open until its subscription ends.
+///
+/// On Linux and macOS, a node that is open at exit announces its departure too. Only
+/// [`Node::leave`] waits for acknowledgements and repeats a lost notice.
 ///
 /// After `fork`, every call in the child fails with `Forked`. The child may open nodes of its own.
 ///
