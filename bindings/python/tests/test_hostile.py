@@ -140,6 +140,40 @@ def test_exceptions_of_signal_handlers_lose_no_change(read: str) -> None:
     )
 
 
+def test_exception_at_any_instruction_loses_no_change() -> None:
+    """Before Python 3.11, a signal handler may run between any two instructions."""
+    run(
+        """
+        node = Node(cluster="instructions", bind="127.0.0.1:0")
+        feed = node.changes(prefix="key:")
+        def trace(frame, event, argument):
+            global left
+            frame.f_trace_opcodes = True
+            left -= event == "opcode"
+            if left == 0:
+                raise KeyboardInterrupt
+            return trace
+        # Python 3.12 traces instructions only if a frame has requested that before.
+        sys._getframe().f_trace_opcodes = True
+        at = left = 0
+        while left == 0:
+            left = at = at + 1
+            seen = []
+            node.set("key:1", at)
+            node.set("key:2", -at)
+            try:
+                sys.settrace(trace)
+                feed.take_into(seen, 0)
+            except KeyboardInterrupt:
+                pass
+            sys.settrace(None)
+            feed.take_into(seen, 0)
+            assert [change.value for change in seen] == [at, -at], at
+        assert at > 200, at
+        """
+    )
+
+
 def test_exception_while_a_node_opens_leaves_no_node() -> None:
     run(
         INTERRUPT

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from ctypes import c_uint64
+from itertools import repeat
 from types import TracebackType
 from typing import TYPE_CHECKING, AsyncIterator, Deque, Iterator, List, Optional, Tuple, Type
 
@@ -122,20 +123,39 @@ class Changes(_Feed):
         more will come (:attr:`ended`). If that is because the node has failed, it raises
         :class:`FailedError`.
         """
+        count = self._wait(timeout)
+        changes = list(self._buffer)[:count]
+        self._buffer = deque()
+        return changes
+
+    def take_into(self, changes: List[Change], timeout: Optional[Seconds] = None) -> None:
+        """Like :meth:`take`, but appends the changes to a list.
+
+        For programs that go on after Ctrl-C. Before Python 3.11, its exception can drop the result
+        of any function before the caller has stored it. Here each change is in the list or still in
+        this iterator, wherever the exception comes.
+        """
+        count = self._wait(timeout)
+        try:
+            # One step, because no Python code runs in it.
+            changes.extend(map(deque.popleft, repeat(self._buffer, count)))
+        except IndexError:
+            # Another thread has closed the iterator.
+            pass
+
+    def _wait(self, timeout: Optional[Seconds]) -> int:
+        """Waits for changes. Returns their number in the buffer, without the subscription's end."""
         end = deadline(timeout)
         while not self._buffer and not self._ended:
             slice_ms = wait_slice(end)
             if not self._fill(slice_ms) and slice_ms == 0:
                 break
-        empty: Deque[Change] = deque()
         changes = list(self._buffer)
         if changes and changes[-1].kind is _CLOSED:
-            self._end(changes[-1])
-            del changes[-1]
-        self._buffer = empty
+            self._end(changes.pop())
         if not changes:
             self._check_failure()
-        return changes
+        return len(changes)
 
     def close(self) -> None:
         """Ends the subscription, and an iteration in another thread. Drops unread changes."""

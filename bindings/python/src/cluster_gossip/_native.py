@@ -2,20 +2,20 @@
 
 A signal handler may raise an exception, as that of Ctrl-C does. Python runs it after a call or at a
 loop, so also right after a native call, before its result is used. Therefore a result that must be
-freed is written to a place that outlives the exception. Lines without a call are not interrupted,
-at least from Python 3.11 on. Earlier versions may run the handler between any two lines, and even
-between an iterator and its loop.
+freed is written to a place that outlives the exception. Before Python 3.11 the handler may run
+between any two instructions, but never inside a function that is written in C.
 """
 
 from __future__ import annotations
 
 import ctypes
+import functools
 import operator
 import os
 import weakref
 from ctypes import byref, c_int32, c_size_t, c_uint64, c_void_p
 from typing import Any as AnyType
-from typing import Callable, Deque, List, Mapping, NoReturn, Optional, Union
+from typing import Callable, Deque, Dict, Iterator, List, Mapping, NoReturn, Optional, Union
 
 from . import _constants, _loader, _records, errors
 from ._constants import Kind
@@ -110,11 +110,24 @@ class Unique:
         raise TypeError(f"a {type(self).__name__} cannot be copied or pickled")
 
 
-def _free_queue(library: ctypes.CDLL, queue: c_uint64, batches: List[Optional[c_void_p]]) -> None:
+class _Batch:
+    """The place for a native batch of events, which is freed with the last reference."""
+
+    # No Python code runs for this: Python drops an exception, such as Ctrl-C, that comes there.
+    __del__ = property(operator.attrgetter("_free"))
+    # Does nothing, for a constructor that is interrupted.
+    _free: Callable[[], object] = tuple
+
+    def __init__(self, library: ctypes.CDLL) -> None:
+        self.pointer = c_void_p()
+        # Only the first counts, because two threads may decode the batch.
+        self.unread: List[Iterator[_records.Change]] = []
+        self._free = functools.partial(library.gossip_events_free, self.pointer)
+
+
+def _free_queue(library: ctypes.CDLL, queue: c_uint64, batches: Dict[_Batch, None]) -> None:
     library.gossip_queue_free(queue)
-    batch = batches[0]
-    batches[0] = None
-    library.gossip_events_free(batch)
+    batches.clear()
 
 
 class Queue(Unique):
@@ -123,8 +136,8 @@ class Queue(Unique):
     def __init__(self) -> None:
         self.library = _loader.load()
         out = c_uint64()
-        # The batch that an interrupted call has taken, if there is one.
-        self._batches: List[Optional[c_void_p]] = [None]
+        # The batches of running and interrupted calls, oldest first.
+        self._batches: Dict[_Batch, None] = {}
         self._resources = (self.library, out, self._batches)
         self._finalizer = weakref.finalize(self, _free_queue, *self._resources)
         check(self.library.gossip_queue_new(0, byref(out)))
@@ -209,36 +222,33 @@ class Queue(Unique):
         Returns False if none came in time, or if :meth:`wake` ended the wait. If an exception comes
         meanwhile, the changes are in the buffer already, or the next call moves them.
         """
-        library = self.library
-        # Each call has a batch of its own, because two threads may call.
-        batch = None
-        try:
-            batch = self._batches[0]
-            self._batches[0] = None
-            if batch is None:
-                batch = c_void_p()
-            if not batch.value:
-                status = library.gossip_queue_take(self.id, most, timeout_ms, byref(batch))
-                if status:
-                    if status in (_constants.ERR_TIMEOUT, _constants.ERR_INTERRUPTED):
-                        return False
-                    raise errors.make(status)
-            changes = _records.changes(copy_bytes(library.gossip_events_packed, batch))
-        except BaseException:
-            if batch is not None and batch.value:
-                self._batches[0] = batch
-            raise
-        try:
-            buffer.extend(changes)
-        finally:
-            library.gossip_events_free(batch)
+        library, batches = self.library, self._batches
+        for batch in list(batches):
+            if batch.pointer:
+                break
+        else:
+            # Each call has a batch of its own, because two threads may call.
+            batch = _Batch(library)
+            try:
+                batches[batch] = None
+                status = library.gossip_queue_take(self.id, most, timeout_ms, byref(batch.pointer))
+            finally:
+                if not batch.pointer:
+                    batches.pop(batch, None)
+            if status in (_constants.ERR_TIMEOUT, _constants.ERR_INTERRUPTED):
+                return False
+            check(status)
+        # Each step can be repeated, so an exception may come anywhere.
+        if not batch.unread:
+            packed = copy_bytes(library.gossip_events_packed, batch.pointer)
+            batch.unread.append(iter(_records.changes(packed)))
+        buffer.extend(batch.unread[0])
+        batches.pop(batch, None)
         return True
 
     def drop_batch(self) -> None:
         """Drops the batch of a :meth:`take` that has failed, so that the next one goes on."""
-        batch = self._batches[0]
-        self._batches[0] = None
-        self.library.gossip_events_free(batch)
+        self._batches.clear()
 
     def fd(self) -> int:
         """Returns the queue's file descriptor. Only wait on it; never read or close it."""

@@ -47,7 +47,7 @@ def wait_slice(end: Optional[float]) -> int:
         return SLICE_MS
     # Rounded up, because a timeout of 0 before the deadline would cause a busy loop.
     left = end - time.monotonic()
-    return min(SLICE_MS, math.ceil(left * 1000)) if left > 0 else 0
+    return math.ceil(min(SLICE_MS, left * 1000)) if left > 0 else 0
 
 
 def ttl_in_ms(ttl: Seconds, what: str = "a time to live") -> int:
