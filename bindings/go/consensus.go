@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"runtime"
+	"runtime/debug"
 	"time"
 )
 
@@ -27,7 +29,8 @@ type Agreement struct {
 	// ErrLimit in clusters with more members than the setting topology_members.
 	Topology bool
 	// Part computes the part of an entry that must agree, instead of Field; nil prevents agreement.
-	// It is called once for each new entry, in a goroutine of the Consensus.
+	// It is called once for each new entry, in a goroutine of the Consensus. A panic is printed to
+	// standard error and counts as nil.
 	Part func(Entry) []byte
 	// Also has further keys that must agree with this one, as {"cluster:topology", "1"}.
 	Also []KeyPart
@@ -99,6 +102,23 @@ func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 		go compute(c.asked, id, on.Part)
 	}
 	return c, nil
+}
+
+// partOf calls part in a goroutine of its own, so that a panic or Goexit costs only this entry.
+func partOf(entry Entry, part func(Entry) []byte) (answer []byte) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer func() {
+			if cause := recover(); cause != nil {
+				fmt.Fprintf(os.Stderr, "clustergossip: Part has panicked: %v\n%s", cause,
+					debug.Stack())
+			}
+		}()
+		answer = part(entry)
+	}()
+	<-done
+	return answer
 }
 
 // compute answers the requests for parts until the subscription ends. It must not refer to the

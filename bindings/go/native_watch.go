@@ -138,7 +138,7 @@ func (w watchID) answer(part func(Entry) []byte) error {
 	defer C.gossip_entries_free(asked)
 	found, err := readEntries(packed(list), texts{})
 	for i, entry := range found {
-		answer := part(entry)
+		answer := partOf(entry, part)
 		// NULL only for nil, which stands for no part.
 		data := unsafe.Pointer(unsafe.SliceData(answer))
 		C.gossip_watch_answer(w.c(), asked, C.size_t(i), data, C.size_t(len(answer)))
