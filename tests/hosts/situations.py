@@ -4,6 +4,7 @@ test_situations.py plays it. README.md says how a program joins.
 """
 
 import dataclasses
+import os
 import re
 import subprocess
 import sys
@@ -11,8 +12,8 @@ import sys
 from driver import BUILD, DOTNET, INCLUDE, LINK, RELEASE, ROOT
 
 LEFT, DEAD = "left", "dead"
-# The departure that the binding of the language gives to a node that is open at exit.
-AT_EXIT = "at exit"
+# The library cannot send the notice if the exiting thread holds one of its locks.
+EITHER = "left or dead"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,30 +27,46 @@ class Situation:
     name: str
     text: str
     status: int = 3
-    departure: str = AT_EXIT
+    departure: str = LEFT
     signal: str = ""
 
 
 SITUATIONS = [
+    # Exit
     Situation("return", "returns from main, with its node open and threads in all calls"),
     Situation("exit", "calls exit in the main thread"),
     Situation("exit-in-thread", "calls exit in a thread, while the main thread waits in a call"),
     Situation("exit-in-callback", "calls exit in a callback of the node"),
-    Situation(
-        "exit-handlers",
-        "closes its node in exit handlers registered before and after the opening",
-        departure=LEFT,
-    ),
-    Situation("open-at-exit", "opens, uses and closes a node in an exit handler", departure=LEFT),
-    Situation("quick-exit", "ends without exit handlers", departure=DEAD),
+    Situation("exit-handlers", "closes its node in handlers from before and after the opening"),
+    Situation("exit-in-callback-closes", "calls exit in a callback; a handler closes the node"),
+    Situation("exit-joins-reader", "closes its node in an exit handler, and waits for a reader"),
+    Situation("exit-unnoticed", "exits while threads and an early handler tolerate no error"),
+    Situation("exit-on-signal", "turns SIGTERM into an exit, amid calls", signal="SIGTERM"),
+    Situation("open-at-exit", "opens, uses and closes a node in an exit handler"),
+    Situation("scope-ends", "returns from main, whose variable owns the node"),
+    Situation("quick-exit", "calls quick_exit"),
+    Situation("immediate-exit", "calls _exit, which runs no handler", departure=DEAD),
     Situation("uncaught", "raises an exception that nobody catches"),
     Situation("sigterm", "gets SIGTERM", -15, DEAD, signal="SIGTERM"),
     Situation("sigint", "gets SIGINT, as from Ctrl-C", -2, DEAD, signal="SIGINT"),
-    Situation("close-everywhere", "leaves and closes in threads and a callback at once", 0, LEFT),
-    Situation("fork", "forks; the children use the node and exit", 0, LEFT),
-    Situation("no-descriptors", "runs out of file descriptors for a while", 0, LEFT),
-    Situation("no-threads", "runs out of threads for a while", 0, LEFT),
-    Situation("no-memory", "runs out of memory for values for a while", 0, LEFT),
+    # Interruption: by signal handlers that raise, or by cancelling threads, futures or contexts
+    Situation("interrupted-read", "is interrupted as changes arrive, and gets each once", 0),
+    Situation("interrupted-open", "is interrupted while it opens nodes; none stays open", 0),
+    Situation("interrupted-close", "is interrupted while it ends nodes, and closes them again", 0),
+    Situation("close-everywhere", "leaves and closes in threads and a callback at once", 0),
+    Situation("subscribe-at-close", "closes nodes while it subscribes to their initial state", 0),
+    # Failure
+    Situation("failing-callback", "has a callback and a logger that fail; later calls come", 0),
+    Situation("no-descriptors", "runs out of file descriptors for a while", 0),
+    Situation("no-threads", "runs out of threads for a while", 0),
+    Situation("no-memory", "runs out of memory for values for a while; later callbacks come", 0),
+    Situation("closed-descriptors", "closes all descriptors; its node fails and closes", 0, DEAD),
+    # Waits, events, fork, context
+    Situation("hopeless-waits", "waits at nodes that leave, are banned or lose their id", 0),
+    Situation("odd-timeouts", "waits with negative, huge and undefined timeouts", 0),
+    Situation("slow-reader", "counts joins and leaves only after the members have left", 0),
+    Situation("fork", "forks; the children have no socket, use the node and exit", 0),
+    Situation("context", "has a callback that must not share the context of others", 0),
 ]
 
 
@@ -57,14 +74,13 @@ SITUATIONS = [
 class Language:
     """A program for all situations.
 
-    `build` builds it, and `command` runs it. `at_exit` is the departure of a node that is open at
-    exit. `differs` has a status and a departure for situations that end otherwise than the table
-    says. `impossible` has a reason for each situation that cannot occur in the language.
+    `build` builds it, and `command` runs it. `differs` has a status and a departure for situations
+    that end otherwise than the table says. `impossible` has a reason for each situation that cannot
+    occur in the language.
     """
 
     build: str
     command: str
-    at_exit: str = DEAD
     differs: dict = dataclasses.field(default_factory=dict)
     impossible: dict = dataclasses.field(default_factory=dict)
 
@@ -78,56 +94,78 @@ def runs_before_dotnet_10():
 # Since .NET 10, the runtime has no handler for SIGTERM.
 DOTNET_SIGTERM = {"sigterm": (143, LEFT)} if runs_before_dotnet_10() else {}
 
+WITH_HANDLERS = [
+    "exit-handlers",
+    "exit-in-callback-closes",
+    "exit-joins-reader",
+    "exit-unnoticed",
+    "open-at-exit",
+]
+FATAL = "the runtime does not survive it"
+CLOSES = "the binding closes open nodes in an exit handler of its own"
 GUESTS = "tests/hosts/guests"
 # A listed language must have its program: a failed build fails each of its cells.
 LANGUAGES = {
     "C": Language(
-        f"cc -std=c11 -D_GNU_SOURCE {INCLUDE} {GUESTS}/guest.c {LINK} -o {BUILD}/guest-c",
+        f"cc -std=c11 -D_GNU_SOURCE {INCLUDE} {GUESTS}/guest.c {LINK} -lm -o {BUILD}/guest-c",
         f"{BUILD}/guest-c",
-        differs={"uncaught": (-6, DEAD)},
+        differs={"uncaught": (-6, DEAD), "exit-on-signal": (3, EITHER)},
+        impossible={"scope-ends": "C has no destructors", "failing-callback": "nor exceptions"},
     ),
     "C++": Language(
         f"c++ -std=c++17 {INCLUDE} {GUESTS}/guest.cpp {LINK} -o {BUILD}/guest-cpp",
         f"{BUILD}/guest-cpp",
-        differs={"uncaught": (-6, DEAD)},
+        differs={"uncaught": (-6, DEAD), "exit-on-signal": (3, EITHER)},
     ),
     "Rust": Language(
         "cargo build --release --locked --quiet --example guest",
         f"{RELEASE}/examples/guest",
-        differs={"uncaught": (101, DEAD)},
+        differs={"uncaught": (101, LEFT)},
+        impossible={
+            "interrupted-open": "only futures can be cancelled, and opening is none",
+            "closed-descriptors": "Rust forbids closing descriptors of other code",
+        },
     ),
     "Go": Language(
         f"bindings/go/repo-go build -C {GUESTS}/go -race -o {BUILD}/guest-go .",
         f"{BUILD}/guest-go",
-        differs={"return": (0, DEAD), "uncaught": (2, DEAD)},
+        # Go runs no code at exit. The program defers Close, which os.Exit skips.
+        differs={
+            "uncaught": (2, LEFT),
+            **dict.fromkeys(["exit", "exit-in-thread", "exit-in-callback"], (3, DEAD)),
+            # Only with the race detector, Go calls the exit of C here.
+            "return": (0, EITHER),
+        },
         impossible={
-            "exit-handlers": "Go has none",
-            "open-at-exit": "Go has no exit handlers",
-            "quick-exit": "Go has only os.Exit",
-            "fork": "Go programs cannot fork",
-            "no-threads": "the runtime ends the program",
-            "no-memory": "the runtime ends the program",
+            **dict.fromkeys(WITH_HANDLERS, "Go has no exit handlers"),
+            **dict.fromkeys(["quick-exit", "immediate-exit"], "Go has only os.Exit"),
+            **dict.fromkeys(["fork", "no-threads", "no-memory", "closed-descriptors"], FATAL),
+            "interrupted-open": "only contexts can be cancelled, and opening has none",
+            "context": "goroutines have no implicit context",
         },
     ),
     "C#": Language(
         "bindings/csharp/build.sh guest",
         f"{DOTNET} {ROOT}/build/csharp/guest.exe",
-        at_exit=LEFT,
         differs={"uncaught": (-6, DEAD), **DOTNET_SIGTERM},
         impossible={
-            "fork": "the runtime does not survive it",
-            "no-memory": "the runtime ends the program",
+            **dict.fromkeys(["fork", "closed-descriptors"], FATAL),
+            "exit-unnoticed": CLOSES,
+            "quick-exit": ".NET has none",
         },
     ),
     "Python": Language(
         "true",
-        f"{sys.executable} {GUESTS}/guest.py",
-        at_exit=LEFT,
+        f"{os.environ.get('GUEST_PYTHON', sys.executable)} {GUESTS}/guest.py",
         # Ctrl-C is an exception, and ends Python like one that nobody catches.
         differs={"uncaught": (1, LEFT), "sigint": (-2, LEFT)},
         impossible={
-            "exit-in-thread": "sys.exit ends only the thread that calls it",
-            "exit-in-callback": "sys.exit ends only the thread that calls it",
+            **dict.fromkeys(
+                ["exit-in-thread", "exit-in-callback", "exit-in-callback-closes"],
+                "sys.exit ends only the thread that calls it",
+            ),
+            "exit-unnoticed": CLOSES,
+            "quick-exit": "Python has none",
         },
     ),
 }
@@ -150,5 +188,4 @@ def cells():
 def expected(language, situation):
     """Exit status and departure of a program."""
     program = LANGUAGES[language]
-    status, departure = program.differs.get(situation.name, (situation.status, situation.departure))
-    return status, program.at_exit if departure == AT_EXIT else departure
+    return program.differs.get(situation.name, (situation.status, situation.departure))

@@ -94,10 +94,10 @@ def play(witness, language, situation):
         timer.cancel()
     status, departure = expected(language, situation)
     assert process.returncode == status, errors
-    assert not errors or situation.name in ("uncaught", "sigint"), errors
+    assert not errors or situation.name in ("uncaught", "sigint", "failing-callback"), errors
     counts = witness.counts[member]
     until(f"{member} is {departure}", lambda: counts["left"] + counts["dead"] > 0)
-    assert counts == {"joined": 1, departure: 1}
+    assert counts in [{"joined": 1, kind: 1} for kind in departure.split(" or ")]
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ using ClusterGossip;
 /// <summary>
 /// The C# program of test_situations.py: guest SITUATION SETTINGS (../../README.md).
 /// </summary>
-internal static class Guest
+internal static partial class Guest
 {
     private const string Another = "cluster=another\nbind=127.0.0.1:0";
 
@@ -25,13 +25,27 @@ internal static class Guest
             { "exit-in-callback", ExitInCallback },
             { "exit-handlers", ExitHandlers },
             { "open-at-exit", OpenAtExit },
-            { "quick-exit", QuickExit },
+            { "immediate-exit", ImmediateExit },
             { "uncaught", () => { throw new InvalidOperationException("that nobody catches"); } },
             { "sigterm", Stay },
             { "sigint", Stay },
             { "close-everywhere", CloseEverywhere },
             { "no-descriptors", () => Without(Descriptors, 3) },
             { "no-threads", NoThreads },
+            { "exit-on-signal", Stay },
+            { "exit-in-callback-closes", ExitInCallbackCloses },
+            { "exit-joins-reader", ExitJoinsReader },
+            { "scope-ends", ScopeEnds },
+            { "interrupted-read", InterruptedRead },
+            { "interrupted-open", InterruptedOpen },
+            { "interrupted-close", InterruptedClose },
+            { "subscribe-at-close", SubscribeAtClose },
+            { "failing-callback", FailingCallback },
+            { "no-memory", NoMemory },
+            { "hopeless-waits", HopelessWaits },
+            { "odd-timeouts", OddTimeouts },
+            { "slow-reader", SlowReader },
+            { "context", Context },
         };
 
     private static Node node;
@@ -43,6 +57,8 @@ internal static class Guest
             // Registered before the binding registers its own.
             AppDomain.CurrentDomain.ProcessExit += (sender, nothing) => node.Dispose();
         }
+        using IDisposable handler = arguments[0] != "exit-on-signal" ? null
+            : PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Exit());
         node = Node.FromText(arguments[1]);
         node.WaitForMembers(2);
         if (arguments[0] != "no-threads")
@@ -132,6 +148,32 @@ internal static class Guest
         return 3;
     }
 
+    private static int ExitInCallbackCloses()
+    {
+        ExitHandlers();
+        return ExitInCallback();
+    }
+
+    private static int ExitJoinsReader()
+    {
+        Changes changes = node.Changes(new ChangeFilter { Kinds = ChangeKind.All });
+        Task reader = Task.Run(async () =>
+        {
+            await foreach (Change change in changes)
+            {
+            }
+        });
+        ExitHandlers();
+        AppDomain.CurrentDomain.ProcessExit += (sender, nothing) => reader.Wait();
+        return 3;
+    }
+
+    private static int ScopeEnds()
+    {
+        using Node owned = node;
+        return 3;
+    }
+
     private static int OpenAtExit()
     {
         AppDomain.CurrentDomain.ProcessExit += (sender, nothing) => OpenAnother();
@@ -148,7 +190,7 @@ internal static class Guest
         }
     }
 
-    private static int QuickExit()
+    private static int ImmediateExit()
     {
         _exit(3);
         return 0;

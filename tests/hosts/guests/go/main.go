@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"sync"
 	"syscall"
 
@@ -103,36 +104,62 @@ func closeEverywhere(node *cg.Node) {
 
 // noDescriptors expects a refusal in words while there are none, and success later.
 func noDescriptors(node *cg.Node) {
-	const other = "cluster=another\nbind=127.0.0.1:0"
 	var limit syscall.Rlimit
 	check(syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	none := limit
 	none.Cur = 3
 	check(syscall.Setrlimit(syscall.RLIMIT_NOFILE, &none))
-	_, err := cg.OpenText(other)
+	_, err := cg.OpenText(another)
 	_, setErr := node.Set("m", cg.Int(1))
 	check(syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
 	must(errors.Is(err, cg.ErrNoResources), fmt.Sprint("open without descriptors: ", err))
 	check(setErr)
-	check(openWith(other).Close())
+	check(openWith(another).Close())
 	check(node.Close())
 }
 
+var (
+	// The exit status after run has returned.
+	status  int
+	signals = make(chan os.Signal, 1)
+)
+
 var situations = map[string]func(*cg.Node){
-	"return":           func(*cg.Node) {},
-	"exit":             func(*cg.Node) { os.Exit(3) },
-	"exit-in-thread":   func(node *cg.Node) { go os.Exit(3); waits(node) },
-	"exit-in-callback": exitInCallback,
-	"uncaught":         func(*cg.Node) { panic("that nobody recovers") },
-	"sigterm":          func(*cg.Node) { select {} },
-	"sigint":           func(*cg.Node) { select {} },
-	"close-everywhere": closeEverywhere,
-	"no-descriptors":   noDescriptors,
+	"return":             func(*cg.Node) {},
+	"exit":               func(*cg.Node) { os.Exit(3) },
+	"exit-in-thread":     func(node *cg.Node) { go os.Exit(3); waits(node) },
+	"exit-in-callback":   exitInCallback,
+	"uncaught":           func(*cg.Node) { panic("that nobody recovers") },
+	"sigterm":            func(*cg.Node) { select {} },
+	"sigint":             func(*cg.Node) { select {} },
+	"close-everywhere":   closeEverywhere,
+	"no-descriptors":     noDescriptors,
+	"scope-ends":         func(*cg.Node) { status = 3 },
+	"exit-on-signal":     func(*cg.Node) { <-signals; status = 3 },
+	"interrupted-read":   interruptedRead,
+	"interrupted-close":  interruptedClose,
+	"subscribe-at-close": subscribeAtClose,
+	"failing-callback":   failingCallback,
+	"hopeless-waits":     hopelessWaits,
+	"odd-timeouts":       oddTimeouts,
+	"slow-reader":        slowReader,
 }
 
 func main() {
+	if run(); status != 0 {
+		os.Exit(status)
+	}
+}
+
+func run() {
 	must(len(os.Args) == 3 && situations[os.Args[1]] != nil, "usage: guest SITUATION SETTINGS")
 	node := openWith(os.Args[2])
+	if os.Args[1] != "return" {
+		defer node.Close()
+	}
+	if os.Args[1] == "exit-on-signal" {
+		signal.Notify(signals, syscall.SIGTERM)
+	}
 	check(node.WaitForMembers(forever, 2))
 	reads(node, func() {})
 	for _, use := range []func(*cg.Node){writes, subscribes, takes, waits} {
