@@ -140,8 +140,8 @@ const BEGIN: &str = "\
  *   GOSSIP_ERR_FORKED there; lists and bytes stay valid; the child may open its own nodes.
  * - Descriptors: exec closes those of the library. A program that closes all descriptors at its
  *   start must open its nodes after that. Otherwise they fail within a second
- *   (GOSSIP_ERR_FAILED); close them and open new ones. Until they have failed, the library may use
- *   the closed numbers, so open no file before. Free queues that have a descriptor first too.
+ *   (GOSSIP_ERR_FAILED); you can close them and open new ones. This is not safe for files that
+ *   get the closed numbers: threads at work and queues with a descriptor may write or close them.
  * - Signals: the library installs no handler. Its threads block all signals except those of faults
  *   (SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP), so that your threads receive the
  *   others. Callbacks run with this mask, and what they start inherits it. Runtimes that stop their
