@@ -4,7 +4,6 @@ using System.Linq;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Logging;
 using Proto.Cluster;
-using ActorMember = Proto.Cluster.Member;
 
 namespace ClusterGossip.ProtoActor.Provider
 {
@@ -22,7 +21,7 @@ namespace ClusterGossip.ProtoActor.Provider
         private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
 
         private readonly NodeSettings settings = new NodeSettings();
-        private Dictionary<string, ActorMember> members = new Dictionary<string, ActorMember>();
+        private Dictionary<string, Member> members = new Dictionary<string, Member>();
         private volatile bool stopped;
 
         /// <summary>Makes a provider that opens a node when the cluster starts.</summary>
@@ -155,7 +154,7 @@ namespace ClusterGossip.ProtoActor.Provider
             members = node.Topology().Members
                 .Select(present => members.GetValueOrDefault(present.Id)
                     ?? Announced(node.Get(present.Id, MemberKey)))
-                .OfType<ActorMember>().ToDictionary(member => member.Id);
+                .OfType<Member>().ToDictionary(member => member.Id);
             // A node that leaves is missing from its own topology.
             if (!stopped)
             {
@@ -163,7 +162,7 @@ namespace ClusterGossip.ProtoActor.Provider
             }
         }
 
-        private static Dictionary<string, object> Announcement(ActorMember self) =>
+        private static Dictionary<string, object> Announcement(Member self) =>
             new Dictionary<string, object>
             {
                 ["host"] = self.Host,
@@ -172,12 +171,12 @@ namespace ClusterGossip.ProtoActor.Provider
             };
 
         /// <summary>The member that an entry announces; null for nodes without actors.</summary>
-        private static ActorMember? Announced(Entry? entry) =>
+        private static Member? Announced(Entry? entry) =>
             entry?.Value is Dictionary<string, object?> fields
                 && fields.GetValueOrDefault("host") is string host
                 && fields.GetValueOrDefault("port") is long port
                 && fields.GetValueOrDefault("kinds") is List<object?> kinds
-            ? new ActorMember
+            ? new Member
             {
                 Id = entry.Member,
                 Host = host,

@@ -55,7 +55,7 @@ namespace Proto.Cluster
         /// <returns>False if no such member is present.</returns>
         public bool TryGetMember(string memberId, [MaybeNullWhen(false)] out Member value)
         {
-            ClusterGossip.Member? found = node.Topology().Member(memberId);
+            GossipMember? found = node.Topology().Member(memberId);
             value = found == null ? null! : Member.Of(found);
             return found != null;
         }
@@ -102,7 +102,7 @@ namespace Proto.Cluster
         public static ulong TopologyHash(IEnumerable<Member> members) =>
             ClusterGossip.Topology.HashOf(members.Select(member => member.Id));
 
-        internal static Member Of(ClusterGossip.Member member)
+        internal static Member Of(GossipMember member)
         {
             int colon = member.Address.LastIndexOf(':');
             Member result = new Member
@@ -138,7 +138,7 @@ namespace Proto.Cluster
                     topology.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture),
                 TopologyValidityToken = node.ValidityOf(topology),
             };
-            IEnumerable<Member> Each(IEnumerable<ClusterGossip.Member> members) =>
+            IEnumerable<Member> Each(IEnumerable<GossipMember> members) =>
                 members.Select(Member.Of);
 
             result.Members.Add(Each(topology.Members));

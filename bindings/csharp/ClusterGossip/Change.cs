@@ -17,7 +17,7 @@ namespace ClusterGossip
 
         internal Change(ChangeKind kind, string member, string key, StoredValue stored, ulong seq,
             ulong generation, TimeSpan age, MemberStatus memberStatus, ulong conflated, int code,
-            string text, Member? info, ulong tag, Topology? topology)
+            string text, GossipMember? info, ulong tag, Topology? topology)
         {
             Kind = kind;
             Member = member;
@@ -104,7 +104,7 @@ namespace ClusterGossip
         public string Text { get; }
 
         /// <summary>The member's record in changes about members; otherwise null.</summary>
-        public Member? Info { get; }
+        public GossipMember? Info { get; }
 
         /// <summary>
         /// Number of the subscription that reported the change: <see cref="Subscription.Tag"/>.

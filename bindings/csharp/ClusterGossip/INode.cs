@@ -21,7 +21,7 @@ namespace ClusterGossip
         bool IsSynced { get; }
 
         /// <inheritdoc cref="Node.Members"/>
-        IReadOnlyList<Member> Members(bool departed = false);
+        IReadOnlyList<GossipMember> Members(bool departed = false);
 
         /// <inheritdoc cref="Node.Set(string, byte[], TimeSpan?, bool)"/>
         ulong Set(string key, byte[] value, TimeSpan? ttl = null, bool ifChanged = false);

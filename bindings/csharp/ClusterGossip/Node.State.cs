@@ -335,7 +335,7 @@ namespace ClusterGossip
         /// </summary>
         /// <param name="departed">Include dead, departed and banned members.</param>
         /// <returns>The members.</returns>
-        public unsafe IReadOnlyList<Member> Members(bool departed = false)
+        public unsafe IReadOnlyList<GossipMember> Members(bool departed = false)
         {
             IntPtr list;
             Check(

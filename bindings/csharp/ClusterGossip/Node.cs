@@ -132,7 +132,7 @@ namespace ClusterGossip
         public string Address => Self.Address;
 
         /// <summary>The node's own member record: id, name, address, tags.</summary>
-        public unsafe Member Self
+        public unsafe GossipMember Self
         {
             get
             {

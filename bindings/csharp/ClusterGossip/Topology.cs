@@ -7,10 +7,10 @@ namespace ClusterGossip
     /// <summary>The present members as one set, as a node saw them at one time.</summary>
     public sealed class Topology
     {
-        private readonly List<Member> members = new List<Member>();
-        private readonly List<Member> joined = new List<Member>();
-        private readonly List<Member> left = new List<Member>();
-        private readonly List<Member> banned = new List<Member>();
+        private readonly List<GossipMember> members = new List<GossipMember>();
+        private readonly List<GossipMember> joined = new List<GossipMember>();
+        private readonly List<GossipMember> left = new List<GossipMember>();
+        private readonly List<GossipMember> banned = new List<GossipMember>();
 
         internal Topology(ulong version, string hash)
         {
@@ -27,21 +27,21 @@ namespace ClusterGossip
         public string Hash { get; }
 
         /// <summary>Present members, this node included, ordered by id.</summary>
-        public IReadOnlyList<Member> Members => members;
+        public IReadOnlyList<GossipMember> Members => members;
 
         /// <summary>
         /// Members that have come since the last change of kind <see cref="ChangeKind.Topology"/>;
         /// at first, since the subscription began. Empty for <see cref="Node.Topology"/>.
         /// </summary>
-        public IReadOnlyList<Member> Joined => joined;
+        public IReadOnlyList<GossipMember> Joined => joined;
 
         /// <summary>
         /// Members that are no longer present since then: dead, left, banned or restarted.
         /// </summary>
-        public IReadOnlyList<Member> Left => left;
+        public IReadOnlyList<GossipMember> Left => left;
 
         /// <summary>Banned members that the node knows.</summary>
-        public IReadOnlyList<Member> Banned => banned;
+        public IReadOnlyList<GossipMember> Banned => banned;
 
         /// <summary>Calculates the hash of any set of members, as in <see cref="Hash"/>.</summary>
         /// <param name="ids">The ids of the members, in any order.</param>
@@ -62,13 +62,13 @@ namespace ClusterGossip
         /// <summary>Finds a present member by its id.</summary>
         /// <param name="id">The member's id.</param>
         /// <returns>The member; null if it is not present.</returns>
-        public Member? Member(string id) => members.Find(member => member.Id == id);
+        public GossipMember? Member(string id) => members.Find(member => member.Id == id);
 
         /// <summary>Finds the present members with a tag.</summary>
         /// <param name="name">Name of the tag.</param>
         /// <param name="value">Value of the tag.</param>
         /// <returns>The members.</returns>
-        public IReadOnlyList<Member> Tagged(string name, string value)
+        public IReadOnlyList<GossipMember> Tagged(string name, string value)
         {
             return members.FindAll(
                 member => member.Tags.TryGetValue(name, out string? tag) && tag == value);
@@ -78,7 +78,7 @@ namespace ClusterGossip
         /// <returns>The text.</returns>
         public override string ToString() => members.Count + " members, " + Hash;
 
-        internal void Add(ChangeKind kind, Member member)
+        internal void Add(ChangeKind kind, GossipMember member)
         {
             switch (kind)
             {

@@ -13,7 +13,6 @@ using Proto.Cluster;
 using Proto.Cluster.Gossip;
 using Proto.Remote;
 using Shop;
-using Member = Proto.Cluster.Member;
 
 namespace Proto.Tests
 {

@@ -112,7 +112,7 @@ namespace ClusterGossip.Tests
 
         internal static MemberStatus? StatusOf(Node observer, string member)
         {
-            Member found = observer.Members(true).FirstOrDefault(each => each.Id == member);
+            GossipMember found = observer.Members(true).FirstOrDefault(each => each.Id == member);
             return found == null ? (MemberStatus?)null : found.Status;
         }
 

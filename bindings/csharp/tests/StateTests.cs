@@ -307,7 +307,7 @@ namespace ClusterGossip.Tests
             second.WaitSynced(Patience);
             first.WaitForMembers(2, Patience);
             Check.Equal(new[] { "first", "second" }, second.Members().Select(member => member.Id));
-            Member seen = second.Members().First(member => member.Id == "first");
+            GossipMember seen = second.Members().First(member => member.Id == "first");
             Check.Equal(first.Address, seen.Address);
             Check.Equal(MemberStatus.Alive, seen.Status);
             Check.Equal("web", seen.Tags["role"]);

@@ -63,7 +63,7 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>Reads a list of members and frees it.</summary>
-        internal static List<Member> Members(IntPtr list)
+        internal static List<GossipMember> Members(IntPtr list)
         {
             try
             {
@@ -71,7 +71,7 @@ namespace ClusterGossip.Interop
                 byte* at = Found(Native.gossip_members_packed(list, &length));
                 byte* end = at + (ulong)length;
                 Packed reader = Current;
-                List<Member> found = new List<Member>();
+                List<GossipMember> found = new List<GossipMember>();
                 for (; at < end; at += SizeOf(at, end))
                 {
                     reader.Locate(at, end);
@@ -212,7 +212,7 @@ namespace ClusterGossip.Interop
                 topology);
         }
 
-        private Member Member(byte* record)
+        private GossipMember Member(byte* record)
         {
             Dictionary<string, string> tags =
                 new Dictionary<string, string>(StringComparer.Ordinal);
@@ -228,7 +228,7 @@ namespace ClusterGossip.Interop
                 }
             }
             long microseconds = (long)U64(record + NumberAt);
-            return new Member(
+            return new GossipMember(
                 MemberId(),
                 Utf8.String(key, keyLength),
                 U64(record + GenerationAt),

@@ -75,7 +75,7 @@ internal static class Peer
             case "state":
                 return node.State.ToString().ToLowerInvariant();
             case "member":
-                Member member =
+                GossipMember member =
                     node.Members(departed: true).FirstOrDefault(each => each.Id == words[0]);
                 return member == null ? "none" : member.Status.ToString().ToLowerInvariant();
             case "subscribe":

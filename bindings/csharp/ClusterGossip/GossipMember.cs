@@ -4,7 +4,7 @@ using System.Collections.Generic;
 namespace ClusterGossip
 {
     /// <summary>A member of the cluster, as this node saw it when it was read. Immutable.</summary>
-    public sealed class Member
+    public sealed class GossipMember
     {
         /// <summary>Makes a member for a fake <see cref="INode"/>.</summary>
         /// <param name="id">The member's id.</param>
@@ -12,14 +12,14 @@ namespace ClusterGossip
         /// <param name="status">The member's status.</param>
         /// <param name="isSelf">Whether the member is the node itself.</param>
         /// <param name="tags">The member's tags; null for none.</param>
-        public Member(string id, string address, MemberStatus status = MemberStatus.Alive,
+        public GossipMember(string id, string address, MemberStatus status = MemberStatus.Alive,
             bool isSelf = false, IReadOnlyDictionary<string, string>? tags = null)
             : this(id, string.Empty, 1, address, status, isSelf, TimeSpan.Zero, null,
                 tags ?? new Dictionary<string, string>())
         {
         }
 
-        internal Member(string id, string name, ulong generation, string address,
+        internal GossipMember(string id, string name, ulong generation, string address,
             MemberStatus status, bool isSelf, TimeSpan statusAge, TimeSpan? rtt,
             IReadOnlyDictionary<string, string> tags)
         {
