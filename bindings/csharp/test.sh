@@ -8,7 +8,7 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 export CLUSTER_GOSSIP_LIBRARY=${CLUSTER_GOSSIP_LIBRARY:-$root/target/release/libcluster_gossip.so.1}
 "$root/bindings/csharp/build.sh" tests hosting mono
 # Loading, exit, threads and interruption.
-differs=(Library Process Lifecycle Interruption)
+differs=(Library Process Lifecycle Interruption HandlerThread)
 log=$root/build/csharp/test.log
 total=(0 0 0)
 status=0

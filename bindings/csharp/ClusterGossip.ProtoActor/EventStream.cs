@@ -72,7 +72,12 @@ namespace Proto
                 }
             }
 
-            return Begin<TMsg>(filter => node.Subscribe(filter, Deliver));
+            return Begin<TMsg>(filter =>
+            {
+                // Proto.Actor calls the handlers of an event one after another.
+                filter.HandlerGroup = this;
+                return node.Subscribe(filter, Deliver);
+            });
         }
 
         /// <summary>Calls an asynchronous handler for each event of a type.</summary>

@@ -45,6 +45,16 @@ namespace ClusterGossip
         public bool NoSelf { get; set; }
 
         /// <summary>
+        /// Any object that names a group. Synchronous handlers with equal groups share one thread:
+        /// they run one at a time, and must not wait for each other.
+        /// </summary>
+        /// <remarks>
+        /// With null, the handler gets its own thread. While a node has 64 such handlers, further
+        /// ones form one group. Asynchronous handlers and enumerations ignore this property.
+        /// </remarks>
+        public object? HandlerGroup { get; set; }
+
+        /// <summary>
         /// Positions at which journals continue, by member id: the <see cref="Change.Seq"/> of the
         /// last entry that you have handled. Null: none.
         /// </summary>

@@ -26,6 +26,7 @@ namespace ClusterGossip
             {
                 asked = node.Subscribe(watch.Filter((ChangeKind)Constants.EventAsked),
                     watch.Computing(part));
+                watch.Computer = ((HandlerSubscription)asked).Dispatcher;
             }
         }
 
@@ -57,8 +58,8 @@ namespace ClusterGossip
         /// The timeout passed first. The message names the members that disagree or lack the key.
         /// </exception>
         /// <exception cref="GossipException">
-        /// The node has left, is banned or has failed. Or this is a handler of changes, and the
-        /// agreement has a <see cref="Agreement.Part"/>: <see cref="GossipStatus.WouldDeadlock"/>.
+        /// The node has left, is banned or has failed. Or this thread computes the agreement's
+        /// <see cref="Agreement.Part"/>: <see cref="GossipStatus.WouldDeadlock"/>.
         /// </exception>
         /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
         public Entry Wait(TimeSpan? timeout = null,

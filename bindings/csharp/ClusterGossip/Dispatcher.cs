@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Concurrent;
+using System.Collections.Generic;
 using System.Diagnostics;
 using System.Threading;
 using ClusterGossip.Interop;
@@ -7,10 +8,14 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <summary>
-    /// Calls the handlers of all nodes, on one thread that takes changes from one queue. The thread
-    /// belongs to the runtime: on a thread of the library, handlers would hang Mono at exit, and
-    /// their exceptions would end the process. No handler is called after the exit hook.
+    /// A thread and a queue for the handler of one subscription, or for those of one group. While a
+    /// handler blocks, its changes stay in that queue, where the library conflates them.
     /// </summary>
+    /// <remarks>
+    /// The thread ends with its last subscription, or with the exit hook. It belongs to the
+    /// runtime: on a thread of the library, handlers would hang Mono at exit, and their exceptions
+    /// would end the process.
+    /// </remarks>
     internal sealed class Dispatcher
     {
         /// <summary>
@@ -19,78 +24,93 @@ namespace ClusterGossip
         /// </summary>
         private const int Attempts = 10, PauseMs = 100;
 
+        /// <summary>
+        /// Maximum number of a node's subscriptions without a group that get their own thread.
+        /// Further ones form one group, because a program may subscribe to thousands of keys.
+        /// </summary>
+        private const int OwnThreadsMax = 64;
+
+        /// <summary>Timeout of a take. Only Mono delays its exit for a native call.</summary>
+#if NET
+        private const int TakeMs = Timeout.Infinite;
+#else
+        private const int TakeMs = Constants.SliceMs;
+#endif
+
+        // Guards changes of ByGroup, tags, count and Node.OwnThreads.
         private static readonly object Lock = new object();
-        private static Dispatcher? instance;
+        private static readonly ConcurrentDictionary<object, Dispatcher> ByGroup =
+            new ConcurrentDictionary<object, Dispatcher>();
         private static volatile bool ended;
+        private static ulong tags;
 
         private readonly QueueHandle queue = QueueHandle.New();
         private readonly ConcurrentDictionary<ulong, HandlerSubscription> subscriptions =
-            new ConcurrentDictionary<ulong, HandlerSubscription>();
-        private Thread? thread;
-        private long tags;
+            new ConcurrentDictionary<ulong, HandlerSubscription>(1, 1);
+        private readonly object? group;
+        private volatile Thread? thread;
+        private volatile int count;
+        private volatile HandlerSubscription? calling;
 
-        /// <summary>The dispatcher of the process, started on first use.</summary>
-        internal static Dispatcher Instance
+        private Dispatcher(object? group)
         {
-            get
-            {
-                lock (Lock)
-                {
-                    if (instance == null)
-                    {
-                        Dispatcher started = new Dispatcher();
-                        try
-                        {
-                            started.thread = Threads.Start(started.Run, "cluster-gossip-changes");
-                        }
-                        catch
-                        {
-                            started.queue.Dispose();
-                            throw;
-                        }
-                        instance = started;
-                    }
-                    return instance;
-                }
-            }
+            this.group = group;
         }
 
-        /// <summary>Whether the current thread runs a handler of any node.</summary>
+        /// <summary>The dispatcher whose thread this is; null on other threads.</summary>
         [field: ThreadStatic]
-        internal static bool InHandler { get; private set; }
+        internal static Dispatcher? Current { get; private set; }
+
+        /// <summary>Whether the current thread runs a handler of any node.</summary>
+        internal static bool InHandler => Current != null;
 
         /// <summary>
-        /// Ends the thread at exit. Takes no lock, because a stopped thread could hold it.
+        /// Ends all threads at exit. Takes no lock, because a stopped thread could hold it.
         /// </summary>
         internal static void End()
         {
             ended = true;
-            Dispatcher? current = Volatile.Read(ref instance);
-            if (current != null)
+            foreach (KeyValuePair<object, Dispatcher> each in ByGroup)
             {
-                // Not freed, so that exit handlers of the program may still subscribe.
-                Native.gossip_queue_wake(current.queue.Id);
-                if (!InHandler)
+                Native.gossip_queue_wake(each.Value.queue.Id);
+            }
+            Stopwatch time = Stopwatch.StartNew();
+            foreach (KeyValuePair<object, Dispatcher> each in ByGroup)
+            {
+                if (each.Value != Current)
                 {
                     // Mono may abort the process if it has to stop a thread that is returning from
                     // a native call.
-                    current.thread?.Join(Constants.ExitMs);
+                    each.Value.thread?.Join(
+                        (int)Math.Max(0, Constants.ExitMs - time.ElapsedMilliseconds));
                 }
             }
         }
 
-        internal Subscription Subscribe(Node node, ulong nodeId, ChangeFilter filter,
+        /// <summary>Waits for the running handlers of a closed node.</summary>
+        internal static void AwaitHandlers(Node node)
+        {
+            foreach (KeyValuePair<object, Dispatcher> each in ByGroup)
+            {
+                // A call that begins later finds that its subscription has ended.
+                HandlerSubscription? subscription = each.Value.calling;
+                if (subscription?.Node == node)
+                {
+                    subscription.AwaitHandler();
+                }
+            }
+        }
+
+        internal static Subscription Subscribe(Node node, ulong nodeId, ChangeFilter filter,
             Action<Change> handler)
         {
-            HandlerSubscription subscription = new HandlerSubscription(
-                this, node, (ulong)Interlocked.Increment(ref tags), handler);
             // Add it before the first change can arrive.
-            subscriptions[subscription.Tag] = subscription;
-            node.Remember(subscription);
+            HandlerSubscription subscription = Add(node, filter.HandlerGroup, handler);
             ulong id;
             try
             {
-                id = filter.Subscribe(nodeId, queue.Id, subscription.Tag);
+                node.Remember(subscription);
+                id = filter.Subscribe(nodeId, subscription.Dispatcher.queue.Id, subscription.Tag);
             }
             catch
             {
@@ -101,17 +121,88 @@ namespace ClusterGossip
             return subscription;
         }
 
-        internal void Forget(ulong tag) => subscriptions.TryRemove(tag, out _);
-
-        private void Run()
+        internal void Forget(HandlerSubscription subscription)
         {
-            InHandler = true;
-            using Inbox inbox = new Inbox();
+            lock (Lock)
+            {
+                if (subscriptions.TryRemove(subscription.Tag, out _) && --count == 0)
+                {
+                    subscription.Node.OwnThreads -= group == null ? 1 : 0;
+                    Native.gossip_queue_wake(queue.Id);
+                }
+            }
+        }
+
+        private static HandlerSubscription Add(Node node, object? group, Action<Change> handler)
+        {
+            lock (Lock)
+            {
+                group ??= node.OwnThreads < OwnThreadsMax ? null : node.OverflowGroup;
+                if (group == null || !ByGroup.TryGetValue(group, out Dispatcher? dispatcher))
+                {
+                    dispatcher = new Dispatcher(group);
+                    dispatcher.Start();
+                }
+                HandlerSubscription subscription =
+                    new HandlerSubscription(dispatcher, node, ++tags, handler);
+                dispatcher.subscriptions[subscription.Tag] = subscription;
+                dispatcher.count++;
+                node.OwnThreads += group == null ? 1 : 0;
+                return subscription;
+            }
+        }
+
+        private void Start()
+        {
+            try
+            {
+                // Made here, because a lack of memory in the thread would end the process.
+                Inbox inbox = new Inbox();
+                ByGroup[group ?? this] = this;
+                // Exit handlers of the program may still subscribe, but get no calls.
+                thread = ended ? null : Threads.Start(() => Run(inbox), "cluster-gossip-changes");
+            }
+            catch
+            {
+                Remove();
+                throw;
+            }
+        }
+
+        private void Remove()
+        {
+            queue.Dispose();
+            ByGroup.TryRemove(group ?? this, out _);
+        }
+
+        /// <summary>
+        /// Removes this dispatcher if it has no subscription. Only its thread does so, between
+        /// calls, so that a group never has two running handlers.
+        /// </summary>
+        private bool RemoveIfUnused()
+        {
+            lock (Lock)
+            {
+                if (count == 0)
+                {
+                    Remove();
+                }
+                return count == 0;
+            }
+        }
+
+        private void Run(Inbox inbox)
+        {
             while (!ended)
             {
                 try
                 {
-                    if (!inbox.IsEmpty || inbox.Take(queue, Constants.SliceMs))
+                    Current = this;
+                    if (count == 0 && RemoveIfUnused())
+                    {
+                        break;
+                    }
+                    if (!inbox.IsEmpty || inbox.Take(queue, TakeMs))
                     {
                         Deliver(inbox);
                     }
@@ -119,15 +210,16 @@ namespace ClusterGossip
                 catch (ObjectDisposedException)
                 {
                     // The queue was freed.
-                    return;
+                    break;
                 }
-                catch (Exception error)
+                catch (Exception error) when (!(error is ThreadAbortException))
                 {
-                    // Go on, because this thread serves all handlers of the process.
+                    // Go on, so that the handlers get later changes.
                     Report("a change could not be handed over", null, error);
                     Thread.Sleep(PauseMs);
                 }
             }
+            inbox.Dispose();
         }
 
         /// <summary>
@@ -170,7 +262,9 @@ namespace ClusterGossip
                 Change? change = Read(inbox, subscription);
                 if (change != null)
                 {
+                    calling = subscription;
                     subscription.Call(change);
+                    calling = null;
                 }
             }
         }

@@ -11,8 +11,6 @@ namespace ClusterGossip
         private static readonly ContextCallback Invoke =
             subscription => ((HandlerSubscription)subscription!).CallHandler();
 
-        private readonly Dispatcher dispatcher;
-
         // Held while the handler runs. The handler's own thread can take it again, so a handler can
         // end its subscription.
         private readonly object running = new object();
@@ -26,11 +24,13 @@ namespace ClusterGossip
             Action<Change> handler)
             : base(node, tag)
         {
-            this.dispatcher = dispatcher;
+            Dispatcher = dispatcher;
             this.handler = handler;
         }
 
         public override bool IsActive => handler != null;
+
+        internal Dispatcher Dispatcher { get; }
 
 #if NET
         public override ValueTask DisposeAsync()
@@ -67,31 +67,31 @@ namespace ClusterGossip
         internal override void End(bool wait)
         {
             handler = null;
-            dispatcher.Forget(Tag);
+            Dispatcher.Forget(this);
             Node.Forget(this);
             if (wait && !Dispatcher.InHandler)
             {
-                ProcessEnd.AwaitHandler(running);
+                AwaitHandler();
             }
         }
+
+        /// <summary>Waits until the handler does not run.</summary>
+        internal void AwaitHandler() => ProcessEnd.AwaitHandler(running);
 
         /// <summary>Calls the handler, if it was not ended.</summary>
         internal void Call(Change next)
         {
-            lock (Node.Handling)
+            lock (running)
             {
-                lock (running)
+                change = next;
+                try
                 {
-                    change = next;
-                    try
-                    {
-                        // In a context of its own, so that no handler sees what others set there.
-                        ExecutionContext.Run(ExecutionContext.Capture()!, Invoke, this);
-                    }
-                    finally
-                    {
-                        change = null;
-                    }
+                    // In a context of its own, so that no handler sees what others set there.
+                    ExecutionContext.Run(ExecutionContext.Capture()!, Invoke, this);
+                }
+                finally
+                {
+                    change = null;
                 }
             }
         }
@@ -109,7 +109,7 @@ namespace ClusterGossip
             }
             catch (Exception error)
             {
-                // Catch everything, so that the other handlers of the process continue.
+                // Catch everything, so that the subscription continues.
                 Node.ReportHandlerFailure(error, change);
             }
         }

@@ -11,8 +11,11 @@ namespace ClusterGossip
     /// <content>Handlers and enumerations of changes.</content>
     public sealed partial class Node
     {
-        /// <summary>Held while a handler of this node runs.</summary>
-        internal readonly object Handling = new object();
+        /// <summary>The group of the handlers that get no thread of their own.</summary>
+        internal readonly object OverflowGroup = new object();
+
+        /// <summary>Number of subscriptions without a group. The dispatchers count them.</summary>
+        internal int OwnThreads;
 
         // Also guards the list of events.
         private readonly HashSet<Subscription> subscriptions = new HashSet<Subscription>();
@@ -83,14 +86,15 @@ namespace ClusterGossip
         /// </summary>
         /// <remarks>
         /// <para>
-        /// The handlers of all nodes in the process run one at a time, on one background thread,
-        /// except asynchronous ones. A handler may call any method, also to end its subscription or
-        /// dispose of the node. It must not wait for a task that depends on another handler.
+        /// The handler gets its changes in order, on its own background thread, so handlers of
+        /// different subscriptions run at the same time. <see cref="ChangeFilter.HandlerGroup"/>
+        /// names the exceptions. A handler may call any method, also to end its subscription or
+        /// dispose of the node.
         /// </para>
         /// <para>
         /// If a handler throws, <see cref="HandlerFailed"/> reports the exception and the
-        /// subscription continues. A slow handler delays the others, but no latest value is lost:
-        /// changes of one key become one change with a count.
+        /// subscription continues. A slow handler loses no latest value: changes of one key
+        /// become one change with a count.
         /// </para>
         /// </remarks>
         /// <param name="filter">
@@ -109,7 +113,7 @@ namespace ClusterGossip
             {
                 throw new ArgumentNullException(nameof(handler));
             }
-            return Dispatcher.Instance.Subscribe(this, handle.Id, filter, handler);
+            return Dispatcher.Subscribe(this, handle.Id, filter, handler);
         }
 
         /// <summary>
@@ -142,10 +146,9 @@ namespace ClusterGossip
         /// Calls an asynchronous handler for each change that matches a filter, one after another.
         /// </summary>
         /// <remarks>
-        /// The next change waits for the end of the handler's task. Other handlers do not, so this
-        /// is the form for handlers that take long. <see cref="HandlerFailed"/> reports a task that
-        /// fails. Disposing of the node does not wait for the handler; disposing of the
-        /// subscription does.
+        /// The next change waits for the end of the handler's task. The subscription needs no
+        /// thread meanwhile. <see cref="HandlerFailed"/> reports a task that fails. Disposing of
+        /// the node does not wait for the handler; disposing of the subscription does.
         /// </remarks>
         /// <param name="filter">
         /// The changes to report. Later changes of the filter have no effect.

@@ -300,8 +300,8 @@ namespace ClusterGossip
         /// node.
         /// </summary>
         /// <remarks>
-        /// When it returns, no handler of the node runs any more, except the one that made the
-        /// call. A second call only waits for the first one.
+        /// When it returns, no handler of the node runs any more. Inside a handler it waits for no
+        /// handler. A second call only waits for the first one.
         /// </remarks>
         public void Dispose() => End(true, Dispatcher.InHandler);
 
@@ -447,7 +447,7 @@ namespace ClusterGossip
 
         /// <summary>
         /// Closes the node, or waits for the caller that closes it. Then waits for the node's
-        /// running handler, unless a handler has made the call.
+        /// running handlers, unless a handler has made the call.
         /// </summary>
         private void End(bool leave, bool inHandler)
         {
@@ -462,7 +462,7 @@ namespace ClusterGossip
             }
             if (!inHandler)
             {
-                ProcessEnd.AwaitHandler(Handling);
+                Dispatcher.AwaitHandlers(this);
             }
         }
 

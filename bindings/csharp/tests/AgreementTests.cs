@@ -107,14 +107,18 @@ namespace ClusterGossip.Tests
             }
         }
 
-        public void ComputedConsensusRefusesToWaitInAHandler()
+        public void ComputedConsensusRefusesToWaitInItsPart()
         {
             Node node = Open();
-            Agreement agreement = new Agreement("key") { Part = entry => null };
-            using (Consensus consensus = node.Consensus(agreement))
-            using (BlockingCollection<GossipStatus> found = new BlockingCollection<GossipStatus>())
-            using (node.Subscribe(new ChangeFilter(), change => found.Add(
-                Check.Throws<GossipException>(() => consensus.WaitNext(Patience)).Status)))
+            BlockingCollection<GossipStatus> found = new BlockingCollection<GossipStatus>();
+            Consensus consensus = null;
+            byte[] Part(Entry entry)
+            {
+                found.Add(Check.Throws<GossipException>(() => consensus.Wait(Patience)).Status);
+                return null;
+            }
+
+            using (consensus = node.Consensus(new Agreement("key") { Part = Part }))
             {
                 node.Set("key", 1);
                 Check.True(found.TryTake(out GossipStatus status, Patience), "the wait returns");

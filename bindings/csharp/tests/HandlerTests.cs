@@ -46,8 +46,12 @@ namespace ClusterGossip.Tests
         {
             Node first = Open(new NodeSettings { ["log_level"] = "trace" });
             ConcurrentQueue<string> found = new ConcurrentQueue<string>();
-            EventHandler<Change> changed =
-                (sender, change) => found.Enqueue("changed " + change.Key + (sender == first));
+            Thread thread = null;
+            EventHandler<Change> changed = (sender, change) =>
+            {
+                thread = Thread.CurrentThread;
+                found.Enqueue("changed " + change.Key + (sender == first));
+            };
             first.Changed += changed;
             first.MemberChanged += (sender, change) => found.Enqueue("member " + change.Kind);
             first.StateChanged += (sender, change) => found.Enqueue("state " + change.State);
@@ -64,11 +68,8 @@ namespace ClusterGossip.Tests
             first.Changed -= changed;
             first.Changed -= changed;
             first.Changed += null;
-            // The new handler runs after all calls that the removed one could still get.
-            ManualResetEvent passed = new ManualResetEvent(false);
-            first.Changed += (sender, change) => passed.Set();
             first.Set("b", 1);
-            Wait(passed, "the other handler is called");
+            Check.True(thread.Join(Patience), "its thread ends");
             Check.True(!found.Contains("changed bTrue"),
                 "a handler that was taken off is not called");
         }
@@ -299,13 +300,14 @@ namespace ClusterGossip.Tests
                 Node node = Open();
                 bool disposed = false;
                 int late = 0;
-                node.Changed += (sender, change) =>
+                ChangeFilter grouped = new ChangeFilter { HandlerGroup = this };
+                node.Subscribe(grouped, change =>
                 {
                     if (Volatile.Read(ref disposed))
                     {
                         Interlocked.Increment(ref late);
                     }
-                };
+                });
                 for (int number = 0; number < 200; number++)
                 {
                     node.Set("key:" + number, number);
@@ -316,7 +318,7 @@ namespace ClusterGossip.Tests
                 using (Node fence = Open())
                 using (ManualResetEvent passed = new ManualResetEvent(false))
                 {
-                    fence.Changed += (sender, change) => passed.Set();
+                    fence.Subscribe(grouped, change => passed.Set());
                     fence.Set("key", 1);
                     Wait(passed, "the dispatcher goes on");
                 }
@@ -382,12 +384,12 @@ namespace ClusterGossip.Tests
             Node node = Open();
             for (int attempt = 0; attempt < 200; attempt++)
             {
-                int called = 0;
+                Thread thread = null;
                 ManualResetEventSlim first = new ManualResetEventSlim();
                 EventHandler<Change> handler = null;
                 handler = (sender, change) =>
                 {
-                    called++;
+                    thread = Thread.CurrentThread;
                     node.Changed -= handler;
                     first.Set();
                 };
@@ -403,30 +405,23 @@ namespace ClusterGossip.Tests
                 writer.Wait();
                 node.Set("last", attempt);
                 Wait(first.WaitHandle, "it is called");
-                ManualResetEventSlim passed = new ManualResetEventSlim();
-                using (node.Subscribe(change => passed.Set()))
-                {
-                    int before = called;
-                    node.Set("after", attempt);
-                    Wait(passed.WaitHandle, "the other handler is called");
-                    Check.Equal(before, called, "calls after it was taken off");
-                }
+                Check.True(thread.Join(Patience), "its thread ends");
             }
         }
 
-        public void ManyNodesOneThread()
+        public void GroupOfManyNodesHasOneThread()
         {
             ConcurrentDictionary<string, ulong> found = new ConcurrentDictionary<string, ulong>();
             ConcurrentDictionary<int, bool> threads = new ConcurrentDictionary<int, bool>();
             for (int number = 0; number < 5; number++)
             {
                 Node node = Open(new NodeSettings { ["cluster"] = "apart-" + number });
-                node.Changed += (sender, change) =>
+                node.Subscribe(new ChangeFilter { HandlerGroup = this }, change =>
                 {
                     found.AddOrUpdate(change.Key, change.Conflated,
                         (key, sum) => sum + change.Conflated);
                     threads[Thread.CurrentThread.ManagedThreadId] = true;
-                };
+                });
                 for (int set = 0; set < 100; set++)
                 {
                     node.Set("key:" + number, set);

@@ -13,18 +13,17 @@ namespace ClusterGossip.Interop
         // Keeps the node from being collected, and so closed.
         private readonly Node node;
 
-        // Whether a handler computes parts of the values.
-        private readonly bool isComputed;
-
-        private Watch(Node node, bool isComputed = false)
+        private Watch(Node node)
         {
             this.node = node;
-            this.isComputed = isComputed;
         }
+
+        /// <summary>The dispatcher that computes parts of the values, if there is one.</summary>
+        internal Dispatcher? Computer { get; set; }
 
         internal static Watch Consensus(Node node, ulong nodeId, Agreement on)
         {
-            Watch watch = new Watch(node, on.Part != null);
+            Watch watch = new Watch(node);
             bool isTopology = on.Keys.Count == 0;
             string? path = isTopology ? null : on.Keys[0].Value;
             if (on.Part != null)
@@ -136,7 +135,7 @@ namespace ClusterGossip.Interop
         internal Entry? Wait(uint flags, TimeSpan? timeout, CancellationToken cancellationToken)
         {
             Deadline deadline = new Deadline(timeout);
-            bool mustReturn = isComputed && Dispatcher.InHandler;
+            bool mustReturn = Computer != null && Computer == Dispatcher.Current;
             while (true)
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -152,8 +151,7 @@ namespace ClusterGossip.Interop
                 if (mustReturn)
                 {
                     throw Errors.Make(GossipStatus.WouldDeadlock,
-                        "the parts of the values are computed in handlers, which wait for this "
-                        + "one: wait on another thread");
+                        "this thread computes the parts of the values: wait on another thread");
                 }
                 Interrupts.Check();
             }
