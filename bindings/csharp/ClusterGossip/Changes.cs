@@ -293,7 +293,7 @@ namespace ClusterGossip
         /// <summary>Hands out the next change.</summary>
         private Change Next()
         {
-            Change next = inbox.Read();
+            Change next = inbox.Read(Node.Codecs);
             NoteEnd();
             return next;
         }

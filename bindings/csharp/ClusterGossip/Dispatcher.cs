@@ -279,7 +279,7 @@ namespace ClusterGossip
             {
                 try
                 {
-                    return inbox.Read();
+                    return inbox.Read(subscription.Node.Codecs);
                 }
                 catch (OutOfMemoryException error)
                 {

@@ -1,9 +1,5 @@
 using System;
-using System.Collections.Generic;
-using System.Diagnostics.CodeAnalysis;
 #if NET
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 #endif
 using ClusterGossip.Compat;
@@ -11,151 +7,33 @@ using ClusterGossip.Compat;
 namespace ClusterGossip
 {
     /// <summary>
-    /// The message types that <see cref="Entry.As{T}"/> and <see cref="Gossip.GetState{T}"/> can
-    /// read: <see cref="MemberHeartbeat"/> and all types that the program registers.
+    /// The message types that all nodes of the process write and read:
+    /// <see cref="MemberHeartbeat"/> and all types that the program registers. A registration in
+    /// <see cref="Node.Codecs"/> comes first.
     /// </summary>
     public static class MessageTypes
     {
-        private static readonly object Lock = new object();
+        internal static readonly MessageCodecs Shared = BuiltIn();
 
-        // Replaced as a whole, so that readers need no lock.
-        private static volatile Dictionary<Type, Codec> codecs = new Dictionary<Type, Codec>
-        {
-            {
-                typeof(MemberHeartbeat),
-                Codec.Of(MemberHeartbeat.TypeUrl, heartbeat => heartbeat.ToByteArray(),
-                    MemberHeartbeat.Parse)
-            },
-        };
-
-        /// <summary>Registers a type. Replaces an earlier registration of the same type.</summary>
-        /// <typeparam name="T">The type.</typeparam>
-        /// <param name="typeUrl">
-        /// The type URL for writing, for example <c>type.googleapis.com/shop.Order</c>. Reading
-        /// compares only the part after the last slash.
-        /// </param>
-        /// <param name="encode">Encodes a value.</param>
-        /// <param name="decode">
-        /// Decodes a value. Throws any exception if the bytes are not valid.
-        /// </param>
+        /// <inheritdoc cref="MessageCodecs.Register{T}"/>
         public static void Register<T>(string typeUrl, Func<T, byte[]> encode,
-            Func<byte[], T> decode)
-        {
-            if (typeUrl == null)
-            {
-                throw new ArgumentNullException(nameof(typeUrl));
-            }
-            if (encode == null)
-            {
-                throw new ArgumentNullException(nameof(encode));
-            }
-            if (decode == null)
-            {
-                throw new ArgumentNullException(nameof(decode));
-            }
-            lock (Lock)
-            {
-                codecs = new Dictionary<Type, Codec>(codecs)
-                { [typeof(T)] = Codec.Of(typeUrl, encode, decode) };
-            }
-        }
+            Func<byte[], T> decode) => Shared.Register(typeUrl, encode, decode);
 
 #if NET
-        /// <summary>Registers a type that travels as JSON.</summary>
-        /// <typeparam name="T">The type.</typeparam>
-        /// <param name="typeUrl">
-        /// The type URL, for example <c>type.example.org/shop.Order</c>.
-        /// </param>
-        /// <param name="type">
-        /// How to read and write the type, from a <see cref="JsonSerializerContext"/>.
-        /// </param>
+        /// <inheritdoc cref="MessageCodecs.RegisterJson{T}"/>
         public static void RegisterJson<T>(string typeUrl, JsonTypeInfo<T> type) =>
-            Register(typeUrl, value => JsonSerializer.SerializeToUtf8Bytes(value, type),
-                bytes => JsonSerializer.Deserialize(bytes, type)
-                    ?? throw new JsonException("the value is null"));
+            Shared.RegisterJson(typeUrl, type);
 #endif
 
-        /// <summary>
-        /// Converts a value of a registered type to a message for
-        /// <see cref="Node.Set(string, Message, TimeSpan?, bool)"/>.
-        /// </summary>
-        /// <typeparam name="T">The type.</typeparam>
-        /// <param name="value">The value.</param>
-        /// <returns>The type URL and the encoded value.</returns>
-        /// <exception cref="NotSupportedException">The type is not registered.</exception>
-        public static Message ToMessage<T>(T value)
+        /// <inheritdoc cref="MessageCodecs.ToMessage{T}"/>
+        public static Message ToMessage<T>(T value) => Shared.ToMessage(value);
+
+        private static MessageCodecs BuiltIn()
         {
-            if (!codecs.TryGetValue(typeof(T), out Codec? codec))
-            {
-                throw NotRegistered(typeof(T));
-            }
-            return new Message(codec.TypeUrl, ((Func<T, byte[]>)codec.Encode)(value));
-        }
-
-        /// <summary>
-        /// Whether entries can be read as this type: a plain type or a registered one.
-        /// </summary>
-        internal static bool CanRead(Type type)
-        {
-            return type == typeof(byte[]) || type == typeof(string) || type == typeof(bool)
-                || Interop.Numbers.IsNumber(type) || type == typeof(Message)
-                || type == typeof(object) || codecs.ContainsKey(type);
-        }
-
-        /// <summary>Throws if entries cannot be read as this type.</summary>
-        internal static void CheckCanRead(Type type)
-        {
-            if (!CanRead(Nullable.GetUnderlyingType(type) ?? type))
-            {
-                throw NotRegistered(type);
-            }
-        }
-
-        private static NotSupportedException NotRegistered(Type type) =>
-            new NotSupportedException(type + " is not registered: see MessageTypes.Register");
-
-        /// <summary>
-        /// Decodes a message. False if it has another type, or if its decoder fails.
-        /// </summary>
-        internal static bool TryDecode<T>(string typeUrl, byte[] bytes,
-            [MaybeNullWhen(false)] out T value, out Exception? failure)
-        {
-            failure = null;
-            if (codecs.TryGetValue(typeof(T), out Codec? codec)
-                && codec.TypeName == Message.NameOf(typeUrl))
-            {
-                try
-                {
-                    value = ((Func<byte[], T>)codec.Decode)(bytes);
-                    return true;
-                }
-                catch (Exception error)
-                {
-                    // Each decoder has its own exceptions for bytes that are not valid.
-                    failure = error;
-                }
-            }
-            value = default!;
-            return false;
-        }
-
-        private sealed class Codec
-        {
-            internal readonly string TypeUrl;
-            internal readonly string TypeName;
-            internal readonly Delegate Encode;
-            internal readonly Delegate Decode;
-
-            private Codec(string typeUrl, Delegate encode, Delegate decode)
-            {
-                TypeUrl = typeUrl;
-                TypeName = Message.NameOf(typeUrl);
-                Encode = encode;
-                Decode = decode;
-            }
-
-            internal static Codec Of<T>(string typeUrl, Func<T, byte[]> encode,
-                Func<byte[], T> decode) => new Codec(typeUrl, encode, decode);
+            MessageCodecs codecs = new MessageCodecs(null);
+            codecs.Register(MemberHeartbeat.TypeUrl, heartbeat => heartbeat.ToByteArray(),
+                MemberHeartbeat.Parse);
+            return codecs;
         }
     }
 }

@@ -86,7 +86,7 @@ namespace ClusterGossip
                 GC.KeepAlive(this);
                 Errors.CheckArguments(status, ChangeKind.Appended, m, k, length, 0);
             }
-            return Packed.Entries(list);
+            return Packed.Entries(list, Codecs);
         }
 
         /// <summary>Deletes a journal of this node with all its entries.</summary>

@@ -26,7 +26,7 @@ namespace ClusterGossip
                 GC.KeepAlive(this);
                 Errors.CheckArguments(status, ChangeKind.Entries, null, k, length, 0);
             }
-            List<Entry> entries = Packed.Entries(list);
+            List<Entry> entries = Packed.Entries(list, Codecs);
             return entries.Count == 0 ? null : entries[0].Value;
         }
 

@@ -290,7 +290,7 @@ namespace ClusterGossip
                 GC.KeepAlive(this);
                 Errors.CheckArguments(status, ChangeKind.Entries, null, k, length, 0);
             }
-            List<Entry> entries = Packed.Entries(list);
+            List<Entry> entries = Packed.Entries(list, Codecs);
             return entries.Count == 0 ? null : entries[0];
         }
 
@@ -417,7 +417,7 @@ namespace ClusterGossip
                 Errors.CheckArguments(status, ChangeKind.Entries, m, k, length,
                     (flags & Constants.GetPrefix) == 0 ? 0 : Constants.SubPrefix);
             }
-            return Packed.Entries(list);
+            return Packed.Entries(list, Codecs);
         }
     }
 }

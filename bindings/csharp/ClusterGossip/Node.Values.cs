@@ -9,8 +9,14 @@ namespace ClusterGossip
     public sealed partial class Node
     {
         /// <summary>
+        /// The types that only this node, its entries and its changes know. They come before those
+        /// of <see cref="MessageTypes"/>.
+        /// </summary>
+        public MessageCodecs Codecs { get; } = new MessageCodecs(MessageTypes.Shared);
+
+        /// <summary>
         /// Sets one of this node's entries to a value of a type that is registered in
-        /// <see cref="MessageTypes"/>. Never waits for the network.
+        /// <see cref="Codecs"/> or <see cref="MessageTypes"/>. Never waits for the network.
         /// </summary>
         /// <typeparam name="T">The type.</typeparam>
         /// <param name="key">
@@ -30,7 +36,7 @@ namespace ClusterGossip
         public ulong SetValue<T>(string key, T value, TimeSpan? ttl = null, bool ifChanged = false)
         {
             NotNull(value);
-            return Set(key, MessageTypes.ToMessage(value), ttl, ifChanged);
+            return Set(key, Codecs.ToMessage(value), ttl, ifChanged);
         }
 
         /// <summary>Refuses a character, which would become a number. Use a string.</summary>
@@ -51,7 +57,7 @@ namespace ClusterGossip
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
         public IReadOnlyDictionary<string, T> GetValues<T>(string key)
         {
-            MessageTypes.CheckCanRead(typeof(T));
+            Codecs.CheckCanRead(typeof(T));
             Dictionary<string, T> found = new Dictionary<string, T>(StringComparer.Ordinal);
             foreach (Entry entry in Read(null, key, 0))
             {
@@ -75,7 +81,7 @@ namespace ClusterGossip
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
         public bool TryGetValue<T>(string member, string key, [MaybeNullWhen(false)] out T value)
         {
-            MessageTypes.CheckCanRead(typeof(T));
+            Codecs.CheckCanRead(typeof(T));
             Entry? entry = Get(member, key);
             if (entry != null)
             {

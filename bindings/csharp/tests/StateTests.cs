@@ -171,6 +171,26 @@ namespace ClusterGossip.Tests
             Check.True(error.InnerException is IndexOutOfRangeException, "it has the cause");
         }
 
+        public void CodecsOfANodeComeBeforeThoseOfTheProcess()
+        {
+            const string TypeUrl = "type.example.org/shop.Version";
+            Node[] pair = Pair();
+            Node node = pair[0], other = pair[1];
+            node.Codecs.Register(TypeUrl, value => new[] { (byte)value.Major },
+                bytes => new Version(bytes[0], 1));
+            Check.Throws<NotSupportedException>(() => other.GetValues<Version>("key"));
+            MessageTypes.Register(TypeUrl, value => new byte[1], bytes => new Version(bytes[0], 2));
+            Version own = new Version(7, 1), handled = null;
+            node.Changed += (sender, change) => handled = change.As<Version>();
+            using Changes changes = node.Changes(), others = other.Changes();
+            node.SetValue("key", own);
+            Check.Equal(own, node.GetOwn("key").As<Version>());
+            Check.Equal(own, node.GetValues<Version>("key")[node.Id]);
+            Check.Equal(own, changes.Next().Entry.As<Version>());
+            Until("the handler reads it", () => own == handled);
+            Check.Equal(new Version(7, 2), others.Next().As<Version>());
+        }
+
 #if NET
         public void ValuesAsJson()
         {

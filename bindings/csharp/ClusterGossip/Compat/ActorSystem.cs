@@ -93,7 +93,7 @@ namespace ClusterGossip.Compat
         /// <exception cref="GossipException">
         /// As for <see cref="Node.Set(string, Message, TimeSpan?, bool)"/>.
         /// </exception>
-        public void SetKey<T>(string key, T value) => node.Set(key, MessageTypes.ToMessage(value));
+        public void SetKey<T>(string key, T value) => node.Set(key, node.Codecs.ToMessage(value));
     }
 
     /// <summary>Reserved keys, which only the library writes.</summary>

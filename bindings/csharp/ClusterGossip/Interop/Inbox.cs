@@ -92,15 +92,15 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>Reads the next event. It stays if that fails.</summary>
-        internal Change Read()
+        internal Change Read(MessageCodecs codecs)
         {
-            Change change = reader.Change(next, end, true);
+            Change change = reader.Change(next, end, codecs, true);
             Skip();
             return change;
         }
 
         /// <summary>Reads the next event without its value. It stays.</summary>
-        internal Change ReadWithoutValue() => reader.Change(next, end, false);
+        internal Change ReadWithoutValue() => reader.Change(next, end, MessageTypes.Shared, false);
 
         /// <summary>Drops the next event.</summary>
         internal void Skip() => MoveTo(next + size);

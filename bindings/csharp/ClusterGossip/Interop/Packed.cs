@@ -35,11 +35,11 @@ namespace ClusterGossip.Interop
         private static Packed Current => current ??= new Packed();
 
         /// <summary>Reads a list of entries and frees it.</summary>
-        internal static List<Entry> Entries(IntPtr list)
+        internal static List<Entry> Entries(IntPtr list, MessageCodecs codecs)
         {
             try
             {
-                return Read(list);
+                return Read(list, codecs);
             }
             finally
             {
@@ -48,7 +48,7 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>Reads a list of entries, which stays.</summary>
-        internal static List<Entry> Read(IntPtr list)
+        internal static List<Entry> Read(IntPtr list, MessageCodecs codecs)
         {
             UIntPtr length;
             byte* at = Found(Native.gossip_entries_packed(list, &length));
@@ -57,7 +57,7 @@ namespace ClusterGossip.Interop
             List<Entry> found = new List<Entry>(1);
             for (; at < end; at += SizeOf(at, end))
             {
-                found.Add(reader.Entry(at, end));
+                found.Add(reader.Entry(at, end, codecs));
             }
             return found;
         }
@@ -92,7 +92,7 @@ namespace ClusterGossip.Interop
             {
                 UIntPtr length;
                 byte* at = Found(Native.gossip_topology_packed(topology, &length));
-                return Current.Change(at, at + (ulong)length, true).Topology!;
+                return Current.Change(at, at + (ulong)length, MessageTypes.Shared, true).Topology!;
             }
             finally
             {
@@ -165,13 +165,13 @@ namespace ClusterGossip.Interop
             }
         }
 
-        private Entry Entry(byte* record, byte* end)
+        private Entry Entry(byte* record, byte* end, MessageCodecs codecs)
         {
             Locate(record, end);
             return new Entry(
                 MemberId(),
                 Utf8.String(key, keyLength),
-                Value(record),
+                Value(record, codecs),
                 U64(record + SeqAt),
                 U64(record + GenerationAt),
                 Milliseconds((long)U64(record + AgeAt)),
@@ -180,7 +180,7 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>Reads the event in a record, if wanted without its value.</summary>
-        internal Change Change(byte* record, byte* end, bool withValue)
+        internal Change Change(byte* record, byte* end, MessageCodecs codecs, bool withValue)
         {
             Locate(record, end);
             ChangeKind kind = KindOf(record);
@@ -198,8 +198,8 @@ namespace ClusterGossip.Interop
                 aboutMember ? string.Empty : Utf8.String(key, keyLength),
                 // In changes about members, the bytes of the value hold the tags.
                 aboutMember || !withValue
-                    ? new StoredValue(ValueKind.None, string.Empty, NoBytes, 0, 0)
-                    : Value(record),
+                    ? new StoredValue(ValueKind.None, string.Empty, NoBytes, 0, 0, codecs)
+                    : Value(record, codecs),
                 U64(record + SeqAt),
                 U64(record + GenerationAt),
                 Milliseconds((long)U64(record + AgeAt)),
@@ -242,13 +242,13 @@ namespace ClusterGossip.Interop
                 tags);
         }
 
-        private StoredValue Value(byte* record)
+        private StoredValue Value(byte* record, MessageCodecs codecs)
         {
             ValueKind kind = (ValueKind)U32(record + ValueKindAt);
             lastTypeUrl = Shared(lastTypeUrl, typeUrl, typeUrlLength);
             return new StoredValue(
                 kind, lastTypeUrl, Copy(value, valueLength), (long)U64(record + NumberAt),
-                (int)U32(record + PlainOffsetAt));
+                (int)U32(record + PlainOffsetAt), codecs);
         }
 
         private string MemberId() => lastMember = Shared(lastMember, member, memberLength);

@@ -20,14 +20,17 @@ namespace ClusterGossip.Interop
         // bytes.
         private readonly long number;
         private readonly int textAt;
+        private readonly MessageCodecs codecs;
 
-        internal StoredValue(ValueKind kind, string typeUrl, byte[] raw, long number, int textAt)
+        internal StoredValue(ValueKind kind, string typeUrl, byte[] raw, long number, int textAt,
+            MessageCodecs codecs)
         {
             Kind = kind;
             TypeUrl = typeUrl;
             Raw = raw;
             this.number = number;
             this.textAt = textAt;
+            this.codecs = codecs;
         }
 
         internal object? ToObject()
@@ -81,7 +84,7 @@ namespace ClusterGossip.Interop
             }
             Type wanted = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
             string why = failure != null ? ", which cannot be decoded: " + failure.Message
-                : MessageTypes.CanRead(wanted) ? ", which is no " + wanted.Name
+                : codecs.CanRead(wanted) ? ", which is no " + wanted.Name
                 : ", and " + wanted.Name + " is not registered: see MessageTypes.Register";
             throw Errors.WrongType("the entry '" + key + "' holds " + Shown(value) + why, failure);
         }
@@ -106,7 +109,7 @@ namespace ClusterGossip.Interop
                 }
             }
             // Also for plain values: the library reads messages such as StringValue itself.
-            return MessageTypes.TryDecode(TypeUrl, Raw, out result, out failure);
+            return codecs.TryDecode(TypeUrl, Raw, out result, out failure);
         }
 
         /// <summary>The value with its type, for error messages.</summary>

@@ -108,7 +108,7 @@ namespace ClusterGossip.Interop
             GC.KeepAlive(this);
             if (status == 0)
             {
-                List<Entry> found = Packed.Entries(entries);
+                List<Entry> found = Packed.Entries(entries, node.Codecs);
                 entry = found.Count == 0 ? null : found[0];
             }
             return status;
@@ -128,7 +128,7 @@ namespace ClusterGossip.Interop
                     e, (UIntPtr)(uint)scratch.Error.Length));
             }
             GC.KeepAlive(this);
-            List<Entry> found = Packed.Entries(entries);
+            List<Entry> found = Packed.Entries(entries, node.Codecs);
             return found.Count == 0 ? null : found[0];
         }
 
@@ -164,10 +164,11 @@ namespace ClusterGossip.Interop
         internal Action<Change> Computing(Func<Entry, byte[]?> part)
         {
             ulong id = handle.Id;
-            return change => Answer(id, part);
+            MessageCodecs codecs = node.Codecs;
+            return change => Answer(id, codecs, part);
         }
 
-        private static void Answer(ulong id, Func<Entry, byte[]?> part)
+        private static void Answer(ulong id, MessageCodecs codecs, Func<Entry, byte[]?> part)
         {
             IntPtr entries;
             if (Native.gossip_watch_asked(id, &entries) != 0)
@@ -177,7 +178,7 @@ namespace ClusterGossip.Interop
             }
             try
             {
-                List<Entry> asked = Packed.Read(entries);
+                List<Entry> asked = Packed.Read(entries, codecs);
                 ExceptionDispatchInfo? failure = null;
                 for (int index = 0; index < asked.Count; index++)
                 {
