@@ -2,65 +2,73 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using System.Linq;
 
 namespace ClusterGossip.Extensions.Hosting
 {
     /// <summary>
-    /// The counters and gauges of a node as instruments, named like those of
-    /// <see cref="Node.MetricsText"/>.
+    /// The counters and gauges of a node as instruments, with the names and labels of
+    /// <see cref="Node.MetricsText()"/>. .NET has no observable histograms.
     /// </summary>
     internal sealed class NodeMeter : IDisposable
     {
         /// <summary>Time in which one reading serves all instruments of a collection.</summary>
         private static readonly TimeSpan Collection = TimeSpan.FromMilliseconds(100);
 
-        /// <summary>Gauges that the text of <see cref="Node.MetricsText"/> has in another form.
-        /// </summary>
-        private static readonly string[] OtherGauges =
-            { "members_present", "members_departed", "state" };
-
         private readonly Meter meter;
         private readonly Node node;
+        private readonly string nodeName;
         private readonly object reading = new object();
-        private IReadOnlyDictionary<string, double> values;
+        private ILookup<string, MetricSample> samples;
         private long read;
 
-        internal NodeMeter(Node node)
+        internal NodeMeter(Node node, string nodeName)
         {
             this.node = node;
+            this.nodeName = nodeName;
             meter = new Meter("ClusterGossip", GossipLibrary.Version,
                 new[] { new KeyValuePair<string, object?>("member", node.Id) });
-            values = node.Metrics();
+            samples = node.MetricSamples().ToLookup(sample => sample.Name);
             read = Stopwatch.GetTimestamp();
-            string text = node.MetricsText();
-            foreach (string name in values.Keys)
+            foreach (MetricSample first in samples.Select(family => family.First()))
             {
-                string full = "cluster_gossip_" + name;
-                // The text groups counters into families with other names, but no gauges.
-                if (text.Contains("# TYPE " + full + " gauge", StringComparison.Ordinal)
-                    || Array.IndexOf(OtherGauges, name) >= 0)
+                string name = first.Name;
+                if (first.Type == "gauge")
                 {
-                    meter.CreateObservableGauge(full, () => Value(name));
+                    meter.CreateObservableGauge(name, () => Measure(name), null, first.Help);
                 }
-                else
+                else if (first.Type == "counter")
                 {
-                    meter.CreateObservableCounter(full, () => Value(name));
+                    meter.CreateObservableCounter(name, () => Measure(name), null, first.Help);
                 }
             }
         }
 
         public void Dispose() => meter.Dispose();
 
-        private double Value(string name)
+        private IEnumerable<Measurement<double>> Measure(string name)
         {
             lock (reading)
             {
                 if (Stopwatch.GetElapsedTime(read) > Collection && !node.IsDisposed)
                 {
-                    values = node.Metrics();
+                    samples = node.MetricSamples().ToLookup(sample => sample.Name);
                     read = Stopwatch.GetTimestamp();
                 }
-                return values[name];
+                return samples[name].Select(
+                    sample => new Measurement<double>(sample.Value, Tags(sample)));
+            }
+        }
+
+        private IEnumerable<KeyValuePair<string, object?>> Tags(MetricSample sample)
+        {
+            if (nodeName.Length != 0)
+            {
+                yield return new KeyValuePair<string, object?>("node", nodeName);
+            }
+            foreach (KeyValuePair<string, string> label in sample.Labels)
+            {
+                yield return new KeyValuePair<string, object?>(label.Key, label.Value);
             }
         }
     }

@@ -107,7 +107,7 @@ namespace ClusterGossip.Extensions.Hosting
             Node opened = new Node(given);
             opened.HandlerFailed += (_, failure) =>
                 HandlerFailed(logger, failure.Change.Kind, failure.Change.Key, failure.Exception);
-            meter = new NodeMeter(opened);
+            meter = new NodeMeter(opened, name);
             return opened;
         }
 

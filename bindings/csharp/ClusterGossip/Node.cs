@@ -257,19 +257,6 @@ namespace ClusterGossip
                     row => (ulong)row.Number));
         }
 
-        /// <summary>Exports counters and gauges.</summary>
-        /// <returns>Numbers by name.</returns>
-        public unsafe IReadOnlyDictionary<string, double> Metrics()
-        {
-            IntPtr table;
-            Check(Native.gossip_metrics_get(handle.Id, &table));
-            return Row.Read(table).ToDictionary(row => row.First, row => (double)row.Number);
-        }
-
-        /// <summary>Exports counters and gauges in the text format of Prometheus.</summary>
-        /// <returns>The text.</returns>
-        public string MetricsText() => Encoding.UTF8.GetString(Metrics(Constants.FormatPrometheus));
-
         // ---- leaving and closing
 
         /// <summary>
@@ -394,13 +381,6 @@ namespace ClusterGossip
         {
             IntPtr bytes;
             Check(Native.gossip_snapshot(handle.Id, format, &bytes));
-            return Packed.Bytes(bytes);
-        }
-
-        private unsafe byte[] Metrics(int format)
-        {
-            IntPtr bytes;
-            Check(Native.gossip_metrics(handle.Id, format, &bytes));
             return Packed.Bytes(bytes);
         }
 

@@ -106,35 +106,36 @@ namespace ClusterGossip.Tests
             Lines lines = new Lines();
             using (IHost host = Build(services =>
             {
-                services.AddClusterGossip();
+                services.AddClusterGossip().AddClusterGossip(Base, "second");
                 services.AddHealthChecks().AddClusterGossip();
                 services.AddLogging(logging => logging.AddProvider(lines));
             }))
             using (MeterListener listener = new MeterListener())
             {
-                double members = 0;
+                Dictionary<string, double> members = new Dictionary<string, double>();
                 Dictionary<string, string> types = new Dictionary<string, string>();
                 listener.InstrumentPublished = (instrument, self) =>
                 {
                     types[instrument.Name] = instrument.GetType().Name;
-                    if (instrument.Name == "cluster_gossip_members_present")
+                    if (instrument.Name == "cluster_gossip_members")
                     {
                         self.EnableMeasurementEvents(instrument);
                     }
                 };
-                listener.SetMeasurementEventCallback<double>(
-                    (instrument, value, tags, state) => members = value);
+                listener.SetMeasurementEventCallback<double>((instrument, value, tags, state) =>
+                    members[string.Concat(tags.ToArray())] = value);
                 await host.StartAsync();
                 listener.Start();
                 listener.RecordObservableInstruments();
-                Check.Equal(1.0, members);
+                Check.Equal(1.0, members["[status, alive]"]);
+                Check.Equal(0.0, members["[node, second][status, dead]"]);
                 string gauge = typeof(ObservableGauge<double>).Name;
                 string counter = typeof(ObservableCounter<double>).Name;
-                foreach (string name in new[] { "members_present", "state", "keys" })
+                foreach (string name in new[] { "members", "state", "keys" })
                 {
                     Check.Equal(gauge, types["cluster_gossip_" + name], name);
                 }
-                foreach (string name in new[] { "datagrams_sent", "udp_sent_packets" })
+                foreach (string name in new[] { "datagrams_total", "refutations_total" })
                 {
                     Check.Equal(counter, types["cluster_gossip_" + name], name);
                 }

@@ -1,0 +1,52 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Text;
+using ClusterGossip.Interop;
+
+namespace ClusterGossip
+{
+    /// <content>Metrics.</content>
+    public sealed partial class Node
+    {
+        /// <summary>Exports the metrics of several nodes as one text for Prometheus.</summary>
+        /// <param name="nodes">
+        /// The nodes by the value of their label <c>node</c>. Choose values that survive a restart.
+        /// </param>
+        /// <returns>The text, which describes each family once.</returns>
+        public static string MetricsText(IReadOnlyDictionary<string, Node> nodes)
+        {
+            _ = nodes ?? throw new ArgumentNullException(nameof(nodes));
+            return Prometheus.Join(
+                nodes.SelectMany(each => each.Value.MetricSamples(), (each, sample) =>
+                    new KeyValuePair<string, MetricSample>(each.Key, sample)));
+        }
+
+        /// <summary>Exports the metrics in the text format of Prometheus.</summary>
+        /// <returns>The text.</returns>
+        public unsafe string MetricsText()
+        {
+            IntPtr bytes;
+            Check(Native.gossip_metrics(handle.Id, Constants.FormatPrometheus, &bytes));
+            return Encoding.UTF8.GetString(Packed.Bytes(bytes));
+        }
+
+        /// <summary>
+        /// Exports the metrics with the names and labels of <see cref="MetricsText()"/>.
+        /// </summary>
+        /// <returns>All series, read at one time.</returns>
+        public IReadOnlyList<MetricSample> MetricSamples() => Prometheus.Parse(MetricsText());
+
+        /// <summary>
+        /// Exports counters and gauges under short names without labels, such as
+        /// <c>datagrams_sent</c>. <see cref="MetricSamples"/> has the names of Prometheus.
+        /// </summary>
+        /// <returns>Numbers by name.</returns>
+        public unsafe IReadOnlyDictionary<string, double> Metrics()
+        {
+            IntPtr table;
+            Check(Native.gossip_metrics_get(handle.Id, &table));
+            return Row.Read(table).ToDictionary(row => row.First, row => (double)row.Number);
+        }
+    }
+}
