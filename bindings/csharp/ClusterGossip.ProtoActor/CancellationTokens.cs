@@ -25,5 +25,16 @@ namespace Proto
         // Until then, the timer keeps the source.
         public static CancellationToken FromSeconds(TimeSpan duration) =>
             new CancellationTokenSource(duration).Token;
+
+        /// <summary>Makes a token that is cancelled after a time.</summary>
+        /// <param name="timeSpan">The time.</param>
+        /// <returns>The token.</returns>
+        public static CancellationToken WithTimeout(TimeSpan timeSpan) => FromSeconds(timeSpan);
+
+        /// <summary>Makes a token that is cancelled after a time.</summary>
+        /// <param name="ms">The time in milliseconds.</param>
+        /// <returns>The token.</returns>
+        public static CancellationToken WithTimeout(int ms) =>
+            WithTimeout(TimeSpan.FromMilliseconds(ms));
     }
 }

@@ -109,7 +109,7 @@ namespace Proto.Cluster.Gossip
         /// <summary>Reads the value of an entry. Null if its values differ.</summary>
         internal object? ValueOf(Entry entry)
         {
-            Any any = Values.Any(entry.TypeUrl, entry.Raw);
+            Any any = Values.Any(entry);
             List<object?> found = parts.Where(part => part.Key == entry.Key)
                 .Select(part => part.Value(any)).Distinct().ToList();
             return found.Count == 1 ? found[0] : null;

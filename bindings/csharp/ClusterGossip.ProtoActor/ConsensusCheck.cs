@@ -78,7 +78,7 @@ namespace Proto.Cluster.Gossip
             while (!sources.Exists(source => source.Ended))
             {
                 // A node that has just started would agree with itself.
-                if (node.IsSynced && definition.Check(GossipState.Parser.ParseFrom(node.Snapshot()),
+                if (node.IsSynced && definition.Check(Values.State(node),
                     new MemberList(node).GetMembers()) is (true, var value))
                 {
                     return (true, value);

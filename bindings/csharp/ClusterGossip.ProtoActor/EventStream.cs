@@ -152,7 +152,7 @@ namespace Proto
         {
             ChangeKind.Topology => ClusterTopology.Of(change.Topology!, node),
             ChangeKind.MemberBanned => blockList.EventOf(change.Member),
-            _ => new GossipUpdate(change.Member, change.Key, Values.Any(change.TypeUrl, change.Raw),
+            _ => new GossipUpdate(change.Member, change.Key, Values.Any(change.Entry!),
                 (long)change.Seq),
         };
     }

@@ -73,8 +73,8 @@ namespace Proto.Cluster.Gossip
                 ImmutableDictionary.CreateBuilder<string, T>();
             foreach (KeyValuePair<string, Entry> each in Read(key))
             {
-                ByteString value = ByteString.CopyFrom(each.Value.Raw);
-                if (Values.TryUnpack(each.Value.TypeUrl, value, out T message))
+                Any any = Values.Any(each.Value);
+                if (Values.TryUnpack(any.TypeUrl, any.Value, out T message))
                 {
                     found[each.Key] = message;
                 }
@@ -102,7 +102,7 @@ namespace Proto.Cluster.Gossip
         {
             try
             {
-                return Task.FromResult(GossipState.Parser.ParseFrom(node.Snapshot()));
+                return Task.FromResult(Values.State(node));
             }
             catch (ObjectDisposedException)
             {
@@ -230,7 +230,7 @@ namespace Proto.Cluster.Gossip
         internal static GossipKeyValue Of(Entry entry) => new GossipKeyValue
         {
             SequenceNumber = (long)entry.Seq,
-            Value = Values.Any(entry.TypeUrl, entry.Raw),
+            Value = Values.Any(entry),
             LocalTimestampUnixMilliseconds =
                 (DateTimeOffset.UtcNow - entry.Age).ToUnixTimeMilliseconds(),
         };
@@ -244,8 +244,36 @@ namespace Proto.Cluster.Gossip
             error is ObjectDisposedException
                 || error is GossipException { Status: GossipStatus.Left };
 
-        internal static Any Any(string typeUrl, byte[] value) =>
-            new Any { TypeUrl = typeUrl, Value = ByteString.CopyFrom(value) };
+        internal static Any Any(Entry entry)
+        {
+            Any any = new Any { TypeUrl = entry.TypeUrl, Value = ByteString.CopyFrom(entry.Raw) };
+            return entry.Key == GossipKeys.Topology ? WithShortHash(any) : any;
+        }
+
+        internal static GossipState State(Node node)
+        {
+            GossipState state = GossipState.Parser.ParseFrom(node.Snapshot());
+            // The library's snapshot lacks the reserved keys, which that of Proto.Actor has.
+            foreach (Entry entry in node.Entries("cluster:"))
+            {
+                if (state.Members.TryGetValue(entry.Member, out var member))
+                {
+                    member.Values[entry.Key] = GossipKeyValue.Of(entry);
+                }
+            }
+            return state;
+        }
+
+        /// <summary>Cuts a topology's hash as <see cref="Member.TopologyHash"/> does.</summary>
+        private static Any WithShortHash(Any any)
+        {
+            if (TryUnpack(any.TypeUrl, any.Value, out ClusterTopology topology))
+            {
+                topology.TopologyHash = (uint)topology.TopologyHash;
+                any.Value = topology.ToByteString();
+            }
+            return any;
+        }
 
         /// <summary>False if the value has another type or its bytes are not valid.</summary>
         internal static bool TryUnpack<T>(string typeUrl, ByteString value, out T message)

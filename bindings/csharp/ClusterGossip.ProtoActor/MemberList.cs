@@ -24,6 +24,12 @@ namespace Proto.Cluster
         /// <summary>This node.</summary>
         public Member Self => Member.Of(node.Self);
 
+        /// <summary>The id of this node.</summary>
+        public string MemberId => node.Id;
+
+        /// <summary>A completed task, because a node is in its own list from the start.</summary>
+        public Task Started => Task.CompletedTask;
+
         /// <summary>Reads the ids of all members.</summary>
         /// <returns>The ids.</returns>
         public ImmutableHashSet<string> GetMembers() =>
@@ -73,7 +79,7 @@ namespace Proto.Cluster
             {
                 using Consensus consensus = node.TopologyConsensus();
                 Entry agreed = await consensus.WaitAsync(null, ct).ConfigureAwait(false);
-                return (true, ClusterTopology.Parser.ParseFrom(agreed.Raw).TopologyHash);
+                return (true, (uint)ClusterTopology.Parser.ParseFrom(agreed.Raw).TopologyHash);
             }
             catch (Exception error)
                 when (error is OperationCanceledException || Values.HasLeft(error))
@@ -97,10 +103,11 @@ namespace Proto.Cluster
         /// <summary>Calculates the hash of a set of members.</summary>
         /// <param name="members">The members, in any order. Only their ids count.</param>
         /// <returns>
-        /// The hash, as <see cref="ClusterTopology.TopologyHash"/> has it for the same members.
+        /// The hash, as <see cref="ClusterTopology.TopologyHash"/> has it for the same members:
+        /// the low 32 bits of the library's hash, because that of Proto.Actor has 32.
         /// </returns>
-        public static ulong TopologyHash(IEnumerable<Member> members) =>
-            ClusterGossip.Topology.HashOf(members.Select(member => member.Id));
+        public static uint TopologyHash(IEnumerable<Member> members) =>
+            (uint)Topology.HashOf(members.Select(member => member.Id));
 
         internal static Member Of(GossipMember member)
         {
@@ -128,13 +135,13 @@ namespace Proto.Cluster
         /// Ends when the members have changed, or the node has ended. Use it for work that is only
         /// right for these members.
         /// </summary>
-        public CancellationToken? TopologyValidityToken { get; private set; }
+        public CancellationToken? TopologyValidityToken { get; init; }
 
         internal static ClusterTopology Of(Topology topology, Node node)
         {
             ClusterTopology result = new ClusterTopology
             {
-                TopologyHash = ulong.Parse(
+                TopologyHash = (uint)ulong.Parse(
                     topology.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture),
                 TopologyValidityToken = node.ValidityOf(topology),
             };

@@ -218,7 +218,7 @@ namespace Proto.Tests
                     Enumerable.Range(0, length).Select(at => (char)('a' + at % 23));
                 Node node = Open(new NodeSettings { ["id"] = string.Concat(id) });
                 Member[] members = new ActorSystem(node).Cluster().MemberList.GetAllMembers();
-                Check.Equal(node.Topology().Hash, Member.TopologyHash(members).ToString("x16"));
+                Check.Equal(node.Topology().Hash[8..], Member.TopologyHash(members).ToString("x8"));
             }
         }
 
