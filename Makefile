@@ -24,7 +24,7 @@ test: ## Sets the machine up, builds, and runs every test suite; `tools/test.py 
 	@tools/test.py
 
 test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK. Not part of `make test`.
-	@WITH_NET8=yes tools/setup.sh test
+	@tools/setup.sh test
 	@$(MAKE) --no-print-directory build
 	@bindings/csharp/test-dotnet.sh
 

@@ -182,8 +182,8 @@ if [[ " lint docs check " != *" $suite "* ]] && ! dotnet_good build/dotnet/dotne
     fi
 fi
 
-# The packages are compiled against .NET 8 too, whose assemblies an installed SDK lacks.
-if [[ (${WITH_NET8:-} || $suite == dist) && -d build/dotnet/sdk && ! -d build/dotnet/net8 ]]; then
+# Tests and packages need .NET 8, the oldest supported version, which an installed SDK lacks.
+if [[ ($suite == test || $suite == dist) && -d build/dotnet/sdk && ! -d build/dotnet/net8 ]]; then
     dotnet_get net8
 fi
 

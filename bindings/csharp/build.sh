@@ -3,13 +3,15 @@
 #
 #     bindings/csharp/build.sh PART...
 #
-# A PART is library, tests, hosting, protoactor, bench, demo, peer, guest, mono, or a FILE.cs.
+# A PART is library, tests, hosting, protoactor, bench, demo, peer, guest, mono, standard, or a
+# FILE.cs.
 #
 # Without arguments it builds all but protoactor, which needs sources from Debian. The program of a
 # FILE.cs goes beside it.
 # `tools/dotnet.sh build/csharp/NAME.exe` runs a program.
 #
 # `mono` compiles the library, the tests and the peer for Mono, into build/csharp/mono.
+# `standard` compiles the library for .NET Standard 2.0.
 # Packages are built from the project files instead, which takes longer.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -32,7 +34,10 @@ csc() { tools/dotnet.sh exec "$roslyn" "${flags[@]}" "$@"; }
 sources() { find "$@" -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' | LC_ALL=C sort; }
 
 # is_new FILE SOURCE...: whether nothing has changed since the file was built
-is_new() { [[ -e $1 && -z $(find "${@:2}" bindings/csharp/build.sh -newer "$1" -print -quit) ]]; }
+is_new() {
+    local always=(bindings/csharp/build.sh "${framework%/ref/*}")
+    [[ -e $1 && -z $(find "${@:2}" "${always[@]}" -newer "$1" -print -quit) ]]
+}
 
 # assembly DIRECTORY NAME FLAG...
 assembly() {
@@ -84,7 +89,7 @@ protoactor() {
     local from=build/google-protobuf name=ClusterGossip.ProtoActor tests=bindings/csharp/tests files
     local google=$out/Google.Protobuf.dll
     tools/google-protobuf.sh
-    if [[ ! -e $google ]]; then
+    if ! is_new "$google"; then
         # Later compilers allow what it does with references only in unsafe code.
         sed -i 's/public ref struct ParseContext/public unsafe ref struct ParseContext/' \
             "$from/csharp/ParseContext.cs"
@@ -107,7 +112,7 @@ protoactor() {
         "-r:$google" "-r:$out/$name.dll" "-r:$out/ClusterGossip.Protobuf.dll"
 }
 
-(($#)) || set -- tests hosting bench demo peer guest mono
+(($#)) || set -- tests hosting bench demo peer guest mono standard
 [[ $* == mono ]] || assembly "$out" ClusterGossip "${net[@]}"
 for part in "$@"; do
     case $part in
@@ -119,6 +124,10 @@ for part in "$@"; do
     demo) program "$out" demo examples/demo/csharp "${net[@]}" ;;
     peer) program "$out" peer tests/hosts/peers/csharp "${net[@]}" ;;
     guest) program "$out" guest tests/hosts/guests/csharp "${net[@]}" ;;
+    standard)
+        assembly "$out/standard" ClusterGossip -d:NETSTANDARD,NETSTANDARD2_0 \
+            "-r:${roslyn%/Roslyn/*}/ref/netstandard.dll"
+        ;;
     mono)
         assembly "$out/mono" ClusterGossip "${mono[@]}"
         program "$out/mono" ClusterGossip.Tests bindings/csharp/tests "${mono[@]}"

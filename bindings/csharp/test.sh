@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Builds the C# binding and runs its tests: test.sh [PART-OF-A-NAME...]
 #
-# All run on .NET. Those of what differs between the runtimes run on Mono too. The last line has the
-# counts.
+# All run on .NET 8, or on the SDK's own version if it lacks 8. Those of what differs between the
+# runtimes run on the newest .NET and on Mono too. The last line has the counts.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 export CLUSTER_GOSSIP_LIBRARY=${CLUSTER_GOSSIP_LIBRARY:-$root/target/release/libcluster_gossip.so.1}
-"$root/bindings/csharp/build.sh" tests hosting mono
+"$root/bindings/csharp/build.sh" tests hosting mono standard
 # Loading, exit, threads and interruption.
 differs=(Library Process Lifecycle Interruption HandlerThread)
 log=$root/build/csharp/test.log
@@ -30,6 +30,8 @@ run() {
 run .NET "$root/tools/dotnet.sh" "$root/build/csharp/ClusterGossip.Tests.exe" "$@"
 # Only a word that the caller gives can select none of these tests.
 if ((!$#)); then
+    run "the newest .NET" "$root/tools/dotnet.sh" exec --roll-forward LatestMajor \
+        "$root/build/csharp/ClusterGossip.Tests.exe" Sigterm Plugin ReturnFromMain
     run Hosting "$root/tools/dotnet.sh" "$root/build/csharp/ClusterGossip.Hosting.Tests.exe"
     if "$root/tools/google-protobuf.sh" >"$log" 2>&1; then
         "$root/bindings/csharp/build.sh" protoactor

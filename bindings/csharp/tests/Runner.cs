@@ -32,6 +32,7 @@ namespace ClusterGossip.Tests
             {
                 return Children.Run(arguments[1], arguments.Skip(2).ToArray());
             }
+            Console.WriteLine("runtime {0}", Environment.Version);
             int passed = 0, failed = 0, skipped = 0;
             foreach (MethodInfo test in Tests().Where(test => Wanted(test, arguments)))
             {
