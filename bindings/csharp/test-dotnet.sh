@@ -94,6 +94,16 @@ check "an empty project builds" \
     dotnet build "$work/app" --output "$work/plain" "$sources" -clp:NoSummary
 check "an empty project runs" works "$root/tools/dotnet.sh" "$work/plain/app.dll"
 
+documents_only_public() {
+    local target docs
+    for target in net8.0 netstandard2.0; do
+        docs=$(cat "$NUGET_PACKAGES"/clustergossip/*/lib/$target/ClusterGossip.xml)
+        [[ $docs == *'name="M:ClusterGossip.Node.Leave(System.Nullable{System.TimeSpan})"'* &&
+            $docs != *ClusterGossip.Interop* && $docs != *Node.TryLeave* ]] || return 1
+    done
+}
+check "the package documents only public items" documents_only_public
+
 warns() {
     dotnet build "$work/app" -r "$1" --self-contained false -p:UseAppHost=false \
         --output "$work/$1" "$sources" | grep -q 'GOSSIP001: .* no native library for'
