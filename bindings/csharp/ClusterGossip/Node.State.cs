@@ -282,7 +282,8 @@ namespace ClusterGossip
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
         public unsafe Entry? GetOwn(string key)
         {
-            byte[] bytes = Scratch.Current.Key(key, out int length);
+            Scratch scratch = Scratch.Current;
+            byte[] bytes = scratch.Key(key, out int length);
             IntPtr list;
             fixed (byte* k = bytes)
             {
@@ -290,8 +291,7 @@ namespace ClusterGossip
                 GC.KeepAlive(this);
                 Errors.CheckArguments(status, ChangeKind.Entries, null, k, length, 0);
             }
-            List<Entry> entries = Packed.Entries(list, Codecs);
-            return entries.Count == 0 ? null : entries[0];
+            return scratch.Reader.Single(list, Id, key, Codecs);
         }
 
         /// <summary>

@@ -22,7 +22,10 @@ using ClusterGossip;
 
 internal static class Bench
 {
-    private const int Members = 8;
+    private const int Members = 8, RateRounds = 5;
+
+    // Number of calls in a round: so few that some rounds run undisturbed on a busy machine.
+    private const int RoundCalls = 2000;
     private static readonly byte[] Value = Enumerable.Repeat((byte)'x', 64).ToArray();
     private static readonly List<string> Rows = new List<string>();
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -34,7 +37,7 @@ internal static class Bench
             NativeLibrary.Load(Environment.GetEnvironmentVariable("CLUSTER_GOSSIP_LIBRARY")));
         bool quick = arguments.Contains("--quick");
         int json = Array.IndexOf(arguments, "--json");
-        int calls = quick ? 5000 : 200000, keys = quick ? 5000 : 100000;
+        int rounds = quick ? 16 : 700, keys = quick ? 5000 : 100000;
 
         Console.WriteLine("{0,-48}{1,12}{2,12}{3,8}", "mark", "ours", "peer", "ratio");
         NodeSettings settings =
@@ -58,7 +61,7 @@ internal static class Bench
                 }
                 Thread.Sleep(10);
             }
-            Calls(node, others[0].Id, calls);
+            Calls(node, others[0].Id, rounds);
             // Close the other nodes, so that they do not affect the next figures.
             Task.WaitAll(others.Select(each => each.CloseAsync()).ToArray());
         }
@@ -143,7 +146,11 @@ internal static class Bench
         double peer = BestRate(() => bare.Events(keys, () => Fill(node, names)));
         Add("changes a second, taken, 64 bytes each", BestRate(taken), peer);
         Add("changes a second, enumerated", BestRate(enumerated), peer);
+        TimeSpan used = Process.GetCurrentProcess().TotalProcessorTime;
         Add("changes a second, to a handler", BestRate(handled), peer);
+        used = Process.GetCurrentProcess().TotalProcessorTime - used;
+        Console.WriteLine("{0,-48}{1,12:N0}", "processor time for a change to a handler, ns",
+            used.TotalMilliseconds * 1e6 / (RateRounds * keys));
         long before = GC.GetTotalAllocatedBytes(true);
         handled();
         Console.WriteLine("{0,-48}{1,12}", "allocated for a change to a handler, bytes",
@@ -161,24 +168,24 @@ internal static class Bench
     /// <summary>
     /// Nanoseconds per call, of the best round. Loop and delegate are part of both sides.
     /// </summary>
-    private static double Best(Action work, int calls)
+    private static double Best(Action work, int rounds)
     {
         double best = double.MaxValue;
-        for (int round = 0; round < 7; round++)
+        for (int round = 0; round < rounds; round++)
         {
             Stopwatch watch = Stopwatch.StartNew();
-            for (int call = 0; call < calls; call++)
+            for (int call = 0; call < RoundCalls; call++)
             {
                 work();
             }
-            best = Math.Min(best, watch.Elapsed.TotalMilliseconds * 1e6 / calls);
+            best = Math.Min(best, watch.Elapsed.TotalMilliseconds * 1e6 / RoundCalls);
         }
         return best;
     }
 
     private static double BestRate(Func<double> work)
     {
-        return Enumerable.Range(0, 5).Max(_ => work());
+        return Enumerable.Range(0, RateRounds).Max(_ => work());
     }
 
     private static void Add(string mark, double ours, double peer)

@@ -20,9 +20,6 @@ namespace ClusterGossip.Interop
 
         private static readonly byte[] NoBytes = Array.Empty<byte>();
 
-        [ThreadStatic]
-        private static Packed? current;
-
         // Most records of a batch have the type URL, and often the member, of the previous one.
         // They share its strings.
         private string lastMember = string.Empty;
@@ -32,7 +29,7 @@ namespace ClusterGossip.Interop
         private byte* member, key, typeUrl, value, text;
         private int memberLength, keyLength, typeUrlLength, valueLength, textLength;
 
-        private static Packed Current => current ??= new Packed();
+        private static Packed Current => Scratch.Current.Reader;
 
         /// <summary>Reads a list of entries and frees it.</summary>
         internal static List<Entry> Entries(IntPtr list, MessageCodecs codecs)
@@ -57,9 +54,38 @@ namespace ClusterGossip.Interop
             List<Entry> found = new List<Entry>(1);
             for (; at < end; at += SizeOf(at, end))
             {
-                found.Add(reader.Entry(at, end, codecs));
+                reader.Locate(at, end);
+                string key = Utf8.String(reader.key, reader.keyLength);
+                found.Add(reader.Entry(at, reader.MemberId(), key, codecs));
             }
             return found;
+        }
+
+        /// <summary>
+        /// Reads a list of at most one entry, whose member and key are known, and frees it.
+        /// </summary>
+        internal Entry? Single(IntPtr list, string owner, string name, MessageCodecs codecs)
+        {
+            // No finally block, because native calls cost more in there.
+            UIntPtr length;
+            byte* at = Native.gossip_entries_packed(list, &length);
+            Entry? entry = null;
+            try
+            {
+                byte* end = Found(at) + (ulong)length;
+                if (at < end)
+                {
+                    Locate(at, end);
+                    entry = Entry(at, owner, name, codecs);
+                }
+            }
+            catch
+            {
+                Native.gossip_entries_free(list);
+                throw;
+            }
+            Native.gossip_entries_free(list);
+            return entry;
         }
 
         /// <summary>Reads a list of members and frees it.</summary>
@@ -165,12 +191,11 @@ namespace ClusterGossip.Interop
             }
         }
 
-        private Entry Entry(byte* record, byte* end, MessageCodecs codecs)
+        private Entry Entry(byte* record, string owner, string name, MessageCodecs codecs)
         {
-            Locate(record, end);
             return new Entry(
-                MemberId(),
-                Utf8.String(key, keyLength),
+                owner,
+                name,
                 Value(record, codecs),
                 U64(record + SeqAt),
                 U64(record + GenerationAt),

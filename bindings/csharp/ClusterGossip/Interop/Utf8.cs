@@ -91,6 +91,9 @@ namespace ClusterGossip.Interop
         /// <summary>The errbuf of native calls.</summary>
         internal readonly byte[] Error = new byte[Constants.Errbuf];
 
+        /// <summary>Reads the results of native calls.</summary>
+        internal readonly Packed Reader = new Packed();
+
         // Keys and ids have at most 255 bytes. Longer ones get their own array, and the library
         // refuses them.
         private readonly byte[] key = new byte[1024];
