@@ -49,7 +49,7 @@ namespace Examples
                 return Task.CompletedTask;
             });
             Cluster cluster = new ActorSystem()
-                .WithRemote(GrpcNetRemoteConfig.BindToLocalhost()
+                .WithRemote(RemoteConfig.BindToLocalhost()
                     .WithProtoMessages(WrappersReflection.Descriptor))
                 .WithCluster(ClusterConfig.Setup("shop", provider, new PartitionIdentityLookup())
                     .WithClusterKind("user", props))
