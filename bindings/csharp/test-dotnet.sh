@@ -72,6 +72,8 @@ cat >"$work/app/app.csproj" <<'XML'
   </PropertyGroup>
   <ItemGroup>
     <PackageReference Include="ClusterGossip" Version="*" />
+    <!-- So that a warning in any part of the binding fails the build. -->
+    <TrimmerRootAssembly Include="ClusterGossip" />
   </ItemGroup>
 </Project>
 XML
