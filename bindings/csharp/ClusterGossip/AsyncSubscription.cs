@@ -55,11 +55,14 @@ namespace ClusterGossip
 
         public override bool IsActive => !stop.IsCancellationRequested;
 
+        // No handler waits for this one, because this one may be waiting for it.
+        private static bool InHandler => Current.Value != null || Dispatcher.InHandler;
+
 #if NET
         public override ValueTask DisposeAsync()
         {
             End(false);
-            return Current.Value == this ? default : new ValueTask(ProcessEnd.UntilExit(loop));
+            return InHandler ? default : new ValueTask(ProcessEnd.UntilExit(loop));
         }
 
 #endif
@@ -70,7 +73,7 @@ namespace ClusterGossip
             stop.Cancel();
             changes.Dispose();
             Node.Forget(this);
-            if (wait && Current.Value != this)
+            if (wait && !InHandler)
             {
                 ProcessEnd.AwaitHandler(loop.Wait);
             }

@@ -287,8 +287,8 @@ namespace ClusterGossip
         /// node.
         /// </summary>
         /// <remarks>
-        /// When it returns, no handler of the node runs any more. Inside a handler it waits for no
-        /// handler. A second call only waits for the first one.
+        /// When it returns, no synchronous handler of the node runs any more. Inside such a handler
+        /// it waits for none. A second call only waits for the first one.
         /// </remarks>
         public void Dispose() => End(true, Dispatcher.InHandler);
 

@@ -32,7 +32,8 @@ namespace ClusterGossip
         /// Ends the subscription and waits for a running handler. A second call does nothing.
         /// </summary>
         /// <remarks>
-        /// When it returns, the handler does not run any more. Inside a handler it does not wait.
+        /// When it returns, the handler does not run any more. Inside a handler that is not sure,
+        /// because two handlers that end each other cannot both wait.
         /// Do not hold a lock that the handler needs: call <see cref="Unsubscribe(bool)"/> with
         /// false then.
         /// </remarks>

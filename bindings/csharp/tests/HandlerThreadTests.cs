@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Linq;
 using System.Threading;
+using System.Threading.Tasks;
 
 namespace ClusterGossip.Tests
 {
@@ -73,22 +74,11 @@ namespace ClusterGossip.Tests
             Check.Equal(1, threads.Distinct().Count(), "threads");
         }
 
-        public void RunningHandlersMayEndEachOtherAndTheirNode()
-        {
-            Node node = Open();
-            Barrier running = new Barrier(2);
-            CountdownEvent done = new CountdownEvent(2);
-            Subscription[] both = null;
-            both = new[] { 1, 0 }.Select(other => node.Subscribe(change =>
-            {
-                Check.True(running.SignalAndWait(Patience), "both run");
-                both[other].Dispose();
-                node.Dispose();
-                done.Signal();
-            })).ToArray();
-            node.Set("key", 1);
-            Check.True(done.Wait(Patience), "both end");
-        }
+        public void RunningHandlersMayEndEachOtherAndTheirNode() => EndEachOther(asynchronous: 0);
+
+        public void HandlersOfBothKindsMayEndEachOther() => EndEachOther(asynchronous: 1);
+
+        public void AsynchronousHandlersMayEndEachOther() => EndEachOther(asynchronous: 2);
 
         public void HandlerMayWaitForAComputedConsensus()
         {
@@ -104,6 +94,27 @@ namespace ClusterGossip.Tests
             node.Set("start", true);
             Check.True(agreed.TryTake(out object value, Patience), "the wait ends");
             Check.Equal("red", value);
+        }
+
+        private void EndEachOther(int asynchronous)
+        {
+            Node node = Open();
+            Barrier running = new Barrier(2);
+            CountdownEvent done = new CountdownEvent(2);
+            Subscription[] both = null;
+            void End(int other)
+            {
+                Check.True(running.SignalAndWait(Patience), "both run");
+                both[other].Dispose();
+                node.Dispose();
+                done.Signal();
+            }
+
+            both = new[] { 1, 0 }.Select(other => other < asynchronous
+                ? node.Subscribe(change => Task.Run(() => End(other)))
+                : node.Subscribe(change => End(other))).ToArray();
+            node.Set("key", 1);
+            Check.True(done.Wait(Patience), "both end");
         }
     }
 }
