@@ -329,6 +329,32 @@ namespace ClusterGossip.Tests
             }
         }
 
+        /// <summary>
+        /// On Mono, ends the exit only when no other thread runs. Mono fails to wake a thread of
+        /// its pool that goes idle during the shutdown, and waits for it for up to a minute.
+        /// </summary>
+        private static void AwaitIdleThreadsAtExit()
+        {
+#if !NET
+            static bool MayRun(string thread)
+            {
+                try
+                {
+                    return File.ReadAllText(thread + "/stat").Contains(") R ");
+                }
+                catch (IOException)
+                {
+                    // It has ended, and may have woken another one.
+                    return true;
+                }
+            }
+
+            AppDomain.CurrentDomain.ProcessExit += (sender, arguments) => Fixture.Until(
+                "only this thread runs",
+                () => Directory.GetDirectories("/proc/self/task").Count(MayRun) == 1);
+#endif
+        }
+
         private static int Exit(string how, string cluster, string id, string seed)
         {
             Node node = Busy(cluster, id, seed);
@@ -386,6 +412,7 @@ namespace ClusterGossip.Tests
                 case "awaiting":
                     Kept.Add(node.WaitForMembersAsync(99));
                     Kept.Add(node.Changes(new ChangeFilter { Key = "never" }).TakeAsync());
+                    AwaitIdleThreadsAtExit();
                     return 0;
                 case "exit-handler":
                     // An exit handler that waits for a reader. The reader may begin after the exit
@@ -397,6 +424,7 @@ namespace ClusterGossip.Tests
                         node.Dispose();
                         reading.Wait();
                     };
+                    AwaitIdleThreadsAtExit();
                     return 0;
                 case "collected":
                     Kept.Add(node.Changes());
