@@ -180,3 +180,15 @@ fn member_that_missed_a_departure_learns_of_it() {
         assert!(world.run_until(20 * SECOND, 100 * MS, knows), "seed {seed}, moved: {has_moved}");
     }
 }
+
+/// Claims wait a moment for each other. The notice must not, because the process ends at once.
+#[test]
+fn leave_without_acks_right_after_a_claim_is_announced() {
+    let mut world = at_rest(1, Network::default(), 4);
+    let settings =
+        Settings { leave_acks: 0, name: "new".into(), ..(*world.nodes[3].settings).clone() };
+    world.call(3, |engine, now| engine.reconfigure(now, settings.into()));
+    world.leave(3);
+    world.run(5 * SECOND);
+    assert_eq!(status(&world, 0, "m3"), Some(MemberStatus::Left));
+}

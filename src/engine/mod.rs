@@ -403,6 +403,8 @@ impl Engine {
             self.leaving = Some(Leaving::start(&mut self.cx, seeds));
             observers::dismiss(&mut self.cx);
             self.settle();
+            // The process may end after this call, so the rumor waits for no further claims.
+            self.claim_rumors.on_timeout(&mut self.cx);
             self.advance_leaving();
         }
         self.finish();
