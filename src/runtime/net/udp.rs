@@ -80,10 +80,12 @@ impl Udp {
     /// Sends a datagram. The system may report the failure of an earlier datagram with this call,
     /// which is then repeated.
     pub(crate) fn send(&self, bytes: &[u8], to: SocketAddr) -> io::Result<usize> {
-        match self.socket.try_send_to(bytes, to) {
+        // tokio refuses to send until its event loop has seen that a new socket is writable.
+        let send = || socket2::SockRef::from(&self.socket).send_to(bytes, &to.into());
+        match send() {
             Err(e) if is_refusal(&e) => {
                 self.refused.store(true, Ordering::Relaxed);
-                self.socket.try_send_to(bytes, to)
+                send()
             }
             result => result,
         }
@@ -99,5 +101,19 @@ impl Udp {
             result => result?,
         };
         Ok((n, plain(from)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::net::socket;
+
+    #[tokio::test]
+    async fn new_socket_sends_its_first_datagram() {
+        let bound = socket::bind("127.0.0.1:0").unwrap();
+        let [guard, _tcp_guard] = bound.guards;
+        let udp = Udp::new(bound.udp, guard, AddressMap::new(bound.family)).unwrap();
+        assert_eq!(udp.send(b"first", bound.local).unwrap(), 5);
     }
 }
