@@ -311,7 +311,15 @@ impl Store {
         self.progress.lock().leave.get_or_insert(true);
     }
 
-    /// Whether [`Store::freeze`] was called.
+    /// Shows a hidden departure, because the host leaves itself and may wait for its readers.
+    pub fn thaw(&self) {
+        if self.is_frozen.swap(false, Ordering::SeqCst) {
+            self.refuse_writes(Some(Status::Left));
+            self.set_left(true, "the process exits");
+        }
+    }
+
+    /// Whether [`Store::freeze`] is in force.
     pub fn is_frozen(&self) -> bool {
         self.is_frozen.load(Ordering::SeqCst)
     }

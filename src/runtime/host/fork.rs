@@ -230,7 +230,11 @@ impl Canary {
     #[cfg(unix)]
     pub(crate) fn is_gone(&self) -> bool {
         self.guard.0.is_some_and(|slot| {
-            inode(slot.fd.load(Ordering::SeqCst)) != Some(slot.inode.load(Ordering::SeqCst))
+            match inode(slot.fd.load(Ordering::SeqCst)) {
+                Some(inode) => inode != slot.inode.load(Ordering::SeqCst),
+                // Other errors prove nothing: a filter of system calls may forbid the check.
+                None => io::Error::last_os_error().raw_os_error() == Some(libc::EBADF),
+            }
         })
     }
 

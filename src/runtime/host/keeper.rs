@@ -7,7 +7,7 @@
 #![allow(clippy::disallowed_methods, reason = "deadline of the exiting thread")]
 
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -22,6 +22,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Minimum time for which an exit waits for the notices, because `leave_timeout` may be 0.
 const EXIT_WAIT_MIN: Duration = Duration::from_millis(100);
+
+/// Maximum of that time. A closed node may have had a much longer `leave_timeout`.
+const EXIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// A node, as the keeper sees it.
 pub(crate) trait Tenant: Send + Sync {
@@ -40,6 +43,8 @@ struct Process {
     /// Number of keepers that an exit waits for.
     on_duty: AtomicUsize,
     exit_wait_ms: AtomicU64,
+    /// A child of `vfork` shares this state, and no handler of `fork` runs for it.
+    pid: AtomicU32,
 }
 
 static PROCESS: PerProcess<Process> = PerProcess::new();
@@ -57,7 +62,10 @@ impl Drop for Duty {
 /// child has none of its parent's tenants.
 #[cfg(any(target_os = "linux", target_os = "macos"))]
 pub(crate) extern "C" fn at_exit() {
-    let Some(process) = PROCESS.existing() else { return };
+    let Some(process) = PROCESS.existing().filter(|p| p.pid.load(SeqCst) == std::process::id())
+    else {
+        return;
+    };
     let start = std::time::Instant::now();
     let wait = Duration::from_millis(process.exit_wait_ms.load(SeqCst));
     process.is_exiting.store(true, SeqCst);
@@ -90,6 +98,7 @@ impl Keeper {
             is_lost: AtomicBool::new(false),
             tenants: Mutex::new(Some(Vec::new())),
         });
+        process.pid.store(std::process::id(), SeqCst);
         process.on_duty.fetch_add(1, SeqCst);
         let (running, duty) = (keeper.clone(), Duty(process));
         let thread = std::thread::Builder::new().name("gossip-keeper".into());
@@ -112,9 +121,9 @@ impl Keeper {
         tenant.on_lost();
     }
 
-    /// Lets an exit wait at least this long for a tenant that is blocked.
+    /// Lets an exit wait this long for a tenant that is blocked, within the limits above.
     pub(crate) fn allow_at_exit(&self, wait: Duration) {
-        let wait_ms = u64::try_from(wait.max(EXIT_WAIT_MIN).as_millis()).unwrap_or(u64::MAX);
+        let wait_ms = wait.clamp(EXIT_WAIT_MIN, EXIT_WAIT_MAX).as_millis() as u64;
         self.process.exit_wait_ms.fetch_max(wait_ms, SeqCst);
     }
 

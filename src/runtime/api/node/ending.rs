@@ -33,7 +33,9 @@ impl Node {
     /// # Errors
     /// As [`Node::get`].
     pub fn leave_nowait(&self) -> Result<()> {
-        self.open_shared()?.with_engine(|engine, now| engine.leave(now))
+        let shared = self.open_shared()?;
+        shared.store.thaw();
+        shared.with_engine(|engine, now| engine.leave(now))
     }
 
     /// Ends the node, and waits until its tasks, sockets and callbacks have ended. Closing it again

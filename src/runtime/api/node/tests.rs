@@ -48,3 +48,13 @@ fn dead_task_is_reported_by_event_and_calls() {
     assert!(changes.any(|event| matches!(event, Event::Closed(_))));
     assert_eq!(node.set("k", 1).unwrap_err().kind(), ErrorKind::Closed);
 }
+
+/// An exit handler of the host may run after that of the library.
+#[test]
+fn leave_after_the_exit_notice_shows_the_departure() {
+    let node = crate::Node::open(&crate::Config::new().bind("127.0.0.1:0")).unwrap();
+    node.shared().depart();
+    node.set("hidden", 1).unwrap();
+    node.leave(None).unwrap();
+    assert_eq!(node.shared().store.state(), crate::NodeState::Left);
+}
