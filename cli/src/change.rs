@@ -54,8 +54,14 @@ pub fn ban(options: &Options, out: &mut Output, id: &str, ban: Option<&NewBan>) 
     // An id may be banned before it joins. More often, the user has given a name or a short id.
     let is_known = witness.all_members()?.iter().any(|member| member.id() == id);
     publish_ban(options, &witness, id, ban)?;
-    let is_banned = ban.is_some();
-    let state = if is_banned { "banned" } else { "not banned" };
+    let has_ended = ban.is_some_and(|ban| ban.time.is_some())
+        && witness.bans()?.iter().all(|ban| ban.member != id);
+    let is_banned = ban.is_some() && !has_ended;
+    let state = match (is_banned, has_ended) {
+        (true, _) => "banned",
+        (false, true) => "not banned: the ban has ended already",
+        (false, false) => "not banned",
+    };
     let note = if is_known { "" } else { "; no member has this id now: see `members --all`" };
     let result = json!({ "member": id, "banned": is_banned, "known": is_known });
     out.result(&format!("{id} is {state}{note}"), &result)

@@ -24,7 +24,7 @@ struct Change {
 }
 
 impl Spread {
-    /// Counts the entries that arrive after `start`.
+    /// Counts the entries that are written after `start`.
     pub fn new(start: Instant) -> Spread {
         Spread { start, changes: VecDeque::new() }
     }
@@ -38,8 +38,8 @@ impl Spread {
     }
 
     fn push(&mut self, change: Change) {
-        // Entries of the first state have waited for this observer. They reappear after a ban.
-        if change.at > self.start {
+        // Older entries have waited for this observer, or for their owner to join.
+        if change.at.checked_sub(change.delay) > Some(self.start) {
             self.changes.push_front(change);
             self.changes.truncate(CHANGES_MAX);
         }
@@ -71,7 +71,7 @@ mod tests {
         for delay in (1..=150).rev().map(Duration::from_secs) {
             spread.push(Change { member: "a".into(), key: "k".into(), delay, at });
         }
-        spread.push(Change { member: "a".into(), key: "k".into(), delay: at - start, at: start });
+        spread.push(Change { member: "a".into(), key: "k".into(), delay: at - start, at });
         let shown = spread.json(at);
         assert_eq!([&shown["changes"][0]["delay"], &shown["median"]], [1.0, 51.0]);
         assert_eq!(shown["max"], 100.0);
