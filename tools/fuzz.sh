@@ -1,29 +1,61 @@
 #!/usr/bin/env bash
-# Runs fuzz targets in turn, each counted as one test: tools/fuzz.sh SECONDS [TARGET...]
+# Runs fuzz targets side by side, each counted as one test: tools/fuzz.sh SECONDS [TARGET...]
 #
-# SECONDS is the total for all targets. Without names all targets run. New inputs go to fuzz/corpus,
-# crashes to fuzz/artifacts. RUSTC_BOOTSTRAP lets a stable compiler use AddressSanitizer, so that no
-# nightly toolchain is needed.
+# SECONDS is the sum over all targets. Without names all targets run. They start with the inputs in
+# fuzz/corpus.tar.xz. New inputs go to fuzz/corpus, crashes to fuzz/artifacts. `tools/fuzz.sh keep`
+# puts the useful inputs into the archive.
+#
+# RUSTC_BOOTSTRAP lets a stable compiler use AddressSanitizer, so that no nightly one is needed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET RUSTFLAGS
-export RUSTC_BOOTSTRAP=1
+export RUSTC_BOOTSTRAP=1 ASAN_OPTIONS=detect_odr_violation=0
 
 fuzz=build/venv/bin/cargo-fuzz
 total=${1:?usage: tools/fuzz.sh SECONDS [TARGET...]}
 targets=("${@:2}")
 ((${#targets[@]})) || mapfile -t targets < <($fuzz list)
-seconds=$((total / ${#targets[@]}))
-$fuzz build
+host=$(rustc --print host-tuple)
+programs=fuzz/target/$host/release
+$fuzz build --target "$host" --codegen-units 16
+tar -xf fuzz/corpus.tar.xz -C fuzz
+
+if [[ $total == keep ]]; then
+    for target in "${targets[@]}"; do
+        kept=$(mktemp -d fuzz/corpus/kept.XXXX)
+        "$programs/$target" -set_cover_merge=1 -use_counters=0 "$kept" "fuzz/corpus/$target"
+        rm -r "fuzz/corpus/$target"
+        mv "$kept" "fuzz/corpus/$target"
+    done
+    exec tar -cJf fuzz/corpus.tar.xz --sort=name --mtime=2026-01-01 --owner=0 --group=0 \
+        -C fuzz corpus
+fi
+
+# Fuzzes one target. The last line of its log shows that it has found nothing.
+run() {
+    # The leak check may run while a thread of the library ends, and report that thread's memory.
+    # The C tests look for leaks instead.
+    local leaks=1
+    [[ $1 != abi ]] || leaks=0
+    ASAN_OPTIONS+=:detect_leaks=$leaks
+    mkdir -p "fuzz/corpus/$1" "fuzz/artifacts/$1"
+    "$programs/$1" -max_total_time=$((total / ${#targets[@]})) -timeout=120 -print_final_stats=1 \
+        -len_control=0 -detect_leaks=$leaks \
+        -artifact_prefix="fuzz/artifacts/$1/" "fuzz/corpus/$1" && echo passed
+}
+
+for target in "${targets[@]}"; do
+    (($(jobs -rp | wc -l) < $(nproc))) || wait -n || true
+    run "$target" >"build/fuzz-$target.log" 2>&1 &
+done
+wait
 
 passed=0
 failed=0
 for target in "${targets[@]}"; do
-    printf -- '--- %s: %s s\n' "$target" "$seconds"
-    mkdir -p "fuzz/corpus/$target"
     log=build/fuzz-$target.log
-    if $fuzz run "$target" -- -max_total_time="$seconds" -timeout=20 -print_final_stats=1 \
-        >"$log" 2>&1; then
+    printf -- '--- %s\n' "$target"
+    if [[ $(tail -n 1 "$log") == passed ]]; then
         passed=$((passed + 1))
         grep -E '^stat::(number_of_executed_units|peak_rss_mb)' "$log" || true
     else

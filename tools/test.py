@@ -80,6 +80,7 @@ SUITES = [
     ),
     Suite("lint", "cargo", "tools/lint.sh", closing_line),
     Suite("mutants-apply", "patch", "tools/mutants.py --check", closing_line),
+    Suite("fuzz", "cargo c++ xz build/venv/bin/cargo-fuzz", "tools/fuzz.sh 300", closing_line),
     Suite("c-plain", "cc c++ pkg-config cmake", "tests/c/run.sh plain", closing_line),
     Suite("c-valgrind", "cc c++ valgrind", "tests/c/run.sh valgrind", closing_line),
     Suite("c-asan", "cc c++", "tests/c/run.sh asan", closing_line),
