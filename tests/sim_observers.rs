@@ -89,6 +89,22 @@ fn observers_of_one_seed_spread_over_all_members() {
 }
 
 #[test]
+fn thousands_of_observers_follow_fifty_members() {
+    let mut world = at_rest(2, Network::default(), 50);
+    world.events = 0;
+    let all = observe(&mut world, 2000);
+    let sees = |world: &World, key| {
+        all.iter().all(|n| world.nodes[*n].store.get_of(world.now, "m7", key, false).is_some())
+    };
+    for (key, seconds) in [("first", 60), ("second", 2)] {
+        world.set(7, key, b"1", None);
+        assert!(world.run_until(SECOND * seconds, 100 * MS, |w| sees(w, key)), "{key}");
+    }
+    assert!((0..50).all(|n| world.nodes[n].store.members.present() == 50));
+    assert!(world.violations.is_empty(), "{:?}", world.violations);
+}
+
+#[test]
 fn full_member_sends_observers_to_others() {
     let mut world = World::new(1, Network::default());
     for i in 0..4 {

@@ -29,6 +29,7 @@ test            | binutils              | command -v nm && command -v readelf
 test            | pkg-config            | command -v pkg-config
 test            | cmake                 | command -v cmake
 test            | valgrind libc6-dbg    | command -v valgrind && valgrind --error-exitcode=9 true
+test lint       | xz-utils              | command -v xz
 test            | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
 test            | libclang-dev          | ls -d /usr/lib/clang/*/include
 test            | nodejs npm            | command -v node && command -v npm
@@ -39,6 +40,8 @@ test            | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v
 dist            | binutils-aarch64-linux-gnu    | command -v aarch64-linux-gnu-strip
 dist dist-test  | gcc-mingw-w64-x86-64-win32    | command -v x86_64-w64-mingw32-gcc
 dist-test       | pkg-config            | command -v pkg-config
+dist-test       | ninja-build           | command -v ninja
+dist-test       | git curl zip unzip    | type git curl zip unzip
 dist-test       | cmake                 | command -v cmake
 dist-test       | qemu-user-static      | command -v qemu-aarch64-static
 dist-test       | libc6-arm64-cross     | test -e /usr/aarch64-linux-gnu/lib/libc.so.6
@@ -239,7 +242,7 @@ esac
 
 # Unpacks Debian's package, because installing it would start a server.
 promtool_get() (
-    mkdir -p build/prometheus && cd build/prometheus || exit
+    rm -rf build/prometheus && mkdir -p build/prometheus && cd build/prometheus || exit
     ((EUID != 0)) || apt-get update
     # Since Debian 13, it has a package of its own.
     { apt-get download promtool || apt-get download prometheus; } &&
