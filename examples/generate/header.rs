@@ -141,7 +141,8 @@ const BEGIN: &str = "\
  * - Descriptors: exec closes those of the library. A program that closes all descriptors at its
  *   start must open its nodes after that. Otherwise they fail within a second
  *   (GOSSIP_ERR_FAILED); you can close them and open new ones. This is not safe for files that
- *   get the closed numbers: threads at work and queues with a descriptor may write or close them.
+ *   get the closed numbers: threads at work and queues with a descriptor may read, write or
+ *   close them, or crash.
  * - Signals: the library installs no handler. Its threads block all signals except those of faults
  *   (SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP), so that your threads receive the
  *   others. Callbacks run with this mask, and what they start inherits it. Runtimes that stop their
