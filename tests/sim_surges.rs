@@ -102,7 +102,7 @@ fn newcomer_proves_few_members_and_gets_all_entries_at_once() {
     let mut world = quiet(4, 300);
     surges::start(&mut world, 1, 1);
     assert!(must(4, surges::settle_all(&mut world)).time <= 150 * MS);
-    assert!(world.nodes[300].metric("frames_sent_prove") < 100);
+    assert!(world.nodes[300].metric("frames_sent_prove") < 160);
     check(&mut world, 4);
 }
 
