@@ -102,6 +102,8 @@ namespace Proto
                     await turn.WaitAsync(ended).ConfigureAwait(false);
                     try
                     {
+                        // A cancelled wait may still get the turn.
+                        ended.ThrowIfCancellationRequested();
                         await action(wanted).ConfigureAwait(false);
                     }
                     finally
