@@ -63,6 +63,10 @@ pub(crate) fn end_former_life(cx: &mut Context, life: LifeId) {
     if supersede(cx, life)
         && let Some(mut view) = view
     {
+        // It stays the latest life that hosts have seen, so a newcomer must exceed its generation.
+        if let Some(claim) = cx.members.claim(life).cloned() {
+            remember(cx, claim, 0, DepartedRole::Member);
+        }
         view.status = MemberStatus::Dead;
         cx.store.member_changed(kind::MEMBER_REMOVED, &view);
     }
@@ -299,6 +303,21 @@ mod tests {
         let evicted: Vec<u64> = (0..5).rev().filter_map(&mut evict).collect();
         assert_eq!(evicted, [3, 5, 2, 4, 6]);
         cx.members.departed.check_invariants().unwrap();
+    }
+
+    #[test]
+    fn life_ended_by_a_report_outranks_lower_generations() {
+        let mut engine = engine(Settings::default());
+        let life = |nonce, generation, status| Record {
+            id: "m".to_owned(),
+            generation,
+            ..record(LifeId(nonce), 1, status)
+        };
+        engine.merge_for_test(START, LifeId(9), life(2, 20, MemberStatus::Alive));
+        engine.declare_dead_for_test(START, LifeId(2), Cause::Refused);
+        engine.merge_for_test(START, LifeId(9), life(3, 30, MemberStatus::Dead));
+        engine.merge_for_test(START, LifeId(4), life(4, 10, MemberStatus::Alive));
+        assert_eq!(engine.cx.members.len(), 1);
     }
 
     #[test]
