@@ -126,8 +126,7 @@ fn stopped_process_returns_without_being_declared_dead() {
             world.sum("suspicions"),
             false_deaths(&world)
         );
-        // At 20 % loss a third of the connections fail. Rarely, all that count fail together.
-        assert!(false_deaths(&world) <= u64::from(loss >= 0.2), "seed {seed}");
+        assert_eq!(false_deaths(&world), 0, "seed {seed}");
         world.run(5 * SECOND);
         assert!(
             world.converged(),

@@ -180,6 +180,10 @@ impl Suspicions {
             let turns = self.all.len().div_ceil(RECONNECTS_MAX) as u32;
             let (interval, due) = match cause {
                 Cause::Stalled => (NOTIFY_INTERVAL, SuspicionDue::Notify(life)),
+                // The network loses packets, and each connection may show a stopped process.
+                _ if self.lacks_votes(cx, life).is_some() => {
+                    (RECONNECT_INTERVAL / 3, SuspicionDue::Reconnect(life))
+                }
                 _ => (RECONNECT_INTERVAL, SuspicionDue::Reconnect(life)),
             };
             self.change(life, |s| s.contact_at = cx.now + interval * turns);
