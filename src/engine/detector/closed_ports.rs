@@ -23,7 +23,7 @@ impl ClosedPorts {
         self.0.insert(address, now);
     }
 
-    /// Removes the report about an address. Returns whether there was one that still counts.
+    /// Removes the report about an address. Returns whether such a report still counts.
     pub(super) fn take(&mut self, now: Time, address: SocketAddr) -> bool {
         self.0.remove(&address).is_some_and(|at| now.since(at) < KEPT)
     }

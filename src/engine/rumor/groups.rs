@@ -60,7 +60,7 @@ const GROWTH: usize = 32;
 #[derive(Clone, Debug)]
 struct Outgoing {
     lives: Arc<[LifeId]>,
-    /// Another member that knows them: the one that has sent them here.
+    /// The member that has sent the claims here, and so knows them too.
     witness: LifeId,
     /// The members to reach. `None`: the collector.
     branch: Option<Branch>,
