@@ -34,6 +34,12 @@ impl Time {
         self.0.saturating_sub(earlier.0) / 1000
     }
 
+    /// The nearest multiple of `step` since the clock's origin.
+    pub fn round(self, step: Duration) -> Time {
+        let later = (self + step / 2).0;
+        Time(later - later % (step.as_micros() as u64).max(1))
+    }
+
     /// The time `d` before this one, but not before the clock's origin.
     pub fn back(self, d: Duration) -> Time {
         Time(self.0.saturating_sub(u64::try_from(d.as_micros()).unwrap_or(u64::MAX)))

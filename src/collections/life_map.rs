@@ -1,33 +1,30 @@
-//! A map from the nonce of a life to its row: rows in one vector, and an index of four bytes each.
+//! A map from the nonce of a life to its row: rows in one vector, and a small index.
 //!
 //! Each node has a row for each member, so a process with many nodes pays each byte of a row
 //! members × nodes times.
 
 use std::hash::BuildHasher;
-use std::ops::Index;
-
-use hashbrown::HashTable;
 
 use crate::collections::hash::HashState;
-use crate::model::{Life, LifeId};
+use crate::collections::slots::Slots;
+use crate::model::LifeId;
 
 /// A row that belongs to one life.
 pub(crate) trait HasLife {
-    /// The life, whose nonce is the key.
-    fn life(&self) -> &Life;
+    /// The nonce of the life, which is the key.
+    fn nonce(&self) -> LifeId;
 }
 
 /// A map from the nonce of a life to its row; iterates in no order.
 #[derive(Debug)]
 pub(crate) struct LifeMap<T> {
     rows: Vec<T>,
-    hasher: HashState,
-    by_nonce: HashTable<u32>,
+    by_nonce: Slots,
 }
 
 impl<T> Default for LifeMap<T> {
     fn default() -> LifeMap<T> {
-        LifeMap { rows: Vec::new(), hasher: HashState, by_nonce: HashTable::new() }
+        LifeMap { rows: Vec::new(), by_nonce: Slots::default() }
     }
 }
 
@@ -39,18 +36,27 @@ pub(crate) fn reserve_one<T>(rows: &mut Vec<T>) {
     }
 }
 
+/// Frees memory if a third of the vector is empty.
+pub(crate) fn trim<T>(rows: &mut Vec<T>) {
+    if (rows.len() + 4) * 3 < rows.capacity() * 2 {
+        rows.shrink_to_fit();
+    }
+}
+
 impl<T: HasLife> LifeMap<T> {
     /// The position of a life's row, valid until the next change.
     pub(crate) fn slot(&self, nonce: LifeId) -> Option<usize> {
-        let found = self
-            .by_nonce
-            .find(self.hasher.hash_one(nonce), |at| self.rows[*at as usize].life().nonce == nonce);
-        found.map(|at| *at as usize)
+        self.by_nonce.find(HashState.hash_one(nonce), |at| self.rows[at].nonce() == nonce)
     }
 
     /// The row at a position.
     pub(crate) fn at(&self, slot: usize) -> &T {
         &self.rows[slot]
+    }
+
+    /// The row at a position, to change; its nonce must stay.
+    pub(crate) fn at_mut(&mut self, slot: usize) -> &mut T {
+        &mut self.rows[slot]
     }
 
     /// The row of a life.
@@ -84,52 +90,34 @@ impl<T: HasLife> LifeMap<T> {
     }
 
     /// All rows with their nonces.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&LifeId, &T)> {
-        self.rows.iter().map(|row| (&row.life().nonce, row))
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (LifeId, &T)> {
+        self.rows.iter().map(|row| (row.nonce(), row))
     }
 
     /// Inserts a row; returns the row of the same life that it replaces.
     pub(crate) fn insert(&mut self, row: T) -> Option<T> {
-        let nonce = row.life().nonce;
-        if let Some(at) = self.slot(nonce) {
+        if let Some(at) = self.slot(row.nonce()) {
             return Some(std::mem::replace(&mut self.rows[at], row));
         }
-        let at = u32::try_from(self.rows.len()).ok()?;
         reserve_one(&mut self.rows);
         self.rows.push(row);
-        let (rows, hasher) = (&self.rows, &self.hasher);
-        let hash = |at: &u32| hasher.hash_one(rows[*at as usize].life().nonce);
-        self.by_nonce.insert_unique(hasher.hash_one(nonce), at, hash);
+        self.by_nonce.insert(self.rows.len() - 1, |at| HashState.hash_one(self.rows[at].nonce()));
         None
     }
 
     /// Removes a row. The last row moves to its position.
     pub(crate) fn remove(&mut self, nonce: &LifeId) -> Option<T> {
-        let (rows, hasher) = (&self.rows, &self.hasher);
-        let is_it = |at: &u32| rows[*at as usize].life().nonce == *nonce;
-        let (slot, _) = self.by_nonce.find_entry(hasher.hash_one(*nonce), is_it).ok()?.remove();
-        let row = self.rows.swap_remove(slot as usize);
-        if let Some(moved) = self.rows.get(slot as usize) {
-            let before = self.rows.len() as u32;
-            if let Some(at) =
-                self.by_nonce.find_mut(self.hasher.hash_one(moved.life().nonce), |at| *at == before)
-            {
-                *at = slot;
-            }
+        let slot = self.slot(*nonce)?;
+        let row = self.rows.swap_remove(slot);
+        trim(&mut self.rows);
+        let hash_of = |at: usize| HashState.hash_one(self.rows[at].nonce());
+        self.by_nonce.remove(HashState.hash_one(*nonce), slot);
+        if slot < self.rows.len() {
+            self.by_nonce.remove(hash_of(slot), self.rows.len());
+            self.by_nonce.insert(slot, hash_of);
         }
-        if self.rows.len() * 4 < self.rows.capacity() {
-            self.rows.shrink_to(self.rows.len() * 2);
-            let (rows, hasher) = (&self.rows, &self.hasher);
-            self.by_nonce.shrink_to_fit(|at| hasher.hash_one(rows[*at as usize].life().nonce));
-        }
+        self.by_nonce.trim(hash_of);
         Some(row)
-    }
-}
-
-impl<T: HasLife> Index<&LifeId> for LifeMap<T> {
-    type Output = T;
-    fn index(&self, nonce: &LifeId) -> &T {
-        self.get(nonce).expect("there is a row of that life")
     }
 }
 
@@ -140,18 +128,13 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::model::MemberId;
 
-    struct Row(Life, u8);
+    struct Row(LifeId, u8);
 
     impl HasLife for Row {
-        fn life(&self) -> &Life {
-            &self.0
+        fn nonce(&self) -> LifeId {
+            self.0
         }
-    }
-
-    fn row(nonce: LifeId, value: u8) -> Row {
-        Row(Life { id: MemberId::new("m").unwrap(), generation: 1, nonce }, value)
     }
 
     proptest! {
@@ -162,7 +145,7 @@ mod tests {
             let (mut rows, mut map) = (LifeMap::default(), BTreeMap::new());
             for (nonce, value, puts) in steps {
                 if puts {
-                    let former = rows.insert(row(LifeId(nonce), value)).map(|r| r.1);
+                    let former = rows.insert(Row(LifeId(nonce), value)).map(|r| r.1);
                     prop_assert_eq!(former, map.insert(nonce, value));
                 } else {
                     prop_assert_eq!(rows.remove(&LifeId(nonce)).map(|r| r.1), map.remove(&nonce));

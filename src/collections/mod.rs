@@ -8,5 +8,7 @@ pub(crate) mod allocation;
 pub(crate) mod hash;
 pub(crate) mod lazy;
 pub(crate) mod life_map;
+pub(crate) mod roster;
 pub(crate) mod seq_map;
+mod slots;
 pub(crate) mod token_bucket;

@@ -6,8 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::engine::members::claim::Claim;
-use crate::model::{Cause, MemberStatus};
+use crate::model::{Cause, Claim, MemberStatus};
 use crate::time::Time;
 
 /// A suspect or dead member, with its accuser and the cause. `Display` writes one line for people.
@@ -60,10 +59,9 @@ impl fmt::Display for Accusation {
 pub(super) fn list(cx: &Context, now: Time) -> Vec<Accusation> {
     // Members that died before this node came have no state here.
     let is_recent = |claim: &&Claim| now.since(claim.since) < cx.settings.departed_grace;
-    let mut claims: Vec<&Claim> =
-        cx.members.departed.newest_first().take_while(is_recent).collect();
+    let mut claims: Vec<&Claim> = cx.members.departed.claims().filter(is_recent).collect();
     claims.sort_by_key(|claim| claim.life.rank());
-    claims.extend(cx.members.iter().map(|(_, member)| &member.claim));
+    claims.extend(cx.members.iter().map(|(_, member)| &*member.claim));
     // The last life of each id stays, so that a restart ends the accusation.
     let mut latest = BTreeMap::new();
     for claim in claims {

@@ -123,7 +123,7 @@ impl Engine {
             let (claim, peer, held) = (&member.claim, &member.peer, member.log.held());
             let rtt = peer.srtt_us().map(|us| format!("rtt {:.2} ms", f64::from(us) / 1000.0));
             let (keys, bytes) = self.host_size(member);
-            let status = store.members.status(claim.life.nonce);
+            let status = store.members.status(claim.nonce);
             write!(
                 page,
                 "  {} {} for {:.1} s at {}, {}, {keys} keys, {bytes} bytes, held to {}",
@@ -154,7 +154,7 @@ impl Engine {
 
     /// Number and size of the entries that the host of a member has set, without the library's own.
     fn host_size(&self, member: &Member) -> (usize, usize) {
-        let (store, life) = (&self.cx.store, member.claim.life.nonce);
+        let (store, life) = (&self.cx.store, member.claim.nonce);
         if life == self.cx.me() {
             return store.own_size(); // the newest entries may not be in the log yet
         }
@@ -200,7 +200,7 @@ impl Engine {
                     // Fingerprints cover present members only, and prove nothing about entries of
                     // departed ones.
                     let is_proven =
-                        owner.is_present() && owner.position <= member.peer.contact().proven;
+                        owner.is_present() && owner.position() <= member.peer.contact().proven;
                     let offset = if owner_life == life || is_proven {
                         owner.log.held().watermark
                     } else {
@@ -232,7 +232,7 @@ impl Engine {
     /// Ids of the present members in the order of the hash ring.
     pub fn ring(&self) -> Vec<String> {
         let members = &self.cx.members;
-        let claims = members.ring.members().iter().filter_map(|life| members.claim(*life));
+        let claims = members.ring.iter().filter_map(|life| members.claim(*life));
         claims.map(|claim| claim.life.id.as_str().to_owned()).collect()
     }
 

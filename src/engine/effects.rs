@@ -11,6 +11,9 @@ use crate::model::{LifeId, MemberId};
 use crate::store::entries::entry::Entry;
 use crate::wire::frame::Record;
 
+/// Number of effects for which memory is kept. A revival needs thousands for a moment.
+const CAPACITY_KEPT: usize = 16;
+
 /// A change that concerns other rooms.
 #[derive(Debug)]
 pub(super) enum Effect {
@@ -90,6 +93,9 @@ impl Effects {
 
     /// Removes the first effect.
     pub(super) fn pop(&mut self) -> Option<Effect> {
+        if self.0.is_empty() {
+            self.0.shrink_to(CAPACITY_KEPT);
+        }
         self.0.pop_front()
     }
 }

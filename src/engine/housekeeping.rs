@@ -77,7 +77,7 @@ pub(super) fn prune(cx: &mut Context, pruned: &mut usize) {
     let me = cx.me();
     let local = cx.members.local_mut();
     let state =
-        LocalState { nonce: me, position: local.position, watermark: local.log.held().watermark };
+        LocalState { nonce: me, position: local.position(), watermark: local.log.held().watermark };
     if local.log.get_mut().is_some_and(|log| log.collect(now, grace, keep, &store)) {
         cx.counters.tombstone_collections += 1;
     }

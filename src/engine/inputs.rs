@@ -285,9 +285,8 @@ impl Engine {
     pub fn handle_address(&mut self, now: Time, address: SocketAddr) {
         self.begin(now);
         if self.cx.members.local().claim.address != address {
-            self.cx.members.local_mut().claim.contact_mut().address = address;
             self.detector.on_address_changed(&mut self.cx);
-            self.announce_update();
+            self.update_contact(|contact| contact.address = address);
         }
         self.finish();
     }

@@ -9,7 +9,6 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::membership::removal::record_time;
 use crate::error::Status;
-use crate::model::Cause;
 use crate::model::event::Level;
 use crate::time::Time;
 
@@ -40,14 +39,8 @@ impl Isolation {
     /// Compares the members that answer with those that do not, and reports a change to the host.
     /// It is the first sign of a partition. Members whose process has ended do not count.
     pub(super) fn look(&mut self, cx: &mut Context) {
-        let (mut reached, mut lost) = (1, 0);
-        for (_, member) in cx.members.others() {
-            let has_ended = matches!(member.claim.cause, Cause::Refused | Cause::Replaced);
-            match member.claim.status {
-                status if status.is_accused() => lost += usize::from(!has_ended),
-                status => reached += usize::from(status.is_present()),
-            }
-        }
+        let census = cx.members.census();
+        let (reached, lost) = (census.reached + 1, census.lost);
         let is_cut_off = lost > reached;
         if std::mem::replace(&mut self.is_cut_off, is_cut_off) == is_cut_off {
             return;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::membership::pieces;
+use crate::engine::membership::{pieces, update};
 use crate::model::{Life, LifeRef};
 
 /// Number of entries that are drained under one lock, so that a `set` never waits long.
@@ -84,17 +84,16 @@ pub(super) fn raise_generation(cx: &mut Context, known: u64) {
     let life =
         LifeRef::new(Life { id: former.id.clone(), generation: known + 1, nonce: former.nonce });
     let me = cx.me();
-    let local = cx.members.local_mut();
-    local.claim.contact_mut().life = life.clone();
-    // Members that know the lower generation must learn the higher one.
-    local.claim.incarnation += 1;
+    cx.members.edit_claim(me, |claim| {
+        claim.contact_mut().life = life.clone();
+        // Members that know the lower generation must learn the higher one.
+        claim.incarnation += 1;
+    });
     cx.store.raise_generation(&life);
-    if let Some(log) = local.log.get_mut() {
+    if let Some(log) = cx.members.local_mut().log.get_mut() {
         log.raise_generation(&life, &cx.store);
     }
-    if let Some(view) = cx.members.view(me) {
-        cx.store.put_member(view, cx.now);
-    }
+    update::show(cx, me);
     pieces::add(cx, me);
     cx.effects.push(Effect::GenerationRaised(former.generation));
     cx.touch(me, Duration::ZERO);

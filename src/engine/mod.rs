@@ -78,7 +78,7 @@ pub use crate::collections::hash::fix_seed;
 use crate::config::settings::Settings;
 use crate::error::{Result, Status};
 use crate::model::event::{Level, kind};
-use crate::model::{BanOptions, Cause, Contact, Family, LifeId, MemberStatus, NodeState};
+use crate::model::{BanOptions, Claim, Contact, Family, LifeId, NodeState};
 use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::Record;
@@ -92,7 +92,7 @@ pub use interface::{Action, Identity, Path, Progress, Reached, SendFailure, Tran
 use isolation::Isolation;
 use members::Members;
 use members::claim::ClaimSource;
-use members::claim::{Claim, shared_tags};
+use members::claim::shared_tags;
 use members::following::Following;
 use membership::merge::MergeOutcome;
 use membership::revival::Revival;
@@ -160,7 +160,7 @@ impl Engine {
         let mut cx = Context {
             now,
             began: now,
-            members: Members::new(identity.nonce, cluster),
+            members: Members::new(identity.nonce, cluster, store.contacts.clone()),
             outbox: Outbox::new(cluster, identity.nonce, settings.max_packet),
             sealer: Sealer::new(&settings, cluster, identity.nonce),
             actions: VecDeque::new(),
@@ -191,7 +191,7 @@ impl Engine {
             cx.store.refuse_writes(Some(Status::Observer));
         }
         let claim = first_claim(&cx, &identity);
-        update::insert(&mut cx, claim);
+        update::insert_local(&mut cx, claim);
         cx.timers.set(Timer::Housekeeping, now + housekeeping::INTERVAL);
         let mut engine = Engine {
             cluster,
@@ -340,10 +340,13 @@ impl Engine {
         }
     }
 
-    /// Announces a changed record of this node.
-    fn announce_update(&mut self) {
+    /// Changes the record of this node, and announces it.
+    fn update_contact(&mut self, edit: impl FnOnce(&mut Contact)) {
         let cx = &mut self.cx;
-        cx.members.local_mut().claim.incarnation += 1;
+        cx.members.edit_claim(cx.me(), |claim| {
+            edit(claim.contact_mut());
+            claim.incarnation += 1;
+        });
         update::report(cx, cx.me(), kind::MEMBER_UPDATED);
         cx.effects.push(Effect::Announce(cx.me()));
     }
@@ -357,11 +360,11 @@ impl Engine {
         self.cx.outbox.seals = self.cx.sealer.is_on();
         let published = |s: &Settings| (s.published_tags(), s.name.clone(), s.sealing());
         if published(&old) != published(&settings) {
-            let contact = self.cx.members.local_mut().claim.contact_mut();
-            contact.sealing = settings.sealing();
-            contact.tags = shared_tags(&settings.published_tags());
-            contact.name = settings.name.as_str().into();
-            self.announce_update();
+            self.update_contact(|contact| {
+                contact.sealing = settings.sealing();
+                contact.tags = shared_tags(&settings.published_tags());
+                contact.name = settings.name.as_str().into();
+            });
         }
         let cx = &mut self.cx;
         if old.sealing() != settings.sealing() {
@@ -582,6 +585,5 @@ fn first_claim(cx: &Context, identity: &Identity) -> Claim {
         name: cx.settings.name.as_str().into(),
         sealing: cx.settings.sealing(),
     });
-    let (status, cause) = (MemberStatus::Alive, Cause::None);
-    Claim { contact, incarnation: 1, status, since: cx.now, cause, accuser: LifeId::NONE }
+    Claim::first(contact, cx.now)
 }

@@ -4,9 +4,8 @@ use std::fmt::Write;
 
 use crate::config::settings::Settings;
 use crate::engine::Engine;
-use crate::engine::members::claim::Claim;
 use crate::error::{Error, Result, Status, shown};
-use crate::model::{SealMode, Sealing};
+use crate::model::{Claim, SealMode, Sealing};
 use crate::seal::key::Key;
 
 /// Maximum number of members in an error message.
@@ -31,7 +30,7 @@ impl Engine {
     /// Present members that send plain packets.
     pub(super) fn unsealed(&self) -> impl Iterator<Item = &Claim> {
         let claims =
-            self.cx.members.others().filter(|(_, m)| m.is_present()).map(|(_, m)| &m.claim);
+            self.cx.members.others().filter(|(_, m)| m.is_present()).map(|(_, m)| &*m.claim);
         claims.filter(|claim| claim.sealing.mode == SealMode::Off)
     }
 

@@ -4,6 +4,7 @@
 //! I/O.
 
 mod ban;
+mod claim;
 mod claim_rank;
 mod contact;
 pub mod event;
@@ -19,6 +20,7 @@ mod sealing;
 mod status;
 
 pub use ban::{Ban, BanOptions};
+pub use claim::{Claim, ClaimRef};
 pub use claim_rank::{ClaimRank, claim_rank};
 pub use contact::{Contact, NAME_MAX, TAGS_MAX, Tags, ZONE_TAG};
 pub use family::{Family, plain};

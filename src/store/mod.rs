@@ -27,7 +27,7 @@ use crate::config::settings::Settings;
 use crate::error::Status;
 use crate::lock::{Mutex, RwLock};
 use crate::model::event::{Level, kind};
-use crate::model::{LifeId, LifeRef, MemberStatus, NodeState, keys};
+use crate::model::{ClaimRef, LifeId, LifeRef, MemberStatus, NodeState, keys};
 use crate::store::entries::entry::EntryView;
 use crate::store::entries::entry::{Entry, TypeUrl};
 use crate::store::entries::{interner, shards, writer};
@@ -449,14 +449,13 @@ impl Store {
         taken.is_some()
     }
 
-    /// Adds or replaces a life in the table of members.
-    pub fn put_member(&self, view: members::MemberView, now: Time) {
+    /// Adds or replaces a life in the table of members. `view` shows `claim`.
+    pub fn put_member(&self, view: &members::MemberView, claim: &ClaimRef, now: Time) {
         if self.is_frozen() {
             return;
         }
-        let life = view.life.nonce;
-        self.members.put(view);
-        self.check_member(life, now);
+        self.members.put_shared(view, claim);
+        self.check_member(claim.nonce, now);
     }
 
     /// Removes a life from the table of members.

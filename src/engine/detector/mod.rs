@@ -166,7 +166,7 @@ impl Detector {
     /// Acts on a failed probe of this node: suspects the member, or supports an existing suspicion.
     fn accuse(&mut self, cx: &mut Context, target: LifeId, cause: Cause) {
         let me = cx.me();
-        let Some(member) = cx.members.get_mut(target).filter(|m| m.is_present()) else { return };
+        let Some(member) = cx.members.get(target).filter(|m| m.is_present()) else { return };
         if member.claim.status == MemberStatus::Suspect {
             let accuser = member.claim.accuser;
             match self.suspicions.own_cause(target) {
@@ -175,15 +175,16 @@ impl Detector {
                 // If the process is gone, this node decides itself. Otherwise the accuser counts
                 // the votes.
                 None if cause >= Cause::Refused => {
-                    member.claim.cause = member.claim.cause.max(cause);
+                    cx.members.edit_claim(target, |claim| claim.cause = claim.cause.max(cause));
                     self.suspicions.start(cx, target, true);
                 }
                 None => vote(cx, accuser, target, cause),
             }
             return;
         }
-        member.claim.accuse(cx.now, MemberStatus::Suspect, cause, me);
         let (contact, incarnation) = (member.claim.contact.clone(), member.claim.incarnation);
+        cx.members
+            .edit_claim(target, |claim| claim.accuse(cx.now, MemberStatus::Suspect, cause, me));
         let name = || format!("member {} at {}", contact.label(), contact.address);
         cx.counters.suspicions += 1;
         cx.log(Level::Info, || format!("{} is suspect: {}", name(), cause.text()));
@@ -239,9 +240,9 @@ impl Detector {
         if member.claim.status == MemberStatus::Dead {
             return; // two probes can fail at once
         }
-        member.claim.accuse(cx.now, MemberStatus::Dead, cause, me);
         member.peer = Default::default();
         let contact = member.claim.contact.clone();
+        cx.members.edit_claim(life, |claim| claim.accuse(cx.now, MemberStatus::Dead, cause, me));
         cx.counters.deaths += 1;
         cx.log(Level::Info, || {
             let (name, address) = (contact.label(), contact.address);
@@ -549,7 +550,7 @@ fn accept_verified(cx: &mut Context, record: &Record) {
 
 /// Warns the host if this node reaches most members only through others. `relayed`: their number.
 fn warn_if_separated(cx: &mut Context, relayed: usize) {
-    let others = cx.members.ring.members().len().saturating_sub(1);
+    let others = cx.members.ring.len().saturating_sub(1);
     if relayed < SEPARATED_MIN || relayed * 2 < others.min(SEPARATED_ENOUGH) {
         return;
     }
@@ -566,5 +567,5 @@ fn present_at(cx: &Context, address: SocketAddr) -> Option<LifeId> {
     let is_there = |life: &&LifeId| {
         **life != cx.me() && cx.members.get(**life).is_some_and(|m| m.claim.address == address)
     };
-    cx.members.ring.members().iter().find(is_there).copied()
+    cx.members.ring.iter().find(is_there).copied()
 }

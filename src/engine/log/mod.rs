@@ -101,6 +101,10 @@ pub(super) struct Log {
     stated: u64,
     /// Next expiry as noted in the index of the members.
     pub noted_expiry: Option<Time>,
+    /// Position of the owner's latest change in the change log.
+    pub noted_position: u64,
+    /// Its term in the state fingerprint. `None`: that of an empty log.
+    pub noted_term: Option<u64>,
 }
 
 impl Empty for Log {
@@ -124,6 +128,8 @@ impl Empty for Log {
             serve_after: 0,
             stated: 0,
             noted_expiry: None,
+            noted_position: 0,
+            noted_term: None,
         };
         &EMPTY
     }

@@ -1,23 +1,24 @@
-//! The change log: members in the order of their latest local change.
+//! The change log: numbers the local changes, and knows the members of the latest ones.
 //!
 //! A peer that was proven equal at a position holds everything about members whose latest change is
 //! not after it. So committed offsets cost O(N) instead of O(N²).
 
-use crate::collections::life_map::reserve_one;
+use crate::collections::hash::{HashSet, HashState};
 use crate::model::LifeId;
 
-/// Members by position of their latest change.
+/// Minimum number of members that are kept. No statement or notice has more recent rows.
+pub(crate) const KEPT: usize = 240;
+
+/// Minimum number of changes between two clean-ups.
+const SPARE_MIN: usize = 32;
+
+/// The latest changes.
 #[derive(Debug, Default)]
 pub(crate) struct ChangeLog {
-    /// Position and member, ascending. Outdated rows stay for a while, with [`GONE`] as their
-    /// member.
+    /// Position and member, ascending. Outdated rows stay until the vector is full.
     log: Vec<(u64, LifeId)>,
-    gone: usize,
     head: u64,
 }
-
-/// No member has this life.
-const GONE: LifeId = LifeId::NONE;
 
 impl ChangeLog {
     /// The position of the latest change.
@@ -25,35 +26,24 @@ impl ChangeLog {
         self.head
     }
 
-    /// Notes a change of a member whose latest one was at `last`; 0 if there was none. Returns the
-    /// new position.
-    pub(crate) fn note(&mut self, life: LifeId, last: u64) -> u64 {
-        if last > 0 {
-            self.forget(last);
+    /// Notes a change of a member. Returns its position.
+    pub(crate) fn note(&mut self, life: LifeId) -> u64 {
+        if self.log.len() == self.log.capacity() {
+            let kept: Vec<_> = self.since(0).take(KEPT).collect();
+            self.log.clear();
+            self.log.extend(kept.iter().rev());
+            self.log.reserve_exact(kept.len().max(SPARE_MIN));
         }
         self.head += 1;
-        reserve_one(&mut self.log);
         self.log.push((self.head, life));
         self.head
     }
 
-    /// Forgets the member whose latest change is at `last`.
-    pub(crate) fn forget(&mut self, last: u64) {
-        if let Ok(at) = self.log.binary_search_by_key(&last, |(position, _)| *position) {
-            self.gone += usize::from(self.log[at].1 != GONE);
-            self.log[at].1 = GONE;
-        }
-        // A balance of space and time: few outdated rows, and seldom a clean-up.
-        if self.gone > 16 + self.log.len() / 8 {
-            self.log.retain(|(_, life)| *life != GONE);
-            self.gone = 0;
-        }
-    }
-
-    /// Members that have changed after `position`, latest first.
-    pub(crate) fn since(&self, position: u64) -> impl Iterator<Item = LifeId> + '_ {
-        let from = self.log.partition_point(|(at, _)| *at <= position);
-        self.log[from..].iter().rev().map(|(_, life)| *life).filter(|life| *life != GONE)
+    /// The latest change of each member that has changed after `position`, latest first.
+    pub(super) fn since(&self, position: u64) -> impl Iterator<Item = (u64, LifeId)> + '_ {
+        let rows = &self.log[self.log.partition_point(|(at, _)| *at <= position)..];
+        let mut seen = HashSet::with_capacity_and_hasher(rows.len(), HashState);
+        rows.iter().rev().copied().filter(move |(_, life)| seen.insert(*life))
     }
 }
 
@@ -61,30 +51,23 @@ impl ChangeLog {
 mod tests {
     use super::*;
 
-    #[test]
-    fn since_returns_each_member_once() {
-        let mut changes = ChangeLog::default();
-        let a = changes.note(LifeId(10), 0);
-        let b = changes.note(LifeId(20), 0);
-        let a2 = changes.note(LifeId(10), a);
-        assert_eq!(changes.since(0).map(|life| life.0).collect::<Vec<_>>(), [10, 20]);
-        assert_eq!(changes.since(b).map(|life| life.0).collect::<Vec<_>>(), [10]);
-        assert_eq!(changes.since(a2).count(), 0);
-        changes.forget(a2);
-        assert_eq!(changes.since(0).map(|life| life.0).collect::<Vec<_>>(), [20]);
-        assert_eq!(changes.head(), 3);
+    fn lives(changes: &ChangeLog, position: u64) -> Vec<u64> {
+        changes.since(position).map(|(_, life)| life.0).collect()
     }
 
     #[test]
-    fn outdated_rows_are_bounded() {
-        let (mut changes, mut last) = (ChangeLog::default(), [0; 10]);
-        for i in 0..10_000 {
-            last[i % 10] = changes.note(LifeId(i as u64 % 10 + 1), last[i % 10]);
-        }
-        assert_eq!(
-            changes.since(0).collect::<Vec<_>>(),
-            (1..=10).rev().map(LifeId).collect::<Vec<_>>()
-        );
-        assert!(changes.log.len() < 40, "{}", changes.log.len());
+    fn since_returns_each_member_once() {
+        let mut changes = ChangeLog::default();
+        assert_eq!([10, 20, 10].map(|life| changes.note(LifeId(life))), [1, 2, 3]);
+        assert_eq!([0, 2, 3].map(|at| lives(&changes, at)), [vec![10, 20], vec![10], vec![]]);
+    }
+
+    #[test]
+    fn busy_member_displaces_no_other() {
+        let mut changes = ChangeLog::default();
+        (1..10_000).for_each(|i| _ = changes.note(LifeId(i.min(1000))));
+        let latest: Vec<u64> = (1..=1000).rev().take(KEPT).collect();
+        assert_eq!(lives(&changes, 0), latest);
+        assert!(changes.log.capacity() <= 2 * KEPT);
     }
 }

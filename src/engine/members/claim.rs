@@ -1,55 +1,19 @@
-//! What is known about one life of a member: its record, with ages turned into local times.
+//! Converts claims from and to records, and names the ways in which a record arrives.
 
-use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::outbox::Target;
-use crate::model::{
-    Cause, ClaimRank, Contact, Life, LifeId, LifeRef, MemberId, MemberStatus, RingRange, Tags,
-    claim_rank,
-};
+use crate::model::{Claim, Contact, Life, LifeId, LifeRef, MemberId, RingRange, Tags};
 use crate::store::members::MemberView;
 use crate::store::members::contacts::Contacts;
 use crate::time::Time;
 use crate::wire::frame::Record;
 
-/// The latest claim about a life.
-#[derive(Clone, Debug)]
-pub(crate) struct Claim {
-    /// Identity, address, tags and name. Shared with the row that hosts read.
-    pub contact: triomphe::Arc<Contact>,
-    /// Raised only by the member itself.
-    pub incarnation: u64,
-    /// Claimed status.
-    pub status: MemberStatus,
-    /// Start of the status by the local clock, computed from the age that the claim arrived with.
-    pub since: Time,
-    /// Reason, for a suspect or dead member.
-    pub cause: Cause,
-    /// First accuser of a suspect or dead member.
-    pub accuser: LifeId,
-}
-
-impl Deref for Claim {
-    type Target = Contact;
-    fn deref(&self) -> &Contact {
-        &self.contact
-    }
-}
-
 impl Claim {
     /// The claim of a record that arrived at `now`; `None` if its member id is not valid.
     pub(crate) fn from_record(record: &Record, contacts: &Contacts, now: Time) -> Option<Claim> {
-        let same = |known: &Contact| {
-            (known.life.generation, known.life.id.as_str())
-                == (record.generation, record.id.as_str())
-                && (known.address, known.versions) == (record.address, record.versions)
-                && *known.tags == record.tags
-                && *known.name == *record.name
-                && known.sealing == record.sealing
-        };
-        let contact = match contacts.find(record.nonce, same) {
+        let contact = match contacts.find(record.nonce, |known| record.has_contact(known)) {
             Some(known) => known,
             None => {
                 let id = MemberId::new(&record.id)?;
@@ -66,14 +30,24 @@ impl Claim {
                 })
             }
         };
-        Some(Claim {
+        Some(Claim::with_contact(record, contact, now))
+    }
+
+    /// The claim of a record whose contact is known.
+    pub(crate) fn with_contact(
+        record: &Record,
+        contact: triomphe::Arc<Contact>,
+        now: Time,
+    ) -> Claim {
+        Claim {
+            nonce: record.nonce,
             contact,
             incarnation: record.incarnation,
             status: record.status,
             since: now.back(Duration::from_millis(record.age_ms)),
             cause: record.cause,
             accuser: record.accuser,
-        })
+        }
     }
 
     /// The record to send at `now`.
@@ -95,33 +69,9 @@ impl Claim {
         }
     }
 
-    /// Marks the member as suspect or dead from `now` on.
-    pub(crate) fn accuse(
-        &mut self,
-        now: Time,
-        status: MemberStatus,
-        cause: Cause,
-        accuser: LifeId,
-    ) {
-        self.status = status;
-        self.since = now;
-        self.cause = cause;
-        self.accuser = accuser;
-    }
-
-    /// The contact for writing. Rows that hosts have read keep the old one.
-    pub(crate) fn contact_mut(&mut self) -> &mut Contact {
-        triomphe::Arc::make_mut(&mut self.contact)
-    }
-
-    /// Order between claims about this life.
-    pub(crate) fn rank(&self) -> ClaimRank {
-        claim_rank(self.incarnation, self.status)
-    }
-
     /// Address and life, for the outbox.
-    pub(crate) fn target(&self) -> Target {
-        Target { address: self.address, nonce: self.life.nonce }
+    pub(in crate::engine) fn target(&self) -> Target {
+        Target { address: self.address, nonce: self.nonce }
     }
 
     /// The member as hosts see it, bans aside.

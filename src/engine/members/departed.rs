@@ -1,21 +1,34 @@
 //! Lives whose state is gone. They are remembered, so that no old packet brings them back.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use crate::collections::hash::HashMap;
-use crate::engine::members::claim::Claim;
-use crate::model::{LifeId, MemberId};
+use crate::collections::life_map::HasLife;
+use crate::collections::roster::{HasId, Roster};
+use crate::model::{Claim, ClaimRef, LifeId};
 use crate::time::Time;
 
 /// A departed life.
 #[derive(Clone, Debug)]
 pub(crate) struct DepartedLife {
     /// The last claim about it.
-    pub claim: Claim,
+    pub claim: ClaimRef,
     /// Highest sequence number that was known of its entries.
     pub known: u64,
     /// It was a member here, so its address is proven. Others may have made up the life.
     pub is_proven: bool,
+}
+
+impl HasLife for DepartedLife {
+    fn nonce(&self) -> LifeId {
+        self.claim.nonce
+    }
+}
+
+impl HasId for DepartedLife {
+    fn id(&self) -> &str {
+        self.claim.id()
+    }
 }
 
 /// Why a departed life is remembered.
@@ -32,13 +45,12 @@ pub(crate) enum DepartedRole {
 /// All departed lives. Bounded by [`Departed::insert`].
 #[derive(Debug, Default)]
 pub(crate) struct Departed {
-    lives: HashMap<LifeId, DepartedLife>,
-    /// The same by time of departure.
-    order: BTreeSet<(Time, LifeId)>,
-    /// Lives that were no members here, or are outranked. Evicted first.
+    /// The latest life of each id is marked if it was a member here.
+    lives: Roster<DepartedLife>,
+    /// No life has departed before this time.
+    first: Time,
+    /// Lives that were no members here, or are outranked, by time of departure. Evicted first.
     spare: BTreeSet<(Time, LifeId)>,
-    /// The latest life of each id that was a member here.
-    by_id: HashMap<MemberId, LifeId>,
 }
 
 impl Departed {
@@ -49,12 +61,12 @@ impl Departed {
 
     /// The latest departed life of an id that was a member here.
     pub(crate) fn latest(&self, id: &str) -> Option<LifeId> {
-        self.by_id.get(id).copied()
+        self.lives.latest(id).map(DepartedLife::nonce)
     }
 
-    /// The claims about all lives, the latest departure first.
-    pub(crate) fn newest_first(&self) -> impl Iterator<Item = &Claim> {
-        self.order.iter().rev().filter_map(|(_, life)| Some(&self.get(*life)?.claim))
+    /// The claims about all lives, in no order.
+    pub(crate) fn claims(&self) -> impl Iterator<Item = &Claim> {
+        self.lives.values().map(|departed| &*departed.claim)
     }
 
     /// Number of lives.
@@ -63,32 +75,32 @@ impl Departed {
     }
 
     /// Remembers a life. `is_proven`: it was a member here.
-    pub(crate) fn insert(&mut self, claim: Claim, known: u64, role: DepartedRole, is_proven: bool) {
-        let (life, since) = (claim.life.nonce, claim.since);
-        let before = self.lives.remove(&life);
-        let known = known.max(before.as_ref().map_or(0, |before| before.known));
+    pub(crate) fn insert(
+        &mut self,
+        claim: ClaimRef,
+        known: u64,
+        role: DepartedRole,
+        is_proven: bool,
+    ) {
+        let (life, since) = (claim.nonce, claim.since);
+        let before = self.lives.get(&life);
+        let known = known.max(before.map_or(0, |before| before.known));
         let is_same =
             |before: &DepartedLife| before.is_proven && before.claim.address == claim.address;
-        let is_proven = is_proven || before.as_ref().is_some_and(is_same);
-        let was_member = before.is_some_and(|before| !self.forget_order(life, before.claim.since));
-        self.order.insert((since, life));
+        let is_proven = is_proven || before.is_some_and(is_same);
+        let was_member =
+            before.is_some_and(|before| !self.spare.remove(&(before.claim.since, life)));
+        self.first = self.first.min(since);
         if role == DepartedRole::Former || role == DepartedRole::Reported && !was_member {
             self.spare.insert((since, life));
         }
+        let former = self.lives.latest(claim.id()).map(|d| (d.claim.since, d.claim.nonce));
+        self.lives.insert(DepartedLife { claim, known, is_proven });
         // Anybody can report a life that was never here. It must not outrank another one.
-        if role == DepartedRole::Member
-            && let Some(former) = self.by_id.insert(claim.life.id.clone(), life)
-            && let Some(at) = self.get(former).map(|former| former.claim.since)
-        {
-            self.spare.insert((at, former));
+        if role == DepartedRole::Member {
+            self.lives.mark_latest(life);
+            self.spare.extend(former.filter(|(_, former)| *former != life));
         }
-        self.lives.insert(life, DepartedLife { claim, known, is_proven });
-    }
-
-    /// Removes a life from the orders. Returns whether it was a spare one.
-    fn forget_order(&mut self, life: LifeId, since: Time) -> bool {
-        self.order.remove(&(since, life));
-        self.spare.remove(&(since, life))
     }
 
     /// Forgets a life if there are more than `max`: a spare one, otherwise the one that departed
@@ -97,30 +109,28 @@ impl Departed {
         if self.lives.len() <= max {
             return None;
         }
-        let spare = self.spare.first();
-        let (_, life) = *spare.or(self.order.first())?;
-        let is_spare = spare.is_some();
-        self.remove(life).map(|departed| (departed, is_spare))
+        let spare = self.spare.first().copied();
+        let (_, life) = spare.or_else(|| self.claims().map(|c| (c.since, c.nonce)).min())?;
+        self.remove(life).map(|departed| (departed, spare.is_some()))
     }
 
     /// Forgets a life. Returns what was remembered of it.
     pub(crate) fn remove(&mut self, life: LifeId) -> Option<DepartedLife> {
-        let departed = self.lives.remove(&life)?;
-        self.forget_order(life, departed.claim.since);
-        let id = departed.claim.life.id.as_str();
-        if self.latest(id) == Some(life) {
-            self.by_id.remove(id);
-        }
-        if self.lives.len() * 8 < self.lives.capacity() {
-            self.lives.shrink_to_fit();
-            self.by_id.shrink_to_fit();
-        }
+        let departed = self.lives.remove(life)?;
+        self.spare.remove(&(departed.claim.since, life));
         Some(departed)
     }
 
-    /// The life that departed first, with the time.
-    pub(crate) fn oldest(&self) -> Option<(Time, LifeId)> {
-        self.order.first().copied()
+    /// Forgets and returns the lives that departed at least `kept` ago.
+    pub(crate) fn take_due(&mut self, now: Time, kept: Duration) -> Vec<LifeId> {
+        if self.first + kept > now {
+            return Vec::new();
+        }
+        let due: Vec<_> =
+            self.claims().filter(|c| c.since + kept <= now).map(|c| c.nonce).collect();
+        due.iter().for_each(|life| _ = self.remove(*life));
+        self.first = self.claims().map(|claim| claim.since).min().unwrap_or(Time::NEVER);
+        due
     }
 
     /// Forgets all lives.
@@ -130,17 +140,15 @@ impl Departed {
 
     /// Checks the indexes against the table.
     pub(crate) fn check_invariants(&self) -> Result<(), String> {
-        let is_indexed = |(life, departed): (&LifeId, &DepartedLife)| {
-            self.order.contains(&(departed.claim.since, *life))
-        };
-        if self.order.len() != self.lives.len() || !self.lives.iter().all(is_indexed) {
-            return Err("the order of departed lives differs from their table".to_owned());
+        if self.claims().any(|claim| claim.since < self.first) {
+            return Err("a life has departed before the first one".to_owned());
         }
-        if !self.spare.is_subset(&self.order) {
+        if !self
+            .spare
+            .iter()
+            .all(|(at, life)| self.get(*life).is_some_and(|d| d.claim.since == *at))
+        {
             return Err("a life may be evicted first that is not remembered".to_owned());
-        }
-        if !self.by_id.values().all(|life| self.lives.contains_key(life)) {
-            return Err("an id names a departed life that is forgotten".to_owned());
         }
         Ok(())
     }

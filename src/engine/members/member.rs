@@ -5,9 +5,8 @@ use std::time::Duration;
 use crate::collections::lazy::Lazy;
 use crate::collections::life_map::HasLife;
 use crate::engine::log::Log;
-use crate::engine::members::claim::Claim;
 use crate::engine::members::peer::Peer;
-use crate::model::{Life, MemberStatus, Roots};
+use crate::model::{ClaimRef, LifeId, MemberStatus};
 use crate::time::Time;
 
 /// Time after its start or return at which a member probably knows all others.
@@ -16,34 +15,30 @@ const ESTABLISHED_AFTER: Duration = Duration::from_secs(5);
 /// A member whose state is kept here.
 #[derive(Debug)]
 pub(crate) struct Member {
-    /// The latest claim about it.
-    pub claim: Claim,
+    /// The latest claim about it. Only [`super::Members::set_claim`] may replace it.
+    pub claim: ClaimRef,
     /// Its entries.
     pub log: Lazy<Log>,
-    /// Its position in the change log.
-    pub position: u64,
-    /// Its share of the fingerprints; zero unless present.
-    pub terms: Roots,
     /// Its state as a peer.
     pub peer: Peer,
 }
 
 impl HasLife for Member {
-    fn life(&self) -> &Life {
-        &self.claim.contact.life
+    fn nonce(&self) -> LifeId {
+        self.claim.nonce
     }
 }
 
 impl Member {
     /// A member of which only the claim is known.
-    pub(crate) fn new(claim: Claim) -> Member {
-        Member {
-            claim,
-            log: Lazy::default(),
-            position: 0,
-            terms: Roots::default(),
-            peer: Peer::default(),
-        }
+    pub(crate) fn new(claim: ClaimRef) -> Member {
+        Member { claim, log: Lazy::default(), peer: Peer::default() }
+    }
+
+    /// Position of its latest change in the change log. The first one if it has no entries, because
+    /// no peer can lack any.
+    pub(crate) fn position(&self) -> u64 {
+        self.log.noted_position.max(1)
     }
 
     /// Whether the member is present: alive, suspect or leaving.
@@ -68,7 +63,7 @@ impl Member {
 mod tests {
     use super::*;
     use crate::engine::members::peer::{PeerContact, PeerRecent};
-    use crate::model::Contact;
+    use crate::model::{Claim, Contact};
 
     #[test]
     fn member_without_entries_is_small() {
@@ -83,6 +78,6 @@ mod tests {
                 size_of::<PeerRecent>()
             ]
         );
-        assert!(sizes[2] <= 88, "each node keeps one for each member: {sizes:?}");
+        assert!(sizes[2] <= 32, "each node keeps one for each member: {sizes:?}");
     }
 }

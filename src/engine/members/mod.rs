@@ -18,10 +18,12 @@ pub(in crate::engine) mod member;
 pub(in crate::engine) mod peer;
 pub(in crate::engine) mod repeat_guard;
 pub(in crate::engine) mod ring;
+pub(in crate::engine) mod sums;
 pub(in crate::engine) mod unproven;
 pub(in crate::engine) mod zones;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use rand::Rng;
 use rand::seq::SliceRandom;
@@ -29,18 +31,19 @@ use rand::seq::SliceRandom;
 use crate::collections::hash::{HashMap, HashSet};
 use crate::collections::life_map::LifeMap;
 use crate::engine::outbox::Target;
-use crate::model::{Held, LifeId, MemberStatus, Roots, member_term, state_term};
+use crate::model::{Claim, Held, LifeId, MemberStatus, member_term};
 use crate::store::members::MemberView;
+use crate::store::members::contacts::Contacts;
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
 use address_filter::AddressFilter;
 use backlog::Backlog;
 use change_log::ChangeLog;
-use claim::Claim;
 use departed::Departed;
 use following::Following;
 use member::Member;
 use ring::Ring;
+use sums::Sums;
 use unproven::Unproven;
 use zones::{ZoneId, Zones};
 
@@ -53,13 +56,20 @@ pub(in crate::engine) struct Members {
     pub me: LifeId,
     cluster: u32,
     table: LifeMap<Member>,
+    /// Highest number of members that the table has had.
+    pub len_max: usize,
+    /// No member in the table has departed before this time.
+    pub first_departure: Time,
+    contacts: Arc<Contacts>,
     /// Present members.
     pub ring: Ring,
+    /// Whether this node is among them.
+    is_on_ring: bool,
     /// Present members by zone.
     pub zones: Zones,
     /// Members by their latest local change.
     pub changes: ChangeLog,
-    fingerprints: Roots,
+    sums: Sums,
     /// Records that do not count yet.
     pub unproven: Unproven,
     /// Lives whose state is gone.
@@ -91,15 +101,19 @@ pub(in crate::engine) struct Members {
 
 impl Members {
     /// A table without members, not even this node.
-    pub(super) fn new(me: LifeId, cluster: u32) -> Members {
+    pub(super) fn new(me: LifeId, cluster: u32, contacts: Arc<Contacts>) -> Members {
         Members {
             me,
             cluster,
             table: LifeMap::default(),
+            len_max: 0,
+            first_departure: Time::NEVER,
+            contacts,
             ring: Ring::new(cluster),
+            is_on_ring: false,
             zones: Zones::default(),
             changes: ChangeLog::default(),
-            fingerprints: Roots::default(),
+            sums: Sums::default(),
             unproven: Unproven::default(),
             departed: Departed::default(),
             dead: BTreeSet::new(),
@@ -121,8 +135,7 @@ impl Members {
         self.table.get(&life).or_else(|| self.observers.get(&life))
     }
 
-    /// Like [`Members::get`], for writing. Call [`Members::refresh`] after a change of a member's
-    /// status.
+    /// Like [`Members::get`], for writing.
     pub(super) fn get_mut(&mut self, life: LifeId) -> Option<&mut Member> {
         self.table.get_mut(&life).or_else(|| self.observers.get_mut(&life))
     }
@@ -158,7 +171,7 @@ impl Members {
 
     /// All members whose state is here, in no order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (LifeId, &Member)> {
-        self.table.iter().map(|(life, member)| (*life, member))
+        self.table.iter()
     }
 
     /// All members but this node, in no order.
@@ -188,12 +201,12 @@ impl Members {
 
     /// Number of present members besides this node.
     pub(super) fn peer_count(&self) -> usize {
-        self.ring.len() - usize::from(self.ring.contains(self.me))
+        self.ring.len() - usize::from(self.is_on_ring)
     }
 
     /// The claim about a life, whether its state is here or it is only remembered.
     pub(super) fn claim(&self, life: LifeId) -> Option<&Claim> {
-        self.get(life).map(|m| &m.claim).or_else(|| self.departed.get(life).map(|d| &d.claim))
+        self.get(life).map(|m| &*m.claim).or_else(|| self.departed.get(life).map(|d| &*d.claim))
     }
 
     /// Address and life of a member.
@@ -235,38 +248,6 @@ impl Members {
         lives.iter().filter_map(|life| self.digest_row(*life)).collect()
     }
 
-    /// Fingerprints over all present members.
-    pub(super) fn fingerprints(&self) -> Roots {
-        self.fingerprints
-    }
-
-    /// Equal digests prove that two nodes know the same members and hold the same of their entries.
-    pub(super) fn digest(&self) -> u64 {
-        self.fingerprints.digest()
-    }
-
-    /// The fingerprints that this node would have if it knew and held what the rows state.
-    pub(super) fn fingerprints_with(&self, rows: &[DigestRow]) -> Roots {
-        let mut sum = self.fingerprints;
-        for row in rows {
-            let ours = self.get(row.nonce).map_or_else(Roots::default, |m| m.terms);
-            let theirs = if row.status.is_present() {
-                self.terms(row.nonce, &row.held, row.incarnation)
-            } else {
-                Roots::default()
-            };
-            sum = sum.replace(ours, theirs);
-        }
-        sum
-    }
-
-    fn terms(&self, life: LifeId, held: &Held, incarnation: u64) -> Roots {
-        Roots {
-            state: state_term(self.cluster, life, held),
-            members: member_term(self.cluster, life, incarnation),
-        }
-    }
-
     /// The peer in this node's zone to compare with while all members are thought to be equal.
     ///
     /// Equal members form pairs: each member with the one at the mirrored place of the ring, about
@@ -277,33 +258,22 @@ impl Members {
         let n = ring.len() as u64;
         let rank = ring.rank(self.me) as u64;
         let axis = member_term(self.cluster, LifeId(self.digest()), 0) % n;
-        let partner = *ring.members().get(((axis + n - rank) % n) as usize)?;
+        let partner = ring.at(((axis + n - rank) % n) as usize)?;
         self.get(partner).filter(|m| partner != self.me && m.peer.unanswered == 0).map(|_| partner)
-    }
-
-    /// Adds a member. The caller reports it.
-    pub(super) fn insert(&mut self, claim: Claim) {
-        self.table.insert(Member::new(claim));
-    }
-
-    /// Removes a member that is no longer on the ring.
-    pub(super) fn remove(&mut self, life: LifeId) -> Option<Member> {
-        let member = self.table.remove(&life)?;
-        self.changes.forget(member.position);
-        if let Some(at) = member.log.noted_expiry {
-            self.expiries.remove(&(at, life));
-        }
-        Some(member)
     }
 
     /// Updates the rings and the set of dead lives after a change of a claim. Returns whether the
     /// ring changed.
     pub(super) fn refresh(&mut self, life: LifeId) -> bool {
-        let is_present = self.is_counted(life);
+        let member = self.table.get(&life);
+        let is_present = member.is_some_and(|m| self.is_counted(m));
+        if life == self.me {
+            self.is_on_ring = is_present;
+        }
         let changed = if is_present { self.ring.insert(life) } else { self.ring.remove(life) };
-        let zone = self.get(life).filter(|_| is_present).map(|m| ZoneId::of(&m.claim.contact));
+        let zone = member.filter(|_| is_present).map(|m| ZoneId::of(&m.claim.contact));
         self.zones.put(&self.ring, life, zone);
-        if let Some(address) = self.table.get(&life).map(|m| m.claim.address) {
+        if let Some(address) = member.map(|m| m.claim.address) {
             self.ip_versions[usize::from(address.is_ipv6())] = true;
             if !is_present {
                 self.vacated.insert(address);
@@ -323,11 +293,6 @@ impl Members {
         }
     }
 
-    /// Whether a life is a present member. An observer is none.
-    fn is_counted(&self, life: LifeId) -> bool {
-        self.table.get(&life).is_some_and(Member::is_present) && !self.is_observer(life)
-    }
-
     pub(super) fn refresh_dead(&mut self, life: LifeId) {
         let is_dead = self.claim(life).is_some_and(|claim| claim.status == MemberStatus::Dead);
         // Others may have made up a life that was never a member here. It is not contacted.
@@ -335,28 +300,6 @@ impl Members {
             self.dead.insert(life);
         } else {
             self.dead.remove(&life);
-        }
-    }
-
-    /// Updates fingerprints and change log after a change of a member's claim or entries.
-    pub(super) fn note_change(&mut self, life: LifeId) {
-        self.refresh_terms(life);
-        if let Some(member) = self.table.get_mut(&life) {
-            member.position = self.changes.note(life, member.position);
-        }
-    }
-
-    pub(super) fn refresh_terms(&mut self, life: LifeId) {
-        let Some(member) = self.table.get(&life) else { return };
-        let terms = if self.is_counted(life) {
-            self.terms(life, member.log.held(), member.claim.incarnation)
-        } else {
-            Roots::default()
-        };
-        let old = member.terms;
-        self.fingerprints = self.fingerprints.replace(old, terms);
-        if let Some(member) = self.table.get_mut(&life) {
-            member.terms = terms;
         }
     }
 
@@ -383,14 +326,14 @@ impl Members {
         n: usize,
         prefer: impl Fn(&Member) -> bool,
     ) -> Vec<LifeId> {
-        let ring = self.ring.members();
+        let ring = &self.ring;
         if self.peer_count() <= n {
             return ring.iter().copied().filter(|life| *life != self.me).collect();
         }
         let mut picked: Vec<LifeId> = Vec::new();
         let mut second = Vec::new();
         for _ in 0..n * 4 + 4 {
-            let life = ring[rng.random_range(0..ring.len())];
+            let Some(life) = ring.at(rng.random_range(0..ring.len())) else { continue };
             if life == self.me || picked.contains(&life) || second.contains(&life) {
                 continue;
             }
@@ -413,9 +356,9 @@ impl Members {
 
     /// Up to `n` present peers in random order.
     pub(super) fn shuffled_peers(&self, rng: &mut impl Rng, n: usize) -> Vec<LifeId> {
-        let all = self.ring.members();
+        let all: Vec<LifeId> = self.ring.iter().copied().collect();
         let mut peers: Vec<LifeId> = if all.len() <= n {
-            all.to_vec()
+            all
         } else {
             rand::seq::index::sample(rng, all.len(), n).into_iter().map(|at| all[at]).collect()
         };
@@ -427,8 +370,8 @@ impl Members {
     /// Checks every index against the table. For the simulator.
     pub(super) fn check_invariants(&self) -> Result<(), String> {
         let mut present: Vec<LifeId> =
-            self.iter().map(|(life, _)| life).filter(|life| self.is_counted(*life)).collect();
-        let mut ring = self.ring.members().to_vec();
+            self.iter().filter(|(_, m)| self.is_counted(m)).map(|(life, _)| life).collect();
+        let mut ring: Vec<LifeId> = self.ring.iter().copied().collect();
         present.sort_unstable();
         ring.sort_unstable();
         if present != ring {
@@ -442,18 +385,8 @@ impl Members {
         if !self.zones.agree_with(&ring.iter().filter_map(zone).collect::<Vec<_>>()) {
             return Err("the zones differ from the tags of the members".to_owned());
         }
-        let sum = self
-            .iter()
-            .fold(Roots::default(), |sum, (_, m)| sum.replace(Roots::default(), m.terms));
-        if sum != self.fingerprints {
-            return Err("the fingerprints differ from the sum of their terms".to_owned());
-        }
+        self.check_sums()?;
         for (life, member) in self.iter() {
-            if self.is_counted(life)
-                && member.terms != self.terms(life, member.log.held(), member.claim.incarnation)
-            {
-                return Err(format!("the fingerprint of {life:?} is out of date"));
-            }
             if member.is_present() && self.departed.get(life).is_some() {
                 return Err(format!("{life:?} is present and remembered as departed"));
             }

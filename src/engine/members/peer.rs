@@ -162,6 +162,8 @@ impl Default for Peer {
 pub(crate) struct PeerContact {
     /// The peer holds everything that this node held at this position of the change log.
     pub proven: u64,
+    /// For an observer: head of the change log at its last notice.
+    pub notified: u64,
     /// Arrival of its last packet.
     pub heard: Time,
     /// The last request to it, while it is not answered.
@@ -175,6 +177,7 @@ impl Empty for PeerContact {
     fn empty() -> &'static PeerContact {
         static EMPTY: PeerContact = PeerContact {
             proven: 0,
+            notified: 0,
             heard: Time::from_micros(0),
             request: None,
             held_of_local: 0,

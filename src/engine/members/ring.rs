@@ -1,21 +1,32 @@
 //! The hash ring: present members in the order of a hash of their nonces, equal at all members.
 
+use std::iter::Flatten;
+use std::slice::Iter;
+
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::collections::life_map::reserve_one;
+use crate::collections::life_map::{reserve_one, trim};
 use crate::model::LifeId;
+
+/// Maximum number of members in a chunk. An insertion moves half of them.
+const CHUNK_MAX: usize = 256;
 
 /// Present members in order. Their places follow from their nonces and are not kept.
 #[derive(Clone, Debug)]
 pub(crate) struct Ring {
     cluster: u32,
-    lives: Vec<LifeId>,
+    /// At least one chunk. Only a single one may be empty.
+    chunks: Vec<Vec<LifeId>>,
+    /// Lowest place of each chunk but the first. No two lives have the same place, because XXH3 is a
+    /// bijection on eight bytes.
+    borders: Vec<u64>,
+    len: usize,
 }
 
 impl Ring {
     /// An empty ring.
     pub(crate) fn new(cluster: u32) -> Ring {
-        Ring { cluster, lives: Vec::new() }
+        Ring { cluster, chunks: vec![Vec::new()], borders: Vec::new(), len: 0 }
     }
 
     /// An empty ring with the same places.
@@ -28,66 +39,95 @@ impl Ring {
         xxh3_64_with_seed(&life.to_le_bytes(), u64::from(self.cluster) << 32 | 3)
     }
 
-    fn find(&self, life: LifeId) -> Result<usize, usize> {
-        self.lives.binary_search_by_key(&(self.place(life), life), |n| (self.place(*n), *n))
+    /// Chunk and offset of the first member that is not before a place. The offset may be the end.
+    fn seek(&self, place: u64) -> (usize, usize) {
+        let chunk = self.borders.partition_point(|border| *border <= place);
+        let lives = &self.chunks[chunk];
+        // Places are spread evenly, so an interpolation is a few members off. A binary search would read
+        // many more cache lines.
+        let low = chunk.checked_sub(1).map_or(0, |before| self.borders[before]);
+        let width = self.borders.get(chunk).unwrap_or(&u64::MAX) - low;
+        let guess = ((place - low) as f64 / width as f64 * lives.len() as f64) as usize;
+        let (before, after) = lives.split_at(guess.min(lives.len()));
+        let back = before.iter().rev().take_while(|life| self.place(**life) >= place).count();
+        let on = after.iter().take_while(|life| self.place(**life) < place).count();
+        (chunk, before.len() - back + on)
     }
 
     /// Number of members.
     pub(crate) fn len(&self) -> usize {
-        self.lives.len()
+        self.len
     }
 
     /// Whether a member is on the ring.
     pub(crate) fn contains(&self, life: LifeId) -> bool {
-        self.find(life).is_ok()
+        let (chunk, at) = self.seek(self.place(life));
+        self.chunks[chunk].get(at) == Some(&life)
     }
 
     /// Adds a member. Returns whether it was missing.
     pub(crate) fn insert(&mut self, life: LifeId) -> bool {
-        let at = self.find(life);
-        if let Err(at) = at {
-            reserve_one(&mut self.lives);
-            self.lives.insert(at, life);
+        let (chunk, at) = self.seek(self.place(life));
+        let lives = &mut self.chunks[chunk];
+        if lives.get(at) == Some(&life) {
+            return false;
         }
-        at.is_err()
+        reserve_one(lives);
+        lives.insert(at, life);
+        self.len += 1;
+        if lives.len() > CHUNK_MAX {
+            let upper = lives.split_off(CHUNK_MAX / 2);
+            trim(lives);
+            self.borders.insert(chunk, self.place(upper[0]));
+            self.chunks.insert(chunk + 1, upper);
+        }
+        true
     }
 
     /// Removes a member. Returns whether it was there.
     pub(crate) fn remove(&mut self, life: LifeId) -> bool {
-        let at = self.find(life);
-        if let Ok(at) = at {
-            self.lives.remove(at);
-            if self.lives.len() * 4 < self.lives.capacity() {
-                self.lives.shrink_to(self.lives.len() * 2);
-            }
+        let (chunk, at) = self.seek(self.place(life));
+        let lives = &mut self.chunks[chunk];
+        if lives.get(at) != Some(&life) {
+            return false;
         }
-        at.is_ok()
+        lives.remove(at);
+        trim(lives);
+        self.len -= 1;
+        if lives.is_empty() && self.len > 0 {
+            self.chunks.remove(chunk);
+            self.borders.remove(chunk.saturating_sub(1));
+        }
+        true
     }
 
     /// All members in order.
-    pub(crate) fn members(&self) -> &[LifeId] {
-        &self.lives
+    pub(crate) fn iter(&self) -> Flatten<Iter<'_, Vec<LifeId>>> {
+        self.chunks.iter().flatten()
+    }
+
+    /// The member with this number of members before it.
+    pub(crate) fn at(&self, rank: usize) -> Option<LifeId> {
+        self.iter().nth(rank).copied()
     }
 
     /// Number of members before this one.
     pub(crate) fn rank(&self, life: LifeId) -> usize {
-        self.find(life).unwrap_or_else(|at| at)
+        let (chunk, at) = self.seek(self.place(life));
+        self.chunks[..chunk].iter().map(Vec::len).sum::<usize>() + at
     }
 
-    /// Members from one place to another, both included. `from` must not be after `to`.
-    pub(crate) fn between(&self, from: u64, to: u64) -> &[LifeId] {
-        let start = self.lives.partition_point(|n| self.place(*n) < from);
-        let end = self.lives.partition_point(|n| self.place(*n) <= to);
-        &self.lives[start..end.max(start)]
+    /// Members from one place to another, both included.
+    pub(crate) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = LifeId> + '_ {
+        let (chunk, at) = self.seek(from);
+        let rest = self.chunks[chunk..].iter().flatten().skip(at);
+        rest.copied().take_while(move |life| self.place(*life) <= to)
     }
 
     /// Members after this one, in order and around the ring.
     pub(crate) fn after(&self, life: LifeId) -> impl Iterator<Item = LifeId> + '_ {
-        let (next, own) = match self.find(life) {
-            Ok(at) => (at + 1, at),
-            Err(at) => (at, at),
-        };
-        self.lives[next..].iter().chain(&self.lives[..own]).copied()
+        let around = self.between(self.place(life), u64::MAX).chain(self.iter().copied());
+        around.take(self.len).filter(move |other| *other != life)
     }
 }
 
@@ -95,26 +135,29 @@ impl Ring {
 mod tests {
     use super::*;
 
+    fn check(ring: &Ring, lives: impl Iterator<Item = u64>) {
+        let mut expected: Vec<LifeId> = lives.map(LifeId).collect();
+        expected.sort_by_key(|life| ring.place(*life));
+        assert!(ring.iter().eq(&expected) && ring.len() == expected.len());
+        for (rank, &life) in expected.iter().enumerate() {
+            assert!(ring.contains(life));
+            assert_eq!((ring.rank(life), ring.at(rank)), (rank, Some(life)));
+            let (from, to) = (ring.place(expected[rank / 2]), ring.place(life));
+            assert!(ring.between(from, to).eq(expected[rank / 2..=rank].iter().copied()));
+            assert!(ring.after(life).eq([&expected[rank + 1..], &expected[..rank]].concat()));
+        }
+        // A member that is not on the ring sees all others.
+        assert_eq!(ring.after(LifeId::MAX).count(), expected.len());
+    }
+
     #[test]
     fn ring_orders_members_by_place() {
         let mut ring = Ring::new(7);
-        for life in 1..=100 {
-            assert!(ring.insert(LifeId(life)) && !ring.insert(LifeId(life)));
+        for kept in [500, 2, 0] {
+            assert!((0..1000).map(LifeId).all(|life| ring.contains(life) != ring.insert(life)));
+            check(&ring, 0..1000);
+            assert!((kept..1000).map(LifeId).all(|life| ring.remove(life) && !ring.remove(life)));
+            check(&ring, 0..kept);
         }
-        assert!(ring.remove(LifeId(40)) && !ring.remove(LifeId(40)) && !ring.contains(LifeId(40)));
-        let mut expected: Vec<LifeId> = (1..=100).filter(|n| *n != 40).map(LifeId).collect();
-        expected.sort_by_key(|n| ring.place(*n));
-        assert_eq!(ring.members(), expected);
-        assert_eq!(ring.rank(expected[9]), 9);
-        let (from, to) = (ring.place(expected[3]), ring.place(expected[8]));
-        assert_eq!(ring.between(from, to), &expected[3..=8]);
-        assert_eq!(ring.between(0, u64::MAX).len(), 99);
-        let around: Vec<LifeId> = ring.after(expected[97]).collect();
-        assert_eq!(
-            (around.len(), around[0], around[1], around[97]),
-            (98, expected[98], expected[0], expected[96])
-        );
-        // A member that is not on the ring sees all others.
-        assert_eq!(ring.after(LifeId(40)).count(), 99);
     }
 }

@@ -6,9 +6,9 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use crate::collections::hash::HashMap;
-use crate::engine::members::claim::{Claim, ClaimSource};
+use crate::engine::members::claim::ClaimSource;
 use crate::engine::outbox::Target;
-use crate::model::LifeId;
+use crate::model::{Claim, LifeId};
 use crate::time::Time;
 use crate::wire::frame::Record;
 

@@ -8,10 +8,10 @@
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::engine::members::claim::{Claim, ClaimSource};
+use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::{pieces, removal};
-use crate::model::{Cause, LifeId, MemberStatus, claim_rank};
+use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::Record;
 
 /// Time after which a record of a lower rank counts. Longer than any packet is under way.

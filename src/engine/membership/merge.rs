@@ -10,15 +10,16 @@ use std::time::Duration;
 
 use crate::engine::context::{Context, TARGET};
 use crate::engine::effects::Effect;
-use crate::engine::members::claim::{Claim, ClaimSource};
+use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
+use crate::engine::members::sums::SINCE_STEP;
 use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting, refute};
 use crate::engine::membership::{pieces, proofs, removal, update};
 use crate::engine::outbox::Target;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
-use crate::model::{Cause, LifeId, MemberStatus, NodeState, claim_rank};
+use crate::model::{Cause, Claim, LifeId, MemberStatus, NodeState, claim_rank};
 use crate::wire::frame::{Frame, Record};
 
 /// Verify a reported death older than this if this node still sees the member alive. Its neighbors
@@ -211,10 +212,8 @@ fn states_address(status: MemberStatus) -> bool {
 
 /// Notes a stronger reason for a suspicion.
 pub(crate) fn raise_cause(cx: &mut Context, life: LifeId, cause: Cause) {
-    if let Some(member) = cx.members.get_mut(life) {
-        member.claim.cause = member.claim.cause.max(cause);
-        cx.effects.push(Effect::StatusChanged(life));
-    }
+    cx.members.edit_claim(life, |claim| claim.cause = claim.cause.max(cause));
+    cx.effects.push(Effect::StatusChanged(life));
 }
 
 /// Whether an accusation needs a probe before it counts, or is ignored.
@@ -224,7 +223,7 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     };
     // The sender is about to revive this member too.
     let since_revival = cx.now.since(cx.members.revived_at);
-    if member.claim.since == cx.members.revived_at
+    if member.claim.since.round(SINCE_STEP) == cx.members.revived_at.round(SINCE_STEP)
         && since_revival < OLD_CLAIM.min(Duration::from_millis(record.age_ms))
     {
         return true;
@@ -300,7 +299,7 @@ pub(crate) fn merge_new_life(
         if let Some(old) = cx.members.departed.get(record.nonce).map(|d| d.claim.clone()) {
             on_death_refuted(cx, sender, &old, record.status);
         }
-        let (life, former) = (claim.life.nonce, known.and_then(|former| cx.members.get(former)));
+        let (life, former) = (claim.nonce, known.and_then(|former| cx.members.get(former)));
         // A life that this node has no way to cannot answer for itself here, so the sender counts.
         let routes = &cx.outbox.routes;
         let may_run = |m: &&Member| m.is_present() && routes.reaches(m.claim.address);
@@ -332,8 +331,13 @@ pub(crate) fn merge_new_life(
 
 /// Adds a newcomer, or the later life of `former`. `returned`: highest known number of its entries,
 /// if it had departed.
-fn add_newcomer(cx: &mut Context, claim: Claim, former: Option<LifeId>, returned: Option<u64>) {
-    let (life, address) = (claim.life.nonce, claim.address);
+pub(super) fn add_newcomer(
+    cx: &mut Context,
+    claim: Claim,
+    former: Option<LifeId>,
+    returned: Option<u64>,
+) {
+    let (life, address) = (claim.nonce, claim.address);
     if returned.is_some() {
         cx.effects.push(Effect::Returned);
     }
@@ -350,7 +354,7 @@ fn add_newcomer(cx: &mut Context, claim: Claim, former: Option<LifeId>, returned
     if cx.members.vacated.may_contain(address) {
         removal::end_grace(cx, |m| m.claim.address == address);
     }
-    update::insert(cx, claim);
+    cx.members.insert(claim);
     proofs::learn_route(cx, life, address);
     if let Some(known) = returned.filter(|known| *known > 0)
         && let Some(member) = cx.members.get_mut(life)
@@ -383,8 +387,10 @@ pub(crate) fn warn_if_unreachable(cx: &mut Context, claim: &Claim) {
 
 /// Replaces the claim about a member by a record of a higher rank.
 pub(crate) fn replace(cx: &mut Context, sender: LifeId, record: &Record) {
-    let Some(member) = cx.members.get_mut(record.nonce) else { return };
-    let old = member.claim.clone();
+    let Some(old) = cx.members.get(record.nonce).map(|m| &m.claim) else { return };
+    if record.has_contact(old) {
+        return replace_claim(cx, sender, Claim::with_contact(record, old.contact.clone(), cx.now));
+    }
     // A record may only raise the generation; id and nonce never change.
     let is_own = record.status == MemberStatus::Alive;
     let as_known = Record {
@@ -393,7 +399,16 @@ pub(crate) fn replace(cx: &mut Context, sender: LifeId, record: &Record) {
         address: if states_address(record.status) { record.address } else { old.address },
         ..record.clone()
     };
-    let Some(mut claim) = Claim::from_record(&as_known, &cx.store.contacts, cx.now) else { return };
+    if let Some(claim) = Claim::from_record(&as_known, &cx.store.contacts, cx.now) {
+        replace_claim(cx, sender, claim);
+    }
+}
+
+/// Replaces the claim about a member, and reports the change.
+pub(super) fn replace_claim(cx: &mut Context, sender: LifeId, mut claim: Claim) {
+    let (life, status) = (claim.nonce, claim.status);
+    let Some(member) = cx.members.get_mut(life) else { return };
+    let old = member.claim.clone();
     if claim.status == old.status {
         claim.since = old.since;
     } else if claim.status == MemberStatus::Alive {
@@ -408,22 +423,22 @@ pub(crate) fn replace(cx: &mut Context, sender: LifeId, record: &Record) {
         log.raise_generation(&claim.life, &cx.store);
     }
     let event = event_of(&old, &claim);
-    member.claim = claim;
-    if !member.is_present() {
+    if !status.is_present() {
         member.peer = Default::default();
     }
-    pieces::add(cx, record.nonce);
+    cx.members.set_claim(claim);
+    pieces::add(cx, life);
     match event {
         Some(event) => {
-            log_claim(cx, record);
-            update::report(cx, record.nonce, event);
+            log_claim(cx, life);
+            update::report(cx, life, event);
         }
         None => {
-            cx.touch(record.nonce, cx.settle_time());
-            cx.effects.push(Effect::StatusChanged(record.nonce));
+            cx.touch(life, cx.settle_time());
+            cx.effects.push(Effect::StatusChanged(life));
         }
     }
-    on_death_refuted(cx, sender, &old, record.status);
+    on_death_refuted(cx, sender, &old, status);
 }
 
 /// Follows a claim of `sender` about a member that counted as dead. If that member has left, its
@@ -463,18 +478,21 @@ fn event_of(old: &Claim, new: &Claim) -> Option<u32> {
     })
 }
 
-fn log_claim(cx: &Context, record: &Record) {
+fn log_claim(cx: &Context, life: LifeId) {
     cx.log(Level::Info, || {
-        let Some(claim) = cx.members.get(record.nonce).map(|m| &m.claim) else {
+        let Some(claim) = cx.members.get(life).map(|m| &m.claim) else {
             return String::new();
         };
         let (member, status) = (claim.label(), claim.status.word());
-        if !record.status.is_accused() {
+        if claim.status == MemberStatus::Left {
+            return format!("member {member} has left");
+        }
+        if !claim.status.is_accused() {
             return format!("member {member} is {status}");
         }
-        let by = cx.members.claim(record.accuser).map(|by| by.label());
+        let by = cx.members.claim(claim.accuser).map(|by| by.label());
         let by = by.as_deref().unwrap_or("an unknown member");
-        let (cause, age) = (record.cause.text(), record.age_ms);
+        let (cause, age) = (claim.cause.text(), cx.now.millis_since(claim.since));
         format!("member {member} is {status}, reported by {by} {age} ms ago: {cause}")
     });
 }

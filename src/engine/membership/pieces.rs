@@ -23,7 +23,7 @@ pub(crate) fn clear(cx: &mut Context, member: &mut Member) -> u64 {
     if let Some(mut log) = member.log.take()
         && !log.clear(&cx.store)
     {
-        cx.members.backlog.removed.insert(member.claim.life.nonce, log);
+        cx.members.backlog.removed.insert(member.claim.nonce, log);
         cx.timers.set(Timer::Backlog, cx.now);
     }
     known

@@ -15,13 +15,13 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::{Effect, Proven};
-use crate::engine::members::claim::{Claim, ClaimSource};
+use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
 use crate::engine::members::unproven::{Answered, Candidate, Informants, Place, Waiting};
 use crate::engine::membership::unreached;
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
-use crate::model::{Cause, LifeId, MemberStatus, claim_rank};
+use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
 use crate::wire::frame::{Accusation, Frame, Record};
 
@@ -216,7 +216,7 @@ fn is_vouched(cx: &Context, place: Place) -> bool {
             .map(|m| m.claim.address)
             .is_some_and(|at| at.is_ipv4() == address.is_ipv4() && cx.outbox.routes.reaches(at))
     };
-    let needed = cx.members.ring.members().iter().filter(can_know).take(VOUCHERS).count();
+    let needed = cx.members.ring.iter().filter(can_know).take(VOUCHERS).count();
     if cx.outbox.routes.family.reaches(address) {
         needed > 0 && waiting.vouchers.iter().filter(can_know).count() >= needed
     } else {

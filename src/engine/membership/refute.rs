@@ -34,7 +34,7 @@ pub(crate) fn refute(cx: &mut Context, incarnation: u64, status: MemberStatus) {
         && (!is_never_had
             || cx.repeats.allow(now, me, me, RepeatKey::Refuted, FALSE_INCARNATION_INTERVAL))
     {
-        cx.members.local_mut().claim.incarnation = incarnation + 1;
+        cx.members.edit_claim(me, |claim| claim.incarnation = incarnation + 1);
         cx.counters.refutations += 1;
         // A suspected node has answered too slowly.
         cx.adjust_health(1);

@@ -9,14 +9,14 @@ use std::time::Duration;
 use crate::config::settings::Settings;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::members::claim::Claim;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
 use crate::engine::membership::{pieces, update};
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::kind;
 use crate::model::keys::key;
-use crate::model::{Cause, LifeId, MemberStatus};
+use crate::model::{Cause, Claim, LifeId, MemberStatus};
+use crate::time::Time;
 
 /// Number of departed lives that are remembered besides two for each member.
 const DEPARTED_SPARE: usize = 1024;
@@ -51,8 +51,9 @@ pub(crate) fn supersede(cx: &mut Context, life: LifeId) -> bool {
     let known = pieces::clear(cx, &mut member);
     cx.effects.push(Effect::BansChanged);
     // Dead, because left is final. If this life is the later one after all, it can still refute.
-    member.claim.accuse(cx.now, MemberStatus::Dead, Cause::Replaced, cx.me());
-    remember(cx, member.claim, known, DepartedRole::Former);
+    let mut claim = Claim::clone(&member.claim);
+    claim.accuse(cx.now, MemberStatus::Dead, Cause::Replaced, cx.me());
+    remember(cx, claim, known, DepartedRole::Former);
     true
 }
 
@@ -89,10 +90,8 @@ pub(crate) fn discard(cx: &mut Context, life: LifeId) {
 /// Removes a member from the table, the store and every index. Its entries stay with the returned
 /// value.
 fn remove(cx: &mut Context, life: LifeId) -> Option<Member> {
-    cx.members.get_mut(life)?.claim.status = MemberStatus::Left;
-    cx.members.refresh_terms(life);
-    update::refresh(cx, life);
     let member = cx.members.remove(life)?;
+    update::refresh(cx, life);
     cx.store.remove_member(life, cx.now);
     cx.effects.push(Effect::StatusChanged(life));
     cx.effects.push(Effect::Removed(member.claim.life.id.clone()));
@@ -114,14 +113,15 @@ fn forget_at_peers(cx: &mut Context, gone: &[LifeId]) {
 
 /// Remembers a departed life. `known`: highest number that was known of its entries.
 pub(crate) fn remember(cx: &mut Context, claim: Claim, known: u64, role: DepartedRole) {
-    let life = claim.life.nonce;
+    let life = claim.nonce;
     let is_proven = role != DepartedRole::Reported;
     let role = if later_life(cx, &claim).is_some() { DepartedRole::Former } else { role };
-    cx.members.departed.insert(claim, known, role, is_proven);
+    cx.members.departed.insert(cx.members.keep(claim), known, role, is_proven);
     cx.members.refresh_dead(life);
-    let max = 2 * cx.members.len() + DEPARTED_SPARE;
+    // The small side of a partition must remember all of the large one.
+    let max = 2 * cx.members.len_max + DEPARTED_SPARE;
     while let Some((evicted, is_spare)) = cx.members.departed.evict(max) {
-        cx.members.refresh_dead(evicted.claim.life.nonce);
+        cx.members.refresh_dead(evicted.claim.nonce);
         if !is_spare {
             warn_evicted(cx, &evicted.claim, max);
         }
@@ -156,12 +156,14 @@ pub(crate) fn forget(cx: &mut Context, life: LifeId) {
 /// Removes members whose grace period is over, and forgets lives that departed long ago.
 pub(crate) fn prune(cx: &mut Context) {
     let (now, grace, record) = (cx.now, cx.settings.departed_grace, record_time(&cx.settings));
-    end_grace(cx, |m| m.claim.since + grace <= now);
+    if cx.members.first_departure + grace <= now {
+        end_grace(cx, |m| m.claim.since + grace <= now);
+        let gone = cx.members.others().filter(|(_, m)| !m.is_present());
+        cx.members.first_departure = gone.map(|(_, m)| m.claim.since).min().unwrap_or(Time::NEVER);
+    }
     cx.members.prune_vacated();
-    while let Some((_, life)) =
-        cx.members.departed.oldest().filter(|(since, _)| *since + record <= now)
-    {
-        forget(cx, life);
+    for life in cx.members.departed.take_due(now, record) {
+        cx.members.refresh_dead(life);
     }
 }
 
@@ -177,7 +179,7 @@ pub(crate) fn make_room(cx: &mut Context) -> bool {
     }
     let gone = cx.members.others().filter(|(_, m)| !m.is_present());
     let Some((_, first)) = gone.map(|(life, m)| (m.claim.since, life)).min() else { return false };
-    end_grace(cx, |m| m.claim.life.nonce == first);
+    end_grace(cx, |m| m.claim.nonce == first);
     true
 }
 
@@ -188,7 +190,7 @@ pub(crate) fn end_grace_of(cx: &mut Context, id: &str) -> Result<()> {
         let text = format!("member {} is not dead and has not left; a ban hides it", shown(id));
         return Err(Error::new(Status::InvalidArgument, text));
     }
-    end_grace(cx, |m| m.claim.life.nonce == life);
+    end_grace(cx, |m| m.claim.nonce == life);
     Ok(())
 }
 
@@ -206,13 +208,11 @@ pub(crate) fn end_grace(cx: &mut Context, ends: impl Fn(&Member) -> bool) {
     forget_at_peers(cx, &gone);
     let mut had_bans = false;
     for life in gone {
-        let Some(status) = cx.members.get(life).map(|m| m.claim.status) else { continue };
         let Some(mut member) = remove(cx, life) else { continue };
-        member.claim.status = status;
         had_bans |= cx.store.entry(key::BANNED, life).is_some();
         let known = pieces::clear(cx, &mut member);
         let view = member.claim.view(None, false);
-        remember(cx, member.claim, known, DepartedRole::Member);
+        remember(cx, Claim::clone(&member.claim), known, DepartedRole::Member);
         cx.store.member_changed(kind::MEMBER_REMOVED, &view);
     }
     if had_bans {
@@ -299,7 +299,7 @@ mod tests {
             let claim = claim(cx, life, id);
             remember(cx, claim, 0, role);
         }
-        let mut evict = |max| cx.members.departed.evict(max).map(|(d, _)| d.claim.life.nonce.0);
+        let mut evict = |max| cx.members.departed.evict(max).map(|(d, _)| d.claim.nonce.0);
         let evicted: Vec<u64> = (0..5).rev().filter_map(&mut evict).collect();
         assert_eq!(evicted, [3, 5, 2, 4, 6]);
         cx.members.departed.check_invariants().unwrap();

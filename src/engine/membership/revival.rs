@@ -16,16 +16,15 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use triomphe::Arc;
 
 use crate::engine::context::Context;
-use crate::engine::members::claim::{Claim, ClaimSource};
 use crate::engine::members::member::Member;
 use crate::engine::membership::queries::{self, Queries};
 use crate::engine::membership::{merge, pieces, proofs, removal};
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
-use crate::model::{Cause, Contact, LifeId, MemberStatus};
+use crate::model::{Cause, Claim, Contact, LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{DigestRow, Purpose, Record, Vouch};
+use crate::wire::frame::{DigestRow, Purpose, Vouch};
 
 /// Minimum number of members that are revived together. Fewer refute their deaths one by one.
 const SIDE_MIN: usize = 32;
@@ -241,15 +240,18 @@ fn revive(cx: &mut Context, life: LifeId) -> bool {
         return false;
     };
     let (status, cause, accuser) = (MemberStatus::Alive, Cause::None, LifeId::NONE);
-    let record = Record { status, cause, accuser, ..claim.to_record(cx.now) };
+    let claim = Claim { status, cause, accuser, since: cx.now, ..claim.clone() };
     if cx.members.contains(life) {
-        merge::replace(cx, life, &record);
+        merge::replace_claim(cx, life, claim);
         return true;
     }
-    merge::merge_new_life(cx, life, &record, ClaimSource::Vouched);
-    let is_back = cx.members.contains(life);
-    if is_back {
-        removal::forget(cx, life);
+    // If another life has the id, the rules for records decide.
+    let has_rival = removal::latest_life(cx, claim.life.id.as_str()).is_some()
+        || removal::later_life(cx, &claim).is_some();
+    if has_rival || !removal::make_room(cx) {
+        return false;
     }
-    is_back
+    let known = cx.members.departed.remove(life).map(|departed| departed.known);
+    merge::add_newcomer(cx, claim, None, known);
+    true
 }

@@ -5,23 +5,28 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::members::claim::Claim;
-use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::model::keys::key;
+use crate::model::{Claim, LifeId};
+use crate::store::members::MemberView;
 
-/// Adds a member to the table and to the store.
-pub(crate) fn insert(cx: &mut Context, claim: Claim) {
-    let life = claim.life.nonce;
+/// Adds this node to the table and to the store.
+pub(crate) fn insert_local(cx: &mut Context, claim: Claim) {
+    let life = claim.nonce;
     cx.members.insert(claim);
     if cx.members.is_observer(life) {
         return; // it knows itself, but is no member
     }
-    if let Some(view) = cx.members.view(life) {
-        cx.store.put_member(view, cx.now);
-    }
+    show(cx, life);
     refresh(cx, life);
     cx.touch(life, cx.settle_time());
+}
+
+/// Puts a member into the table that hosts read. Returns what they see.
+pub(crate) fn show(cx: &Context, life: LifeId) -> Option<MemberView> {
+    let view = cx.members.view(life)?;
+    cx.store.put_member(&view, &cx.members.get(life)?.claim, cx.now);
+    Some(view)
 }
 
 /// Updates the indexes after a change of a claim.
@@ -36,8 +41,7 @@ pub(crate) fn report(cx: &mut Context, life: LifeId, event: u32) {
     if cx.members.is_observer(life) {
         return;
     }
-    let Some(view) = cx.members.view(life) else { return };
-    cx.store.put_member(view.clone(), cx.now);
+    let Some(view) = show(cx, life) else { return };
     refresh(cx, life);
     // Rumors bring verdicts of failure detection to all members at about the same time. The
     // comparison waits for that.

@@ -100,7 +100,7 @@ impl Vouching {
     /// Queries random members other than `without`. Established ones know the most.
     fn query_random(&mut self, cx: &mut Context, without: LifeId, lives: &[LifeId]) {
         for lives in lives.chunks(QUERIED_MAX) {
-            let is_fit = |m: &Member| m.is_established(cx.now) && m.claim.life.nonce != without;
+            let is_fit = |m: &Member| m.is_established(cx.now) && m.claim.nonce != without;
             let peers = cx.members.pick_peers(&mut cx.rng, 2, is_fit);
             if let Some(peer) = peers.into_iter().find(|peer| *peer != without) {
                 self.query(cx, peer, lives);

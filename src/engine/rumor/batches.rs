@@ -133,10 +133,10 @@ impl BatchRumors {
         let is_fit = |m: &Member| {
             m.claim.status == MemberStatus::Alive
                 && cx.outbox.routes.reaches(m.claim.address)
-                && !self.avoided.iter().any(|(life, _)| *life == m.claim.life.nonce)
+                && !self.avoided.iter().any(|(life, _)| *life == m.claim.nonce)
         };
-        let ring = cx.members.local_ring().map_or(&[][..], |ring| ring.members());
-        let first = ring.iter().copied().find(|life| cx.members.get(*life).is_some_and(is_fit));
+        let ring = cx.members.local_ring().into_iter().flat_map(|ring| ring.iter());
+        let first = ring.copied().find(|life| cx.members.get(*life).is_some_and(is_fit));
         self.last_collector = first.unwrap_or_default();
         if let Some(peer) = first.filter(|life| *life != cx.me()) {
             self.start_hop(cx, (peer, Branch::Root), payload, failed);

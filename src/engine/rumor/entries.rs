@@ -488,6 +488,6 @@ fn holds(cx: &Context, owner: LifeId, to: u64) -> bool {
 /// Whether a peer has stated, or was proven, to hold a number of an owner.
 fn peer_holds(cx: &Context, peer: LifeId, owner: LifeId, to: u64) -> bool {
     let Some(member) = cx.members.get(peer) else { return false };
-    cx.members.get(owner).is_some_and(|o| o.position <= member.peer.contact().proven)
+    cx.members.get(owner).is_some_and(|o| o.position() <= member.peer.contact().proven)
         || member.peer.recent().committed.get(owner).is_some_and(|held| held.has(to))
 }

@@ -318,7 +318,7 @@ fn collector(cx: &Context, failed: &[LifeId]) -> Option<LifeId> {
         member.is_some_and(|m| m.is_established(cx.now))
     };
     let ring = cx.members.local_ring().filter(|_| failed.len() < FAILED_MAX)?;
-    ring.members().iter().copied().find(is_fit).filter(|life| *life != cx.me())
+    ring.iter().copied().find(is_fit).filter(|life| *life != cx.me())
 }
 
 /// Removes the lives whose records fill `room` bytes. `is_due`: fewer are enough.

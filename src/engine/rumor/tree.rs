@@ -127,11 +127,8 @@ fn members_in(
 ) -> Vec<LifeId> {
     let Some(ring) = ring.filter(|_| range.from != range.to) else { return Vec::new() };
     let first = range.from.wrapping_add(1);
-    let mut members: Vec<LifeId> = if first <= range.to {
-        ring.between(first, range.to).to_vec()
-    } else {
-        [ring.between(first, u64::MAX), ring.between(0, range.to)].concat()
-    };
-    members.retain(|life| !without(*life));
-    members
+    let wraps = first > range.to;
+    let upper = ring.between(first, if wraps { u64::MAX } else { range.to });
+    let lower = wraps.then(|| ring.between(0, range.to)).into_iter().flatten();
+    upper.chain(lower).filter(|life| !without(*life)).collect()
 }

@@ -283,7 +283,7 @@ fn holds(cx: &Context, peer: LifeId, seq: u64) -> bool {
     let issued = local.log.floor()..=local.log.held().watermark;
     // The proof covers what this node held at that position, so not entries of hosts that still
     // wait for the engine.
-    let is_equal = local.position <= member.peer.contact().proven && local.log.held().has(seq);
+    let is_equal = local.position() <= member.peer.contact().proven && local.log.held().has(seq);
     let offset = member.peer.offset(me, me).filter(|offset| issued.contains(offset));
     let held = member.peer.recent().committed.get(me);
     let held = held.filter(|held| issued.contains(&held.watermark));

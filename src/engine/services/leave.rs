@@ -13,7 +13,6 @@ use crate::collections::hash::HashSet;
 use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::members::claim::Claim;
 use crate::engine::members::member::Member;
 use crate::engine::membership::update;
 use crate::engine::outbox::Target;
@@ -22,7 +21,7 @@ use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::keys::key;
-use crate::model::{Cause, LifeId, MemberStatus, NodeState};
+use crate::model::{Cause, Claim, LifeId, MemberStatus, NodeState};
 use crate::store::entries::writer::SetRequest;
 use crate::time::Time;
 use crate::wire::frame::{Challenge, Frame, Join};
@@ -102,10 +101,11 @@ impl Leaving {
     pub(crate) fn start(cx: &mut Context, seeds: Vec<Admission>) -> Leaving {
         cx.set_state(NodeState::Leaving, "leave was called");
         let now = cx.now;
-        let claim = &mut cx.members.local_mut().claim;
-        claim.status = MemberStatus::Left;
-        claim.since = now;
-        claim.incarnation += 1;
+        cx.members.edit_claim(cx.me(), |claim| {
+            claim.status = MemberStatus::Left;
+            claim.since = now;
+            claim.incarnation += 1;
+        });
         update::report(cx, cx.me(), kind::MEMBER_LEFT);
         cx.effects.push(Effect::Announce(cx.me()));
         let mut leaving = Leaving {
@@ -232,7 +232,7 @@ impl Leaving {
         let Progress { acknowledged, needed, .. } = self.progress(cx);
         if acknowledged < needed {
             let count = needed - acknowledged + self.rounds.min(EXTRA_MAX);
-            let is_open = |m: &Member| self.is_open(cx.now, m.claim.life.nonce);
+            let is_open = |m: &Member| self.is_open(cx.now, m.claim.nonce);
             let mut peers = cx.members.pick_peers(&mut cx.rng, count, is_open);
             peers.retain(|peer| self.is_open(cx.now, *peer));
             for peer in peers {

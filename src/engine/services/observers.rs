@@ -9,12 +9,12 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::engine::members::claim::Claim;
+use crate::engine::members::change_log;
 use crate::engine::members::member::Member;
 use crate::engine::outbox::Target;
 use crate::engine::services::join::send_challenge;
 use crate::engine::sync::Sync;
-use crate::model::{LifeId, MemberStatus};
+use crate::model::{Claim, LifeId, MemberStatus};
 use crate::wire::frame::{DigestRow, Frame, Observe, Purpose, Record};
 
 /// Time without a packet after which an observer is forgotten. It sends one each second.
@@ -25,7 +25,7 @@ const LEASE: Duration = Duration::from_secs(5);
 const SPREAD_MIN: usize = 8;
 
 /// Maximum number of rows in the notice of a change. The next comparison finds the others.
-const NOTICE_ROWS_MAX: usize = 240;
+const NOTICE_ROWS_MAX: usize = change_log::KEPT;
 
 /// Maximum number of dead members whose records a new observer gets: a few packets.
 const DEAD_MAX: usize = 32;
@@ -70,8 +70,8 @@ fn serve(cx: &mut Context, sync: &mut Sync, from: Target, record: Record) {
     // Its packets come from there, whatever it advertises: it may be behind address translation.
     let record = Record { address: from.address, status: MemberStatus::Alive, ..record };
     let Some(claim) = Claim::from_record(&record, &cx.store.contacts, cx.now) else { return };
-    let mut observer = Member::new(claim);
-    observer.position = cx.members.changes.head();
+    let mut observer = Member::new(claim.into());
+    observer.peer.contact_mut().notified = cx.members.changes.head();
     observer.peer.contact_mut().heard = cx.now;
     cx.members.observers.insert(observer);
     cx.counters.observers_accepted += 1;
@@ -88,22 +88,25 @@ fn last_dead(cx: &Context) -> impl Iterator<Item = LifeId> {
     let dead = cx.members.dead.iter().filter_map(|life| cx.members.get(*life));
     let mut dead: Vec<&Member> = dead.collect();
     dead.sort_by_key(|member| Reverse(member.claim.since));
-    dead.into_iter().take(DEAD_MAX).map(|member| member.claim.life.nonce)
+    dead.into_iter().take(DEAD_MAX).map(|member| member.claim.nonce)
 }
 
 /// Notifies the observers of what has changed since their last notice.
 pub(crate) fn on_notice_timeout(cx: &mut Context) {
     let head = cx.members.changes.head();
     let mut behind: Vec<(u64, Target)> = Vec::new();
-    for observer in cx.members.observers.values_mut().filter(|o| o.position < head) {
-        behind.push((std::mem::replace(&mut observer.position, head), observer.claim.target()));
+    for observer in cx.members.observers.values_mut().filter(|o| o.peer.contact().notified < head) {
+        behind.push((
+            std::mem::replace(&mut observer.peer.contact_mut().notified, head),
+            observer.claim.target(),
+        ));
     }
     // Most observers got the last notice at the same time, and need the same rows.
     behind.sort_by_key(|(position, to)| (*position, to.nonce));
     let mut notice: (u64, Vec<DigestRow>) = (head, Vec::new());
     for (position, to) in behind {
         if notice.0 != position {
-            let changed = cx.members.changes.since(position).take(NOTICE_ROWS_MAX);
+            let changed = cx.members.changed_since(position).take(NOTICE_ROWS_MAX);
             let changed: Vec<LifeId> = changed.collect();
             notice = (position, cx.members.digest_rows(&changed));
         }
@@ -115,7 +118,7 @@ pub(crate) fn on_notice_timeout(cx: &mut Context) {
 pub(crate) fn prune(cx: &mut Context) {
     let now = cx.now;
     let is_gone = |observer: &&Member| observer.peer.contact().heard + LEASE <= now;
-    let gone = cx.members.observers.values().filter(is_gone).map(|o| o.claim.life.nonce);
+    let gone = cx.members.observers.values().filter(is_gone).map(|o| o.claim.nonce);
     for life in gone.collect::<Vec<_>>() {
         cx.members.observers.remove(&life);
     }

@@ -141,7 +141,6 @@ impl Plan {
         let absent = cx
             .members
             .ring
-            .members()
             .iter()
             .filter(|life| (lo..=hi).contains(*life) && !listed.contains(*life));
         // Records only: when the peer has a record, it requests the entries.

@@ -88,7 +88,7 @@ impl Contents {
         };
         let Some(to) = cx.members.target(peer) else { return };
         let mut owners = owners_in(cx, self.from, LifeId::MAX);
-        let all: usize = cx.members.ring.members().iter().map(|owner| state_size(cx, *owner)).sum();
+        let all: usize = cx.members.ring.iter().map(|owner| state_size(cx, *owner)).sum();
         let (mut size, mut last) = (0, LifeId::MAX);
         for (i, owner) in owners.iter().enumerate() {
             size += state_size(cx, *owner);
@@ -196,7 +196,7 @@ impl Contents {
 
 /// Present members with nonces in an inclusive range, ascending.
 fn owners_in(cx: &Context, lo: LifeId, hi: LifeId) -> Vec<LifeId> {
-    let owners = cx.members.ring.members().iter().copied().filter(|life| (lo..=hi).contains(life));
+    let owners = cx.members.ring.iter().copied().filter(|life| (lo..=hi).contains(life));
     let mut owners: Vec<LifeId> = owners.collect();
     owners.sort_unstable();
     owners

@@ -413,8 +413,7 @@ fn recent_rows(cx: &Context, peer: LifeId, first: Vec<DigestRow>) -> Vec<DigestR
     let known: HashSet<LifeId> = first.iter().map(|r| r.nonce).collect();
     let recent = cx
         .members
-        .changes
-        .since(position)
+        .changed_since(position)
         .filter(|life| !known.contains(life))
         .take(RECENT_ROWS_MAX);
     let (room, mut bytes, mut buffer) = (cx.rows_room(), 0, Vec::new());

@@ -73,7 +73,7 @@ fn buckets(cx: &Context, bits: u32) -> Vec<u32> {
     let mut sums = vec![0u32; 1 << bits];
     for (life, member) in cx.members.iter() {
         let sum = &mut sums[(life.0 >> (u64::BITS - bits)) as usize];
-        *sum = sum.wrapping_add(member.terms.digest() as u32);
+        *sum = sum.wrapping_add(cx.members.terms_of(member).digest() as u32);
     }
     sums
 }
@@ -103,7 +103,7 @@ pub(super) fn on_buckets(cx: &mut Context, requests: &Requests, sender: LifeId, 
 /// too.
 fn send_ranges(cx: &mut Context, requests: &Requests, peer: LifeId, ranges: &[(LifeId, LifeId)]) {
     let Some(to) = cx.members.target(peer) else { return };
-    let mut present: Vec<LifeId> = cx.members.ring.members().to_vec();
+    let mut present: Vec<LifeId> = cx.members.ring.iter().copied().collect();
     present.sort_unstable();
     let mut frames = Vec::new();
     for &(mut lo, hi) in ranges {

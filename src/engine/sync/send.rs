@@ -381,9 +381,9 @@ fn next_piece(
 fn redirect(cx: &mut Context, peer: LifeId, to: Target, owners: &[LifeId]) {
     cx.counters.uploads_refused += 1;
     let newest =
-        owners.iter().filter_map(|o| cx.members.get(*o)).map(|m| m.position).max().unwrap_or(0);
+        owners.iter().filter_map(|o| cx.members.get(*o)).map(|m| m.position()).max().unwrap_or(0);
     let holds = |m: &crate::engine::members::member::Member| {
-        m.peer.contact().proven >= newest && m.claim.life.nonce != peer
+        m.peer.contact().proven >= newest && m.claim.nonce != peer
     };
     let others = cx.members.pick_peers(&mut cx.rng, 2, holds);
     let other = others.into_iter().find(|life| *life != peer).unwrap_or_default();

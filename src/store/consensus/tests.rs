@@ -67,7 +67,8 @@ impl Bench {
             is_self: id == "a",
             banned: status == MemberStatus::Banned,
         };
-        self.store.put_member(view, NOW);
+        let claim = crate::model::Claim::first(view.contact.clone(), view.since);
+        self.store.put_member(&view, &claim.into(), NOW);
     }
 
     /// A member sets an integer, or deletes its entry.

@@ -1,5 +1,5 @@
-//! The contacts of members, stored once for all nodes of a process, because each node of a cluster
-//! knows all others.
+//! Contacts of members and claims about them, stored once for all nodes of a process, because each
+//! node of a cluster knows all others.
 
 use std::hash::BuildHasher;
 
@@ -8,7 +8,7 @@ use triomphe::Arc;
 
 use crate::collections::hash::HashState;
 use crate::lock::Mutex;
-use crate::model::{Contact, LifeId};
+use crate::model::{Claim, ClaimRef, Contact, LifeId};
 
 /// The contacts in use. Unused ones are removed as the table grows, so its size is bounded by the
 /// nodes' members.
@@ -23,9 +23,29 @@ struct Table {
     /// The latest contact of each life, by nonce.
     contacts: HashTable<Arc<Contact>>,
     sweep_at: usize,
+    claims: HashTable<ClaimRef>,
 }
 
 impl Contacts {
+    /// The stored copy of a claim. Stores it if there is none.
+    pub fn share(&self, claim: Claim) -> ClaimRef {
+        let key = |c: &Claim| {
+            (Arc::as_ptr(&c.contact), c.since, c.incarnation, c.accuser, c.status, c.cause)
+        };
+        let (hash, claims) = (self.hasher.hash_one(key(&claim)), &mut self.table.lock().claims);
+        if let Some(known) = claims.find(hash, |known| key(known) == key(&claim)) {
+            return known.clone();
+        }
+        let hash_of = |known: &ClaimRef| self.hasher.hash_one(key(known));
+        if claims.len() == claims.capacity() {
+            claims.retain(|known| !known.is_unique());
+            // Many insertions must come before the next sweep.
+            claims.shrink_to(claims.len() * 2, hash_of);
+            claims.reserve(claims.len() / 2, hash_of);
+        }
+        claims.insert_unique(hash, ClaimRef::new(claim), hash_of).get().clone()
+    }
+
     /// The contact of the life `nonce`, if it is stored and `same` accepts it.
     pub fn find(&self, nonce: LifeId, same: impl FnOnce(&Contact) -> bool) -> Option<Arc<Contact>> {
         let table = self.table.lock();
@@ -70,6 +90,19 @@ mod tests {
             name: Default::default(),
             sealing: Default::default(),
         }
+    }
+
+    #[test]
+    fn share_joins_equal_claims_and_removes_unused() {
+        let (contacts, contact) = (Contacts::default(), Arc::new(contact(LifeId(1), 1)));
+        let claim = |incarnation| Claim {
+            incarnation,
+            ..Claim::first(contact.clone(), Default::default())
+        };
+        let kept = contacts.share(claim(1));
+        assert!((2..10_000).all(|n| contacts.share(claim(n)).incarnation == n));
+        assert!(Arc::ptr_eq(&kept, &contacts.share(claim(1))));
+        assert!(contacts.table.lock().claims.len() < 16);
     }
 
     #[test]

@@ -7,16 +7,14 @@
 pub mod contacts;
 pub mod topology;
 
-use std::hash::BuildHasher;
 use std::net::SocketAddr;
 use std::ops::Deref;
 
-use hashbrown::HashTable;
-
-use crate::collections::hash::HashState;
-use crate::collections::life_map::{HasLife, LifeMap};
+use crate::collections::hash::{HashMap, HashSet};
+use crate::collections::life_map::HasLife;
+use crate::collections::roster::{HasId, Roster};
 use crate::lock::RwLock;
-use crate::model::{Contact, Life, LifeId, MemberStatus};
+use crate::model::{Claim, ClaimRef, Contact, LifeId, MemberStatus};
 use crate::time::Time;
 
 /// A member, as of the time it was read.
@@ -50,42 +48,15 @@ impl MemberView {
     }
 }
 
-/// A member in the table: [`MemberView`] in fewer bytes.
-#[derive(Debug)]
-struct MemberRow {
-    contact: triomphe::Arc<Contact>,
-    since: Time,
-    /// [`NO_RTT`] if none was measured.
-    rtt_us: u32,
-    status: MemberStatus,
-    is_self: bool,
-    banned: bool,
-}
-
-const NO_RTT: u32 = u32::MAX;
-
-impl HasLife for MemberRow {
-    fn life(&self) -> &Life {
-        &self.contact.life
+impl HasLife for ClaimRef {
+    fn nonce(&self) -> LifeId {
+        self.nonce
     }
 }
 
-impl MemberRow {
-    fn of(view: MemberView) -> MemberRow {
-        let rtt_us = view.rtt_us.unwrap_or(NO_RTT);
-        let MemberView { contact, status, since, is_self, banned, .. } = view;
-        MemberRow { contact, since, rtt_us, status, is_self, banned }
-    }
-
-    fn view(&self) -> MemberView {
-        MemberView {
-            contact: self.contact.clone(),
-            status: self.status,
-            since: self.since,
-            rtt_us: Some(self.rtt_us).filter(|us| *us != NO_RTT),
-            is_self: self.is_self,
-            banned: self.banned,
-        }
+impl HasId for ClaimRef {
+    fn id(&self) -> &str {
+        self.life.id.as_str()
     }
 }
 
@@ -97,10 +68,12 @@ pub struct Members {
 
 #[derive(Debug, Default)]
 struct Table {
-    rows: LifeMap<MemberRow>,
-    hasher: HashState,
-    /// Position of the latest life of each id.
-    ids: HashTable<u32>,
+    rows: Roster<ClaimRef>,
+    /// This node's life.
+    own: LifeId,
+    /// Measured round-trip times in µs. In a large cluster most members have none.
+    rtts_us: HashMap<LifeId, u32>,
+    banned: HashSet<LifeId>,
     /// Number of present members.
     present: usize,
     /// Grows with each change of the set of present members.
@@ -108,68 +81,68 @@ struct Table {
 }
 
 impl Table {
-    /// Position of the latest life of an id.
-    fn latest(&self, id: &str) -> Option<usize> {
-        let found = self.ids.find(self.hasher.hash_one(id), |at| {
-            self.rows.at(*at as usize).life().id.as_str() == id
-        });
-        found.map(|at| *at as usize)
-    }
-
     fn status(&self, nonce: LifeId) -> Option<MemberStatus> {
         self.rows.get(&nonce).map(|row| row.status)
     }
 
-    fn put(&mut self, view: MemberView) {
-        let life = view.life.clone();
-        let is_present = view.status.is_present();
-        let replaced = self.rows.insert(MemberRow::of(view));
-        let was_present = replaced.is_some_and(|row| row.status.is_present());
+    fn view(&self, row: &Claim) -> MemberView {
+        MemberView {
+            contact: row.contact.clone(),
+            status: row.status,
+            since: row.since,
+            rtt_us: self.rtts_us.get(&row.nonce).copied(),
+            is_self: row.nonce == self.own,
+            banned: self.banned.contains(&row.nonce),
+        }
+    }
+
+    fn put(&mut self, view: &MemberView, row: ClaimRef) {
+        let (nonce, is_present) = (row.nonce, row.status.is_present());
+        if view.is_self {
+            self.own = nonce;
+        }
+        match view.rtt_us {
+            Some(us) => self.rtts_us.insert(nonce, us),
+            None => self.rtts_us.remove(&nonce),
+        };
+        _ = if view.banned { self.banned.insert(nonce) } else { self.banned.remove(&nonce) };
+        let replaced = self.rows.insert(row);
+        let was_present = replaced.as_ref().is_some_and(|row| row.status.is_present());
         self.present = self.present + usize::from(is_present) - usize::from(was_present);
         self.version += u64::from(is_present != was_present);
-        let Some(slot) = self.rows.slot(life.nonce) else { return };
-        let (id, slot) = (life.id.as_str(), slot as u32);
-        let Table { rows, hasher, ids, .. } = self;
-        let hash = hasher.hash_one(id);
-        match ids.find_mut(hash, |at| rows.at(*at as usize).life().id.as_str() == id) {
-            Some(at) if rows.at(*at as usize).life().rank() <= life.rank() => *at = slot,
-            Some(_) => {}
-            None => {
-                ids.insert_unique(hash, slot, |at| {
-                    hasher.hash_one(rows.at(*at as usize).life().id.as_str())
-                });
-            }
+        if replaced.is_none_or(|row| !triomphe::Arc::ptr_eq(&row.contact, &view.contact))
+            && self.rows.latest(view.id()).is_none_or(|row| row.life.rank() < view.life.rank())
+        {
+            self.rows.mark_latest(nonce);
         }
     }
 
     fn remove(&mut self, nonce: LifeId) -> Option<MemberView> {
-        let (slot, last) = (self.rows.slot(nonce)? as u32, self.rows.len() as u32 - 1);
-        let place = |table: &Table, slot: u32| {
-            table.hasher.hash_one(table.rows.at(slot as usize).life().id.as_str())
-        };
-        let (hash, moved) = (place(self, slot), place(self, last));
-        if let Ok(entry) = self.ids.find_entry(hash, |at| *at == slot) {
-            entry.remove();
-        }
-        // `remove` below moves the last row to this position.
-        if let Some(at) = self.ids.find_mut(moved, |at| *at == last) {
-            *at = slot;
-        }
-        let row = self.rows.remove(&nonce)?;
+        let row = self.rows.remove(nonce)?;
+        let view = self.view(&row);
+        self.rtts_us.remove(&nonce);
+        self.banned.remove(&nonce);
         self.present -= usize::from(row.status.is_present());
         self.version += u64::from(row.status.is_present());
-        if self.ids.len() * 4 < self.ids.capacity() {
-            let Table { rows, hasher, ids, .. } = self;
-            ids.shrink_to_fit(|at| hasher.hash_one(rows.at(*at as usize).life().id.as_str()));
-        }
-        Some(row.view())
+        Some(view)
     }
 }
 
 impl Members {
     /// Adds or replaces a life.
     pub fn put(&self, view: MemberView) {
-        self.table.write().put(view);
+        let row = Claim { status: view.status, ..Claim::first(view.contact.clone(), view.since) };
+        self.table.write().put(&view, ClaimRef::new(row));
+    }
+
+    /// Like [`Members::put`], and keeps the claim that `view` shows instead of a copy.
+    pub fn put_shared(&self, view: &MemberView, claim: &ClaimRef) {
+        // A ban changes the status that hosts see.
+        if view.status == claim.status {
+            self.table.write().put(view, claim.clone());
+        } else {
+            self.put(view.clone());
+        }
     }
 
     /// Removes a life.
@@ -179,14 +152,16 @@ impl Members {
 
     /// Sets the round-trip time to a member, in µs.
     pub fn set_rtt(&self, nonce: LifeId, rtt_us: u32) {
-        if let Some(row) = self.table.write().rows.get_mut(&nonce) {
-            row.rtt_us = rtt_us;
+        let mut table = self.table.write();
+        if table.rows.contains_key(&nonce) {
+            table.rtts_us.insert(nonce, rtt_us);
         }
     }
 
     /// The life with this nonce.
     pub fn get(&self, nonce: LifeId) -> Option<MemberView> {
-        self.table.read().rows.get(&nonce).map(MemberRow::view)
+        let table = self.table.read();
+        table.rows.get(&nonce).map(|row| table.view(row))
     }
 
     /// The status of a life; `Left` if it is unknown.
@@ -196,7 +171,7 @@ impl Members {
 
     /// Whether the entries of a life are hidden because it is banned.
     pub fn is_banned(&self, nonce: LifeId) -> bool {
-        self.table.read().rows.get(&nonce).is_some_and(|row| row.banned)
+        self.table.read().banned.contains(&nonce)
     }
 
     /// Calls `read` with a function that gives the status of a life, if it is known, so that many
@@ -211,22 +186,20 @@ impl Members {
 
     /// Nonce and status of the latest life of a member id.
     pub fn find(&self, id: &str) -> Option<(LifeId, MemberStatus)> {
-        let table = self.table.read();
-        let row = table.rows.at(table.latest(id)?);
-        Some((row.life().nonce, row.status))
+        self.table.read().rows.latest(id).map(|row| (row.nonce, row.status))
     }
 
     /// The latest life of a member id.
     pub fn by_id(&self, id: &str) -> Option<MemberView> {
         let table = self.table.read();
-        Some(table.rows.at(table.latest(id)?).view())
+        table.rows.latest(id).map(|row| table.view(row))
     }
 
     /// All members, or only those present, ordered by id.
     pub fn list(&self, departed: bool) -> Vec<MemberView> {
         let table = self.table.read();
         let shown = table.rows.values().filter(|row| departed || row.status.is_present());
-        let mut list: Vec<_> = shown.map(MemberRow::view).collect();
+        let mut list: Vec<_> = shown.map(|row| table.view(row)).collect();
         drop(table);
         list.sort_by(|a, b| (&a.life.id, a.life.rank()).cmp(&(&b.life.id, b.life.rank())));
         list
@@ -235,7 +208,8 @@ impl Members {
     /// Address of a present member, other than this node, that satisfies `is`.
     pub fn find_address(&self, is: impl Fn(SocketAddr) -> bool) -> Option<SocketAddr> {
         let table = self.table.read();
-        let others = table.rows.values().filter(|row| row.status.is_present() && !row.is_self);
+        let others =
+            table.rows.values().filter(|row| row.status.is_present() && row.nonce != table.own);
         others.map(|row| row.contact.address).find(|address| is(*address))
     }
 
@@ -248,7 +222,7 @@ impl Members {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{LifeRef, MemberId};
+    use crate::model::{Life, LifeRef, MemberId};
     use std::sync::Arc;
 
     fn view(id: &str, generation: u64, status: MemberStatus) -> MemberView {
@@ -274,15 +248,6 @@ mod tests {
             is_self: false,
             banned: false,
         }
-    }
-
-    #[test]
-    fn row_fits_24_bytes() {
-        assert!(
-            size_of::<MemberRow>() <= 24,
-            "each member of each node has one: {}",
-            size_of::<MemberRow>()
-        );
     }
 
     #[test]

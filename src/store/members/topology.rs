@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::model::LifeId;
-use crate::store::members::{MemberRow, MemberView, Members, Table};
+use crate::model::{ClaimRef, LifeId};
+use crate::store::members::{MemberView, Members, Table};
 
 /// Identifies a set of present members.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -65,16 +65,17 @@ impl Members {
     /// The present members.
     pub fn topology(&self) -> Topology {
         let table = self.table.read();
-        let list = |is: fn(&&MemberRow) -> bool| {
-            let mut list: Vec<_> = table.rows.values().filter(is).map(MemberRow::view).collect();
+        let list = |is: &dyn Fn(&&ClaimRef) -> bool| {
+            let mut list: Vec<_> =
+                table.rows.values().filter(is).map(|row| table.view(row)).collect();
             list.sort_by(|a, b| (&a.life.id, a.life.rank()).cmp(&(&b.life.id, b.life.rank())));
             list
         };
         Topology {
             version: table.version,
             hash: digest(&table).hash,
-            members: list(|row| row.status.is_present()),
-            banned: list(|row| row.banned),
+            members: list(&|row| row.status.is_present()),
+            banned: list(&|row| table.banned.contains(&row.nonce)),
         }
     }
 

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::{Decoded, Malformed, Put, Reader};
 use crate::model::{
-    Cause, KEYS_MAX, LifeId, MemberStatus, NAME_MAX, SealMode, Sealing, TAGS_MAX, Tags,
+    Cause, Contact, KEYS_MAX, LifeId, MemberStatus, NAME_MAX, SealMode, Sealing, TAGS_MAX, Tags,
 };
 
 /// Generations and incarnations stay below this. Clocks in ms and counts of refutations never come
@@ -43,6 +43,15 @@ pub struct Record {
 }
 
 impl Record {
+    /// Whether the record states exactly this contact of its life.
+    pub fn has_contact(&self, known: &Contact) -> bool {
+        (known.life.generation, known.life.id.as_str()) == (self.generation, self.id.as_str())
+            && (known.address, known.versions) == (self.address, self.versions)
+            && *known.tags == self.tags
+            && known.name.bytes().eq(self.name.bytes())
+            && known.sealing == self.sealing
+    }
+
     /// Appends the record to `out`, its length first, so that a later version can append fields.
     pub fn put(&self, out: &mut Vec<u8>) {
         let start = out.len();

@@ -23,6 +23,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::local;
 use crate::engine::membership::removal::{latest_life, record_time};
+use crate::engine::membership::update;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::{Level, kind};
@@ -336,7 +337,7 @@ impl Bans {
 
     /// Inherits the bans of a departed member, if this node is one of its heirs.
     pub(crate) fn on_bequeathed(&mut self, cx: &mut Context, life: LifeId, entry: &Entry) {
-        let mut heirs = cx.members.ring.members().iter().filter(|heir| **heir != life).take(HEIRS);
+        let mut heirs = cx.members.ring.iter().filter(|heir| **heir != life).take(HEIRS);
         if !heirs.any(|heir| *heir == cx.me()) {
             let sizes = self.bequeathed.iter().map(|(_, registers)| size(registers, |_| true));
             // The heirs have no room for more either.
@@ -413,8 +414,7 @@ impl Bans {
             let member = label.as_deref().unwrap_or(id);
             format!("member {member} is {}", if is_banned { "banned" } else { "no longer banned" })
         });
-        if let Some(view) = cx.members.view(life) {
-            cx.store.put_member(view.clone(), cx.now);
+        if let Some(view) = update::show(cx, life) {
             // A banned member is not present, though it keeps its place on the ring.
             cx.effects.push(Effect::RingChanged);
             let event = if is_banned { kind::MEMBER_BANNED } else { kind::MEMBER_UNBANNED };
@@ -541,9 +541,8 @@ mod tests {
     #[test]
     fn bequeathed_bans_end_although_members_go_on_departing() {
         let mut engine = engine(Settings::default());
-        let is_heir = |cx: &Context| {
-            cx.members.ring.members().iter().take(HEIRS + 1).any(|heir| *heir == cx.me())
-        };
+        let is_heir =
+            |cx: &Context| cx.members.ring.iter().take(HEIRS + 1).any(|heir| *heir == cx.me());
         for life in (2..).map(LifeId) {
             engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
             if !is_heir(&engine.cx) {
