@@ -46,7 +46,9 @@ fn check(world: &mut World, seed: u64) {
 fn halves_die_in_groups_and_return_with_few_refutations() {
     // The second partition lasts until the entries of the other side are removed.
     for (seed, apart) in [(1, 3 * SECOND), (2, 80 * SECOND)] {
-        let mut world = quiet(seed, 300);
+        let mut world = World::new(seed, Network::default());
+        world.base.departed_grace = 60 * SECOND;
+        let mut world = established(world, 300);
         let cost = split(&mut world, seed, 150);
         assert!(cost.frames["group"] > 2 * cost.frames["claims"], "seed {seed}: {cost:?}");
         world.delete(0, "before");
@@ -55,6 +57,8 @@ fn halves_die_in_groups_and_return_with_few_refutations() {
         world.heal();
         let cost = must(seed, surges::settle_all(&mut world));
         assert!(cost.time <= 5 * SECOND && cost.bytes < 20_000, "seed {seed}: {cost:?}");
+        // A list of the other side has 1,800 bytes.
+        assert!(cost.frames.get("vouch_query").is_none_or(|bytes| *bytes < 450), "{cost:?}");
         assert!(world.sum("refutations") < 15, "seed {seed}: {}", world.sum("refutations"));
         check(&mut world, seed);
     }

@@ -284,6 +284,7 @@ impl Engine {
             }
             Frame::Proof(token) => self.handle_proof(sender, token),
             Frame::VouchQuery(query) => queries::answer(cx, sender.source(), &query),
+            Frame::SideQuery(query) => queries::answer_side(cx, sender.source(), &query),
             Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::Busy(other) => self.sync.on_busy(cx, life, other),
             Frame::TransferBegin(owner, to) => self.sync.on_transfer_begin(cx, life, owner, to),
@@ -329,6 +330,7 @@ impl Engine {
             Frame::Prove(token) => handle_prove(cx, sender, token),
             Frame::Proof(token) => self.handle_proof(sender, token),
             Frame::VouchQuery(query) => queries::answer(cx, sender.source(), &query),
+            Frame::SideQuery(query) => queries::answer_side(cx, sender.source(), &query),
             Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::MembersRequest(lives) if lives.iter().all(|life| *life == cx.me()) => {
                 let departed = cx.members.departed.get(life).filter(|d| d.is_proven);
@@ -421,7 +423,7 @@ fn is_introduction(kind: u8) -> bool {
 
 /// Whether this kind of frame only shows who is alive at an address.
 fn is_about_proof(kind: u8) -> bool {
-    matches!(kind, kind::PROVE | kind::PROOF | kind::VOUCH_QUERY | kind::VOUCH)
+    matches!(kind, kind::PROVE | kind::PROOF | kind::VOUCH_QUERY | kind::SIDE_QUERY | kind::VOUCH)
 }
 
 /// Whether only a known sender can be answered, so that its record is needed. The others are

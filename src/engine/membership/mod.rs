@@ -9,8 +9,8 @@
 //!
 //! The room changes the table of [`crate::engine::members`], may call the logs and the store, and
 //! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,
-//! `MEMBERS_REQUEST`, `PROVE`, `PROOF`, `VOUCH_QUERY`, `VOUCH`. Timers: `Backlog`, `Unproven`,
-//! `Vouching`, `Revival`.
+//! `MEMBERS_REQUEST`, `PROVE`, `PROOF`, `VOUCH_QUERY`, `SIDE_QUERY`, `VOUCH`. Timers: `Backlog`,
+//! `Unproven`, `Vouching`, `Revival`.
 
 pub(in crate::engine) mod follow;
 pub(in crate::engine) mod merge;

@@ -6,11 +6,14 @@ use triomphe::Arc;
 
 use crate::engine::context::Context;
 use crate::engine::outbox::Target;
-use crate::model::{Contact, LifeId, MemberStatus};
-use crate::wire::frame::{Frame, Vouch, VouchQuery};
+use crate::model::{Claim, Contact, LifeId, MemberStatus};
+use crate::wire::frame::{Frame, SideQuery, Vouch, VouchQuery};
 
 /// Maximum number of open queries. A further one replaces the oldest.
 const OPEN_MAX: usize = 1024;
+
+/// Number of lives in a range of a `SIDE_QUERY`, as long as the ranges fit a datagram.
+const RANGE_LIVES: usize = 8;
 
 /// A query that is not answered yet.
 #[derive(Debug)]
@@ -92,4 +95,38 @@ pub(crate) fn answer(cx: &mut Context, from: Target, query: &VouchQuery) {
         alive |= u128::from(is_alive) << i;
     }
     cx.answer(from, &Frame::Vouch(Vouch { token, alive }));
+}
+
+/// A query whether the dead members of `side` are alive at a peer.
+pub(super) fn about_side(cx: &Context, to: Target, side: &[&Claim]) -> SideQuery {
+    let token = cx.address_token(to);
+    let ranges = side.len().div_ceil(RANGE_LIVES).min(SideQuery::capacity(cx.outbox.room()));
+    let both =
+        sums(token, ranges, side.iter().copied()).into_iter().zip(sums(token, ranges, alive(cx)));
+    SideQuery { token, sums: both.map(|(side, own)| [side, side.wrapping_add(own)]).collect() }
+}
+
+/// Handles `SIDE_QUERY`. It visits all members, so a stranger gets an empty answer.
+pub(crate) fn answer_side(cx: &mut Context, from: Target, query: &SideQuery) {
+    let mut vouch = Vouch { token: query.token, alive: 0 };
+    if !query.sums.is_empty() && cx.members.was_member(from.nonce) && cx.reply.may_compare() {
+        let ours = sums(query.token, query.sums.len(), alive(cx));
+        for (i, (ours, theirs)) in ours.iter().zip(&query.sums).enumerate() {
+            vouch.alive |= u128::from(theirs.contains(ours)) << i;
+        }
+    }
+    cx.answer(from, &Frame::Vouch(vouch));
+}
+
+fn alive(cx: &Context) -> impl Iterator<Item = &Claim> {
+    cx.members.iter().map(|(_, m)| &*m.claim).filter(|claim| claim.status == MemberStatus::Alive)
+}
+
+fn sums<'a>(token: u64, ranges: usize, claims: impl Iterator<Item = &'a Claim>) -> Vec<u32> {
+    let mut sums = vec![0u32; ranges];
+    for claim in claims {
+        let sum = &mut sums[SideQuery::range_of(claim.nonce, ranges)];
+        *sum = sum.wrapping_add(SideQuery::term(token, claim.nonce, claim.incarnation));
+    }
+    sums
 }

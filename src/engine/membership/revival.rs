@@ -1,7 +1,8 @@
 //! Revival: the other side of a healed partition returns as a whole, without refutations.
 //!
 //! 1. A packet of a dead member arrives, or a peer states that many dead members are alive.
-//! 2. This node queries that peer about the dead members whose process may still run.
+//! 2. This node queries that peer about the dead members whose process may still run: first by
+//!    sums over ranges of them, then one by one in the ranges that differ.
 //! 3. A random sample of the members that are alive there must answer a `PROVE`.
 //! 4. All of them are alive again, with the incarnation that they had. A few peers are notified,
 //!    and do the same.
@@ -13,7 +14,6 @@
 use std::time::Duration;
 
 use rand::seq::{IndexedRandom, SliceRandom};
-use triomphe::Arc;
 
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
@@ -22,12 +22,15 @@ use crate::engine::membership::{merge, pieces, proofs, removal};
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
-use crate::model::{Cause, Claim, Contact, LifeId, MemberStatus};
+use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{DigestRow, Purpose, Vouch};
+use crate::wire::frame::{DigestRow, Frame, Purpose, SideQuery, Vouch};
 
 /// Minimum number of members that are revived together. Fewer refute their deaths one by one.
 const SIDE_MIN: usize = 32;
+
+/// The members of a side die within this time of their median. Other deaths would spoil its sums.
+const SIDE_TIME: Duration = Duration::from_secs(60);
 
 /// Number of dead members in a statement that show a side.
 const STATED_MIN: usize = 8;
@@ -55,10 +58,12 @@ const NOTIFIED: usize = 2;
 #[derive(Debug)]
 struct Attempt {
     peer: Target,
+    /// The first query until it is answered, and the dead members in its sums.
+    summed: Option<(SideQuery, Vec<LifeId>)>,
     /// Dead members that the peer is not queried about yet, in random order.
-    unknown: Vec<Arc<Contact>>,
+    unknown: Vec<LifeId>,
     /// Dead members that are alive at the peer.
-    side: Vec<Arc<Contact>>,
+    side: Vec<LifeId>,
     /// Members of the sample that have not answered. Empty until all queries are answered.
     sample: Vec<Target>,
     timeouts: u32,
@@ -115,21 +120,25 @@ impl Revival {
         }
         let Some(peer) = cx.members.claim(peer).map(Claim::target) else { return };
         self.next = cx.now + PAUSE;
-        let lost = cx.members.dead.iter().filter_map(|life| lost(cx, *life));
-        let mut unknown: Vec<_> = lost.map(|claim| claim.contact.clone()).collect();
-        if unknown.len() >= SIDE_MIN {
-            unknown.shuffle(&mut cx.rng);
-            let (side, sample) = (Vec::new(), Vec::new());
-            self.attempt = Some(Attempt {
-                peer,
-                unknown,
-                side,
-                sample,
-                timeouts: 0,
-                deadline: cx.now + ATTEMPT_TIME,
-            });
-            self.advance(cx);
+        let mut side: Vec<_> = cx.members.dead.iter().filter_map(|life| lost(cx, *life)).collect();
+        if side.len() < SIDE_MIN {
+            return;
         }
+        let mut times: Vec<Time> = side.iter().map(|claim| claim.since).collect();
+        let median = *times.select_nth_unstable(side.len() / 2).1;
+        let span = median.back(SIDE_TIME)..median + SIDE_TIME;
+        let unknown = side.extract_if(.., |c| !span.contains(&c.since)).map(|c| c.nonce).collect();
+        let lives = side.iter().map(|claim| claim.nonce).collect();
+        self.attempt = Some(Attempt {
+            peer,
+            summed: Some((queries::about_side(cx, peer, &side), lives)),
+            unknown,
+            side: Vec::new(),
+            sample: Vec::new(),
+            timeouts: 0,
+            deadline: cx.now + ATTEMPT_TIME,
+        });
+        self.advance(cx);
     }
 
     /// Sends the next queries, or a `PROVE` to the sample.
@@ -138,30 +147,51 @@ impl Revival {
         if attempt.deadline <= cx.now {
             return self.give_up(cx);
         }
-        // The first query shows whether there is a side at all.
+        // The other side may be much farther away than the members that are present.
+        let timeout = proofs::answer_timeout(cx, attempt.peer.nonce) * (1 << attempt.timeouts);
+        cx.timers.set(Timer::Revival, cx.now + timeout);
+        if let Some((query, _)) = &attempt.summed {
+            return cx.send(attempt.peer, &Frame::SideQuery(query.clone()));
+        }
+        // One query shows whether there is a side at all.
         let window = if attempt.side.is_empty() { 1 } else { WINDOW };
         let count = window.saturating_sub(self.queries.len()) * queries::capacity(cx);
         let next = attempt.unknown.split_off(attempt.unknown.len().saturating_sub(count));
-        self.queries.send(cx, attempt.peer, &next);
+        let contacts =
+            next.iter().filter_map(|life| Some(cx.members.claim(*life)?.contact.clone()));
+        let contacts: Vec<_> = contacts.collect();
+        self.queries.send(cx, attempt.peer, &contacts);
         if self.queries.len() == 0 && attempt.sample.is_empty() {
             if attempt.side.len() < SIDE_MIN {
                 return self.give_up(cx);
             }
-            let target = |c: &Arc<Contact>| Target { address: c.address, nonce: c.life.nonce };
+            let target = |life: &LifeId| cx.members.claim(*life).map(Claim::target);
             attempt.sample =
-                attempt.side.choose_multiple(&mut cx.rng, SAMPLE).map(target).collect();
+                attempt.side.choose_multiple(&mut cx.rng, SAMPLE).filter_map(target).collect();
+            if attempt.sample.len() < SAMPLE {
+                return self.give_up(cx);
+            }
         }
         attempt.sample.iter().for_each(|to| cx.prove(*to));
-        // The other side may be much farther away than the members that are present.
-        let timeout = proofs::answer_timeout(cx, attempt.peer.nonce) * (1 << attempt.timeouts);
-        cx.timers.set(Timer::Revival, cx.now + timeout);
     }
 
     /// Handles `VOUCH`.
     pub(crate) fn on_vouch(&mut self, cx: &mut Context, sender: LifeId, vouch: Vouch) {
         let Some(attempt) = &mut self.attempt else { return };
+        let is_answered =
+            |query: &SideQuery| (attempt.peer.nonce, query.token) == (sender, vouch.token);
+        if let Some((query, lives)) = attempt.summed.take_if(|(query, _)| is_answered(query)) {
+            attempt.side = lives;
+            let differs = |life: &mut LifeId| {
+                vouch.alive >> SideQuery::range_of(*life, query.sums.len()) & 1 == 0
+            };
+            attempt.unknown.extend(attempt.side.extract_if(.., differs));
+            attempt.unknown.shuffle(&mut cx.rng);
+            attempt.timeouts = 0;
+            return self.advance(cx);
+        }
         let Some(alive) = self.queries.close(sender, vouch) else { return };
-        attempt.side.extend(alive);
+        attempt.side.extend(alive.iter().map(|contact| contact.life.nonce));
         attempt.timeouts = 0;
         if attempt.side.is_empty() { self.give_up(cx) } else { self.advance(cx) }
     }
@@ -178,7 +208,7 @@ impl Revival {
         {
             // There may be a third side.
             self.next = cx.now;
-            revive_side(cx, &attempt.side);
+            revive_side(cx, attempt.side);
         }
     }
 
@@ -216,10 +246,9 @@ fn lost(cx: &Context, life: LifeId) -> Option<&Claim> {
 }
 
 /// Revives members, and notifies peers that probably hold them to be dead.
-fn revive_side(cx: &mut Context, side: &[Arc<Contact>]) {
+fn revive_side(cx: &mut Context, mut lives: Vec<LifeId>) {
     let mut peers = cx.members.pick_peers(&mut cx.rng, NOTIFIED, Member::is_responsive);
     peers.extend(cx.members.ring.after(cx.me()).next());
-    let mut lives: Vec<LifeId> = side.iter().map(|contact| contact.life.nonce).collect();
     lives.retain(|life| revive(cx, *life));
     cx.counters.members_revived += lives.len() as u64;
     cx.log(Level::Info, || format!("a partition has healed: {} members are back", lives.len()));

@@ -22,7 +22,7 @@ pub use probe::{Accusation, Ping, PingReq};
 pub use record::{COUNTER_LIMIT, Record};
 pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
 pub use statement::{DigestRow, Purpose, Statement};
-pub use vouch::{Vouch, VouchQuery};
+pub use vouch::{SideQuery, Vouch, VouchQuery};
 
 use super::codec::{Decoded, Malformed, Put, Reader};
 use super::segment::Segment;
@@ -92,7 +92,8 @@ frames! {
     31 GROUP "group" "Fresh records of many members, to be passed on or collected.",
     32 GROUP_ACK "group_ack" "Acknowledges a `GROUP`.",
     33 VOUCH_QUERY "vouch_query" "Requests which of many lives the receiver holds to be alive.",
-    34 VOUCH "vouch" "Answers a `VOUCH_QUERY`.",
+    34 VOUCH "vouch" "Answers a `VOUCH_QUERY` or a `SIDE_QUERY`.",
+    35 SIDE_QUERY "side_query" "Requests in which ranges the receiver holds a side to be alive.",
 }
 
 /// A decoded frame.
@@ -168,6 +169,8 @@ pub enum Frame<'a> {
     VouchQuery(VouchQuery),
     /// See [`kind::VOUCH`].
     Vouch(Vouch),
+    /// See [`kind::SIDE_QUERY`].
+    SideQuery(SideQuery),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -180,7 +183,9 @@ impl<'a> Frame<'a> {
             kind::SEGMENT => Frame::Segment(Segment::decode(body)?),
             kind::PART => Frame::Part(Part::read(r)?),
             kind::COMPRESSED => Frame::Compressed(body),
-            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::VOUCH if body.len() > BODY_MAX => {
+            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::SIDE_QUERY
+                if body.len() > BODY_MAX =>
+            {
                 return Err(Malformed);
             }
             kind::JOIN => Frame::Join(Join::read(r)?),
@@ -218,6 +223,7 @@ impl<'a> Frame<'a> {
             kind::GROUP_ACK => Frame::GroupAck(r.u32()?),
             kind::VOUCH_QUERY => Frame::VouchQuery(VouchQuery::read(r)?),
             kind::VOUCH => Frame::Vouch(Vouch::read(r)?),
+            kind::SIDE_QUERY => Frame::SideQuery(SideQuery::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -259,6 +265,7 @@ impl<'a> Frame<'a> {
             Frame::GroupAck(_) => kind::GROUP_ACK,
             Frame::VouchQuery(_) => kind::VOUCH_QUERY,
             Frame::Vouch(_) => kind::VOUCH,
+            Frame::SideQuery(_) => kind::SIDE_QUERY,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -313,6 +320,7 @@ impl<'a> Frame<'a> {
             }
             Frame::Group(group) => group.put(&mut out),
             Frame::VouchQuery(query) => query.put(&mut out),
+            Frame::SideQuery(query) => query.put(&mut out),
             Frame::Vouch(vouch) => vouch.put(&mut out),
             Frame::BatchAck(id) | Frame::GroupAck(id) => out.extend_from_slice(&id.to_le_bytes()),
             Frame::Unknown(_) => {}

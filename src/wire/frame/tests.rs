@@ -204,6 +204,8 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         any::<u32>().prop_map(Frame::GroupAck),
         (any::<u64>(), vec((any::<u64>().prop_map(LifeId), any::<u32>()), 0..=128))
             .prop_map(|(token, lives)| Frame::VouchQuery(VouchQuery { token, lives })),
+        (any::<u64>(), proptest::collection::vec(any::<[u32; 2]>(), 0..=128))
+            .prop_map(|(token, sums)| Frame::SideQuery(SideQuery { token, sums })),
         any::<(u64, u128)>().prop_map(|(token, alive)| Frame::Vouch(Vouch { token, alive })),
         any::<(u32, u32)>().prop_map(move |(offset, rest)| Frame::Part(Part {
             offset: offset.into(),
@@ -350,6 +352,7 @@ fn samples() -> Vec<Frame<'static>> {
         Frame::GroupAck(4),
         Frame::VouchQuery(VouchQuery { token: 77, lives: vec![(LifeId(7), 9)] }),
         Frame::Vouch(Vouch { token: 77, alive: 1 << 64 | 5 }),
+        Frame::SideQuery(SideQuery { token: 77, sums: vec![[7, 9]] }),
     ]
 }
 

@@ -48,12 +48,52 @@ impl VouchQuery {
     }
 }
 
+/// Body of `SIDE_QUERY`: a query about thousands of lives, as sums over equal ranges of nonces.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SideQuery {
+    /// As in a [`VouchQuery`].
+    pub token: u64,
+    /// For each range two sums of [`SideQuery::term`]: over the side that is dead at the sender, and
+    /// over both sides. The receiver may have revived the sender's side already.
+    pub sums: Vec<[u32; 2]>,
+}
+
+impl SideQuery {
+    /// Number of ranges that fit a body of `room` bytes.
+    pub fn capacity(room: usize) -> usize {
+        (room.saturating_sub(10) / 8).clamp(1, VouchQuery::LIVES_MAX)
+    }
+
+    /// The range that has a life, of `ranges` equal ones.
+    pub fn range_of(life: LifeId, ranges: usize) -> usize {
+        ((u128::from(life.0) * ranges as u128) >> u64::BITS) as usize
+    }
+
+    /// The part of a life in a sum. A new address has a new incarnation.
+    pub fn term(token: u64, life: LifeId, incarnation: u64) -> u32 {
+        xxh3_64_with_seed([life.to_le_bytes(), incarnation.to_le_bytes()].as_flattened(), token)
+            as u32
+    }
+
+    pub(super) fn read(r: &mut Reader<'_>) -> Decoded<SideQuery> {
+        let (token, count) = (r.u64()?, r.count(VouchQuery::LIVES_MAX)?);
+        let sums = (0..count).map(|_| Ok([r.u32()?, r.u32()?])).collect::<Decoded<_>>()?;
+        Ok(SideQuery { token, sums })
+    }
+
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.token.to_le_bytes());
+        out.put_varint(self.sums.len() as u64);
+        out.extend(self.sums.iter().flatten().flat_map(|sum| sum.to_le_bytes()));
+    }
+}
+
 /// Body of `VOUCH`: the lives of a query that are alive at the sender, with the same checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Vouch {
     /// Token of the query.
     pub token: u64,
-    /// One bit for each life of the query, the lowest for the first.
+    /// One bit for each life or range of the query, the lowest for the first.
     pub alive: u128,
 }
 

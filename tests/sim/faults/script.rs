@@ -7,7 +7,7 @@ use cluster_gossip::model::{Cause, Held, LifeId, MemberStatus, RingRange};
 use cluster_gossip::wire::frame::{
     Accusation, Announcement, Batch, Buckets, Challenge, Claims, ContentQuery, ContentRow,
     ContentRows, DigestRow, Frame, Group, Join, Observe, Part, Ping, PingReq, Purpose, Record,
-    Rumor, Segments, Statement, Vouch, VouchQuery, kind,
+    Rumor, Segments, SideQuery, Statement, Vouch, VouchQuery, kind,
 };
 use cluster_gossip::wire::segment::{Segment, SegmentBuilder, WireEntry};
 
@@ -241,6 +241,9 @@ impl Script<'_> {
             }
             kind::VOUCH_QUERY => {
                 Frame::VouchQuery(VouchQuery { token, lives: self.list(|s| (s.life(), seq)) })
+            }
+            kind::SIDE_QUERY => {
+                Frame::SideQuery(SideQuery { token, sums: self.list(|_| [0, seq]) })
             }
             kind::VOUCH => Frame::Vouch(Vouch { token, alive: u128::MAX }),
             kind::PROVE => Frame::Prove(token),
