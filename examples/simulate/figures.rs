@@ -73,6 +73,9 @@ impl Figures {
         self.add("resident memory of this process", resident as f64 / 1048576.0, "MiB");
         self.add("... a member", resident as f64 / running as f64 / 1024.0, "KiB");
         self.add("... a view (member × member)", resident as f64 / (running * running) as f64, "B");
+        if let Some(peak) = status_bytes("VmHWM:") {
+            self.add("... at most so far", peak as f64 / 1048576.0, "MiB");
+        }
     }
 
     pub fn json(&self, command: &str) -> String {
@@ -115,8 +118,12 @@ pub fn percentile(sorted: &[f64], share: f64) -> Option<f64> {
 
 /// Resident memory of this process in bytes. `None` if the system does not report it.
 pub fn resident() -> Option<u64> {
+    status_bytes("VmRSS:")
+}
+
+fn status_bytes(field: &str) -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let line = status.lines().find(|l| l.starts_with("VmRSS:"))?;
+    let line = status.lines().find(|l| l.starts_with(field))?;
     Some(line.split_whitespace().nth(1)?.parse::<u64>().ok()? * 1024)
 }
 

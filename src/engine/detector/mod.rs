@@ -77,6 +77,7 @@ impl Detector {
                 cx.now + cx.settings.probe_interval * (cx.health.score() + 1),
             );
             self.probes.start_ring(cx, ProbeReason::Ring);
+            self.suspicions.watch_more(cx);
         }
     }
 

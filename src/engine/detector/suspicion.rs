@@ -31,6 +31,10 @@ const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of suspects above which the intervals grow, because each connection needs a descriptor.
 const RECONNECTS_MAX: usize = 32;
 
+/// Number of open suspicions from which those of other members wait. Their accusers usually decide.
+/// If thousands were overdue at once, all members would probe all suspects.
+const WATCHED_MAX: usize = 128;
+
 /// Maximum number of votes that count.
 const VOTES_MAX: usize = 32;
 
@@ -76,6 +80,8 @@ pub(super) enum SuspicionDue {
 pub(super) struct Suspicions {
     all: HashMap<LifeId, Suspicion>,
     due: BTreeSet<(Time, LifeId)>,
+    /// Some suspects have no suspicion here, because too many were open.
+    has_unwatched: bool,
 }
 
 impl Suspicions {
@@ -145,7 +151,23 @@ impl Suspicions {
                 self.raise_cause(cx, life, cause)
             }
             Some(known) if known.incarnation == incarnation => {}
+            None if self.all.len() >= WATCHED_MAX => self.has_unwatched = true,
             _ => self.start(cx, life, false),
+        }
+    }
+
+    /// Starts the suspicions that had to wait, once half of the room is free. Successors on the ring
+    /// come first, so that members watch different suspects.
+    pub(super) fn watch_more(&mut self, cx: &mut Context) {
+        if self.all.len() > WATCHED_MAX / 2 || !std::mem::take(&mut self.has_unwatched) {
+            return;
+        }
+        let suspects = cx.members.others().filter(|(_, m)| m.claim.status == MemberStatus::Suspect);
+        let mut lives: Vec<LifeId> = suspects.map(|(life, _)| life).collect();
+        let (ring, own) = (&cx.members.ring, cx.members.ring.place(cx.me()));
+        lives.sort_by_cached_key(|life| ring.place(*life).wrapping_sub(own));
+        for life in lives.into_iter().take(WATCHED_MAX + 1) {
+            self.on_status_changed(cx, life);
         }
     }
 

@@ -214,6 +214,9 @@ impl GroupRumors {
             self.held.push(group);
             return self.schedule(cx);
         }
+        if group.range.is_some_and(|range| tree::is_leaf(cx, range)) {
+            return note_spreading(cx, group.claims.len());
+        }
         let counts = |(life, rank): &&(LifeId, ClaimRank)| {
             cx.members.claim(*life).is_some_and(|claim| claim.rank() >= *rank)
                 && !cx.members.is_observer(*life)
@@ -229,9 +232,7 @@ impl GroupRumors {
 
     fn start(&mut self, cx: &mut Context, lives: Vec<LifeId>, witness: LifeId, to: Option<Branch>) {
         cx.counters.claims_told += 1;
-        if cx.surge.is_high(cx.now) && lives.len() >= SPREADING_MIN {
-            cx.surge.note_spreading(cx.now);
-        }
+        note_spreading(cx, lives.len());
         self.hand_on(cx, Outgoing { lives: lives.into(), witness, branch: to, failed: Vec::new() });
     }
 
@@ -308,6 +309,13 @@ impl GroupRumors {
             return Err("claims wait for a group without a timer".to_owned());
         }
         cx.timers.expect(Timer::GroupAck, self.pending.next_timeout())
+    }
+}
+
+/// Lets comparisons wait if a group has many claims.
+fn note_spreading(cx: &mut Context, claims: usize) {
+    if cx.surge.is_high(cx.now) && claims >= SPREADING_MIN {
+        cx.surge.note_spreading(cx.now);
     }
 }
 

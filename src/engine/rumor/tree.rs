@@ -59,7 +59,7 @@ pub(super) fn split(
     };
     let mut hops = Vec::new();
     for zone in remote {
-        let members = members_in(cx.members.ring_of(zone), branch.range(cx), &without);
+        let members = servers_in(cx.members.ring_of(zone), branch.range(cx), &without);
         let server = pick_server(cx, &members);
         hops.extend(server.map(|peer| (peer, Branch::Remote(zone))));
     }
@@ -81,7 +81,7 @@ fn split_range(
     let (place, ring) = (cx.members.ring.place(cx.me()), cx.members.ring_of(zone));
     let ranges =
         if range.contains(place) { range.without(place) } else { [range, RingRange::NONE] };
-    let pieces = ranges.map(|range| (range, members_in(ring, range, &without)));
+    let pieces = ranges.map(|range| (range, servers_in(ring, range, &without)));
     let total: usize = pieces.iter().map(|(_, members)| members.len()).sum();
     for (range, members) in pieces {
         let parts = (TREE_FANOUT * members.len()).div_ceil(total.max(1)).min(members.len());
@@ -119,16 +119,26 @@ fn pick_server(cx: &mut Context, lives: &[LifeId]) -> Option<LifeId> {
     best.or(order.next()).copied()
 }
 
-/// Members in a range, in the order of the ring, unless `without` holds for them.
-fn members_in(
+/// Whether a range has no member for this node to serve. That is so for most hops.
+pub(super) fn is_leaf(cx: &Context, range: RingRange) -> bool {
+    members_in(cx.members.local_ring(), range).all(|life| life == cx.me())
+}
+
+/// Members in a range, in the order of the ring.
+fn members_in(ring: Option<&Ring>, range: RingRange) -> impl Iterator<Item = LifeId> {
+    let (first, to) = (range.from.wrapping_add(1), range.to);
+    ring.filter(|_| range.from != to).into_iter().flat_map(move |ring| {
+        let wraps = first > to;
+        let lower = wraps.then(|| ring.between(0, to)).into_iter().flatten();
+        ring.between(first, if wraps { u64::MAX } else { to }).chain(lower)
+    })
+}
+
+/// Like [`members_in`], unless `without` holds for them.
+fn servers_in(
     ring: Option<&Ring>,
     range: RingRange,
     without: impl Fn(LifeId) -> bool,
 ) -> Vec<LifeId> {
-    let Some(ring) = ring.filter(|_| range.from != range.to) else { return Vec::new() };
-    let first = range.from.wrapping_add(1);
-    let wraps = first > range.to;
-    let upper = ring.between(first, if wraps { u64::MAX } else { range.to });
-    let lower = wraps.then(|| ring.between(0, range.to)).into_iter().flatten();
-    upper.chain(lower).filter(|life| !without(*life)).collect()
+    members_in(ring, range).filter(|life| !without(*life)).collect()
 }
