@@ -111,6 +111,7 @@ impl Engine {
             Timer::Vouching => self.vouching.on_timeout(cx),
             Timer::Revival => self.revival.on_timeout(cx),
             Timer::Seeds => self.joining.on_timeout(cx),
+            Timer::Admission => self.joining.newcomers.on_timeout(cx, &mut self.sync),
             Timer::Delivery => self.deliveries.on_timeout(cx),
             Timer::Leave => self.advance_leaving(),
             Timer::Exchange => self.sync.on_interval(cx),
@@ -129,6 +130,7 @@ impl Engine {
                     self.isolation.look(cx);
                 }
                 self.bans.prune(cx);
+                self.claim_rumors.prune(cx.now);
                 let members = &cx.members;
                 let is_known =
                     |life| members.contains(life) || members.departed.get(life).is_some();

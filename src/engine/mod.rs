@@ -316,6 +316,8 @@ impl Engine {
         match proven.source {
             _ if outcome != MergeOutcome::Applied => {}
             ClaimSource::Tree(range) => self.claim_rumors.spread(cx, Branch::Local(range), &[life]),
+            // Groups go on whether their claims are new or not.
+            _ if proven.proof == ClaimSource::Vouched && cx.surge.is_high(cx.now) => {}
             _ => self.claim_rumors.note_learned(cx.now, life, rank),
         }
         if cx.surge.is_high(cx.now) && !matches!(proven.source, ClaimSource::Tree(_)) {

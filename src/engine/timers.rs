@@ -42,6 +42,7 @@ timers! {
     Vouching: "Members are queried about many unproven records.",
     Revival: "The other side of a partition should have answered.",
     Seeds: "Seeds are tried.",
+    Admission: "The next of many newcomers is admitted.",
     Delivery: "Members are queried that may hold an entry for which a host waits.",
     Leave: "The notice of leaving is repeated, or given up.",
     Exchange: "The gossip interval: changes are compared with a peer.",

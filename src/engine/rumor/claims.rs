@@ -63,8 +63,6 @@ pub(crate) struct ClaimRumors {
     /// Recent claims that did not arrive by a rumor. Members in this node's range may still lack
     /// them.
     not_passed_on: BTreeMap<LifeId, (ClaimRank, Time)>,
-    /// Time at which old ones of these claims were removed.
-    pruned: Time,
 }
 
 impl ClaimRumors {
@@ -76,7 +74,6 @@ impl ClaimRumors {
             pending: PendingAcks::default(),
             budget: TokenBucket::new(now, RATE, BURST),
             not_passed_on: BTreeMap::new(),
-            pruned: now,
         }
     }
 
@@ -101,12 +98,13 @@ impl ClaimRumors {
         self.spread(cx, Branch::Root, &waiting);
     }
 
+    /// Forgets old claims that did not arrive by a rumor.
+    pub(crate) fn prune(&mut self, now: Time) {
+        self.not_passed_on.retain(|_, (_, at)| now.since(*at) < PASS_ON_WINDOW);
+    }
+
     /// Notes a claim that did not arrive by a rumor.
     pub(crate) fn note_learned(&mut self, now: Time, life: LifeId, rank: ClaimRank) {
-        if self.not_passed_on.len() >= WAITING_MAX && now.since(self.pruned) >= PASS_ON_WINDOW {
-            self.pruned = now;
-            self.not_passed_on.retain(|_, (_, at)| now.since(*at) < PASS_ON_WINDOW);
-        }
         if self.not_passed_on.len() < WAITING_MAX {
             self.not_passed_on.insert(life, (rank, now));
         }

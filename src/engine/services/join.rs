@@ -23,6 +23,7 @@ use crate::engine::membership::proofs;
 use crate::engine::membership::removal::latest_life;
 use crate::engine::membership::unreached::{self, NOTICE, Unreached};
 use crate::engine::outbox::{Outbox, Target};
+use crate::engine::services::admission::Newcomers;
 use crate::engine::services::seed::{Admission, DEPARTURE_ACK, Seed};
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
@@ -80,6 +81,8 @@ struct Confirmation {
 #[derive(Debug)]
 pub(crate) struct Joining {
     seeds: Vec<Seed>,
+    /// Proven newcomers that are not admitted yet.
+    pub newcomers: Newcomers,
     unreached: Unreached,
     /// The address that this node advertised when another one could not reach it there.
     refused: Option<SocketAddr>,
@@ -95,6 +98,7 @@ impl Joining {
     pub(crate) fn new(cx: &mut Context) -> Joining {
         let mut joining = Joining {
             seeds: Vec::new(),
+            newcomers: Newcomers::default(),
             unreached: Unreached::default(),
             refused: None,
             former: Vec::new(),
@@ -375,19 +379,7 @@ impl Joining {
             cx.effects.push(Effect::Proven(Box::new(Proven { record, proof, source, senders })));
             return;
         }
-        if join.record.status.is_present() {
-            // A former life that was admitted elsewhere could not raise its generation. It gets the
-            // record of the later one, and stops writing unless that process is gone.
-            merge::merge(cx, sender, join.record, ClaimSource::Own);
-        }
-        if cx.members.claim(sender).is_some_and(|c| c.status == MemberStatus::Dead) {
-            // The newcomer returns from behind a partition. It refutes, and is admitted with its
-            // next packet.
-            cx.notify_accused(sender, Some(address));
-        }
-        if cx.members.get(sender).is_some_and(|m| m.is_present()) {
-            admit(cx, sync, sender, is_newcomer);
-        }
+        self.newcomers.add(cx, sync, join.record);
     }
 
     /// Challenges a life to confirm `record`, which `sender` has sent: it answers with a `JOIN`.
@@ -565,18 +557,4 @@ fn acknowledge_departure(cx: &mut Context, record: Record) {
         cx.effects.push(Effect::Announce(life));
     }
     cx.answer(to, &Frame::Challenge(DEPARTURE_ACK));
-}
-
-/// Sends an admitted member the data for its first comparison.
-fn admit(cx: &mut Context, sync: &mut Sync, life: LifeId, is_newcomer: bool) {
-    let Some(to) = cx.members.target(life) else { return };
-    if is_newcomer {
-        // Announce the newcomer, because a round trip has proven its address.
-        cx.effects.push(Effect::Announce(life));
-    }
-    cx.send_records(to, &[cx.me()]);
-    sync.request(cx, life);
-    if is_newcomer {
-        sync.send_all_rows(cx, life);
-    }
 }

@@ -4,8 +4,9 @@
 //! Each service owns its state and its timers, and may call every room below. Services do not call
 //! each other, except that observing uses the handshake and the seeds of joining. Frames: `JOIN`,
 //! `CHALLENGE`, `OBSERVE`. Timers: `Seeds`, `Leave`, `Heartbeat`, `TopologySettled`,
-//! `TopologyPublish`, `Observe`, `Notice`, `Delivery`, `BanEnd`.
+//! `TopologyPublish`, `Observe`, `Notice`, `Delivery`, `BanEnd`, `Admission`.
 
+mod admission;
 pub(in crate::engine) mod bans;
 pub(in crate::engine) mod delivery;
 pub(in crate::engine) mod heartbeat;
