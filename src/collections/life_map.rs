@@ -45,8 +45,21 @@ pub(crate) fn trim<T>(rows: &mut Vec<T>) {
 
 impl<T: HasLife> LifeMap<T> {
     /// The position of a life's row, valid until the next change.
+    #[inline]
     pub(crate) fn slot(&self, nonce: LifeId) -> Option<usize> {
+        if self.rows.is_empty() {
+            return None;
+        }
         self.by_nonce.find(HashState.hash_one(nonce), |at| self.rows[at].nonce() == nonce)
+    }
+
+    /// Loads the rows of lives into the processor's cache. No load depends on the row before, so they
+    /// overlap.
+    pub(crate) fn prefetch(&self, lives: impl Iterator<Item = LifeId>) {
+        let slots: Vec<usize> = lives
+            .filter_map(|life| self.by_nonce.find(HashState.hash_one(life), |_| true))
+            .collect();
+        std::hint::black_box(slots.iter().fold(0, |sum, at| sum ^ self.rows[*at].nonce().0));
     }
 
     /// The row at a position.

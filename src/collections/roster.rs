@@ -56,6 +56,7 @@ impl<T: HasId> Roster<T> {
     /// Inserts a row; returns the row that it replaces. The mark stays if the id does.
     pub(crate) fn insert(&mut self, row: T) -> Option<T> {
         if let Some(slot) = self.rows.slot(row.nonce())
+            && !std::ptr::eq(self.rows.at(slot).id(), row.id())
             && self.rows.at(slot).id() != row.id()
         {
             self.by_id.remove(hash(self.rows.at(slot)), slot);

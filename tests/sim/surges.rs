@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use cluster_gossip::wire::frame::kind;
+
 use crate::run::{MS, SECOND};
-use crate::world::{SimNode, World};
+use crate::world::World;
 
 /// Maximum virtual time of a step.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -46,7 +48,7 @@ pub fn settle(world: &mut World, sides: &[&[usize]]) -> Result<Cost, String> {
     let members = world.members().len() as u64;
     let mut frames = frame_bytes(world);
     frames.retain(|kind, bytes| {
-        *bytes = (*bytes - frames_before.get(kind).unwrap_or(&0)) / members;
+        *bytes = bytes.saturating_sub(frames_before[kind]) / members;
         *bytes > 0
     });
     let cost = Cost {
@@ -73,9 +75,10 @@ pub fn renumber(world: &mut World, nodes: &[usize]) {
 
 fn frame_bytes(world: &World) -> BTreeMap<&'static str, u64> {
     let mut sums = BTreeMap::new();
-    for metric in world.nodes.iter().flat_map(SimNode::metrics) {
-        if let Some(kind) = metric.name.strip_prefix("frame_bytes_sent_") {
-            *sums.entry(kind).or_default() += metric.value;
+    for node in world.nodes.iter().filter(|node| node.running()) {
+        for (number, name) in kind::ALL {
+            *sums.entry(*name).or_default() +=
+                node.engine.counters().frame_bytes_sent[usize::from(*number)];
         }
     }
     sums

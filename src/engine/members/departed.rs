@@ -69,6 +69,16 @@ impl Departed {
         self.lives.values().map(|departed| &*departed.claim)
     }
 
+    /// The claims about lives that were members here.
+    pub(super) fn proven_claims(&self) -> impl Iterator<Item = &Claim> {
+        self.lives.values().filter(|d| d.is_proven).map(|d| &*d.claim)
+    }
+
+    /// Loads the rows of lives into the processor's cache.
+    pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId>) {
+        self.lives.prefetch(lives);
+    }
+
     /// Number of lives.
     pub(crate) fn len(&self) -> usize {
         self.lives.len()

@@ -22,6 +22,7 @@ pub(in crate::engine) mod sums;
 pub(in crate::engine) mod unproven;
 pub(in crate::engine) mod zones;
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -55,7 +56,10 @@ pub(in crate::engine) struct Members {
     /// This node's own life.
     pub me: LifeId,
     cluster: u32,
+    /// This node is the first row.
     table: LifeMap<Member>,
+    /// The last look-up in the table. Each step of a change looks up the same life again.
+    last_found: Cell<(LifeId, Option<usize>)>,
     /// Highest number of members that the table has had.
     pub len_max: usize,
     /// No member in the table has departed before this time.
@@ -106,6 +110,7 @@ impl Members {
             me,
             cluster,
             table: LifeMap::default(),
+            last_found: Cell::default(),
             len_max: 0,
             first_departure: Time::NEVER,
             contacts,
@@ -130,19 +135,34 @@ impl Members {
         }
     }
 
+    #[inline]
+    fn slot(&self, life: LifeId) -> Option<usize> {
+        if self.last_found.get().0 != life {
+            self.last_found.set((life, self.table.slot(life)));
+        }
+        self.last_found.get().1
+    }
+
+    #[inline]
+    fn row(&self, life: LifeId) -> Option<&Member> {
+        self.slot(life).map(|slot| self.table.at(slot))
+    }
+
     /// The member with this life, or the observer that this node serves.
     pub(super) fn get(&self, life: LifeId) -> Option<&Member> {
-        self.table.get(&life).or_else(|| self.observers.get(&life))
+        self.row(life).or_else(|| self.observers.get(&life))
     }
 
     /// Like [`Members::get`], for writing.
     pub(super) fn get_mut(&mut self, life: LifeId) -> Option<&mut Member> {
-        self.table.get_mut(&life).or_else(|| self.observers.get_mut(&life))
+        self.slot(life)
+            .map(|slot| self.table.at_mut(slot))
+            .or_else(|| self.observers.get_mut(&life))
     }
 
     /// Whether the state of this life is kept here.
     pub(super) fn contains(&self, life: LifeId) -> bool {
-        self.table.contains_key(&life) || self.observers.contains_key(&life)
+        self.slot(life).is_some() || self.observers.contains_key(&life)
     }
 
     /// Whether this node is an observer, and no member.
@@ -157,16 +177,12 @@ impl Members {
 
     /// This node.
     pub(super) fn local(&self) -> &Member {
-        self.table
-            .get(&self.me)
-            .expect("this node is among its members from the first line of Engine::new on")
+        self.table.at(0)
     }
 
     /// This node, for writing.
     pub(super) fn local_mut(&mut self) -> &mut Member {
-        self.table
-            .get_mut(&self.me)
-            .expect("this node is among its members from the first line of Engine::new on")
+        self.table.at_mut(0)
     }
 
     /// All members whose state is here, in no order.
@@ -209,6 +225,18 @@ impl Members {
         self.get(life).map(|m| &*m.claim).or_else(|| self.departed.get(life).map(|d| &*d.claim))
     }
 
+    /// The claims about all lives that are or were members here, in no order.
+    pub(super) fn proven_claims(&self) -> impl Iterator<Item = &Claim> {
+        self.table.values().map(|m| &*m.claim).chain(self.departed.proven_claims())
+    }
+
+    /// Loads the rows of lives into the processor's cache.
+    pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId> + Clone) {
+        self.table.prefetch(lives.clone());
+        self.departed.prefetch(lives.clone());
+        self.ring.prefetch(lives);
+    }
+
     /// Address and life of a member.
     pub(super) fn target(&self, life: LifeId) -> Option<Target> {
         self.get(life).map(|m| m.claim.target())
@@ -218,7 +246,7 @@ impl Members {
     pub(super) fn view(&self, life: LifeId) -> Option<MemberView> {
         let member = self.get(life)?;
         let mut view = member.claim.view(member.peer.srtt_us(), life == self.me);
-        view.banned = self.banned.contains(view.life.id.as_str());
+        view.banned = !self.banned.is_empty() && self.banned.contains(view.life.id.as_str());
         if view.banned && view.status.is_present() {
             view.status = MemberStatus::Banned;
         }
@@ -265,7 +293,7 @@ impl Members {
     /// Updates the rings and the set of dead lives after a change of a claim. Returns whether the
     /// ring changed.
     pub(super) fn refresh(&mut self, life: LifeId) -> bool {
-        let member = self.table.get(&life);
+        let member = self.slot(life).map(|slot| self.table.at(slot));
         let is_present = member.is_some_and(|m| self.is_counted(m));
         if life == self.me {
             self.is_on_ring = is_present;
@@ -305,7 +333,7 @@ impl Members {
 
     /// Updates the index of expiries after a change of a member's entries.
     pub(super) fn refresh_expiry(&mut self, life: LifeId) {
-        let Some(member) = self.table.get_mut(&life) else { return };
+        let Some(member) = self.slot(life).map(|slot| self.table.at_mut(slot)) else { return };
         let next = member.log.next_expiry();
         if member.log.noted_expiry == next {
             return;

@@ -18,8 +18,8 @@ const REPEAT_ROUND_TRIPS: u32 = 4;
 /// Maximum of the minimum interval.
 const REPEAT_INTERVAL_MAX: Duration = Duration::from_secs(2);
 
-/// Maximum number of remembered records in each half of the memory.
-const RECORDS_MAX: usize = 2048;
+/// Maximum number of remembered records in each half of the memory: 7/8 of 2,048 buckets.
+const RECORDS_MAX: usize = 1792;
 
 /// A message about a life.
 #[derive(Clone, Copy, Debug, Hash)]

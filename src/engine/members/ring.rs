@@ -39,16 +39,26 @@ impl Ring {
         xxh3_64_with_seed(&life.to_le_bytes(), u64::from(self.cluster) << 32 | 3)
     }
 
-    /// Chunk and offset of the first member that is not before a place. The offset may be the end.
-    fn seek(&self, place: u64) -> (usize, usize) {
+    /// Chunk and likely offset of a place. Places are spread evenly, so it is a few members off.
+    /// A binary search would read many more cache lines.
+    fn guess(&self, place: u64) -> (usize, usize) {
         let chunk = self.borders.partition_point(|border| *border <= place);
-        let lives = &self.chunks[chunk];
-        // Places are spread evenly, so an interpolation is a few members off. A binary search would read
-        // many more cache lines.
         let low = chunk.checked_sub(1).map_or(0, |before| self.borders[before]);
         let width = self.borders.get(chunk).unwrap_or(&u64::MAX) - low;
-        let guess = ((place - low) as f64 / width as f64 * lives.len() as f64) as usize;
-        let (before, after) = lives.split_at(guess.min(lives.len()));
+        (chunk, ((place - low) as f64 / width as f64 * self.chunks[chunk].len() as f64) as usize)
+    }
+
+    /// Loads the neighbors of lives into the processor's cache.
+    pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId>) {
+        for (chunk, at) in lives.map(|life| self.guess(self.place(life))) {
+            std::hint::black_box(self.chunks[chunk].get(at).copied());
+        }
+    }
+
+    /// Chunk and offset of the first member that is not before a place. The offset may be the end.
+    fn seek(&self, place: u64) -> (usize, usize) {
+        let (chunk, guess) = self.guess(place);
+        let (before, after) = self.chunks[chunk].split_at(guess);
         let back = before.iter().rev().take_while(|life| self.place(**life) >= place).count();
         let on = after.iter().take_while(|life| self.place(**life) < place).count();
         (chunk, before.len() - back + on)

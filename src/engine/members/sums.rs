@@ -53,7 +53,7 @@ impl Members {
     pub(crate) fn fingerprints_with(&self, rows: &[DigestRow]) -> Roots {
         let mut sum = self.sums.fingerprints;
         for row in rows {
-            let ours = self.table.get(&row.nonce).map_or_else(Roots::default, |m| self.terms_of(m));
+            let ours = self.row(row.nonce).map_or_else(Roots::default, |m| self.terms_of(m));
             let theirs = if row.status.is_present() {
                 self.terms(row.nonce, &row.held, row.incarnation)
             } else {
@@ -112,12 +112,13 @@ impl Members {
         let member = Member::new(self.keep(claim));
         self.sums.replace(Sums::default(), self.share_of(&member));
         self.table.insert(member);
+        self.last_found.take();
         self.len_max = self.len_max.max(self.table.len());
     }
 
     /// Replaces the claim about a member. Call [`Members::refresh`] after a change of its status.
     pub(crate) fn set_claim(&mut self, claim: Claim) {
-        let Some(slot) = self.table.slot(claim.nonce) else { return };
+        let Some(slot) = self.slot(claim.nonce) else { return };
         let (old, claim) = (self.share_of(self.table.at(slot)), self.keep(claim));
         if !claim.status.is_present() {
             self.first_departure = self.first_departure.min(claim.since);
@@ -128,7 +129,7 @@ impl Members {
 
     /// Like [`Members::set_claim`], with a changed copy of the claim.
     pub(crate) fn edit_claim(&mut self, life: LifeId, edit: impl FnOnce(&mut Claim)) {
-        let Some(member) = self.table.get(&life) else { return };
+        let Some(member) = self.row(life) else { return };
         let mut claim = Claim::clone(&member.claim);
         edit(&mut claim);
         self.set_claim(claim);
@@ -136,7 +137,9 @@ impl Members {
 
     /// Removes a member. Call [`Members::refresh`] afterwards.
     pub(crate) fn remove(&mut self, life: LifeId) -> Option<Member> {
+        debug_assert!(life != self.me, "this node stays the first row");
         let member = self.table.remove(&life)?;
+        self.last_found.take();
         self.sums.replace(self.share_of(&member), Sums::default());
         if let Some(at) = member.log.noted_expiry {
             self.expiries.remove(&(at, life));
@@ -146,7 +149,7 @@ impl Members {
 
     /// Updates fingerprints and change log after a change of a member's claim or entries.
     pub(crate) fn note_change(&mut self, life: LifeId) {
-        let Some(slot) = self.table.slot(life) else { return };
+        let Some(slot) = self.slot(life) else { return };
         let (position, is_counted) =
             (self.changes.note(life), self.is_counted(self.table.at(slot)));
         let Some(log) = self.table.at_mut(slot).log.get_mut() else { return };

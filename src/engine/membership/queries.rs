@@ -86,6 +86,7 @@ pub(super) fn capacity(cx: &Context) -> usize {
 /// Handles `VOUCH_QUERY`. The sender may be unknown: a newcomer, or a member behind a partition.
 pub(crate) fn answer(cx: &mut Context, from: Target, query: &VouchQuery) {
     let (token, mut alive, mut buffer) = (query.token, 0, Vec::new());
+    cx.members.prefetch(query.lives.iter().map(|(life, _)| *life));
     for (i, (life, checksum)) in query.lives.iter().enumerate() {
         let member = cx.members.get(*life).filter(|_| !cx.members.is_observer(*life));
         let is_alive = member.is_some_and(|m| {

@@ -18,7 +18,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::membership::queries::{self, Queries};
-use crate::engine::membership::{merge, pieces, proofs, removal};
+use crate::engine::membership::{merge, pieces, proofs, removal, update};
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
@@ -53,6 +53,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// Number of random peers that are notified, besides the successor on the ring.
 const NOTIFIED: usize = 2;
+
+/// Number of members that are loaded into the cache together.
+const PREFETCHED: usize = 64;
 
 /// A revival in progress.
 #[derive(Debug)]
@@ -120,7 +123,7 @@ impl Revival {
         }
         let Some(peer) = cx.members.claim(peer).map(Claim::target) else { return };
         self.next = cx.now + PAUSE;
-        let mut side: Vec<_> = cx.members.dead.iter().filter_map(|life| lost(cx, *life)).collect();
+        let mut side: Vec<_> = cx.members.proven_claims().filter(is_lost).collect();
         if side.len() < SIDE_MIN {
             return;
         }
@@ -208,7 +211,7 @@ impl Revival {
         {
             // There may be a third side.
             self.next = cx.now;
-            revive_side(cx, attempt.side);
+            revive_side(cx, &attempt.side);
         }
     }
 
@@ -241,15 +244,22 @@ impl Revival {
 
 /// The claim about a former member that is dead, and whose process may still run.
 fn lost(cx: &Context, life: LifeId) -> Option<&Claim> {
-    let is_lost = |c: &&Claim| c.status == MemberStatus::Dead && c.cause < Cause::Refused;
     cx.members.claim(life).filter(is_lost).filter(|_| cx.members.was_member(life))
 }
 
+fn is_lost(claim: &&Claim) -> bool {
+    claim.status == MemberStatus::Dead && claim.cause < Cause::Refused
+}
+
 /// Revives members, and notifies peers that probably hold them to be dead.
-fn revive_side(cx: &mut Context, mut lives: Vec<LifeId>) {
+fn revive_side(cx: &mut Context, side: &[LifeId]) {
     let mut peers = cx.members.pick_peers(&mut cx.rng, NOTIFIED, Member::is_responsive);
     peers.extend(cx.members.ring.after(cx.me()).next());
-    lives.retain(|life| revive(cx, *life));
+    let mut lives = Vec::with_capacity(side.len());
+    for chunk in side.chunks(PREFETCHED) {
+        update::prefetch(cx, chunk.iter().copied());
+        lives.extend(chunk.iter().filter(|life| revive(cx, **life)));
+    }
     cx.counters.members_revived += lives.len() as u64;
     cx.log(Level::Info, || format!("a partition has healed: {} members are back", lives.len()));
     cx.members.revived_at = cx.now;

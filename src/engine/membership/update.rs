@@ -60,3 +60,9 @@ pub(crate) fn bequeath_bans(cx: &mut Context, life: LifeId) {
         cx.effects.push(Effect::BansBequeathed(life, entry));
     }
 }
+
+/// Prepares changes of many members. In a large table, each would wait for memory several times.
+pub(crate) fn prefetch(cx: &Context, lives: impl Iterator<Item = LifeId> + Clone) {
+    cx.members.prefetch(lives.clone());
+    cx.store.members.prefetch(lives);
+}

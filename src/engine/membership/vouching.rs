@@ -17,8 +17,8 @@ use crate::engine::effects::{Effect, Proven};
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
 use crate::engine::members::unproven::{Candidate, Informants};
-use crate::engine::membership::proofs;
 use crate::engine::membership::queries::Queries;
+use crate::engine::membership::{proofs, update};
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -125,7 +125,9 @@ impl Vouching {
         vouch: Vouch,
     ) -> Vec<LifeId> {
         let mut acknowledged = Vec::new();
-        for contact in self.queries.close(sender, vouch).unwrap_or_default() {
+        let contacts = self.queries.close(sender, vouch).unwrap_or_default();
+        update::prefetch(cx, contacts.iter().map(|contact| contact.life.nonce));
+        for contact in contacts {
             let life = contact.life.nonce;
             let candidate = cx.members.unproven.candidates.get_mut(&life);
             let Some(candidate) = candidate.filter(|c| c.claim.contact == contact) else {

@@ -13,6 +13,7 @@ use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
+use crate::engine::membership::update;
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch};
 use crate::engine::rumor::{BRANCH_TRIES, RATE, ack_timeout, record_size, rumor_room};
@@ -189,6 +190,7 @@ impl GroupRumors {
         self.seen.truncate(SEEN_MAX - 1);
         self.seen.push_front((sender, group.id));
         let mut claims = Vec::with_capacity(group.records.len());
+        update::prefetch(cx, group.records.iter().map(|record| record.nonce));
         for record in group.records {
             let claim = (record.nonce, claim_rank(record.incarnation, record.status));
             let outcome = merge::merge(cx, sender, record, ClaimSource::Group(group.witness));

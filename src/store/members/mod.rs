@@ -158,6 +158,11 @@ impl Members {
         }
     }
 
+    /// Loads the rows of lives into the processor's cache.
+    pub fn prefetch(&self, lives: impl Iterator<Item = LifeId>) {
+        self.table.read().rows.prefetch(lives);
+    }
+
     /// The life with this nonce.
     pub fn get(&self, nonce: LifeId) -> Option<MemberView> {
         let table = self.table.read();
