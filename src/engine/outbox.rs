@@ -50,6 +50,9 @@ impl Form {
 /// Maximum number of queued packets. Further ones are dropped and counted.
 const QUEUE_MAX: usize = 16_384;
 
+/// Number of packets for which memory is kept between calls: the hops of a rumor and its answer.
+const CAPACITY_KEPT: usize = 8;
+
 /// Open packets by destination, and the queue of completed ones.
 #[derive(Debug)]
 pub(super) struct Outbox {
@@ -213,9 +216,12 @@ impl Outbox {
 
     /// Completes all open packets.
     pub(super) fn flush(&mut self, counters: &mut Counters) {
-        for (target, _, bytes) in std::mem::take(&mut self.open) {
+        let mut open = std::mem::take(&mut self.open);
+        for (target, _, bytes) in open.drain(..) {
             self.send(target, Path::Datagram, bytes, counters);
         }
+        open.shrink_to(CAPACITY_KEPT);
+        self.open = open;
     }
 
     /// Whether no packet waits to be sent.
@@ -225,6 +231,9 @@ impl Outbox {
 
     /// The next packet to send.
     pub(super) fn pop(&mut self) -> Option<Transmit> {
+        if self.queue.is_empty() {
+            self.queue.shrink_to(CAPACITY_KEPT);
+        }
         self.queue.pop_front()
     }
 }

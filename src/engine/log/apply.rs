@@ -84,7 +84,7 @@ impl Log {
             self.settle_doubts(store, now);
         }
         done.shown = self.release_quarantine(store, now);
-        self.show_journals(store);
+        store.show_journals(to.life, self.held.watermark);
         done.advanced = self.held != before || is_resetting || is_repairing;
         done
     }

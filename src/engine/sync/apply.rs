@@ -104,9 +104,9 @@ pub(super) fn apply(
         }
         return Arrived::default();
     }
-    let life = member.claim.life.clone();
+    let life = &member.claim.life;
     let (now, began) = (cx.now, cx.began);
-    let to = Destination { life: &life, store: &cx.store, limits: &limits, now, began };
+    let to = Destination { life, store: &cx.store, limits: &limits, now, began };
     let log = member.log.get_or_alloc();
     let before = log.memory();
     let applied = log.apply(segment, &to);

@@ -118,12 +118,15 @@ impl Entry {
     /// A new entry. `key` must be 1 to 255 bytes; API and wire check that.
     pub fn new(head: EntryHead, key: &str, value: &[u8]) -> Entry {
         debug_assert_eq!(head.key_len as usize, key.len());
-        let mut bytes = Vec::with_capacity(key.len() + value.len() + 2);
-        bytes.extend_from_slice(key.as_bytes());
-        bytes.push(0);
-        bytes.extend_from_slice(value);
-        bytes.push(0);
-        Entry(ThinArc::from_header_and_slice(head, &bytes))
+        // Most entries are small, and need no second allocation.
+        let (mut small, size) = ([0; 256], key.len() + value.len() + 2);
+        let Some(bytes) = small.get_mut(..size) else {
+            let bytes = [key.as_bytes(), &[0], value, &[0]].concat();
+            return Entry(ThinArc::from_header_and_slice(head, &bytes));
+        };
+        bytes[..key.len()].copy_from_slice(key.as_bytes());
+        bytes[key.len() + 1..size - 1].copy_from_slice(value);
+        Entry(ThinArc::from_header_and_slice(head, bytes))
     }
 
     /// A copy for a life whose generation was raised.
@@ -193,7 +196,8 @@ impl Entry {
 
     /// Size in bytes, as `max_state_size_per_member` counts it: key, value and type URL.
     pub fn size(&self) -> usize {
-        self.0.slice.len() - 2 + self.type_url().len()
+        // Each of the three has a NUL.
+        self.0.slice.len() + self.head().type_url.with_nul().len() - 3
     }
 
     /// Memory in bytes that the entry uses, approximately.

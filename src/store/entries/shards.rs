@@ -18,7 +18,14 @@ const SHARDS: usize = 256;
 /// The entries of one key, by owner. Most keys have one owner, and then cost no second map.
 enum Owners {
     One(Entry),
-    Many(Box<HashMap<LifeId, Entry>>),
+    Many(Box<SharedKey>),
+}
+
+/// A key with several owners.
+struct SharedKey {
+    /// A copy, because any one entry is probably not in the cache.
+    key: Box<[u8]>,
+    entries: HashMap<LifeId, Entry>,
 }
 
 impl Owners {
@@ -26,21 +33,21 @@ impl Owners {
     fn key(&self) -> &[u8] {
         match self {
             Owners::One(e) => e.key_bytes(),
-            Owners::Many(map) => map.values().next().map_or(&[], Entry::key_bytes),
+            Owners::Many(many) => &many.key,
         }
     }
 
     fn get(&self, nonce: LifeId) -> Option<&Entry> {
         match self {
             Owners::One(e) => (e.head().life.nonce == nonce).then_some(e),
-            Owners::Many(map) => map.get(&nonce),
+            Owners::Many(many) => many.entries.get(&nonce),
         }
     }
 
     fn each(&self, mut f: impl FnMut(&Entry)) {
         match self {
             Owners::One(e) => f(e),
-            Owners::Many(map) => map.values().for_each(f),
+            Owners::Many(many) => many.entries.values().for_each(f),
         }
     }
 
@@ -53,10 +60,11 @@ impl Owners {
                 let mut map = HashMap::with_capacity_and_hasher(2, HashState);
                 map.insert(e.head().life.nonce, e.clone());
                 map.insert(entry.head().life.nonce, entry);
-                *self = Owners::Many(Box::new(map));
+                *self =
+                    Owners::Many(Box::new(SharedKey { key: e.key_bytes().into(), entries: map }));
                 None
             }
-            Owners::Many(map) => map.insert(entry.head().life.nonce, entry),
+            Owners::Many(many) => many.entries.insert(entry.head().life.nonce, entry),
         }
     }
 }
@@ -109,7 +117,7 @@ impl Shards {
             f(&mut shard.iter().flat_map(|row| -> Box<dyn Iterator<Item = &Entry>> {
                 match row {
                     Owners::One(e) => Box::new(std::iter::once(e)),
-                    Owners::Many(map) => Box::new(map.values()),
+                    Owners::Many(many) => Box::new(many.entries.values()),
                 }
             }));
         }
@@ -148,7 +156,8 @@ impl Shards {
                 }
             }
             Owners::One(_) => None,
-            Owners::Many(map) => {
+            Owners::Many(many) => {
+                let map = &mut many.entries;
                 if map.get(&nonce).is_none_or(|e| e.seq() != seq) {
                     return None;
                 }

@@ -272,7 +272,8 @@ impl<'a> Frame<'a> {
 
     /// Encodes the body.
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = Vec::new();
+        // Enough for probes and acknowledgements, which would otherwise grow several times.
+        let mut out = Vec::with_capacity(64);
         match self {
             Frame::Join(join) => join.put(&mut out),
             Frame::Challenge(challenge) => challenge.put(&mut out),
