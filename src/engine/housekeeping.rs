@@ -6,6 +6,7 @@ use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::members::peer::LocalState;
 use crate::engine::membership::removal;
+use crate::engine::timers::Timer;
 use crate::wire::frame::Purpose;
 
 /// Interval of housekeeping.
@@ -20,6 +21,15 @@ const PRUNE_MIN: usize = 64;
 
 /// Maximum number of owners whose floor is queried at a time. A newcomer may be behind all floors.
 const FLOOR_QUERIES_MAX: usize = 8;
+
+/// Plans the next housekeeping. It shares a wake-up with the probe if both have the same interval.
+pub(super) fn schedule(cx: &mut Context) {
+    let mut next = cx.now + INTERVAL;
+    if cx.settings.probe_interval == INTERVAL {
+        next = next.min(cx.timers.get(Timer::RingProbe));
+    }
+    cx.timers.set(Timer::Housekeeping, next);
+}
 
 /// Expires entries whose time to live is over.
 pub(super) fn expire(cx: &mut Context) {

@@ -119,7 +119,7 @@ impl Engine {
             Timer::Observe => self.observing.on_timeout(cx, &mut self.sync, &mut self.joining),
             Timer::Notice => observers::on_notice_timeout(cx),
             Timer::Housekeeping => {
-                cx.timers.set(Timer::Housekeeping, cx.now + housekeeping::INTERVAL);
+                housekeeping::schedule(cx);
                 housekeeping::prune(cx, &mut self.pruned);
                 housekeeping::retry_streams(cx);
                 observers::prune(cx);

@@ -397,7 +397,8 @@ impl Engine {
         let Some(to) = cx.members.target(sender.life) else { return };
         let digest = cx.members.digest();
         let is_equal = ping.digest == digest;
-        let ack = Frame::Ack(Ping { seq: ping.seq, digest: if is_equal { 0 } else { digest } });
+        let is_unchanged = is_equal || ping.digest == Ping::short(digest);
+        let ack = Frame::Ack(Ping { seq: ping.seq, digest: if is_unchanged { 0 } else { digest } });
         cx.send(to, &ack);
         // If both members have moved, each must prove the other's new address by a round trip, and
         // neither receives anything at its old one. There is no room for the ACK and the request

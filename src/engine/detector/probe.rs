@@ -306,7 +306,10 @@ impl Probes {
             relays: Vec::new(),
             nacks: 0,
         };
-        let ping = Ping { seq, digest: probe.digest };
+        let is_equal =
+            cx.members.get(target).is_some_and(|m| m.peer.contact().proven >= probe.position);
+        let ping =
+            Ping { seq, digest: if is_equal { Ping::short(probe.digest) } else { probe.digest } };
         self.due.insert((probe.due, seq));
         self.open.insert(seq, probe);
         self.schedule(cx);

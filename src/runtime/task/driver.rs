@@ -98,7 +98,8 @@ async fn drive(mut driver: Driver) {
         // Moving a timer is expensive.
         if next != deadline {
             deadline = next;
-            timer.as_mut().reset(deadline);
+            // After a `reset` to a later time, the event loop would still wake at the former one.
+            timer.set(sleep_until(deadline));
         }
         tokio::select! {
             () = shared.signals.task_woken() => {}

@@ -11,19 +11,33 @@ pub struct Ping {
     /// Number of the probe. Its `ACK` has the same.
     pub seq: u32,
     /// Digest of the sender: equal digests prove equal knowledge. 0 in an `ACK` if it equals that
-    /// of the probe, or if a relay passes it on. 0 is not sent.
+    /// of the probe, or if a relay passes it on. 0 is not sent. A probe of a peer that is proven
+    /// equal has [`Ping::short`] of it, in four bytes.
     pub digest: u64,
 }
 
 impl Ping {
+    /// The half of a digest that is enough to notice a change. It proves nothing.
+    pub fn short(digest: u64) -> u64 {
+        digest & u64::from(u32::MAX)
+    }
+
     pub(super) fn read(r: &mut Reader<'_>) -> Decoded<Ping> {
-        Ok(Ping { seq: r.u32()?, digest: if r.is_empty() { 0 } else { r.u64()? } })
+        let seq = r.u32()?;
+        let digest = match r.len() {
+            0 => 0,
+            4 => r.u32()?.into(),
+            _ => r.u64()?,
+        };
+        Ok(Ping { seq, digest })
     }
 
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.seq.to_le_bytes());
-        if self.digest != 0 {
-            out.extend_from_slice(&self.digest.to_le_bytes());
+        match u32::try_from(self.digest) {
+            Ok(0) => {}
+            Ok(short) => out.extend_from_slice(&short.to_le_bytes()),
+            Err(_) => out.extend_from_slice(&self.digest.to_le_bytes()),
         }
     }
 }
