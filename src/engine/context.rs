@@ -27,7 +27,7 @@ use crate::engine::surge::SurgeMeter;
 use crate::engine::timers::{Timer, Timers};
 use crate::error::Status;
 use crate::model::event::Level;
-use crate::model::{LifeId, NodeState};
+use crate::model::{Cause, LifeId, NodeState};
 use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Statement, kind};
@@ -51,6 +51,10 @@ const PROVE_PADDING: usize = size_of::<u64>() - 2;
 /// member sends about 1,000 notices a second at most, however many observers it serves.
 const NOTICE_DELAY: Duration = Duration::from_millis(5);
 const NOTICE_SPREAD: Duration = Duration::from_millis(1);
+
+/// Extra delay of repeats to a suspect whose process is stopped or overloaded. All members notify
+/// it of its accusation, which must not keep it overloaded.
+const STALLED_REPEAT_DELAY: Duration = Duration::from_secs(1);
 
 /// Bytes of a statement besides its rows, at most.
 const STATEMENT_HEAD: usize = 64;
@@ -313,7 +317,7 @@ impl Context {
     /// Returns whether the record of `life` may be sent to `peer`, and notes it as sent. False if
     /// the same record was sent a moment ago.
     pub(super) fn may_send_record(&mut self, peer: LifeId, life: LifeId) -> bool {
-        let interval = RepeatGuard::interval(self.members.rtt(peer));
+        let interval = self.repeat_interval(peer);
         let Some(claim) = self.members.claim(life) else { return false };
         let key = RepeatKey::Sent(
             claim.life.generation,
@@ -327,7 +331,7 @@ impl Context {
     /// Returns whether the record that `row` announces may be requested from `peer`, and notes it
     /// as requested. False if it was requested a moment ago.
     pub(super) fn may_request_record(&mut self, peer: LifeId, row: &DigestRow) -> bool {
-        let interval = RepeatGuard::interval(self.members.rtt(peer));
+        let interval = self.repeat_interval(peer);
         let key = RepeatKey::Requested(row.incarnation, row.status as u8);
         self.repeats.allow(self.now, peer, row.nonce, key, interval)
     }
@@ -349,8 +353,18 @@ impl Context {
         self.may_repeat(owner, RepeatKey::Numbers)
     }
 
+    /// Minimum interval between two equal messages to a peer. The first one may still wait there.
+    fn repeat_interval(&self, peer: LifeId) -> Duration {
+        let is_stalled = self
+            .members
+            .get(peer)
+            .is_some_and(|m| m.is_present() && m.claim.cause == Cause::Stalled);
+        let queued = if is_stalled { STALLED_REPEAT_DELAY } else { self.load.queue_time(self.now) };
+        RepeatGuard::interval(self.members.rtt(peer)) + queued
+    }
+
     fn may_repeat(&mut self, life: LifeId, key: RepeatKey) -> bool {
-        let interval = RepeatGuard::interval(self.members.rtt(life));
+        let interval = self.repeat_interval(life);
         self.repeats.allow(self.now, life, life, key, interval)
     }
 

@@ -44,6 +44,15 @@ impl Engine {
         self.cx.work.is_large()
     }
 
+    /// Notes that the socket has not been empty since `since`. Call it before the next datagram.
+    ///
+    /// Timers may fire in time while answers wait in the socket. Without this notice the node would
+    /// repeat its requests, and make all queues longer.
+    pub fn note_backlog(&mut self, now: Time, since: Time) {
+        self.cx.health.note_lateness(now, now.since(since));
+        self.cx.load.note_backlog(now, now.since(since));
+    }
+
     /// Handles new writes of hosts to the store.
     pub fn handle_dirty(&mut self, now: Time) {
         self.begin(now);

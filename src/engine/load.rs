@@ -37,6 +37,8 @@ pub(super) struct LoadMeter {
     high_until: Time,
     /// Time that the last entries of this node have needed to return to it in a batch.
     return_time: Duration,
+    /// The longest recent time in which the socket was never empty, and until when it counts.
+    backlog: (Duration, Time),
 }
 
 impl LoadMeter {
@@ -69,6 +71,22 @@ impl LoadMeter {
         }
     }
 
+    /// Notes for how long the socket has not been empty.
+    pub(super) fn note_backlog(&mut self, now: Time, time: Duration) {
+        let time = time.min(QUEUE_TIME_MAX);
+        if time >= self.backlog(now) {
+            self.backlog = (time, now + time);
+        }
+        // The load is not over while its packets wait.
+        if time >= REPAIR_DELAY_MIN && self.is_high(now) {
+            self.high_until = self.high_until.max(now + LOAD_KEPT);
+        }
+    }
+
+    fn backlog(&self, now: Time) -> Duration {
+        if now < self.backlog.1 { self.backlog.0 } else { Duration::ZERO }
+    }
+
     /// Time that entries need to spread under load; zero without load, or if this node sets none.
     pub(super) fn queue_time(&self, now: Time) -> Duration {
         if self.is_high(now) { self.return_time } else { Duration::ZERO }
@@ -96,7 +114,11 @@ impl LoadMeter {
     /// Time for which missing entries may still wait in queues; zero without load. Sending them
     /// again sooner would make the queues longer.
     pub(super) fn repair_delay(&self, now: Time) -> Duration {
-        if self.is_high(now) { REPAIR_DELAY_MIN + self.return_time * 2 } else { Duration::ZERO }
+        if self.is_high(now) {
+            REPAIR_DELAY_MIN + self.return_time.max(self.backlog(now)) * 2
+        } else {
+            Duration::ZERO
+        }
     }
 }
 

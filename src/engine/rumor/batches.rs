@@ -162,7 +162,7 @@ impl BatchRumors {
     pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
         let room = rumor_room(cx);
         let next = loop {
-            let due = self.collector.due(room);
+            let due = self.collector.due(room, self.ack_delay.max(cx.health.lag()));
             if due > cx.now {
                 break due;
             }
@@ -190,7 +190,7 @@ impl BatchRumors {
     pub(crate) fn on_leave(&mut self, cx: &mut Context) {
         cx.load = Default::default();
         cx.timers.set(Timer::LocalRumor, cx.now);
-        while self.collector.due(0) != Time::NEVER {
+        while self.collector.due(0, Duration::ZERO) != Time::NEVER {
             self.start_batch(cx);
         }
     }

@@ -11,6 +11,9 @@ use crate::wire::segment::{self, Segment};
 /// Minimum time between two batches, unless the second is full.
 const GATHER_TIME: Duration = Duration::from_millis(10);
 
+/// Maximum of that time, well below the timeout of a flight.
+const GATHER_TIME_MAX: Duration = Duration::from_millis(100);
+
 /// Maximum size of all waiting segments in bytes. Further ones are left to the gossip interval.
 const QUEUED_BYTES_MAX: usize = 1 << 20;
 
@@ -39,12 +42,13 @@ impl Collector {
         has_room
     }
 
-    /// When the next batch of `room` bytes is due.
-    pub(super) fn due(&self, room: usize) -> Time {
+    /// When the next batch of `room` bytes is due. `delay`: time that a hop takes at present.
+    /// Members that are busy would only queue smaller batches.
+    pub(super) fn due(&self, room: usize, delay: Duration) -> Time {
         match self.bytes {
             0 => Time::NEVER,
             bytes if bytes >= room => self.last,
-            _ => self.last + GATHER_TIME,
+            _ => self.last + delay.clamp(GATHER_TIME, GATHER_TIME_MAX),
         }
     }
 

@@ -295,7 +295,8 @@ impl EntryRumors {
     fn on_hop_due(&mut self, cx: &mut Context, mut hop: EntryHop) {
         let now = cx.now;
         let holds = peer_holds(cx, hop.peer, hop.news.owner, hop.news.to);
-        let earliest = hop.sent + cx.load.repair_delay(now) * (hop.tries + 1);
+        let earliest =
+            hop.sent + cx.load.repair_delay(now).max(cx.health.lag() * 4) * (hop.tries + 1);
         if !holds && earliest > now {
             return self.await_ack(cx, earliest, hop);
         }

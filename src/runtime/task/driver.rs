@@ -174,9 +174,13 @@ impl Driver {
     fn receive(&self, core: &mut Core, buffer: &mut [u8], now: Time, busy: bool) -> bool {
         let (store, stats) = (&*self.shared.store, &self.shared.stats);
         let mut more = busy;
+        if let Some(since) = core.backlog_since {
+            core.engine.note_backlog(now, since);
+        }
         for received in 0.. {
             // The rest stays in the socket's buffer, which bounds it.
             if received >= if more { DATAGRAMS_BUSY } else { DATAGRAMS } {
+                core.backlog_since.get_or_insert(now);
                 return true;
             }
             match self.udp.try_receive(buffer) {
@@ -191,6 +195,7 @@ impl Driver {
                 Err(_) => stats.udp_receive_errors.one(),
             }
         }
+        core.backlog_since = None;
         more
     }
 }

@@ -52,6 +52,8 @@ pub(crate) struct Core {
     pub address: AddressPolicy,
     /// Total sleep of the host when the engine last worked.
     pub asleep: Duration,
+    /// Time since which each turn has left datagrams in the socket.
+    pub backlog_since: Option<Time>,
 }
 
 impl Core {

@@ -95,7 +95,13 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
 
     let (udp, tasks, inbox) = (net.udp.clone(), net.tasks.clone(), net.inbox.clone());
     let stats = net.stats.clone();
-    let core = Core { engine, net, address: address.clone(), asleep: clock::asleep() };
+    let core = Core {
+        engine,
+        net,
+        address: address.clone(),
+        asleep: clock::asleep(),
+        backlog_since: None,
+    };
     let parts = Parts { member, settings: given, store, signals, stats, core, local, pool };
     let shared = Shared::new(parts);
     address.start(&tasks, inbox);

@@ -657,6 +657,11 @@ impl World {
         self.traffic.steps += 1;
         match what {
             SimEvent::Datagram { from, bytes, .. } => {
+                if node.inbox_bytes == 0 {
+                    node.backlog_since = None;
+                } else {
+                    engine.note_backlog(now, *node.backlog_since.get_or_insert(now));
+                }
                 engine.handle_datagram(now, from, &bytes);
                 self.agenda.give_back(bytes);
             }

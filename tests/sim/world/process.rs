@@ -108,6 +108,8 @@ pub struct SimNode {
     pub work: Duration,
     pub(super) inbox: VecDeque<SimEvent>,
     pub(super) inbox_bytes: usize,
+    /// Time since which a slow process has left packets in its socket.
+    pub(super) backlog_since: Option<Time>,
     pub udp_blocked: bool,
     pub tcp_blocked: bool,
     /// Size of the largest datagram that the network carries to it and from it. Larger ones vanish
@@ -248,6 +250,7 @@ impl World {
             work: Duration::ZERO,
             inbox: VecDeque::new(),
             inbox_bytes: 0,
+            backlog_since: None,
             udp_blocked: false,
             tcp_blocked: false,
             datagram_max: usize::MAX,
