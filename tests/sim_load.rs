@@ -53,6 +53,18 @@ fn overload_ends_within_a_second_and_accuses_nobody() {
     assert_eq!(world.sum("suspicions"), 0);
 }
 
+/// Each member handles 670 packets a second. One value of each key takes a second.
+#[test]
+fn starved_members_slow_down_without_collapse() {
+    for (rate, catch_up) in [(5, SECOND / 2), (200, 4 * SECOND)] {
+        let mut world = at_rest(1, Network::default(), 50);
+        let all = world.members();
+        all.iter().for_each(|n| world.slow(*n, 3 * MS / 2));
+        assert!(load(&mut world, &all, rate, 2 * SECOND).catch_up < catch_up);
+        assert_eq!((world.traffic.lost, world.sum("deaths")), (0, 0));
+    }
+}
+
 #[test]
 fn lost_batches_are_repeated() {
     let (mut world, _, others) = loaded(30);

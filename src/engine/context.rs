@@ -419,6 +419,12 @@ impl Context {
         self.load.note(self.now, owner, self.members.peer_count(), self.health.lag());
     }
 
+    /// Notes how long a timer or a packet has waited for this node.
+    pub(super) fn note_delay(&mut self, delay: Duration) {
+        self.health.note_lateness(self.now, delay);
+        self.load.note_delay(self.now, delay);
+    }
+
     /// Notes a number of new claims.
     pub(super) fn note_claims(&mut self, claims: usize) {
         self.surge.note_claims(self.now, claims, self.members.len());

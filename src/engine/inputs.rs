@@ -49,8 +49,8 @@ impl Engine {
     /// Timers may fire in time while answers wait in the socket. Without this notice the node would
     /// repeat its requests, and make all queues longer.
     pub fn note_backlog(&mut self, now: Time, since: Time) {
-        self.cx.health.note_lateness(now, now.since(since));
-        self.cx.load.note_backlog(now, now.since(since));
+        self.cx.now = now;
+        self.cx.note_delay(now.since(since));
     }
 
     /// Handles new writes of hosts to the store.
@@ -68,7 +68,6 @@ impl Engine {
     pub fn handle_timeout(&mut self, now: Time) {
         let late = now.since(self.next_timeout());
         self.begin(now);
-        self.cx.health.note_lateness(now, late);
         self.cx.times.lateness.add(late);
         housekeeping::expire(&mut self.cx);
         local::drain(&mut self.cx);

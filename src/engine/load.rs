@@ -23,6 +23,9 @@ const PEERS_MIN: usize = 7;
 /// Minimum time that repairs wait under load.
 const REPAIR_DELAY_MIN: Duration = Duration::from_millis(100);
 
+/// Number of hops that an entry is expected to take. It may wait at each.
+const HOPS: u32 = 4;
+
 /// Maximum delay that load explains.
 pub(super) const QUEUE_TIME_MAX: Duration = Duration::from_secs(2);
 
@@ -37,8 +40,8 @@ pub(super) struct LoadMeter {
     high_until: Time,
     /// Time that the last entries of this node have needed to return to it in a batch.
     return_time: Duration,
-    /// The longest recent time in which the socket was never empty, and until when it counts.
-    backlog: (Duration, Time),
+    /// The longest recent wait of a timer or a packet, and until when it counts.
+    delay: (Duration, Time),
 }
 
 impl LoadMeter {
@@ -71,11 +74,11 @@ impl LoadMeter {
         }
     }
 
-    /// Notes for how long the socket has not been empty.
-    pub(super) fn note_backlog(&mut self, now: Time, time: Duration) {
+    /// Notes how long a timer or a packet has waited for this node.
+    pub(super) fn note_delay(&mut self, now: Time, time: Duration) {
         let time = time.min(QUEUE_TIME_MAX);
-        if time >= self.backlog(now) {
-            self.backlog = (time, now + time);
+        if time >= self.delay(now) {
+            self.delay = (time, now + time * HOPS);
         }
         // The load is not over while its packets wait.
         if time >= REPAIR_DELAY_MIN && self.is_high(now) {
@@ -83,8 +86,8 @@ impl LoadMeter {
         }
     }
 
-    fn backlog(&self, now: Time) -> Duration {
-        if now < self.backlog.1 { self.backlog.0 } else { Duration::ZERO }
+    fn delay(&self, now: Time) -> Duration {
+        if now < self.delay.1 { self.delay.0 } else { Duration::ZERO }
     }
 
     /// Time that entries need to spread under load; zero without load, or if this node sets none.
@@ -106,6 +109,11 @@ impl LoadMeter {
         now < self.high_until
     }
 
+    /// Time at which entries of another owner have last caused work.
+    pub(super) fn last_change(&self) -> Time {
+        self.changed
+    }
+
     /// Whether entries wait long in queues.
     pub(super) fn is_overload(&self, now: Time) -> bool {
         self.queue_time(now) >= REPAIR_DELAY_MIN
@@ -115,7 +123,7 @@ impl LoadMeter {
     /// again sooner would make the queues longer.
     pub(super) fn repair_delay(&self, now: Time) -> Duration {
         if self.is_high(now) {
-            REPAIR_DELAY_MIN + self.return_time.max(self.backlog(now)) * 2
+            REPAIR_DELAY_MIN + (self.return_time * 2).max(self.delay(now) * HOPS)
         } else {
             Duration::ZERO
         }

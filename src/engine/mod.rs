@@ -68,7 +68,6 @@ mod timers;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Duration;
 
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
@@ -231,8 +230,8 @@ impl Engine {
     fn begin(&mut self, now: Time) {
         let due = self.cx.timers.next().max(self.cx.health.woke());
         (self.cx.now, self.cx.began) = (now, now);
-        self.cx.health.note_lateness(now, Duration::ZERO);
         let late = now.since(due);
+        self.cx.note_delay(late);
         if late >= PAUSE_MIN {
             self.on_pause(late);
         }

@@ -112,7 +112,7 @@ impl BatchRumors {
 
     /// Time until which entries of this node must wait, unless earlier ones return before.
     pub(super) fn blocked_until(&self, cx: &Context) -> Option<Time> {
-        self.flight.blocked_until(cx.now).filter(|_| are_on(cx))
+        self.flight.blocked_until(cx).filter(|_| are_on(cx))
     }
 
     /// Sends a segment of this node, whose last number is `to`.

@@ -153,8 +153,7 @@ impl EntryRumors {
     /// together with further ones.
     pub(crate) fn on_local_entries(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
         let due = cx.timers.get(Timer::LocalRumor);
-        let pause = COALESCE_TIME * cx.load.recent_changes(cx.now).clamp(1, COALESCE_FACTOR_MAX);
-        let due = if due == Time::NEVER { cx.now.max(self.last + pause) } else { due };
+        let due = if due == Time::NEVER { cx.now.max(self.last + pause(cx)) } else { due };
         cx.timers.set(Timer::LocalRumor, due);
         if due <= cx.now {
             self.on_timeout(cx, batches);
@@ -165,12 +164,16 @@ impl EntryRumors {
     pub(crate) fn on_timeout(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
         cx.timers.stop(Timer::LocalRumor);
         self.last = cx.now;
-        for _ in 0..SEGMENTS_MAX {
+        // A burst of each of many owners would fill all queues before batches begin.
+        let changes = cx.load.recent_changes(cx.now);
+        for _ in 0..(SEGMENTS_MAX >> changes.saturating_sub(1).min(SEGMENTS_MAX.ilog2())) {
             if !self.send_local(cx, batches) {
                 return;
             }
         }
-        cx.timers.set(Timer::LocalRumor, cx.now + COALESCE_TIME);
+        if self.sent < cx.members.local().log.held().watermark {
+            cx.timers.set(Timer::LocalRumor, cx.now + pause(cx));
+        }
     }
 
     /// Sends the next segment of this node's entries. Returns false if nothing is left to send now.
@@ -479,6 +482,11 @@ impl EntryRumors {
         cx.timers.expect(Timer::RumorAck, self.pending.next_timeout())?;
         cx.timers.expect(Timer::Pull, self.next_pull())
     }
+}
+
+/// Minimum time between two rumors of this node.
+fn pause(cx: &Context) -> Duration {
+    COALESCE_TIME * cx.load.recent_changes(cx.now).clamp(1, COALESCE_FACTOR_MAX)
 }
 
 /// Whether this node holds a number of an owner.

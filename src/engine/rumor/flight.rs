@@ -20,6 +20,9 @@ const SEGMENTS_MAX: u32 = 3;
 /// Minimum time after which a flight counts as lost.
 const RETURN_TIMEOUT_MIN: Duration = Duration::from_millis(250);
 
+/// Time without entries of others that ends the pause after a flight: the queues are empty.
+const QUIET_TIME: Duration = Duration::from_millis(100);
+
 /// The last flight of this node.
 #[derive(Debug, Default)]
 pub(super) struct Flight {
@@ -37,9 +40,11 @@ pub(super) struct Flight {
 
 impl Flight {
     /// Time until which further segments must wait, unless the flight returns before.
-    pub(super) fn blocked_until(&self, now: Time) -> Option<Time> {
-        let has_room = self.sent == now && self.segments < self.allowed;
-        (!has_room && now < self.next).then_some(self.next)
+    pub(super) fn blocked_until(&self, cx: &Context) -> Option<Time> {
+        let has_room = self.sent == cx.now && self.segments < self.allowed;
+        let quiet = cx.load.last_change() + QUIET_TIME + cx.health.lag() * 2;
+        let next = if self.awaited.is_none() { self.next.min(quiet) } else { self.next };
+        (!has_room && cx.now < next).then_some(next)
     }
 
     /// Notes a segment that is sent. `to`: its last number.
@@ -75,7 +80,7 @@ impl Flight {
         let pauses = f64::from(self.segments - 1) * cx.rng.random_range(0.5..1.5);
         self.next = cx.now.max(self.sent + cx.load.queue_time(cx.now).mul_f64(1.0 + pauses));
         if cx.timers.get(Timer::LocalRumor) != Time::NEVER {
-            cx.timers.set(Timer::LocalRumor, self.next);
+            cx.timers.set(Timer::LocalRumor, self.next.min(cx.now + QUIET_TIME));
         }
     }
 }

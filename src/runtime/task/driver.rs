@@ -28,6 +28,9 @@ const INPUTS: usize = 16;
 /// Maximum number of datagrams in a turn whose outputs did not fit, so that incoming packets do not
 /// starve.
 const DATAGRAMS_BUSY: usize = 8;
+/// Maximum number of datagrams after a turn that has left some. With equal turns, the busiest node
+/// of a process would fall seconds behind, and the others would accuse it.
+const DATAGRAMS_BEHIND: usize = 1024;
 /// Maximum size of a datagram in bytes.
 const BUFFER: usize = 64 << 10;
 
@@ -145,6 +148,8 @@ impl Driver {
             core.engine.handle_unreachable(now, to);
             more |= core.drain(store, now, DRAIN);
         }
+        // Before timers and new entries, because answers and signs of load may wait in the socket.
+        more |= self.receive(core, buffer, now, more);
         if shared.signals.take_dirty() {
             core.engine.handle_dirty(now);
             more |= core.drain(store, now, DRAIN);
@@ -164,7 +169,6 @@ impl Driver {
                 break;
             }
         }
-        more |= self.receive(core, buffer, now, more);
         debug_assert!(more || !core.engine.has_output(), "outputs must not wait for an input");
         Round { now, more, next: core.engine.next_timeout() }
     }
@@ -177,9 +181,10 @@ impl Driver {
         if let Some(since) = core.backlog_since {
             core.engine.note_backlog(now, since);
         }
+        let max = if core.backlog_since.is_some() { DATAGRAMS_BEHIND } else { DATAGRAMS };
         for received in 0.. {
             // The rest stays in the socket's buffer, which bounds it.
-            if received >= if more { DATAGRAMS_BUSY } else { DATAGRAMS } {
+            if received >= if more { DATAGRAMS_BUSY } else { max } {
                 core.backlog_since.get_or_insert(now);
                 return true;
             }
