@@ -1,9 +1,9 @@
 //! Many members of a large cluster change at once. A failing run prints the command that repeats
 //! it.
 
-use cluster_gossip::model::{LifeId, MemberStatus, RingRange, SealMode};
+use cluster_gossip::model::{Cause, LifeId, MemberStatus, RingRange, SealMode};
 use cluster_gossip::seal::key::KeyRing;
-use cluster_gossip::wire::frame::{Frame, Group, Vouch};
+use cluster_gossip::wire::frame::{Frame, Group, Record, Vouch};
 use cluster_gossip::wire::packet;
 use gossip_sim::checks::{self, observers};
 use gossip_sim::faults::forge::{Forger, raw, record_of, record_of_nobody};
@@ -198,4 +198,64 @@ fn groups_without_news_go_no_further() {
         world.run(MS);
     }
     assert_eq!((world.sum("frames_sent_group_ack"), world.sum("frames_sent_group")), (100, 0));
+}
+
+#[test]
+fn newcomers_that_wait_for_admission_join_or_leave() {
+    let mut world = quiet(9, 130);
+    surges::start(&mut world, 100, 1);
+    world.run(20 * MS);
+    let waiting: Vec<_> =
+        (130..230).filter(|n| world.nodes[*n].store.members.present() == 1).collect();
+    assert!(waiting.len() > 50, "{}", waiting.len());
+    waiting[..10].iter().for_each(|node| world.leave(*node));
+    assert!(must(9, surges::settle_all(&mut world)).time < 2 * SECOND);
+    assert_eq!(world.sum("suspicions"), 0);
+    check(&mut world, 9);
+}
+
+/// No member probes a suspect, and all survivors first watch the same ones.
+#[test]
+fn many_suspects_without_an_accuser_all_die() {
+    let mut world = quiet(10, 200);
+    let (status, cause) = (MemberStatus::Suspect, Cause::Silent);
+    let suspect = |node| Record { status, cause, age_ms: 0, ..record_of(&world, node) };
+    let records: Vec<_> = (4..200).map(suspect).collect();
+    (4..200).for_each(|node| world.lose_host(node));
+    for node in 0..4 {
+        for records in records.chunks(16) {
+            let frame = Frame::Members(records.to_vec());
+            Forger::member(&world, (node + 1) % 4).send(&mut world, node, &[raw(&frame)]);
+        }
+    }
+    must(10, surges::settle_all(&mut world));
+    assert_eq!(world.sum("suspicions"), 0);
+}
+
+#[test]
+fn sides_that_have_forgotten_each_other_heal_by_a_seed() {
+    let mut world = World::new(11, Network::default());
+    (world.base.departed_grace, world.base.departed_record) = (SECOND, 60 * SECOND);
+    surges::start(&mut world, 300, 1);
+    must(11, surges::settle_all(&mut world));
+    split(&mut world, 11, 150);
+    world.set(299, "apart", b"2", None);
+    world.run(70 * SECOND);
+    world.heal();
+    let cost = must(11, surges::settle_all(&mut world));
+    assert!(cost.time <= 10 * SECOND && world.sum("members_revived") == 0, "{cost:?}");
+    check(&mut world, 11);
+}
+
+/// In the sums, the older deaths would make nearly all ranges differ.
+#[test]
+fn older_deaths_stay_out_of_the_sums_of_a_side() {
+    let mut world = quiet(12, 230);
+    (200..230).for_each(|node| world.lose_host(node));
+    world.run(80 * SECOND);
+    split(&mut world, 12, 100);
+    world.heal();
+    let cost = must(12, surges::settle_all(&mut world));
+    assert!(cost.frames["vouch_query"] < 60 * 12, "{cost:?}");
+    check(&mut world, 12);
 }

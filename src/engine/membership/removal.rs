@@ -321,6 +321,18 @@ mod tests {
     }
 
     #[test]
+    fn node_that_loses_all_members_remembers_them() {
+        let mut engine = engine(Settings::default());
+        let lives = (2..2000).map(LifeId);
+        for life in lives.clone() {
+            engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+        }
+        lives.for_each(|life| engine.declare_dead_for_test(START, life, Cause::Silent));
+        end_grace(&mut engine.cx, |_| true);
+        assert_eq!((engine.cx.members.len(), engine.cx.members.departed.len()), (1, 1998));
+    }
+
+    #[test]
     fn early_eviction_gives_warning() {
         let mut engine = engine(Settings::default());
         let cx = &mut engine.cx;
