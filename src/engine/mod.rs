@@ -21,10 +21,10 @@
 //! | [`log`] | the entries of one owner |
 //! | [`sealing`], [`paths`], [`budgets`] | keys, ways to members, limits on work and memory |
 //!
-//! The other files are parts of the engine itself. [`inputs`], [`receive`] (with [`senders`] and
-//! [`rejected`]), [`observer`], [`describe`] and [`roll_out`] have its methods. All rooms use
-//! [`context`], [`effects`], [`timers`], [`outbox`], [`metrics`], [`health`], [`load`], [`surge`]
-//! and the types in [`interface`].
+//! The other files are parts of the engine itself. [`inputs`], [`commands`], [`receive`] (with
+//! [`senders`] and [`rejected`]), [`observer`], [`describe`] and [`roll_out`] have its methods. All
+//! rooms use [`context`], [`effects`], [`timers`], [`outbox`], [`metrics`], [`health`], [`load`],
+//! [`surge`] and the types in [`interface`].
 //!
 //! [`drain`] is the loop that carries out what the engine wants. [`housekeeping`],
 //! [`local`], [`own_numbers`] and [`isolation`] work on all members or on this node's own entries.
@@ -33,6 +33,7 @@
 
 mod accusations;
 mod budgets;
+mod commands;
 mod context;
 mod describe;
 mod detector;
@@ -75,9 +76,9 @@ use rand::rngs::SmallRng;
 use crate::collections::hash::HashMap;
 pub use crate::collections::hash::fix_seed;
 use crate::config::settings::Settings;
-use crate::error::{Result, Status};
-use crate::model::event::{Level, kind};
-use crate::model::{BanOptions, Claim, Contact, Family, LifeId, NodeState};
+use crate::error::Status;
+use crate::model::event::kind;
+use crate::model::{Claim, Contact, Family, LifeId, NodeState};
 use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::Record;
@@ -90,13 +91,12 @@ use health::{LocalHealth, PAUSE_MIN};
 pub use interface::{Action, Identity, Path, Progress, Reached, SendFailure, Transmit};
 use isolation::Isolation;
 use members::Members;
-use members::claim::ClaimSource;
-use members::claim::shared_tags;
+use members::claim::{ClaimSource, shared_tags};
 use members::following::Following;
 use membership::merge::MergeOutcome;
 use membership::revival::Revival;
 use membership::vouching::Vouching;
-use membership::{merge, pieces, proofs, removal, update};
+use membership::{merge, pieces, proofs, update};
 pub use metrics::{Counters, Metric, Times};
 use outbox::Outbox;
 use own_numbers::OwnNumbers;
@@ -113,8 +113,7 @@ use services::delivery::Deliveries;
 pub use services::delivery::Outcome;
 use services::heartbeat::Heartbeat;
 use services::join::Joining;
-use services::leave::{self, Leaving};
-use services::observers;
+use services::leave::Leaving;
 use services::observing::Observing;
 use services::topology::Topology;
 pub use sync::largest_read;
@@ -352,122 +351,6 @@ impl Engine {
         cx.effects.push(Effect::Announce(cx.me()));
     }
 
-    /// Adopts new settings. Only live ones may differ.
-    pub fn reconfigure(&mut self, now: Time, settings: Arc<Settings>) {
-        self.begin(now);
-        let old = std::mem::replace(&mut self.cx.settings, settings.clone());
-        self.cx.store.set_settings(settings.clone());
-        self.cx.sealer.configure(&settings);
-        self.cx.outbox.seals = self.cx.sealer.is_on();
-        let published = |s: &Settings| (s.published_tags(), s.name.clone(), s.sealing());
-        if published(&old) != published(&settings) {
-            self.update_contact(|contact| {
-                contact.sealing = settings.sealing();
-                contact.tags = shared_tags(&settings.published_tags());
-                contact.name = settings.name.as_str().into();
-            });
-        }
-        let cx = &mut self.cx;
-        if old.sealing() != settings.sealing() {
-            let (mode, keys) = (settings.seal.word(), settings.sealing().keys);
-            cx.log(Level::Info, || format!("sealing has changed: seal={mode}, key ids {keys:?}"));
-        }
-        if old.seeds != settings.seeds {
-            self.joining.on_settings(cx);
-        }
-        let heartbeat = |s: &Settings| (s.heartbeat_interval, s.heartbeat_expiration);
-        if heartbeat(&old) != heartbeat(&settings) && !cx.members.observes() {
-            self.heartbeat.on_settings(cx);
-            local::drain(cx);
-        }
-        if old.topology_members != settings.topology_members {
-            self.topology.on_changed(cx);
-        }
-        if old.content_interval != settings.content_interval {
-            self.sync.reschedule_contents(cx);
-        }
-        self.finish();
-    }
-
-    /// Starts to leave. [`Store::leave_result`] and the node's state show the result. Further calls
-    /// do nothing.
-    pub fn leave(&mut self, now: Time) {
-        self.begin(now);
-        if self.observes() {
-            self.leave_as_observer();
-        } else if self.cx.is_staying() {
-            housekeeping::expire(&mut self.cx);
-            self.batch_rumors.on_leave(&mut self.cx);
-            let waiting = self.group_rumors.take_waiting();
-            self.claim_rumors.spread(&mut self.cx, Branch::Root, &waiting);
-            leave::publish(&mut self.cx);
-            local::drain(&mut self.cx);
-            self.settle();
-            let seeds = self.joining.unknown_admissions(&self.cx);
-            self.leaving = Some(Leaving::start(&mut self.cx, seeds));
-            observers::dismiss(&mut self.cx);
-            self.settle();
-            // The process may end after this call, so the rumor waits for no further claims.
-            self.claim_rumors.on_timeout(&mut self.cx);
-            self.advance_leaving();
-        }
-        self.finish();
-    }
-
-    /// Bans a member id in all of its lives, until a member lifts the ban.
-    ///
-    /// # Errors
-    /// `InvalidArgument`: not a member id, or this node's own. `Limit`: this node publishes the
-    /// maximum number of bans. All errors of `set`.
-    pub fn ban(&mut self, now: Time, id: &str) -> Result<()> {
-        self.ban_with(now, id, BanOptions::new())
-    }
-
-    /// Bans a member id with a reason or a duration.
-    ///
-    /// # Errors
-    /// Those of [`Engine::ban`]. `InvalidArgument`: an option is out of range.
-    pub fn ban_with(&mut self, now: Time, id: &str, options: BanOptions) -> Result<()> {
-        if self.observes() {
-            return Err(Status::Observer.into());
-        }
-        self.begin(now);
-        housekeeping::expire(&mut self.cx);
-        let result = self.bans.ban(&mut self.cx, id, options);
-        self.finish();
-        result
-    }
-
-    /// Lifts every ban of a member id, also those of other members. Does nothing if it is not
-    /// banned.
-    ///
-    /// # Errors
-    /// `InvalidArgument`: not a member id. All errors of `set`.
-    pub fn unban(&mut self, now: Time, id: &str) -> Result<()> {
-        if self.observes() {
-            return Err(Status::Observer.into());
-        }
-        self.begin(now);
-        housekeeping::expire(&mut self.cx);
-        let result = self.bans.unban(&mut self.cx, id);
-        self.finish();
-        result
-    }
-
-    /// Removes a departed member at this node before its `departed_grace` is over.
-    ///
-    /// # Errors
-    /// `InvalidArgument`: the member is present. `Observer`.
-    pub fn forget(&mut self, now: Time, id: &str) -> Result<()> {
-        if self.observes() {
-            return Err(Status::Observer.into());
-        }
-        self.begin(now);
-        let result = removal::end_grace_of(&mut self.cx, id);
-        self.finish();
-        result
-    }
-
     /// The gate for messages on streams. It works without the engine.
     pub fn gate(&self) -> Gate {
         Gate(self.cx.sealer.arrivals.clone())
@@ -558,7 +441,7 @@ impl Engine {
     ///
     /// # Errors
     /// A text that names the inconsistency.
-    pub fn check_invariants(&self) -> std::result::Result<(), String> {
+    pub fn check_invariants(&self) -> Result<(), String> {
         let cx = &self.cx;
         cx.members.check_invariants()?;
         pieces::check_invariants(cx)?;
