@@ -53,8 +53,8 @@ impl<T: HasLife> LifeMap<T> {
         self.by_nonce.find(HashState.hash_one(nonce), |at| self.rows[at].nonce() == nonce)
     }
 
-    /// Loads the rows of lives into the processor's cache. No load depends on the row before, so they
-    /// overlap.
+    /// Loads the rows of lives into the processor's cache. No load depends on the row before, so
+    /// they overlap.
     pub(crate) fn prefetch(&self, lives: impl Iterator<Item = LifeId>) {
         let slots: Vec<usize> = lives
             .filter_map(|life| self.by_nonce.find(HashState.hash_one(life), |_| true))

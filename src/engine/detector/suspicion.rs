@@ -156,8 +156,8 @@ impl Suspicions {
         }
     }
 
-    /// Starts the suspicions that had to wait, once half of the room is free. Successors on the ring
-    /// come first, so that members watch different suspects.
+    /// Starts the suspicions that had to wait, once half of the room is free. Successors on the
+    /// ring come first, so that members watch different suspects.
     pub(super) fn watch_more(&mut self, cx: &mut Context) {
         if self.all.len() > WATCHED_MAX / 2 || !std::mem::take(&mut self.has_unwatched) {
             return;

@@ -8,8 +8,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use crate::collections::life_map::{reserve_one, trim};
 use crate::model::LifeId;
 
-/// Maximum number of members in a chunk. An insertion moves half of them.
-const CHUNK_MAX: usize = 256;
+/// Maximum number of members in a chunk. An insertion moves half of them, and allocators are
+/// fastest below 1 KiB.
+const CHUNK_MAX: usize = 112;
 
 /// Present members in order. Their places follow from their nonces and are not kept.
 #[derive(Clone, Debug)]
@@ -17,8 +18,8 @@ pub(crate) struct Ring {
     cluster: u32,
     /// At least one chunk. Only a single one may be empty.
     chunks: Vec<Vec<LifeId>>,
-    /// Lowest place of each chunk but the first. No two lives have the same place, because XXH3 is a
-    /// bijection on eight bytes.
+    /// Lowest place of each chunk but the first. No two lives have the same place, because XXH3 is
+    /// a bijection on eight bytes.
     borders: Vec<u64>,
     len: usize,
 }

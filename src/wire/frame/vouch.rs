@@ -53,8 +53,8 @@ impl VouchQuery {
 pub struct SideQuery {
     /// As in a [`VouchQuery`].
     pub token: u64,
-    /// For each range two sums of [`SideQuery::term`]: over the side that is dead at the sender, and
-    /// over both sides. The receiver may have revived the sender's side already.
+    /// For each range two sums of [`SideQuery::term`]: over the side that is dead at the sender,
+    /// and over both sides. The receiver may have revived the sender's side already.
     pub sums: Vec<[u32; 2]>,
 }
 
