@@ -359,8 +359,8 @@ impl Context {
             .members
             .get(peer)
             .is_some_and(|m| m.is_present() && m.claim.cause == Cause::Stalled);
-        let queued = if is_stalled { STALLED_REPEAT_DELAY } else { self.load.queue_time(self.now) };
-        RepeatGuard::interval(self.members.rtt(peer)) + queued
+        let queued = if is_stalled { STALLED_REPEAT_DELAY } else { Duration::ZERO };
+        RepeatGuard::interval(self.members.rtt(peer), queued.max(self.load.queue_time(self.now)))
     }
 
     fn may_repeat(&mut self, life: LifeId, key: RepeatKey) -> bool {
@@ -419,7 +419,7 @@ impl Context {
         self.load.note(self.now, owner, self.members.peer_count(), self.health.lag());
     }
 
-    /// Notes how long a timer or a packet has waited for this node.
+    /// Notes how long a timer or a packet may have waited for this node.
     pub(super) fn note_delay(&mut self, delay: Duration) {
         self.health.note_lateness(self.now, delay);
         self.load.note_delay(self.now, delay);

@@ -27,8 +27,8 @@ const QUEUE_DRAINED: Duration = Duration::from_millis(500);
 pub(super) struct LocalHealth {
     /// Lifeguard's local health multiplier, less one: 0 is healthy.
     score: u32,
-    /// How late timers fire at present. On an overloaded processor answers wait in sockets, and
-    /// repeating requests makes it worse, so timeouts grow with it.
+    /// How late timers fire, or packets are read, at present. On an overloaded processor answers
+    /// wait in sockets, and repeating requests makes it worse, so timeouts grow with it.
     lag: Duration,
     lag_seen: Time,
     /// End and length of the last pause.
@@ -58,12 +58,12 @@ impl LocalHealth {
         self.score = (i64::from(self.score) + points).clamp(0, max as i64) as u32;
     }
 
-    /// How late timers fire at present.
+    /// How late timers fire, or packets are read, at present.
     pub(super) fn lag(&self) -> Duration {
         self.lag
     }
 
-    /// Notes how late a timer has fired.
+    /// Notes how late a timer has fired, or a packet may be read.
     pub(super) fn note_lateness(&mut self, now: Time, late: Duration) {
         let late = if late < LAG_MIN { Duration::ZERO } else { late.min(LAG_MAX) };
         if late >= self.lag || now.since(self.lag_seen) > LAG_KEPT {

@@ -26,6 +26,9 @@ const REPAIR_DELAY_MIN: Duration = Duration::from_millis(100);
 /// Number of hops that an entry is expected to take. It may wait at each.
 const HOPS: u32 = 4;
 
+/// Maximum wait at this node that counts. It is an upper bound, which a flood keeps high for ever.
+const DELAY_MAX: Duration = Duration::from_millis(500);
+
 /// Maximum delay that load explains.
 pub(super) const QUEUE_TIME_MAX: Duration = Duration::from_secs(2);
 
@@ -74,15 +77,15 @@ impl LoadMeter {
         }
     }
 
-    /// Notes how long a timer or a packet has waited for this node.
+    /// Notes how long a timer or a packet may have waited for this node.
     pub(super) fn note_delay(&mut self, now: Time, time: Duration) {
-        let time = time.min(QUEUE_TIME_MAX);
+        let time = time.min(DELAY_MAX);
         if time >= self.delay(now) {
             self.delay = (time, now + time * HOPS);
         }
         // The load is not over while its packets wait.
         if time >= REPAIR_DELAY_MIN && self.is_high(now) {
-            self.high_until = self.high_until.max(now + LOAD_KEPT);
+            self.high_until = self.high_until.max(self.changed + LOAD_KEPT + time * HOPS);
         }
     }
 
@@ -109,7 +112,7 @@ impl LoadMeter {
         now < self.high_until
     }
 
-    /// Time at which entries of another owner have last caused work.
+    /// Last time that the owner of arriving entries has changed.
     pub(super) fn last_change(&self) -> Time {
         self.changed
     }

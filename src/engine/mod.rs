@@ -230,7 +230,7 @@ impl Engine {
         let due = self.cx.timers.next().max(self.cx.health.woke());
         (self.cx.now, self.cx.began) = (now, now);
         let late = now.since(due);
-        self.cx.note_delay(late);
+        self.cx.note_delay(late.min(PAUSE_MIN));
         if late >= PAUSE_MIN {
             self.on_pause(late);
         }

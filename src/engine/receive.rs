@@ -397,8 +397,13 @@ impl Engine {
         let Some(to) = cx.members.target(sender.life) else { return };
         let digest = cx.members.digest();
         let is_equal = ping.digest == digest;
-        let is_unchanged = is_equal || ping.digest == Ping::short(digest);
-        let ack = Frame::Ack(Ping { seq: ping.seq, digest: if is_unchanged { 0 } else { digest } });
+        // The answer must not be larger than the probe.
+        let is_short = ping.digest != 0 && ping.digest == Ping::short(ping.digest);
+        let digest = if is_short { Ping::short(digest) } else { digest };
+        let ack = Frame::Ack(Ping {
+            seq: ping.seq,
+            digest: if ping.digest == digest { 0 } else { digest },
+        });
         cx.send(to, &ack);
         // If both members have moved, each must prove the other's new address by a round trip, and
         // neither receives anything at its old one. There is no room for the ACK and the request

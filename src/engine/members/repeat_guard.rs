@@ -50,10 +50,10 @@ pub(crate) struct RepeatGuard {
 }
 
 impl RepeatGuard {
-    /// Minimum interval between repeats to a peer with this round-trip time.
-    pub(crate) fn interval(rtt: Option<Duration>) -> Duration {
+    /// Minimum interval between repeats to a peer with this round-trip time and wait in queues.
+    pub(crate) fn interval(rtt: Option<Duration>, queued: Duration) -> Duration {
         let trips = rtt.map_or(Duration::ZERO, |rtt| rtt * REPEAT_ROUND_TRIPS);
-        trips.clamp(REPEAT_INTERVAL_MIN, REPEAT_INTERVAL_MAX)
+        (trips + queued).clamp(REPEAT_INTERVAL_MIN, REPEAT_INTERVAL_MAX)
     }
 
     /// Notes that `key` is sent about `life` to `peer`. Returns false if it was sent within

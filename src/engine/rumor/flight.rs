@@ -20,7 +20,7 @@ const SEGMENTS_MAX: u32 = 3;
 /// Minimum time after which a flight counts as lost.
 const RETURN_TIMEOUT_MIN: Duration = Duration::from_millis(250);
 
-/// Time without entries of others that ends the pause after a flight: the queues are empty.
+/// Time without entries of several owners that ends the pause after a flight: the queues are empty.
 const QUIET_TIME: Duration = Duration::from_millis(100);
 
 /// The last flight of this node.

@@ -28,9 +28,9 @@ const INPUTS: usize = 16;
 /// Maximum number of datagrams in a turn whose outputs did not fit, so that incoming packets do not
 /// starve.
 const DATAGRAMS_BUSY: usize = 8;
-/// Maximum number of datagrams after a turn that has left some. With equal turns, the busiest node
+/// Maximum time for datagrams after a turn that has left some. With equal turns, the busiest node
 /// of a process would fall seconds behind, and the others would accuse it.
-const DATAGRAMS_BEHIND: usize = 1024;
+const CATCH_UP_TIME: Duration = Duration::from_millis(20);
 /// Maximum size of a datagram in bytes.
 const BUFFER: usize = 64 << 10;
 
@@ -128,15 +128,14 @@ struct Round {
 }
 
 impl Driver {
-    /// One turn, with a bounded amount of work. Reads the clock once, and carries out all outputs
-    /// after each input.
+    /// One turn, with a bounded amount of work. Carries out all outputs after each input.
     fn round(&mut self, buffer: &mut [u8], first: Option<Input>) -> Round {
         let shared = &self.shared;
         let store = &*shared.store;
         // A busy node would otherwise keep API calls out for many turns.
         shared.core.let_others_in();
         let mut guard = shared.core.lock();
-        let now = clock::now();
+        let mut now = clock::now();
         let Some(core) = guard.as_mut().filter(|_| !store.is_frozen()) else {
             return Round { now, more: false, next: Time::NEVER };
         };
@@ -149,7 +148,12 @@ impl Driver {
             more |= core.drain(store, now, DRAIN);
         }
         // Before timers and new entries, because answers and signs of load may wait in the socket.
+        let until = if core.backlog_since.is_some() { now + CATCH_UP_TIME } else { now };
         more |= self.receive(core, buffer, now, more);
+        while core.backlog_since.is_some() && now < until {
+            now = clock::now();
+            more |= self.receive(core, buffer, now, core.engine.has_output());
+        }
         if shared.signals.take_dirty() {
             core.engine.handle_dirty(now);
             more |= core.drain(store, now, DRAIN);
@@ -181,10 +185,9 @@ impl Driver {
         if let Some(since) = core.backlog_since {
             core.engine.note_backlog(now, since);
         }
-        let max = if core.backlog_since.is_some() { DATAGRAMS_BEHIND } else { DATAGRAMS };
         for received in 0.. {
             // The rest stays in the socket's buffer, which bounds it.
-            if received >= if more { DATAGRAMS_BUSY } else { max } {
+            if received >= if more { DATAGRAMS_BUSY } else { DATAGRAMS } {
                 core.backlog_since.get_or_insert(now);
                 return true;
             }

@@ -314,7 +314,7 @@ fn samples() -> Vec<Frame<'static>> {
         Frame::Segment(segment),
         Frame::WrongTarget(LifeId(7), 77),
         Frame::Rumor(Rumor { range, segment }),
-        Frame::Ping(Ping { seq: 4, digest: 0xabcd }),
+        Frame::Ping(Ping { seq: 4, digest: 0xabcd << 32 }),
         Frame::Ack(Ping { seq: 4, digest: 0 }),
         Frame::PingReq(PingReq { seq: 4, target: LifeId(7), within_ms: 250 }),
         Frame::Nack(4),
