@@ -95,6 +95,7 @@ fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: Clai
     let (life, unproven) = (record.nonce, &cx.members.unproven);
     let singles_max = SMALL_CLUSTER.saturating_sub(cx.members.len()).max(SINGLES_MAX);
     let is_one_of_many = witness != LifeId::NONE
+        || cx.now.since(unproven.candidates_since) < ANSWER_TIMEOUT_MIN
         || unproven.waiting.len() + unproven.candidates.len() >= singles_max;
     if !is_one_of_many
         || record.status != MemberStatus::Alive

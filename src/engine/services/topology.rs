@@ -8,6 +8,7 @@ use rand::Rng;
 
 use crate::engine::context::Context;
 use crate::engine::timers::Timer;
+use crate::model::NodeState;
 use crate::model::event::Level;
 use crate::model::keys::key;
 use crate::store::entries::writer::SetRequest;
@@ -53,6 +54,10 @@ impl Topology {
     /// Publishes the topology, or withdraws it in a cluster larger than `topology_members`.
     pub(crate) fn on_publish(&self, cx: &mut Context) {
         let Some(topology) = self.reported.filter(|_| cx.is_active()) else { return };
+        // Thousands may wait for their admission. Each would leave a tombstone at all members.
+        if cx.store.state() == NodeState::Starting {
+            return cx.timers.set(Timer::TopologyPublish, cx.now + SETTLE_TIME);
+        }
         let result = if topology.members <= cx.settings.topology_members {
             let value = ClusterTopology { topology_hash: topology.hash, ..Default::default() }
                 .encode_to_vec();
