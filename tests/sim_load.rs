@@ -166,3 +166,13 @@ fn batch_of_broken_member_mutes_no_owner_and_is_no_load() {
     must(1, checks::at_once(&mut world, 0));
     assert_eq!(world.sum("batches_started"), 0);
 }
+
+#[test]
+fn idle_member_sends_less_than_80_bytes_a_second() {
+    let mut world = at_rest(1, Network::default(), 10);
+    world.run(20 * SECOND);
+    let before = world.traffic.bytes();
+    world.run(100 * SECOND);
+    let rate = (world.traffic.bytes() - before) as f64 / 1000.0;
+    assert!(rate < 80.0, "{rate} B/s");
+}

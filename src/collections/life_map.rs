@@ -1,4 +1,4 @@
-//! A map from the nonce of a life to its row: rows in one vector, and a small index.
+//! A map from the nonce of a life to its row: rows in pages, and a small index.
 //!
 //! Each node has a row for each member, so a process with many nodes pays each byte of a row
 //! members × nodes times.
@@ -6,6 +6,7 @@
 use std::hash::BuildHasher;
 
 use crate::collections::hash::HashState;
+use crate::collections::pages::Pages;
 use crate::collections::slots::Slots;
 use crate::model::LifeId;
 
@@ -18,28 +19,13 @@ pub(crate) trait HasLife {
 /// A map from the nonce of a life to its row; iterates in no order.
 #[derive(Debug)]
 pub(crate) struct LifeMap<T> {
-    rows: Vec<T>,
+    rows: Pages<T>,
     by_nonce: Slots,
 }
 
 impl<T> Default for LifeMap<T> {
     fn default() -> LifeMap<T> {
-        LifeMap { rows: Vec::new(), by_nonce: Slots::default() }
-    }
-}
-
-/// Reserves space for one more row, an eighth more if the vector is full: doubling would leave a
-/// third of all rows empty.
-pub(crate) fn reserve_one<T>(rows: &mut Vec<T>) {
-    if rows.len() == rows.capacity() {
-        rows.reserve_exact((rows.len() / 8).max(4));
-    }
-}
-
-/// Frees memory if a third of the vector is empty.
-pub(crate) fn trim<T>(rows: &mut Vec<T>) {
-    if (rows.len() + 4) * 3 < rows.capacity() * 2 {
-        rows.shrink_to_fit();
+        LifeMap { rows: Pages::new(), by_nonce: Slots::default() }
     }
 }
 
@@ -93,12 +79,12 @@ impl<T: HasLife> LifeMap<T> {
     }
 
     /// All rows.
-    pub(crate) fn values(&self) -> std::slice::Iter<'_, T> {
+    pub(crate) fn values(&self) -> impl Iterator<Item = &T> {
         self.rows.iter()
     }
 
     /// All rows, to change; their nonces must stay.
-    pub(crate) fn values_mut(&mut self) -> std::slice::IterMut<'_, T> {
+    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut T> {
         self.rows.iter_mut()
     }
 
@@ -112,7 +98,6 @@ impl<T: HasLife> LifeMap<T> {
         if let Some(at) = self.slot(row.nonce()) {
             return Some(std::mem::replace(&mut self.rows[at], row));
         }
-        reserve_one(&mut self.rows);
         self.rows.push(row);
         self.by_nonce.insert(self.rows.len() - 1, |at| HashState.hash_one(self.rows[at].nonce()));
         None
@@ -121,8 +106,7 @@ impl<T: HasLife> LifeMap<T> {
     /// Removes a row. The last row moves to its position.
     pub(crate) fn remove(&mut self, nonce: &LifeId) -> Option<T> {
         let slot = self.slot(*nonce)?;
-        let row = self.rows.swap_remove(slot);
-        trim(&mut self.rows);
+        let row = self.rows.swap_remove(slot)?;
         let hash_of = |at: usize| HashState.hash_one(self.rows[at].nonce());
         self.by_nonce.remove(HashState.hash_one(*nonce), slot);
         if slot < self.rows.len() {

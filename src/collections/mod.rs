@@ -8,6 +8,7 @@ pub(crate) mod allocation;
 pub(crate) mod hash;
 pub(crate) mod lazy;
 pub(crate) mod life_map;
+pub(crate) mod pages;
 pub(crate) mod roster;
 pub(crate) mod seq_map;
 mod slots;

@@ -12,6 +12,16 @@ use crate::model::LifeId;
 pub(crate) trait HasId: HasLife {
     /// The member id.
     fn id(&self) -> &str;
+
+    /// [`id_hash`] of the id. A row may keep it, so that moving the row reads no text.
+    fn id_hash(&self) -> u32 {
+        id_hash(self.id())
+    }
+}
+
+/// Hash of a member id, with the seed of the process.
+pub(crate) fn id_hash(id: &str) -> u32 {
+    HashState.hash_one(id) as u32
 }
 
 /// A [`LifeMap`] whose owner marks the latest life of each id.
@@ -36,7 +46,7 @@ impl<T> Deref for Roster<T> {
 
 impl<T: HasId> Roster<T> {
     fn latest_slot(&self, id: &str) -> Option<usize> {
-        self.by_id.find(HashState.hash_one(id), |at| self.rows.at(at).id() == id)
+        self.by_id.find(widen(id_hash(id)), |at| self.rows.at(at).id() == id)
     }
 
     /// The row that is marked as the latest of an id.
@@ -56,8 +66,7 @@ impl<T: HasId> Roster<T> {
     /// Inserts a row; returns the row that it replaces. The mark stays if the id does.
     pub(crate) fn insert(&mut self, row: T) -> Option<T> {
         if let Some(slot) = self.rows.slot(row.nonce())
-            && !std::ptr::eq(self.rows.at(slot).id(), row.id())
-            && self.rows.at(slot).id() != row.id()
+            && self.rows.at(slot).id_hash() != row.id_hash()
         {
             self.by_id.remove(hash(self.rows.at(slot)), slot);
         }
@@ -79,7 +88,12 @@ impl<T: HasId> Roster<T> {
 }
 
 fn hash(row: &impl HasId) -> u64 {
-    HashState.hash_one(row.id())
+    widen(row.id_hash())
+}
+
+/// The index uses the lowest and the highest bits.
+fn widen(hash: u32) -> u64 {
+    u64::from(hash) << u32::BITS | u64::from(hash)
 }
 
 #[cfg(test)]

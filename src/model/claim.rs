@@ -13,6 +13,8 @@ pub type ClaimRef = triomphe::Arc<Claim>;
 pub struct Claim {
     /// The nonce in `contact`. Look-ups compare it, and this copy saves them two pointers.
     pub nonce: LifeId,
+    /// Hash of the id in `contact`, for the same reason. Valid in this process only.
+    pub id_hash: u32,
     /// Identity, address, tags and name.
     pub contact: triomphe::Arc<Contact>,
     /// Raised only by the member itself.
@@ -35,12 +37,6 @@ impl Deref for Claim {
 }
 
 impl Claim {
-    /// The first claim of a life: alive since its start.
-    pub(crate) fn first(contact: triomphe::Arc<Contact>, since: Time) -> Claim {
-        let (status, cause, accuser) = (MemberStatus::Alive, Cause::None, LifeId::NONE);
-        Claim { nonce: contact.life.nonce, contact, incarnation: 1, status, since, cause, accuser }
-    }
-
     /// Marks the member as suspect or dead from `now` on.
     pub(crate) fn accuse(
         &mut self,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::collections::roster::id_hash;
 use crate::engine::outbox::Target;
 use crate::model::{Claim, Contact, Life, LifeId, LifeRef, MemberId, RingRange, Tags};
 use crate::store::members::MemberView;
@@ -41,6 +42,7 @@ impl Claim {
     ) -> Claim {
         Claim {
             nonce: record.nonce,
+            id_hash: id_hash(&record.id),
             contact,
             incarnation: record.incarnation,
             status: record.status,

@@ -1,7 +1,7 @@
 //! Committed offsets: what a peer has stated to hold of each owner. Small and bounded, because
 //! after a burst of writes every member gets them from many others.
 
-use crate::collections::life_map::reserve_one;
+use crate::collections::pages::reserve_one;
 use crate::model::{Held, LifeId};
 
 /// Maximum number of owners for each peer. A further one replaces another.

@@ -26,6 +26,10 @@ impl HasLife for DepartedLife {
 }
 
 impl HasId for DepartedLife {
+    fn id_hash(&self) -> u32 {
+        self.claim.id_hash
+    }
+
     fn id(&self) -> &str {
         self.claim.id()
     }
@@ -75,8 +79,11 @@ impl Departed {
     }
 
     /// Loads the rows of lives into the processor's cache.
-    pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId>) {
-        self.lives.prefetch(lives);
+    pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId> + Clone) {
+        self.lives.prefetch(lives.clone());
+        for departed in lives.filter_map(|life| self.get(life)) {
+            std::hint::black_box(departed.id().bytes().next());
+        }
     }
 
     /// Number of lives.

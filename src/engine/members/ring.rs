@@ -5,7 +5,7 @@ use std::slice::Iter;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::collections::life_map::{reserve_one, trim};
+use crate::collections::pages::{reserve_one, trim};
 use crate::model::LifeId;
 
 /// Maximum number of members in a chunk. An insertion moves half of them, and allocators are

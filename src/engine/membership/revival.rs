@@ -54,9 +54,6 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Number of random peers that are notified, besides the successor on the ring.
 const NOTIFIED: usize = 2;
 
-/// Number of members that are loaded into the cache together.
-const PREFETCHED: usize = 64;
-
 /// A revival in progress.
 #[derive(Debug)]
 struct Attempt {
@@ -256,9 +253,10 @@ fn revive_side(cx: &mut Context, side: &[LifeId]) {
     let mut peers = cx.members.pick_peers(&mut cx.rng, NOTIFIED, Member::is_responsive);
     peers.extend(cx.members.ring.after(cx.me()).next());
     let mut lives = Vec::with_capacity(side.len());
-    for chunk in side.chunks(PREFETCHED) {
+    // Backwards, because a departed life that is not the last row makes another one move.
+    for chunk in side.rchunks(update::PREFETCHED) {
         update::prefetch(cx, chunk.iter().copied());
-        lives.extend(chunk.iter().filter(|life| revive(cx, **life)));
+        lives.extend(chunk.iter().rev().filter(|life| revive(cx, **life)));
     }
     cx.counters.members_revived += lives.len() as u64;
     cx.log(Level::Info, || format!("a partition has healed: {} members are back", lives.len()));

@@ -10,6 +10,9 @@ use crate::model::keys::key;
 use crate::model::{Claim, LifeId};
 use crate::store::members::MemberView;
 
+/// Number of members that are loaded into the cache together.
+pub(super) const PREFETCHED: usize = 64;
+
 /// Adds this node to the table and to the store.
 pub(crate) fn insert_local(cx: &mut Context, claim: Claim) {
     let life = claim.nonce;

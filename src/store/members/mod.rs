@@ -12,9 +12,9 @@ use std::ops::Deref;
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::collections::life_map::HasLife;
-use crate::collections::roster::{HasId, Roster};
+use crate::collections::roster::{HasId, Roster, id_hash};
 use crate::lock::RwLock;
-use crate::model::{Claim, ClaimRef, Contact, LifeId, MemberStatus};
+use crate::model::{Cause, Claim, ClaimRef, Contact, LifeId, MemberStatus};
 use crate::time::Time;
 
 /// A member, as of the time it was read.
@@ -48,6 +48,15 @@ impl MemberView {
     }
 }
 
+impl Claim {
+    /// The first claim of a life: alive since its start.
+    pub(crate) fn first(contact: triomphe::Arc<Contact>, since: Time) -> Claim {
+        let (nonce, id_hash) = (contact.life.nonce, id_hash(contact.life.id.as_str()));
+        let (status, cause, accuser) = (MemberStatus::Alive, Cause::None, LifeId::NONE);
+        Claim { nonce, id_hash, contact, incarnation: 1, status, since, cause, accuser }
+    }
+}
+
 impl HasLife for ClaimRef {
     fn nonce(&self) -> LifeId {
         self.nonce
@@ -55,6 +64,10 @@ impl HasLife for ClaimRef {
 }
 
 impl HasId for ClaimRef {
+    fn id_hash(&self) -> u32 {
+        self.id_hash
+    }
+
     fn id(&self) -> &str {
         self.life.id.as_str()
     }
