@@ -228,7 +228,7 @@ fn many_suspects_without_an_accuser_all_die() {
             Forger::member(&world, (node + 1) % 4).send(&mut world, node, &[raw(&frame)]);
         }
     }
-    must(10, surges::settle_all(&mut world));
+    assert!(must(10, surges::settle_all(&mut world)).time < 25 * SECOND);
     assert_eq!(world.sum("suspicions"), 0);
 }
 
@@ -258,4 +258,23 @@ fn older_deaths_stay_out_of_the_sums_of_a_side() {
     let cost = must(12, surges::settle_all(&mut world));
     assert!(cost.frames["vouch_query"] < 60 * 12, "{cost:?}");
     check(&mut world, 12);
+}
+
+/// An accusation raises the incarnation here, but does not bring the new address.
+#[test]
+fn member_whose_move_was_missed_is_not_revived_at_its_old_address() {
+    let mut world = quiet(13, 80);
+    split(&mut world, 13, 40);
+    surges::renumber(&mut world, &[79]);
+    let (status, cause) = (MemberStatus::Dead, Cause::Silent);
+    let record = Record { status, cause, incarnation: 2, ..record_of(&world, 79) };
+    let frame = Frame::Members(vec![record]);
+    for node in 0..40 {
+        Forger::member(&world, (node + 1) % 40).send(&mut world, node, &[raw(&frame)]);
+    }
+    world.heal();
+    must(13, surges::settle_all(&mut world));
+    for node in &world.nodes {
+        assert_eq!(node.store.members.by_id("m79").unwrap().address, world.nodes[79].address);
+    }
 }

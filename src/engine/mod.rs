@@ -199,7 +199,7 @@ impl Engine {
             claim_rumors: ClaimRumors::new(now),
             group_rumors: GroupRumors::new(now),
             vouching: Vouching::default(),
-            revival: Revival::default(),
+            revival: Revival::new(now),
             detector: Detector::new(&mut cx),
             joining: Joining::new(&mut cx),
             leaving: None,

@@ -284,7 +284,7 @@ impl Engine {
             }
             Frame::Proof(token) => self.handle_proof(sender, token),
             Frame::VouchQuery(query) => queries::answer(cx, sender.source(), &query),
-            Frame::SideQuery(query) => queries::answer_side(cx, sender.source(), &query),
+            Frame::SideQuery(query) => self.revival.on_query(cx, sender.source(), &query),
             Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::Busy(other) => self.sync.on_busy(cx, life, other),
             Frame::TransferBegin(owner, to) => self.sync.on_transfer_begin(cx, life, owner, to),
@@ -330,7 +330,7 @@ impl Engine {
             Frame::Prove(token) => handle_prove(cx, sender, token),
             Frame::Proof(token) => self.handle_proof(sender, token),
             Frame::VouchQuery(query) => queries::answer(cx, sender.source(), &query),
-            Frame::SideQuery(query) => queries::answer_side(cx, sender.source(), &query),
+            Frame::SideQuery(query) => self.revival.on_query(cx, sender.source(), &query),
             Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::MembersRequest(lives) if lives.iter().all(|life| *life == cx.me()) => {
                 let departed = cx.members.departed.get(life).filter(|d| d.is_proven);

@@ -107,10 +107,10 @@ pub(super) fn about_side(cx: &Context, to: Target, side: &[&Claim]) -> SideQuery
     SideQuery { token, sums: both.map(|(side, own)| [side, side.wrapping_add(own)]).collect() }
 }
 
-/// Handles `SIDE_QUERY`. It visits all members, so a stranger gets an empty answer.
-pub(crate) fn answer_side(cx: &mut Context, from: Target, query: &SideQuery) {
+/// Answers `SIDE_QUERY`. Without `may_sum`, all ranges count as different.
+pub(super) fn answer_side(cx: &mut Context, from: Target, query: &SideQuery, may_sum: bool) {
     let mut vouch = Vouch { token: query.token, alive: 0 };
-    if !query.sums.is_empty() && cx.members.was_member(from.nonce) && cx.reply.may_compare() {
+    if !query.sums.is_empty() && may_sum {
         let ours = sums(query.token, query.sums.len(), alive(cx));
         for (i, (ours, theirs)) in ours.iter().zip(&query.sums).enumerate() {
             vouch.alive |= u128::from(theirs.contains(ours)) << i;
@@ -124,10 +124,12 @@ fn alive(cx: &Context) -> impl Iterator<Item = &Claim> {
 }
 
 fn sums<'a>(token: u64, ranges: usize, claims: impl Iterator<Item = &'a Claim>) -> Vec<u32> {
-    let mut sums = vec![0u32; ranges];
-    for claim in claims {
-        let sum = &mut sums[SideQuery::range_of(claim.nonce, ranges)];
-        *sum = sum.wrapping_add(SideQuery::term(token, claim.nonce, claim.incarnation));
+    let (mut sums, mut buffer) = (vec![0u32; ranges], Vec::new());
+    // In this short loop, the waits for memory overlap.
+    let contacts: Vec<_> = claims.map(|claim| (claim.life.nonce, &*claim.contact)).collect();
+    for (life, contact) in contacts {
+        let sum = &mut sums[SideQuery::range_of(life, ranges)];
+        *sum = sum.wrapping_add(SideQuery::term(token, contact, &mut buffer));
     }
     sums
 }

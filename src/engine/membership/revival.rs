@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use rand::seq::{IndexedRandom, SliceRandom};
 
+use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::membership::queries::{self, Queries};
@@ -54,6 +55,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Number of random peers that are notified, besides the successor on the ring.
 const NOTIFIED: usize = 2;
 
+/// Maximum number of members that queries of others visit in a second: some 20 ms of work.
+const SUMMED_MAX: f64 = 200_000.0;
+
 /// A revival in progress.
 #[derive(Debug)]
 struct Attempt {
@@ -71,8 +75,10 @@ struct Attempt {
 }
 
 /// State of revivals.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Revival {
+    /// Members that queries of others may still visit.
+    budget: TokenBucket,
     attempt: Option<Attempt>,
     queries: Queries,
     /// Earliest time of the next attempt.
@@ -80,6 +86,23 @@ pub(crate) struct Revival {
 }
 
 impl Revival {
+    /// No attempt yet.
+    pub(crate) fn new(now: Time) -> Revival {
+        Revival {
+            budget: TokenBucket::new(now, SUMMED_MAX, SUMMED_MAX),
+            attempt: None,
+            queries: Queries::default(),
+            next: now,
+        }
+    }
+
+    /// Handles `SIDE_QUERY`. A stranger, or a member over the budget, has to list the lives.
+    pub(crate) fn on_query(&mut self, cx: &mut Context, from: Target, query: &SideQuery) {
+        let may_sum =
+            cx.members.was_member(from.nonce) && self.budget.spend(cx.now, cx.members.len(), 0.0);
+        queries::answer_side(cx, from, query, may_sum);
+    }
+
     /// Starts an attempt if a packet is from a dead member. Returns whether its sender may be
     /// revived in a moment. Such a sender is not notified of its death, because each refutation
     /// would have to reach all members.

@@ -69,10 +69,13 @@ impl SideQuery {
         ((u128::from(life.0) * ranges as u128) >> u64::BITS) as usize
     }
 
-    /// The part of a life in a sum. A new address has a new incarnation.
-    pub fn term(token: u64, life: LifeId, incarnation: u64) -> u32 {
-        xxh3_64_with_seed([life.to_le_bytes(), incarnation.to_le_bytes()].as_flattened(), token)
-            as u32
+    /// The part of a life in a sum. `buffer` saves an allocation.
+    pub fn term(token: u64, contact: &Contact, buffer: &mut Vec<u8>) -> u32 {
+        buffer.clear();
+        buffer.extend_from_slice(&contact.life.nonce.to_le_bytes());
+        buffer.extend_from_slice(&contact.life.generation.to_le_bytes());
+        buffer.put_address(contact.address);
+        xxh3_64_with_seed(buffer, token) as u32
     }
 
     pub(super) fn read(r: &mut Reader<'_>) -> Decoded<SideQuery> {
