@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::claim::ClaimSource;
-use crate::engine::membership::merge;
+use crate::engine::membership::{merge, removal};
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus};
@@ -19,20 +19,25 @@ use crate::wire::frame::Record;
 /// Interval between two admissions during a surge. It grows if this node lacks processor time.
 const INTERVAL: Duration = Duration::from_millis(2);
 
-/// Newcomers that wait for their turn, each with the arrival of its record.
+/// Newcomers that wait for their turn.
 #[derive(Debug, Default)]
-pub(crate) struct Newcomers(BTreeMap<u64, (Record, Time)>);
+pub(crate) struct Newcomers {
+    /// Records by their turn, each with its last arrival.
+    waiting: BTreeMap<u64, (Record, Time)>,
+    /// The next turn. It goes round, so that each newcomer gets one.
+    next: u64,
+}
 
 impl Newcomers {
     /// Admits the sender of a proven `JOIN`, now or later.
     pub(super) fn add(&mut self, cx: &mut Context, sync: &mut Sync, record: Record) {
-        let is_busy = cx.surge.is_high(cx.now) || !self.0.is_empty();
-        if !is_busy || cx.members.claim(record.nonce).is_some() {
+        let is_busy = cx.surge.is_high(cx.now) || !self.waiting.is_empty();
+        if !is_busy || !is_new(cx, &record) {
             return admit(cx, sync, record);
         }
         // A newcomer repeats its `JOIN`, so one without room comes again.
-        if self.0.len() < cx.settings.max_members {
-            self.0.insert(turn(cx, record.nonce), (record, cx.now));
+        if self.waiting.len() < cx.settings.max_members {
+            self.waiting.insert(turn(cx, record.nonce), (record, cx.now));
         }
         if cx.timers.get(Timer::Admission) == Time::NEVER {
             self.schedule(cx);
@@ -41,8 +46,10 @@ impl Newcomers {
 
     /// Admits the next newcomer that no other seed has admitted, and that has not left.
     pub(crate) fn on_timeout(&mut self, cx: &mut Context, sync: &mut Sync) {
-        while let Some((_, (mut record, at))) = self.0.pop_first() {
-            if cx.is_staying() && cx.members.claim(record.nonce).is_none() {
+        while let Some((mut record, at)) = self.pop() {
+            // A newcomer that does not repeat its `JOIN` may have crashed.
+            let is_fresh = cx.now.since(at) < cx.settings.join_retry_max * 2;
+            if is_fresh && cx.is_staying() && is_new(cx, &record) {
                 record.age_ms = record.age_ms.saturating_add(cx.now.millis_since(at));
                 admit(cx, sync, record);
                 break;
@@ -51,11 +58,25 @@ impl Newcomers {
         self.schedule(cx);
     }
 
+    fn pop(&mut self) -> Option<(Record, Time)> {
+        let turn = *self.waiting.range(self.next..).chain(&self.waiting).next()?.0;
+        self.next = turn.wrapping_add(1);
+        self.waiting.remove(&turn)
+    }
+
     fn schedule(&self, cx: &mut Context) {
-        if !self.0.is_empty() {
+        if !self.waiting.is_empty() {
             cx.timers.set(Timer::Admission, cx.now + INTERVAL + cx.health.lag() / 4);
         }
     }
+}
+
+/// Whether a record adds a member. Lives of one id must not wait, because the challenge orders
+/// them.
+fn is_new(cx: &Context, record: &Record) -> bool {
+    record.status.is_present()
+        && cx.members.claim(record.nonce).is_none()
+        && removal::latest_life(cx, &record.id).is_none()
 }
 
 /// Place in the queue. Each seed has another order, so that they admit different newcomers.
