@@ -151,7 +151,10 @@ impl Suspicions {
                 self.raise_cause(cx, life, cause)
             }
             Some(known) if known.incarnation == incarnation => {}
-            None if self.all.len() >= WATCHED_MAX => self.has_unwatched = true,
+            // Stopped processes stay suspect for long, and must not keep out ended ones.
+            None if self.all.len() >= WATCHED_MAX * if cause < Cause::Refused { 1 } else { 2 } => {
+                self.has_unwatched = true
+            }
             _ => self.start(cx, life, false),
         }
     }
@@ -166,7 +169,7 @@ impl Suspicions {
         let mut lives: Vec<LifeId> = suspects.map(|(life, _)| life).collect();
         let (ring, own) = (&cx.members.ring, cx.members.ring.place(cx.me()));
         lives.sort_by_cached_key(|life| ring.place(*life).wrapping_sub(own));
-        for life in lives.into_iter().take(WATCHED_MAX + 1) {
+        for life in lives.into_iter().take(2 * WATCHED_MAX + 1) {
             self.on_status_changed(cx, life);
         }
     }

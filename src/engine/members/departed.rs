@@ -51,6 +51,8 @@ pub(crate) enum DepartedRole {
 pub(crate) struct Departed {
     /// The latest life of each id is marked if it was a member here.
     lives: Roster<DepartedLife>,
+    /// The next lives to evict if none is spare, the oldest last. They may be outdated.
+    oldest: Vec<(Time, LifeId)>,
     /// No life has departed before this time.
     first: Time,
     /// Lives that were no members here, or are outranked, by time of departure. Evicted first.
@@ -127,8 +129,24 @@ impl Departed {
             return None;
         }
         let spare = self.spare.first().copied();
-        let (_, life) = spare.or_else(|| self.claims().map(|c| (c.since, c.nonce)).min())?;
+        let (_, life) = spare.or_else(|| self.pop_oldest())?;
         self.remove(life).map(|departed| (departed, spare.is_some()))
+    }
+
+    /// One of the lives that departed first. One search serves an eighth of all lives.
+    fn pop_oldest(&mut self) -> Option<(Time, LifeId)> {
+        loop {
+            if self.oldest.is_empty() {
+                let mut all: Vec<_> =
+                    self.claims().map(|claim| (claim.since, claim.nonce)).collect();
+                all.sort_unstable();
+                self.oldest.extend(all[..all.len().div_ceil(8)].iter().rev());
+            }
+            let (since, life) = self.oldest.pop()?;
+            if self.get(life).is_some_and(|departed| departed.claim.since == since) {
+                return Some((since, life));
+            }
+        }
     }
 
     /// Forgets a life. Returns what was remembered of it.

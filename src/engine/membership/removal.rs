@@ -19,7 +19,7 @@ use crate::model::keys::key;
 use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
 
-/// Number of departed lives that are remembered besides two for each member.
+/// Number of departed lives that are remembered besides two for each member at the peak.
 const DEPARTED_SPARE: usize = 1024;
 
 /// Minimum time for which a departed life is remembered, as a multiple of `suspicion_stalled`. A
