@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-dotnet build check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
-	bench-apart plots soak sim-soak sim-coverage mutants
+	bench-apart plots sim-large soak sim-soak sim-coverage mutants
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -93,6 +93,12 @@ plots: ## Draws the simulated curves of docs/benchmarks.md anew, and prints thei
 	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg
 	$(SIMULATE) --scenario load --members 50 --work 100 --svg docs/images/load.svg
 	$(SIMULATE) --scenario sizes --members 1000 --begin acquainted --svg docs/images/sizes.svg
+
+# Huge pages, because these runs mostly wait for memory.
+sim-large: export GLIBC_TUNABLES = glibc.malloc.hugetlb=1
+sim-large: ## Simulates 10,000 members that are split and heal, and that start at once. Takes most of an hour.
+	$(SIMULATE) --scenario large --begin acquainted --members 10000 --runs 1 --apart 0.5 --apart-for 35 --set departed_grace=20s
+	$(SIMULATE) --scenario surge --begin acquainted --members 3 --joining 9997 --dying 0
 
 sim-coverage: ## Prints which part of the lines of the engine and the store the simulator's tests run.
 	@tools/sim-coverage.sh
