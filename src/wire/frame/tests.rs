@@ -265,7 +265,7 @@ fn frame_numbers_are_unique_and_named() {
     assert_eq!(numbers.len(), kind::ALL.len());
 }
 
-/// One frame of each kind, with fixed contents.
+/// One frame of each kind and a short `PING`, with fixed contents.
 fn samples() -> Vec<Frame<'static>> {
     let record = |status| Record {
         id: "shop-1".to_owned(),
@@ -353,6 +353,7 @@ fn samples() -> Vec<Frame<'static>> {
         Frame::VouchQuery(VouchQuery { token: 77, lives: vec![(LifeId(7), 9)] }),
         Frame::Vouch(Vouch { token: 77, alive: 1 << 64 | 5 }),
         Frame::SideQuery(SideQuery { token: 77, sums: vec![[7, 9]] }),
+        Frame::Ping(Ping { seq: 4, digest: Ping::short(u64::MAX << 8) }),
     ]
 }
 
