@@ -9,7 +9,7 @@ use cluster_gossip::wire::frame::kind;
 use cluster_gossip::wire::packet;
 use gossip_sim::checks::{self, observers};
 use gossip_sim::run::{MS, SECOND, at_rest, converge, must, seeds};
-use gossip_sim::world::{Network, World};
+use gossip_sim::world::{Network, Start, World};
 
 const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
@@ -255,4 +255,18 @@ fn observer_cannot_write() {
     world.leave(observer);
     assert!(!world.nodes[observer].running(), "it leaves at once");
     must(1, observers::no_trace(&world));
+}
+
+#[test]
+fn observer_whose_address_is_taken_is_not_accused() {
+    let mut world = at_rest(1, Network::default(), 4);
+    let observer = observe(&mut world, 1)[0];
+    catch_up(&mut world, 1, 20);
+    world.kill(observer);
+    let address = Some(world.nodes[observer].address);
+    let other = world.spawn(Start { id: "other".into(), address, ..Start::default() }, |_| ());
+    world.set(0, "k", b"v", None);
+    world.run(2 * SECOND);
+    assert!(world.nodes[other].metric("frames_sent_wrong_target") > 0);
+    assert_eq!(world.sum("suspicions"), 0);
 }

@@ -393,7 +393,8 @@ impl Detector {
     pub(super) fn on_wrong_target(&mut self, cx: &mut Context, at: Target, token: u64) {
         let is_there =
             |m: &Member| cx.outbox.routes.towards(m.claim.address) == at.address && m.is_present();
-        if at.nonce == cx.me() || !cx.members.get(at.nonce).is_some_and(is_there) {
+        let is_peer = at.nonce != cx.me() && !cx.members.is_observer(at.nonce);
+        if !is_peer || !cx.members.get(at.nonce).is_some_and(is_there) {
             return;
         }
         if cx.is_proof(at, token) {
