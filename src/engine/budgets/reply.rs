@@ -8,6 +8,7 @@ pub(crate) struct ReplyBudget {
     is_stranger_answered: bool,
     is_proven: bool,
     is_compared: bool,
+    is_summed: bool,
 }
 
 impl ReplyBudget {
@@ -43,6 +44,11 @@ impl ReplyBudget {
     /// Whether a request for a comparison may be answered: once per packet.
     pub(crate) fn may_compare(&mut self) -> bool {
         !std::mem::replace(&mut self.is_compared, true)
+    }
+
+    /// Whether sums over all members may be computed: once per packet.
+    pub(crate) fn may_sum(&mut self) -> bool {
+        !std::mem::replace(&mut self.is_summed, true)
     }
 
     /// Whether a sender that is not a member may be answered: once per packet.

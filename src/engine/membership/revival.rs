@@ -96,10 +96,12 @@ impl Revival {
         }
     }
 
-    /// Handles `SIDE_QUERY`. A stranger, or a member over the budget, has to list the lives.
+    /// Handles `SIDE_QUERY`. Sums are computed once per packet, for a member, within the budget.
+    /// Other senders have to list the lives.
     pub(crate) fn on_query(&mut self, cx: &mut Context, from: Target, query: &SideQuery) {
-        let may_sum =
-            cx.members.was_member(from.nonce) && self.budget.spend(cx.now, cx.members.len(), 0.0);
+        let may_sum = cx.members.was_member(from.nonce)
+            && cx.reply.may_sum()
+            && self.budget.spend(cx.now, cx.members.len(), 0.0);
         queries::answer_side(cx, from, query, may_sum);
     }
 
