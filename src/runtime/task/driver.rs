@@ -150,7 +150,8 @@ impl Driver {
         // Before timers and new entries, because answers and signs of load may wait in the socket.
         let until = if core.backlog_since.is_some() { now + CATCH_UP_TIME } else { now };
         more |= self.receive(core, buffer, now, more);
-        while core.backlog_since.is_some() && now < until {
+        // Streams and results of connections have a quota for each turn, so they end the wait.
+        while core.backlog_since.is_some() && now < until && self.inbox.is_empty() {
             now = clock::now();
             more |= self.receive(core, buffer, now, core.engine.has_output());
         }
