@@ -9,7 +9,6 @@
 //! partitions are short.
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::time::Duration;
 
 use rand::Rng;
@@ -37,7 +36,7 @@ const TURNS_AFTER_RETURN: u32 = 3;
 /// Schedule of contacts with dead members.
 #[derive(Debug)]
 pub(super) struct Reconnect {
-    /// The member whose turn was last, in the order of the set.
+    /// The member whose turn was last, in the order of the ring.
     last: LifeId,
     /// The last member that was compared with a peer.
     compared: LifeId,
@@ -92,7 +91,7 @@ impl Reconnect {
         }
         let interval = cx.settings.dead_probe_interval;
         while let Some(((_, life), pause)) = self.pop_recent(cx.now) {
-            if cx.members.dead.contains(&life) {
+            if cx.members.dead.contains(life) {
                 cx.notify_accused(life, None);
                 compare(cx, &[life]);
                 if pause < interval {
@@ -107,11 +106,7 @@ impl Reconnect {
             if let Some(life) = self.next_turn(cx) {
                 cx.notify_accused(life, None);
             }
-            let after = (Bound::Excluded(self.compared), Bound::Unbounded);
-            let mut lives: Vec<LifeId> =
-                cx.members.dead.range(after).take(COMPARED_MAX).copied().collect();
-            let first = cx.members.dead.range(..=self.compared);
-            lives.extend(first.take(COMPARED_MAX - lives.len()));
+            let lives: Vec<LifeId> = dead_after(cx, self.compared).take(COMPARED_MAX).collect();
             self.compared = lives.last().copied().unwrap_or(self.compared);
             compare(cx, &lives);
         }
@@ -124,12 +119,15 @@ impl Reconnect {
     }
 
     fn next_turn(&mut self, cx: &Context) -> Option<LifeId> {
-        let dead = &cx.members.dead;
-        let after = dead.range((Bound::Excluded(self.last), Bound::Unbounded)).next();
-        let next = *after.or(dead.first())?;
-        self.last = next;
-        Some(next)
+        self.last = dead_after(cx, self.last).next()?;
+        Some(self.last)
     }
+}
+
+/// All dead members in turn: first those after `last`, and `last` itself at the end.
+fn dead_after(cx: &Context, last: LifeId) -> impl Iterator<Item = LifeId> {
+    let dead = &cx.members.dead;
+    dead.after(last).chain(dead.contains(last).then_some(last))
 }
 
 /// Compares the claims about dead members with a random peer. The peer answers with its newer
@@ -153,7 +151,10 @@ mod tests {
         let cx = &mut engine.cx;
         let mut reconnect = Reconnect::new(cx);
         assert_eq!(reconnect.next_turn(cx), None);
-        cx.members.dead.extend([LifeId(1), LifeId(5), LifeId::MAX]);
+        cx.members.dead.insert(LifeId(5));
+        assert_eq!([(); 2].map(|()| reconnect.next_turn(cx)), [Some(LifeId(5)); 2]);
+        cx.members.dead.insert(LifeId(1));
+        cx.members.dead.insert(LifeId::MAX);
         let mut turns: Vec<LifeId> = (0..3).filter_map(|_| reconnect.next_turn(cx)).collect();
         turns.sort_unstable();
         assert_eq!(turns, [LifeId(1), LifeId(5), LifeId::MAX]);

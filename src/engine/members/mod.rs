@@ -79,7 +79,7 @@ pub(in crate::engine) struct Members {
     /// Lives whose state is gone.
     pub departed: Departed,
     /// Former members that count as dead, with their state here or only remembered.
-    pub dead: BTreeSet<LifeId>,
+    pub dead: Ring,
     /// Addresses of departed members whose state is here, and some more.
     pub vacated: AddressFilter,
     /// Time of the last revival.
@@ -121,7 +121,7 @@ impl Members {
             sums: Sums::default(),
             unproven: Unproven::default(),
             departed: Departed::default(),
-            dead: BTreeSet::new(),
+            dead: Ring::new(cluster),
             vacated: AddressFilter::default(),
             revived_at: Time::default(),
             expiries: BTreeSet::new(),
@@ -234,6 +234,7 @@ impl Members {
     pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId> + Clone) {
         self.table.prefetch(lives.clone());
         self.departed.prefetch(lives.clone());
+        self.dead.prefetch(lives.clone());
         self.ring.prefetch(lives);
     }
 
@@ -327,7 +328,7 @@ impl Members {
         if is_dead && self.was_member(life) {
             self.dead.insert(life);
         } else {
-            self.dead.remove(&life);
+            self.dead.remove(life);
         }
     }
 

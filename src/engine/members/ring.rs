@@ -1,4 +1,4 @@
-//! The hash ring: present members in the order of a hash of their nonces, equal at all members.
+//! The hash ring: members in the order of a hash of their nonces, equal at all members.
 
 use std::iter::Flatten;
 use std::slice::Iter;
@@ -12,7 +12,7 @@ use crate::model::LifeId;
 /// fastest below 1 KiB.
 const CHUNK_MAX: usize = 112;
 
-/// Present members in order. Their places follow from their nonces and are not kept.
+/// A set of members in order. Their places follow from their nonces and are not kept.
 #[derive(Clone, Debug)]
 pub(crate) struct Ring {
     cluster: u32,

@@ -244,7 +244,7 @@ pub(crate) fn forget_everybody(cx: &mut Context) -> Vec<SocketAddr> {
         cx.store.member_changed(kind::MEMBER_REMOVED, &view);
     }
     cx.members.departed.clear();
-    cx.members.dead.clear();
+    cx.members.dead = cx.members.dead.without_members();
     cx.effects.push(Effect::BansChanged);
     addresses
 }
