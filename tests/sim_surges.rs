@@ -85,6 +85,37 @@ fn sides_that_move_join_and_die_heal_on_bad_networks() {
     }
 }
 
+#[test]
+fn sides_that_have_moved_entirely_heal_by_a_name() {
+    for (seed, first) in [(1, 100), (2, 180)] {
+        let mut world = World::new(seed, Network::default());
+        surges::start_acquainted(&mut world, 200);
+        world.run(6 * SECOND);
+        split(&mut world, seed, first);
+        surges::renumber(&mut world, &(0..200).collect::<Vec<_>>());
+        world.run(5 * SECOND);
+        world.heal();
+        let cost = must(seed, surges::settle_all(&mut world));
+        assert!(cost.time <= 10 * SECOND, "seed {seed}: {cost:?}");
+        check(&mut world, seed);
+    }
+}
+
+/// Neither the member nor the others know the address of the other side.
+#[test]
+fn lone_member_finds_a_moved_cluster_soon() {
+    for seed in seeds(4) {
+        let mut world = World::new(seed, Network::default());
+        surges::start_acquainted(&mut world, 8);
+        world.run(SECOND);
+        split(&mut world, seed, 7);
+        surges::renumber(&mut world, &(0..8).collect::<Vec<_>>());
+        world.heal();
+        let cost = must(seed, surges::settle_all(&mut world));
+        assert!(cost.time <= 7 * SECOND, "seed {seed}: {cost:?}");
+    }
+}
+
 /// A member that was stopped still holds lost hosts to be alive.
 #[test]
 fn outdated_member_revives_no_dead() {

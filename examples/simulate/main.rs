@@ -15,6 +15,7 @@ use clap::Parser;
 use cluster_gossip::Config;
 use cluster_gossip::config::settings::Settings;
 use figures::Figures;
+use gossip_sim::surges;
 use gossip_sim::world::World;
 use options::{Begin, Options, Scenario};
 
@@ -84,10 +85,7 @@ fn grown(options: &Options, n: usize, events: u32) -> Result<World, String> {
     world.regions = options.regions()?;
     world.events = events;
     if options.begin == Begin::Acquainted {
-        for i in 0..n {
-            world.start(&format!("m{i}"), &[], |_| ());
-        }
-        world.acquaint();
+        surges::start_acquainted(&mut world, n);
         return rested(world, n, Duration::ZERO);
     }
     // Members start one after the other, with the first three as seeds, as in a real cluster.

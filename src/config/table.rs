@@ -399,7 +399,8 @@ pub static ROWS: &[Setting] = &[
         bounds: c"100ms..24h",
         live: true,
         text: c"Interval at which a joined node looks up and contacts its seeds again, which \
-                reunites a split cluster. Lower: sooner, for more look-ups.",
+                reunites a split cluster. Lower: sooner, for more look-ups. A node that is cut off \
+                with few others does so more often.",
         ..row(c"seed_interval", Access::Duration(|s| &mut s.seed_interval))
     },
     Setting {

@@ -137,6 +137,9 @@ impl Engine {
                     self.bans.ban_expired(cx, &expired);
                     self.isolation.look(cx);
                 }
+                if let Some(pause) = self.isolation.seed_pause(cx) {
+                    self.joining.retry_within(cx, pause);
+                }
                 self.bans.prune(cx);
                 self.claim_rumors.prune(cx.now);
                 let members = &cx.members;

@@ -15,6 +15,9 @@ use crate::time::Time;
 /// Time in which both sides of a healed partition find each other.
 const MERGE_TIME: Duration = Duration::from_secs(60);
 
+/// Interval at which the members of a side that is cut off try their seeds, all of them together.
+const SIDE_SEED_INTERVAL: Duration = Duration::from_secs(1);
+
 /// The last time without any other member.
 #[derive(Debug)]
 pub(super) struct Isolation {
@@ -34,6 +37,14 @@ impl Isolation {
     /// Whether most members that were there lately are out of reach.
     pub(super) fn is_cut_off(&self) -> bool {
         self.is_cut_off
+    }
+
+    /// Maximum pause between two tries of a seed while this node is cut off. The others may have
+    /// moved, and then only a seed leads to them. No node tries more often than a newcomer, because
+    /// all members may be cut off from each other.
+    pub(super) fn seed_pause(&self, cx: &Context) -> Option<Duration> {
+        let side = cx.members.census().reached as u32 + 1;
+        self.is_cut_off.then(|| cx.settings.join_retry_max.max(SIDE_SEED_INTERVAL * side))
     }
 
     /// Compares the members that answer with those that do not, and reports a change to the host.

@@ -7,10 +7,14 @@ use std::time::Duration;
 use cluster_gossip::wire::frame::kind;
 
 use crate::run::{MS, SECOND};
-use crate::world::World;
+use crate::world::{Start, World};
 
 /// Maximum virtual time of a step.
 const LIMIT: Duration = Duration::from_secs(120);
+
+/// DNS name of the first members, and their number.
+const SEED_NAME: &str = "seeds.test";
+const SEEDS: usize = 3;
 
 /// Cost of a step. Traffic is the mean of a member.
 #[derive(Clone, Debug)]
@@ -29,6 +33,21 @@ pub fn start(world: &mut World, n: usize, seeds: usize) {
         let seeds: Vec<usize> = (0..i.min(seeds)).collect();
         world.start(&format!("m{i}"), &seeds, |_| ());
     }
+}
+
+/// Starts `n` members that know each other. Their seed is a name that follows the first ones to new
+/// addresses, because two sides that have moved entirely have no other way to meet.
+pub fn start_acquainted(world: &mut World, n: usize) {
+    for i in 0..n {
+        let seeds = vec![format!("{SEED_NAME}:4000")];
+        world.spawn(Start { id: format!("m{i}"), seeds, ..Start::default() }, |_| ());
+    }
+    publish_seeds(world);
+    world.acquaint();
+}
+
+fn publish_seeds(world: &mut World) {
+    world.dns.set(SEED_NAME, world.nodes.iter().take(SEEDS).map(|node| node.address).collect());
 }
 
 /// Runs until the members of each side know exactly each other, and hold the same entries.
@@ -69,6 +88,7 @@ pub fn settle_all(world: &mut World) -> Result<Cost, String> {
 pub fn renumber(world: &mut World, nodes: &[usize]) {
     for &n in nodes {
         world.move_to(n, ([10, 200, (n >> 8) as u8, n as u8], 5000).into());
+        publish_seeds(world);
         world.run(SECOND / nodes.len() as u32);
     }
 }

@@ -333,6 +333,14 @@ impl Joining {
         self.schedule(cx);
     }
 
+    /// Tries each seed after `pause` at the latest.
+    pub(crate) fn retry_within(&mut self, cx: &mut Context, pause: Duration) {
+        for seed in &mut self.seeds {
+            seed.next = seed.next.min(cx.now + pause);
+        }
+        self.schedule(cx);
+    }
+
     /// Joins again after this node has forgotten all members. The former members serve as seeds.
     pub(crate) fn rejoin(&mut self, cx: &mut Context, mut addresses: Vec<SocketAddr>) {
         if cx.store.state() == NodeState::Joined {
