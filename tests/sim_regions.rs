@@ -38,6 +38,28 @@ fn value_crosses_once_to_each_zone() {
     }
 }
 
+/// Each member probes another zone in the second after a change.
+#[test]
+fn probes_add_little_to_the_bytes_between_far_zones() {
+    let mut world = regions("150,150,150", 200, Profile::Lan);
+    let crossing = |owner| must(1, measure::spread(&mut world, owner, 1024)).crossing;
+    let copies = (0..20).map(crossing).sum::<f64>() / 20.0;
+    assert!(copies < 3.0, "{copies} copies");
+}
+
+/// Without rumors and comparisons at the interval, only probes find the difference.
+#[test]
+fn probes_find_a_difference_between_zones() {
+    let mut world = World::new(1, Network::default());
+    world.regions = Regions::parse("40").unwrap();
+    (world.base.rumors, world.base.gossip_interval) = (false, 600 * SECOND);
+    cluster(&mut world, 2);
+    converge(&mut world, 1, 10 * SECOND);
+    world.run(5 * SECOND);
+    world.set(0, "k", b"v", None);
+    converge(&mut world, 1, 3 * SECOND);
+}
+
 #[test]
 fn large_value_is_fetched_once_by_each_zone() {
     let mut world = regions("40,75,60", 30, Profile::Lan);

@@ -321,7 +321,11 @@ impl Detector {
             cx.add_rtt(sender, cx.now.since(probe.sent));
         }
         let theirs = if ack.digest == 0 { probe.digest } else { ack.digest };
-        if theirs == cx.members.digest() {
+        if theirs == Ping::short(theirs) {
+            // Half a digest proves nothing. It may be that of a change that has arrived since.
+            let is_known = [probe.digest, cx.members.digest()].map(Ping::short).contains(&theirs);
+            (is_turn && !is_known).then_some(Comparison::Different)
+        } else if theirs == cx.members.digest() {
             Some(Comparison::Equal(cx.members.changes.head()))
         } else if theirs == probe.digest {
             Some(Comparison::Equal(probe.position))

@@ -133,7 +133,7 @@ pub(super) struct Probe {
     pub reason: ProbeReason,
     /// Time of sending.
     pub sent: Time,
-    /// Head of the change log and digest when it was sent.
+    /// Head of the change log and digest when it was sent. Half for a successor in another zone.
     pub position: u64,
     pub digest: u64,
     /// It was sent more than once, so its answer does not show the round-trip time (Karn and
@@ -291,12 +291,16 @@ impl Probes {
         let lag = cx.health.lag().max(cx.load.queue_time(cx.now) / 2);
         self.next_seq = self.next_seq.wrapping_add(1);
         let seq = self.next_seq;
+        // After each change, whole digests to other zones would cost more bytes than the change.
+        // Random probes are rare, and bring the proofs.
+        let is_short = matches!(reason, ProbeReason::Ring) && cx.members.is_remote(target);
+        let digest = if is_short { Ping::short(cx.members.digest()) } else { cx.members.digest() };
         let probe = Probe {
             target,
             reason,
             sent: cx.now,
             position: cx.members.changes.head(),
-            digest: cx.members.digest(),
+            digest,
             is_repeated: false,
             introductions: 0,
             stage: Stage::Direct,

@@ -11,8 +11,8 @@ pub struct Ping {
     /// Number of the probe. Its `ACK` has the same.
     pub seq: u32,
     /// Digest of the sender: equal digests prove equal knowledge. 0 in an `ACK` if it equals that
-    /// of the probe, or if a relay passes it on. 0 is not sent. A probe of a peer that is proven
-    /// equal has [`Ping::short`] of it, in four bytes.
+    /// of the probe, or if a relay passes it on. 0 is not sent. A probe that needs no proof has
+    /// [`Ping::short`] of it, in four bytes.
     pub digest: u64,
 }
 
