@@ -582,6 +582,17 @@ fn few_members_that_are_cut_off_know_it_in_seconds() {
     assert!(world.run_until(12 * SECOND, 100 * MS, know));
 }
 
+/// Random voters are all behind the partition.
+#[test]
+fn members_that_are_cut_off_vote_for_each_other() {
+    let mut world = cluster(1, 300, Network::default());
+    let few: Vec<usize> = (10..16).collect();
+    world.partition(&few);
+    let know = |w: &World| few.iter().all(|n| w.nodes[*n].store.members.present() == few.len());
+    assert!(world.run_until(10 * SECOND, 100 * MS, know));
+    assert!(few.iter().map(|n| world.nodes[*n].metric("confirmations")).sum::<u64>() > 150);
+}
+
 #[test]
 fn idle_traffic_per_member_is_same_at_any_size() {
     for n in [2, 10, 100] {

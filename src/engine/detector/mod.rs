@@ -199,7 +199,9 @@ impl Detector {
         self.suspicions.start(cx, target, true);
         update::report(cx, target, kind::MEMBER_SUSPECTED);
         cx.effects.push(Effect::Announce(target));
-        request_votes(cx, Accusation { target, incarnation, cause });
+        // Random voters would be out of reach if this node is cut off with a few others.
+        let near = cx.members.pick_heard(&mut cx.rng, cx.now, is_voter);
+        request_votes(cx, Accusation { target, incarnation, cause }, near);
     }
 
     /// Notes a stronger reason for a suspicion of this node, and announces it.
@@ -223,8 +225,8 @@ impl Detector {
                     let Some(to) = cx.members.target(life) else { continue };
                     cx.connect(to, cx.settings.probe_timeout * 2);
                     cx.notify_accused(life, None);
-                    if let Some(accusation) = self.suspicions.lacks_votes(cx, life) {
-                        request_votes(cx, accusation);
+                    if let Some(accusation) = self.suspicions.needs_voters(cx, life) {
+                        request_votes(cx, accusation, None);
                     }
                     request_from_accuser(cx, life);
                 }
@@ -427,17 +429,20 @@ impl Detector {
     }
 }
 
-/// Requests votes from random members, which probe the suspect themselves. These are Lifeguard's
-/// independent confirmations.
-fn request_votes(cx: &mut Context, accusation: Accusation) {
+fn is_voter(member: &Member) -> bool {
+    member.claim.status == MemberStatus::Alive
+}
+
+/// Requests votes from `first` and from random members, which probe the suspect themselves. These
+/// are Lifeguard's independent confirmations.
+fn request_votes(cx: &mut Context, accusation: Accusation, first: Option<LifeId>) {
     if !cx.settings.lifeguard || cx.members.peer_count() <= 1 {
         return;
     }
     let n = cx.settings.confirmers;
-    let mut voters =
-        cx.members.pick_peers(&mut cx.rng, n + 1, |m| m.claim.status == MemberStatus::Alive);
-    voters.retain(|life| *life != accusation.target);
-    for voter in voters.into_iter().take(n) {
+    let mut voters = cx.members.pick_peers(&mut cx.rng, n + 1, is_voter);
+    voters.retain(|life| *life != accusation.target && Some(*life) != first);
+    for voter in first.into_iter().chain(voters).take(n) {
         if let Some(to) = cx.members.target(voter) {
             cx.send(to, &Frame::SuspectQuery(accusation));
         }

@@ -13,7 +13,6 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use rand::Rng;
-use rand::seq::IndexedRandom;
 
 use crate::collections::hash::HashMap;
 use crate::engine::Reached;
@@ -57,10 +56,6 @@ const RELAY_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 /// Minimum length of the indirect stage in round trips: two for the way through a relay, and two in
 /// reserve.
 const INDIRECT_ROUND_TRIPS: u32 = 4;
-
-/// Time since the last packet of a member that is likely to be reached as a relay. A node that is
-/// cut off from most members finds the others in this way.
-const HEARD_LATELY: Duration = Duration::from_secs(5);
 
 /// Maximum number of open probes. Relays may use only half of them, so that this node's own probes
 /// always have room.
@@ -525,14 +520,10 @@ fn request_relayed_probes(
     let routes = &cx.outbox.routes;
     let is_fit =
         |m: &Member| m.claim.status == MemberStatus::Alive && routes.reaches(m.claim.address);
-    let heard_after = cx.now.back(HEARD_LATELY);
-    let is_heard = |(life, member): &(LifeId, &Member)| {
-        member.peer.contact().heard > heard_after && *life != target && is_fit(member)
-    };
-    let heard: Vec<LifeId> = cx.members.others().filter(is_heard).map(|(life, _)| life).collect();
     let known = known.filter(|relay| cx.members.get(*relay).is_some_and(is_fit));
     let mut found: Vec<LifeId> = known.into_iter().collect();
-    found.extend(heard.choose(&mut cx.rng));
+    let is_other = |m: &Member| m.claim.nonce != target && is_fit(m);
+    found.extend(cx.members.pick_heard(&mut cx.rng, cx.now, is_other));
     found.extend(cx.members.pick_peers(&mut cx.rng, n + 1, is_fit));
     let mut relays = Vec::new();
     for life in found {

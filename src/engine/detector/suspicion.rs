@@ -35,6 +35,9 @@ const RECONNECTS_MAX: usize = 32;
 /// If thousands were overdue at once, all members would probe all suspects.
 const WATCHED_MAX: usize = 128;
 
+/// Number of suspects up to which a suspicion without any vote requests votes again.
+const UNVOTED_MAX: usize = 4;
+
 /// Maximum number of votes that count.
 const VOTES_MAX: usize = 32;
 
@@ -53,6 +56,11 @@ struct Suspicion {
 }
 
 impl Suspicion {
+    /// Whether some votes have arrived, but too few. Requests or votes may have been lost.
+    fn lacks_votes(&self, cx: &Context) -> bool {
+        (1..cx.settings.confirmations).contains(&self.voters.len())
+    }
+
     fn due(&self) -> Time {
         if self.is_own && self.cause <= Cause::Stalled {
             self.deadline.min(self.contact_at)
@@ -206,7 +214,8 @@ impl Suspicions {
             let (interval, due) = match cause {
                 Cause::Stalled => (NOTIFY_INTERVAL, SuspicionDue::Notify(life)),
                 // The network loses packets, and each connection may show a stopped process.
-                _ if self.lacks_votes(cx, life).is_some() => {
+                // With many suspects a partition is more likely, and descriptors would run out.
+                _ if suspicion.lacks_votes(cx) && self.all.len() <= RECONNECTS_MAX / 3 => {
                     (RECONNECT_INTERVAL / 3, SuspicionDue::Reconnect(life))
                 }
                 _ => (RECONNECT_INTERVAL, SuspicionDue::Reconnect(life)),
@@ -234,12 +243,19 @@ impl Suspicions {
         self.all.get(&life).filter(|s| s.is_own).map(|s| s.cause)
     }
 
-    /// The accusation of a member if some votes have arrived, but too few. Then this node is not
-    /// cut off, and requests or votes were probably lost.
-    pub(super) fn lacks_votes(&self, cx: &Context, target: LifeId) -> Option<Accusation> {
-        let Suspicion { incarnation, cause, ref voters, .. } = *self.all.get(&target)?;
-        let lacks = (1..cx.settings.confirmations).contains(&voters.len());
-        lacks.then_some(Accusation { target, incarnation, cause })
+    /// The accusation of a member if votes were probably lost: some of them, or all. With many
+    /// suspects and no vote, this node is more likely cut off.
+    pub(super) fn needs_voters(&self, cx: &Context, target: LifeId) -> Option<Accusation> {
+        let suspicion = self.all.get(&target)?;
+        let Suspicion { incarnation, cause, since, .. } = *suspicion;
+        let lacks_all = suspicion.voters.is_empty()
+            && since + cx.settings.probe_timeout < cx.now
+            && self.all.len() <= UNVOTED_MAX;
+        (lacks_all || suspicion.lacks_votes(cx)).then_some(Accusation {
+            target,
+            incarnation,
+            cause,
+        })
     }
 
     /// Members that this node has accused with a weaker cause.
@@ -352,6 +368,21 @@ mod tests {
     use super::*;
     use crate::config::settings::Settings;
     use crate::engine::testing::{START, engine, record};
+
+    #[test]
+    fn few_suspicions_without_votes_request_them_again() {
+        let mut engine = engine(Settings::default());
+        for life in (2..20).map(LifeId) {
+            engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+        }
+        let (cx, detector, life) = (&mut engine.cx, &mut engine.detector, LifeId(2));
+        detector.accuse(cx, life, Cause::Silent);
+        assert!(detector.suspicions.needs_voters(cx, life).is_none(), "the voters still probe");
+        cx.now += cx.settings.probe_timeout * 2;
+        assert!(detector.suspicions.needs_voters(cx, life).is_some());
+        (3..10).for_each(|other| detector.accuse(cx, LifeId(other), Cause::Silent));
+        assert!(detector.suspicions.needs_voters(cx, life).is_none());
+    }
 
     #[test]
     fn stalled_suspect_is_notified_until_its_deadline() {

@@ -25,9 +25,10 @@ pub(in crate::engine) mod zones;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rand::Rng;
-use rand::seq::SliceRandom;
+use rand::seq::{IndexedRandom, SliceRandom};
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::collections::life_map::LifeMap;
@@ -50,6 +51,9 @@ use zones::{ZoneId, Zones};
 
 /// Peers that have not answered this many requests are picked rarely.
 const UNANSWERED_MAX: u8 = 3;
+
+/// Time since the last packet of a peer that is probably within reach.
+const HEARD_LATELY: Duration = Duration::from_secs(5);
 
 /// Everything that is known about members.
 pub(in crate::engine) struct Members {
@@ -381,6 +385,19 @@ impl Members {
         second.truncate(n - picked.len());
         picked.extend(second);
         picked
+    }
+
+    /// A random peer that satisfies `is` and has sent a packet lately. A node that is cut off from
+    /// most members finds the others in this way.
+    pub(super) fn pick_heard(
+        &self,
+        rng: &mut impl Rng,
+        now: Time,
+        is: impl Fn(&Member) -> bool,
+    ) -> Option<LifeId> {
+        let after = now.back(HEARD_LATELY);
+        let heard = self.others().filter(|(_, m)| m.peer.contact().heard > after && is(m));
+        heard.map(|(life, _)| life).collect::<Vec<_>>().choose(rng).copied()
     }
 
     /// Up to `n` present peers in random order.
