@@ -13,10 +13,25 @@ use crate::time::Time;
 pub(crate) struct DepartedLife {
     /// The last claim about it.
     pub claim: ClaimRef,
+    /// [`DepartedLife::known`] above one bit for [`DepartedLife::is_proven`]. So a row has half the
+    /// size of a member's, and the pages of both tables can replace each other.
+    state: u64,
+}
+
+impl DepartedLife {
+    fn new(claim: ClaimRef, known: u64, is_proven: bool) -> DepartedLife {
+        DepartedLife { claim, state: known.min(u64::MAX >> 1) << 1 | u64::from(is_proven) }
+    }
+
     /// Highest sequence number that was known of its entries.
-    pub known: u64,
-    /// It was a member here, so its address is proven. Others may have made up the life.
-    pub is_proven: bool,
+    pub(crate) fn known(&self) -> u64 {
+        self.state >> 1
+    }
+
+    /// Whether it was a member here, so that its address is proven. Others may have made it up.
+    pub(crate) fn is_proven(&self) -> bool {
+        self.state & 1 == 1
+    }
 }
 
 impl HasLife for DepartedLife {
@@ -77,7 +92,7 @@ impl Departed {
 
     /// The claims about lives that were members here.
     pub(super) fn proven_claims(&self) -> impl Iterator<Item = &Claim> {
-        self.lives.values().filter(|d| d.is_proven).map(|d| &*d.claim)
+        self.lives.values().filter(|d| d.is_proven()).map(|d| &*d.claim)
     }
 
     /// Loads the rows of lives into the processor's cache.
@@ -103,9 +118,9 @@ impl Departed {
     ) {
         let (life, since) = (claim.nonce, claim.since);
         let before = self.lives.get(&life);
-        let known = known.max(before.map_or(0, |before| before.known));
+        let known = known.max(before.map_or(0, |before| before.known()));
         let is_same =
-            |before: &DepartedLife| before.is_proven && before.claim.address == claim.address;
+            |before: &DepartedLife| before.is_proven() && before.claim.address == claim.address;
         let is_proven = is_proven || before.is_some_and(is_same);
         let was_member =
             before.is_some_and(|before| !self.spare.remove(&(before.claim.since, life)));
@@ -114,7 +129,7 @@ impl Departed {
             self.spare.insert((since, life));
         }
         let former = self.lives.latest(claim.id()).map(|d| (d.claim.since, d.claim.nonce));
-        self.lives.insert(DepartedLife { claim, known, is_proven });
+        self.lives.insert(DepartedLife::new(claim, known, is_proven));
         // Anybody can report a life that was never here. It must not outrank another one.
         if role == DepartedRole::Member {
             self.lives.mark_latest(life);

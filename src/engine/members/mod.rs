@@ -216,7 +216,7 @@ impl Members {
 
     /// Whether this life has been a member here, so that its address is proven.
     pub(super) fn was_member(&self, life: LifeId) -> bool {
-        self.contains(life) || self.departed.get(life).is_some_and(|d| d.is_proven)
+        self.contains(life) || self.departed.get(life).is_some_and(|d| d.is_proven())
     }
 
     /// Number of present members besides this node.

@@ -271,7 +271,7 @@ pub(crate) fn merge_new_life(
     let Some(mut claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else {
         return MergeOutcome::Stale;
     };
-    let returned = cx.members.departed.get(record.nonce).map(|d| d.known);
+    let returned = cx.members.departed.get(record.nonce).map(|d| d.known());
     if returned.is_some() {
         claim.since = cx.now;
     }
@@ -524,7 +524,7 @@ fn answer_with(
     let stated = Target { address: record.address, nonce: sender };
     let proven = matches!(source, ClaimSource::Direct | ClaimSource::Own).then_some(stated);
     let known = cx.members.target(sender);
-    let former = cx.members.departed.get(sender).filter(|d| d.is_proven);
+    let former = cx.members.departed.get(sender).filter(|d| d.is_proven());
     let former = former.map(|d| d.claim.target());
     let former = former.filter(|to| is_own && to.address == record.address);
     if let Some(to) = proven.or(known).or(former) {

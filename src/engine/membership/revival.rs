@@ -313,7 +313,7 @@ fn revive(cx: &mut Context, life: LifeId) -> bool {
     if has_rival || !removal::make_room(cx) {
         return false;
     }
-    let known = cx.members.departed.remove(life).map(|departed| departed.known);
+    let known = cx.members.departed.remove(life).map(|departed| departed.known());
     merge::add_newcomer(cx, claim, None, known);
     true
 }
