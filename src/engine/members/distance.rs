@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::engine::health::PAUSE_MIN;
 use crate::engine::members::Members;
 use crate::engine::members::ring::Ring;
 use crate::engine::members::zones::ZoneId;
@@ -44,11 +45,13 @@ impl Members {
     pub(crate) fn add_rtt(&mut self, life: LifeId, rtt: Duration) -> Option<u32> {
         if let Some(observer) = self.observers.get_mut(&life) {
             // Observers may be far away. Members are not.
-            observer.peer.add_rtt(rtt);
+            observer.peer.add_rtt(rtt, None);
             return None;
         }
+        // A pause in the first round trip would delay the repeats of many rumors.
+        let expected = self.usual_rtt_us(life).filter(|_| rtt >= PAUSE_MIN);
         let member = self.table.get_mut(&life)?;
-        member.peer.add_rtt(rtt);
+        member.peer.add_rtt(rtt, expected);
         let rtt = member.peer.srtt_us()?;
         let usual = match self.is_remote(life) {
             true => self.zones.rtt_us_mut(self.zone(life)),

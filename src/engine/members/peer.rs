@@ -369,13 +369,14 @@ impl Peer {
         self.recent().committed.watermark(owner).or((owner == local && held > 0).then_some(held))
     }
 
-    /// Adds a measured round trip to the average (RFC 6298, alpha 1/8).
-    pub(crate) fn add_rtt(&mut self, rtt: Duration) {
+    /// Adds a measured round trip to the average (RFC 6298, alpha 1/8). `expected_us` shows
+    /// outliers while there is no average.
+    pub(crate) fn add_rtt(&mut self, rtt: Duration, expected_us: Option<u32>) {
         let rtt = u32::try_from(rtt.as_micros()).unwrap_or(u32::MAX).min(NO_RTT - 1);
         // One outlier means that a process was paused, not that the path is long. Two in a row mean
         // the latter.
         let limit = |srtt: u32| srtt.saturating_mul(4).saturating_add(OUTLIER_MIN_US);
-        let outlier = self.srtt_us().is_some_and(|srtt| rtt > limit(srtt));
+        let outlier = self.srtt_us().or(expected_us).is_some_and(|srtt| rtt > limit(srtt));
         if outlier && !std::mem::replace(&mut self.outlier, true) {
             return;
         }
@@ -450,6 +451,15 @@ mod tests {
 
     fn held(watermark: u64) -> Held {
         Held { watermark, above: vec![] }
+    }
+
+    #[test]
+    fn first_round_trip_far_above_the_expected_counts_if_repeated() {
+        let (mut peer, slow) = (Peer::default(), Duration::from_secs(1));
+        peer.add_rtt(slow, Some(1000));
+        assert_eq!(peer.srtt_us(), None);
+        peer.add_rtt(slow, Some(1000));
+        assert_eq!(peer.srtt_us(), Some(1_000_000));
     }
 
     #[test]
@@ -536,7 +546,7 @@ mod tests {
         let start = Time::from_micros(1 << 50);
         let local = |watermark| LocalState { nonce: LifeId(1), position: 4, watermark };
         let mut peer = Peer::default();
-        peer.add_rtt(Duration::from_millis(3));
+        peer.add_rtt(Duration::from_millis(3), None);
         peer.contact_mut().heard = start;
         peer.contact_mut().proven = 4;
         peer.prune(start + CONTACT_KEPT / 2, &local(0));
