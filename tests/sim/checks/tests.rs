@@ -335,12 +335,13 @@ fn oversized_datagram_and_storm_are_reported() {
     let mut world = at_rest(1, Network::default(), 3);
     checks::order(&mut world).expect("nothing is wrong");
     // The world's limit is now lower than at the start of the engine.
-    let small = Settings { max_packet: 40, ..Settings::default() };
+    let small = Settings { max_packet: 32, ..Settings::default() };
     world.nodes[1].settings = Arc::new(small);
     world.run(5 * SECOND);
     fails(checks::order(&mut world), "packets");
     let mut world = at_rest(1, Network::default(), 3);
     world.most_datagrams = 0;
+    world.begin_second();
     world.traffic.datagrams += 20_000;
     world.run(SECOND);
     fails(checks::order(&mut world), "storm");
