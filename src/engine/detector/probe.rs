@@ -20,7 +20,7 @@ use crate::engine::context::Context;
 use crate::engine::detector::indirect::Indirect;
 use crate::engine::detector::path::Lost;
 use crate::engine::members::member::Member;
-use crate::engine::membership::merge;
+use crate::engine::membership::newcomer;
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
 use crate::model::{Cause, LifeId, MemberStatus};
@@ -266,7 +266,7 @@ impl Probes {
                 if !cx.outbox.routes.reaches(claim.address) {
                     // Again, because the host may not have subscribed when the member joined.
                     let claim = claim.clone();
-                    merge::warn_if_unreachable(cx, &claim);
+                    newcomer::warn_if_unreachable(cx, &claim);
                 } else if !self.is_probed(life) {
                     return self.start(cx, life, ProbeReason::Random);
                 }

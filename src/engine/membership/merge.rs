@@ -8,18 +8,18 @@
 
 use std::time::Duration;
 
-use crate::engine::context::{Context, TARGET};
+use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
 use crate::engine::members::sums::SINCE_STEP;
 use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting, refute};
-use crate::engine::membership::{pieces, proofs, removal, update};
+use crate::engine::membership::{newcomer, pieces, proofs, removal, update};
 use crate::engine::outbox::Target;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
-use crate::model::{Cause, Claim, LifeId, MemberStatus, NodeState, claim_rank};
+use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{Frame, Record};
 
 /// Verify a reported death older than this if this node still sees the member alive. Its neighbors
@@ -287,7 +287,7 @@ pub(crate) fn merge_new_life(
     }
     if known == Some(cx.me()) {
         if claim.status.is_present() {
-            displace(cx, &claim);
+            newcomer::displace(cx, &claim);
         } else {
             // No process competes for the id. This node only has to exceed the generation.
             cx.effects.push(Effect::GenerationSeen(claim.life.generation));
@@ -325,64 +325,8 @@ pub(crate) fn merge_new_life(
         });
         return MergeOutcome::Stale;
     }
-    add_newcomer(cx, claim, known, returned);
+    newcomer::add(cx, claim, known, returned);
     MergeOutcome::Applied
-}
-
-/// Adds a newcomer, or the later life of `former`. `returned`: highest known number of its entries,
-/// if it had departed.
-pub(super) fn add_newcomer(
-    cx: &mut Context,
-    claim: Claim,
-    former: Option<LifeId>,
-    returned: Option<u64>,
-) {
-    let (life, address) = (claim.nonce, claim.address);
-    if returned.is_some() {
-        cx.effects.push(Effect::Returned);
-    }
-    let was_present =
-        former.and_then(|former| cx.members.get(former)).is_some_and(|m| m.is_present());
-    let event = match former.is_some_and(|former| removal::supersede(cx, former)) {
-        true if was_present => kind::MEMBER_RESTARTED,
-        true => kind::MEMBER_RETURNED,
-        false => kind::MEMBER_JOINED,
-    };
-    cx.log(Level::Info, || format!("member {} joined at {address}", claim.label()));
-    warn_if_unreachable(cx, &claim);
-    // A departed member with the same address is gone for good.
-    if cx.members.vacated.may_contain(address) {
-        removal::end_grace(cx, |m| m.claim.address == address);
-    }
-    cx.members.insert(claim);
-    proofs::learn_route(cx, life, address);
-    if let Some(known) = returned.filter(|known| *known > 0)
-        && let Some(member) = cx.members.get_mut(life)
-    {
-        member.log.get_or_alloc().quarantine_up_to(known);
-    }
-    update::report(cx, life, event);
-    if matches!(cx.store.state(), NodeState::Starting | NodeState::Alone) {
-        cx.effects.push(Effect::FirstPeer);
-    }
-}
-
-/// Warns the host if this node lacks the IP version of a member.
-pub(crate) fn warn_if_unreachable(cx: &mut Context, claim: &Claim) {
-    let family = cx.outbox.routes.family;
-    if family.reaches(claim.address) || cx.members.observes() {
-        return;
-    }
-    cx.warn("ip_version", Status::NotSupported, || {
-        format!(
-            "member {:?} advertises {}, but this node has {} only, so messages between them take \
-             detours. Bind this node to every address (bind=:PORT), or let all members advertise \
-             the same IP version",
-            claim.life.id,
-            claim.address,
-            family.word()
-        )
-    });
 }
 
 /// Replaces the claim about a member by a record of a higher rank.
@@ -495,18 +439,6 @@ fn log_claim(cx: &Context, life: LifeId) {
         let (cause, age) = (claim.cause.text(), cx.now.millis_since(claim.since));
         format!("member {member} is {status}, reported by {by} {age} ms ago: {cause}")
     });
-}
-
-/// Stops this node because a later process has its id: writes are refused, and the state is failed.
-fn displace(cx: &mut Context, other: &Claim) {
-    let text = format!(
-        "member id {:?} has been taken over by a later process at {}; give each process an id of \
-         its own, or none",
-        other.life.id, other.address
-    );
-    cx.store.refuse_writes(Some(Status::IdTaken));
-    cx.store.warn("id_taken", Level::Error, Status::IdTaken, TARGET, &text);
-    cx.store.set_state(NodeState::Failed, &text);
 }
 
 /// Answers the sender of an outdated record with what is known about `life`.

@@ -1,11 +1,11 @@
 //! What is known about members changes here: which claims count, which must be proven first, and
 //! when a member is gone.
 //!
-//! [`merge`] compares claims, [`refute`] answers wrong ones about this node, [`proofs`] keeps
-//! records with unproven addresses, [`vouching`] proves many of them at once, [`revival`] brings
-//! back the other side of a partition, both by [`queries`]. [`update`] reports each change,
-//! [`removal`] ends the state of members that are gone, [`pieces`] changes large logs in steps, and
-//! [`follow`] is what an observer does instead of all that.
+//! [`merge`] compares claims, [`newcomer`] adds lives, and [`refute`] answers wrong claims about
+//! this node. [`proofs`] keeps records with unproven addresses, [`vouching`] proves many of them at
+//! once, [`revival`] brings back the other side of a partition, both by [`queries`]. [`update`]
+//! reports each change, [`removal`] ends the state of members that are gone, [`pieces`] changes
+//! large logs in steps, and [`follow`] is what an observer does instead of all that.
 //!
 //! The room changes the table of [`crate::engine::members`], may call the logs and the store, and
 //! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,
@@ -14,6 +14,7 @@
 
 pub(in crate::engine) mod follow;
 pub(in crate::engine) mod merge;
+pub(in crate::engine) mod newcomer;
 pub(in crate::engine) mod pieces;
 pub(in crate::engine) mod proofs;
 pub(in crate::engine) mod queries;

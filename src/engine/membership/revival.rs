@@ -19,7 +19,7 @@ use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::membership::queries::{self, Queries};
-use crate::engine::membership::{merge, pieces, proofs, removal, update};
+use crate::engine::membership::{merge, newcomer, pieces, proofs, removal, update};
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
@@ -314,6 +314,6 @@ fn revive(cx: &mut Context, life: LifeId) -> bool {
         return false;
     }
     let known = cx.members.departed.remove(life).map(|departed| departed.known());
-    merge::add_newcomer(cx, claim, None, known);
+    newcomer::add(cx, claim, None, known);
     true
 }

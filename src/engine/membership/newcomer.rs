@@ -1,0 +1,71 @@
+//! Adds a life whose record counts, or stops this node if that life has its id.
+
+use crate::engine::context::{Context, TARGET};
+use crate::engine::effects::Effect;
+use crate::engine::membership::{proofs, removal, update};
+use crate::error::Status;
+use crate::model::event::{Level, kind};
+use crate::model::{Claim, LifeId, NodeState};
+
+/// Adds a newcomer, or the later life of `former`. `returned`: highest known number of its entries,
+/// if it had departed.
+pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, returned: Option<u64>) {
+    let (life, address) = (claim.nonce, claim.address);
+    if returned.is_some() {
+        cx.effects.push(Effect::Returned);
+    }
+    let was_present =
+        former.and_then(|former| cx.members.get(former)).is_some_and(|m| m.is_present());
+    let event = match former.is_some_and(|former| removal::supersede(cx, former)) {
+        true if was_present => kind::MEMBER_RESTARTED,
+        true => kind::MEMBER_RETURNED,
+        false => kind::MEMBER_JOINED,
+    };
+    cx.log(Level::Info, || format!("member {} joined at {address}", claim.label()));
+    warn_if_unreachable(cx, &claim);
+    // A departed member with the same address is gone for good.
+    if cx.members.vacated.may_contain(address) {
+        removal::end_grace(cx, |m| m.claim.address == address);
+    }
+    cx.members.insert(claim);
+    proofs::learn_route(cx, life, address);
+    if let Some(known) = returned.filter(|known| *known > 0)
+        && let Some(member) = cx.members.get_mut(life)
+    {
+        member.log.get_or_alloc().quarantine_up_to(known);
+    }
+    update::report(cx, life, event);
+    if matches!(cx.store.state(), NodeState::Starting | NodeState::Alone) {
+        cx.effects.push(Effect::FirstPeer);
+    }
+}
+
+/// Warns the host if this node lacks the IP version of a member.
+pub(crate) fn warn_if_unreachable(cx: &mut Context, claim: &Claim) {
+    let family = cx.outbox.routes.family;
+    if family.reaches(claim.address) || cx.members.observes() {
+        return;
+    }
+    cx.warn("ip_version", Status::NotSupported, || {
+        format!(
+            "member {:?} advertises {}, but this node has {} only, so messages between them take \
+             detours. Bind this node to every address (bind=:PORT), or let all members advertise \
+             the same IP version",
+            claim.life.id,
+            claim.address,
+            family.word()
+        )
+    });
+}
+
+/// Stops this node because a later process has its id: writes are refused, and the state is failed.
+pub(super) fn displace(cx: &mut Context, other: &Claim) {
+    let text = format!(
+        "member id {:?} has been taken over by a later process at {}; give each process an id of \
+         its own, or none",
+        other.life.id, other.address
+    );
+    cx.store.refuse_writes(Some(Status::IdTaken));
+    cx.store.warn("id_taken", Level::Error, Status::IdTaken, TARGET, &text);
+    cx.store.set_state(NodeState::Failed, &text);
+}
