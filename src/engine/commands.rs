@@ -36,7 +36,7 @@ impl Engine {
             cx.log(Level::Info, || format!("sealing has changed: seal={mode}, key ids {keys:?}"));
         }
         if old.seeds != settings.seeds {
-            self.joining.on_settings(cx);
+            self.joining.seeds.on_settings(cx);
         }
         let heartbeat = |s: &Settings| (s.heartbeat_interval, s.heartbeat_expiration);
         if heartbeat(&old) != heartbeat(&settings) && !cx.members.observes() {

@@ -27,7 +27,7 @@ impl Engine {
 
     /// What each seed has answered, in words, for the message of a wait that has failed.
     pub fn seed_results(&self, now: Time) -> Vec<String> {
-        self.joining.results(now)
+        self.joining.seeds.results(now)
     }
 
     /// Acknowledgements that a leaving node has, in words.
@@ -58,7 +58,7 @@ impl Engine {
             fingerprints.state, fingerprints.members
         )?;
         self.write_sealing(page)?;
-        let seeds = self.joining.describe(now);
+        let seeds = self.joining.seeds.describe(now);
         writeln!(page, "seeds: {}", seeds.len())?;
         for seed in seeds {
             writeln!(page, "  {seed}")?;

@@ -118,7 +118,7 @@ impl Engine {
             Timer::Unproven => proofs::on_timeout(cx),
             Timer::Vouching => self.vouching.on_timeout(cx),
             Timer::Revival => self.revival.on_timeout(cx),
-            Timer::Seeds => self.joining.on_timeout(cx),
+            Timer::Seeds => self.joining.seeds.on_timeout(cx),
             Timer::Admission => self.joining.newcomers.on_timeout(cx, &mut self.sync),
             Timer::Delivery => self.deliveries.on_timeout(cx),
             Timer::Leave => self.advance_leaving(),
@@ -138,7 +138,7 @@ impl Engine {
                     self.isolation.look(cx);
                 }
                 if let Some(pause) = self.isolation.seed_pause(cx) {
-                    self.joining.retry_within(cx, pause);
+                    self.joining.seeds.retry_within(cx, pause);
                 }
                 self.bans.prune(cx);
                 self.claim_rumors.prune(cx.now);
@@ -158,7 +158,7 @@ impl Engine {
         result: std::result::Result<Vec<SocketAddr>, String>,
     ) {
         self.begin(now);
-        self.joining.on_resolved(&mut self.cx, seed, result);
+        self.joining.seeds.on_resolved(&mut self.cx, seed, result);
         self.finish();
     }
 
@@ -189,7 +189,7 @@ impl Engine {
                 }
             }
         }
-        self.joining.on_send_failed(to, error);
+        self.joining.seeds.on_send_failed(to, error);
         cx.log(Level::Debug, || format!("sending to {to} failed: {error}"));
         if path == Path::Stream && !cx.members.observes() {
             self.detector.on_stream_failed(cx, to, why, error);
@@ -227,7 +227,7 @@ impl Engine {
         }
         cx.log(Level::Debug, || format!("connection to {to}: {reached:?}"));
         self.detector.on_connected(cx, to, reached);
-        self.joining.on_connected(to, reached);
+        self.joining.seeds.on_connected(to, reached);
         if let Some(leaving) = &mut self.leaving {
             leaving.on_connected(now, to, reached);
         }
@@ -289,7 +289,7 @@ impl Engine {
         if pause >= self.cx.settings.suspicion_min {
             // Other members may have declared this node dead.
             self.sync.bootstrap(&mut self.cx);
-            self.joining.retry_all(&mut self.cx);
+            self.joining.seeds.retry_all(&mut self.cx);
         }
         self.settle();
     }

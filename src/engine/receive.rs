@@ -90,7 +90,7 @@ impl Engine {
         let cx = &mut self.cx;
         if head.sender == cx.me() {
             cx.counters.dropped_own += 1;
-            self.joining.on_own_packet(cx, from);
+            self.joining.seeds.on_own_packet(cx, from);
             return;
         }
         if matches!(cx.store.state(), NodeState::Left | NodeState::Failed) {

@@ -15,4 +15,5 @@ pub(in crate::engine) mod leave;
 pub(in crate::engine) mod observers;
 pub(in crate::engine) mod observing;
 mod seed;
+pub(in crate::engine) mod seeds;
 pub(in crate::engine) mod topology;

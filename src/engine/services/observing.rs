@@ -12,7 +12,8 @@ use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
 use crate::engine::outbox::Target;
-use crate::engine::services::join::{Joining, send_join};
+use crate::engine::services::join::Joining;
+use crate::engine::services::seeds::send_join;
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
 use crate::error::Status;
@@ -163,7 +164,7 @@ impl Observing {
             let Some(to) = cx.members.target(life) else { continue };
             send_join(cx, to.address);
         }
-        joining.retry_all(cx);
+        joining.seeds.retry_all(cx);
         self.pause = (self.pause * 2).clamp(INTERVAL_MIN, cx.settings.join_retry_max);
         cx.timers.set(Timer::Observe, cx.now + self.pause);
     }
