@@ -151,8 +151,10 @@ fn rumor_under_loss_does_not_wait_for_gossip_interval() {
 
 #[test]
 fn rumor_past_stopped_members_is_not_delayed() {
-    let f = spread(3, 100, 1024, lossy(0.0), 0.05, 31);
-    assert!(f.median <= 18.0 && f.worst < 100.0 && f.data <= 1.3);
+    for seed in 1..=6 {
+        let f = spread(seed, 100, 1024, lossy(0.0), 0.05, 31);
+        assert!(f.median <= 18.0 && f.worst < 60.0 && f.data <= 1.3, "seed {seed}");
+    }
 }
 
 #[test]

@@ -368,8 +368,11 @@ impl Context {
         self.repeats.allow(self.now, life, life, key, interval)
     }
 
-    /// Adds a measured round trip to a member.
+    /// Adds a measured round trip to a member, unless this process was paused during it.
     pub(super) fn add_rtt(&mut self, life: LifeId, rtt: Duration) {
+        if rtt > self.now.since(self.health.woke()) {
+            return;
+        }
         self.times.rtt.add(rtt);
         if let Some(us) = self.members.add_rtt(life, rtt) {
             self.store.members.set_rtt(life, us);

@@ -293,7 +293,7 @@ impl Detector {
     ) -> Option<Comparison> {
         let probe = self.probes.on_ack(cx, sender, ack.seq)?;
         let is_direct = probe.target == sender;
-        let is_turn = probe.reason.is_turn();
+        let (is_turn, is_measured) = (probe.reason.is_turn(), probe.shows_rtt());
         if is_direct {
             self.probes.indirect.on_answered(sender);
         } else if is_turn && !self.probes.indirect.is_relayed(probe.target) {
@@ -319,7 +319,7 @@ impl Detector {
         if !is_direct {
             return None;
         }
-        if !probe.is_repeated {
+        if is_measured {
             cx.add_rtt(sender, cx.now.since(probe.sent));
         }
         let theirs = if ack.digest == 0 { probe.digest } else { ack.digest };

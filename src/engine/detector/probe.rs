@@ -147,6 +147,14 @@ pub(super) struct Probe {
 }
 
 impl Probe {
+    /// Whether its answer shows the round-trip time. A member that others have missed may be
+    /// stopped, and then answers several late probes at once.
+    pub(super) fn shows_rtt(&self) -> bool {
+        use ProbeReason::*;
+        !self.is_repeated
+            && !matches!(self.reason, Vote { .. } | Relay { .. } | Overdue | Verify(_))
+    }
+
     /// What the TCP connection has shown.
     pub(super) fn cause(&self) -> Cause {
         match self.connection {

@@ -48,11 +48,14 @@ impl Members {
             observer.peer.add_rtt(rtt, None);
             return None;
         }
-        // A pause in the first round trip would delay the repeats of many rumors.
+        // A pause in the first round trip would delay the repeats of many rumors. A shorter one
+        // counts, because the member may be far away, and the next sample may take an hour.
         let expected = self.usual_rtt_us(life).filter(|_| rtt >= PAUSE_MIN);
         let member = self.table.get_mut(&life)?;
         member.peer.add_rtt(rtt, expected);
-        let rtt = member.peer.srtt_us()?;
+        let average = member.peer.srtt_us()?;
+        // An average remembers a pause for long, and must not add it to the usual one each time.
+        let rtt = average.min(u32::try_from(rtt.as_micros()).unwrap_or(u32::MAX));
         let usual = match self.is_remote(life) {
             true => self.zones.rtt_us_mut(self.zone(life)),
             false => Some(&mut self.local_rtt_us),
@@ -62,7 +65,7 @@ impl Members {
             let smooth = |old: u32| old - old / 8 + rtt.min(old.saturating_mul(2)).div_ceil(8);
             *usual = Some(usual.map_or(rtt, smooth));
         }
-        Some(rtt)
+        Some(average)
     }
 
     /// Smoothed round-trip time in µs over all members in the zone of a member.
@@ -77,5 +80,54 @@ impl Members {
     pub(crate) fn rtt(&self, life: LifeId) -> Option<Duration> {
         let own = self.get(life).and_then(|m| m.peer.srtt_us());
         own.or_else(|| self.usual_rtt_us(life)).map(|us| Duration::from_micros(us.into()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::Engine;
+    use crate::engine::testing::{START, engine, record};
+    use crate::model::MemberStatus;
+
+    const MS: Duration = Duration::from_millis(1);
+    const MEASURED: LifeId = LifeId(2);
+    const OTHER: LifeId = LifeId(3);
+
+    fn engine_with_usual_rtt_of_1_ms() -> Engine {
+        let mut engine = engine(Settings::default());
+        for life in [MEASURED, OTHER] {
+            engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+        }
+        engine.cx.add_rtt(MEASURED, MS);
+        engine
+    }
+
+    #[test]
+    fn pause_of_a_peer_delays_no_other() {
+        let members = &mut engine_with_usual_rtt_of_1_ms().cx.members;
+        assert_eq!(members.add_rtt(OTHER, MS * 400), None);
+        assert_eq!(members.add_rtt(OTHER, MS * 400), Some(400_000));
+        let usual = members.usual_rtt_us(MEASURED);
+        (0..4).for_each(|_| _ = members.add_rtt(OTHER, MS));
+        assert!(members.usual_rtt_us(MEASURED) < usual);
+    }
+
+    #[test]
+    fn far_member_needs_one_round_trip() {
+        let members = &mut engine_with_usual_rtt_of_1_ms().cx.members;
+        assert_eq!(members.add_rtt(OTHER, MS * 80), Some(80_000));
+    }
+
+    #[test]
+    fn pause_of_this_process_is_no_round_trip() {
+        let cx = &mut engine_with_usual_rtt_of_1_ms().cx;
+        cx.health.note_pause(START, MS * 500);
+        cx.now = START + MS * 2;
+        (0..2).for_each(|_| cx.add_rtt(MEASURED, MS * 502));
+        assert_eq!(cx.members.rtt(MEASURED), Some(MS));
+        cx.add_rtt(OTHER, MS * 2);
+        assert_eq!(cx.members.rtt(OTHER), Some(MS * 2));
     }
 }
