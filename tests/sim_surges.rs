@@ -90,8 +90,7 @@ fn sides_that_have_moved_entirely_heal_by_a_name() {
     for (seed, first) in [(1, 100), (2, 180)] {
         let mut world = World::new(seed, Network::default());
         surges::start_acquainted(&mut world, 200);
-        // At first, all members try their seed at about the same time.
-        world.run(45 * SECOND);
+        world.run(SECOND);
         split(&mut world, seed, first);
         surges::renumber(&mut world, &(0..200).collect::<Vec<_>>());
         world.run(5 * SECOND);

@@ -39,6 +39,8 @@ pub(super) struct Seed {
     pub backoff: Duration,
     /// Time of the next try.
     pub next: Time,
+    /// It is tried at `seed_interval`.
+    pub is_periodic: bool,
     /// Its name is being resolved.
     pub is_resolving: bool,
     /// Reason why it does not answer, in words.
@@ -65,6 +67,7 @@ impl Seed {
             tries: 0,
             backoff,
             next: now,
+            is_periodic: false,
             is_resolving: false,
             error: None,
             connection: None,

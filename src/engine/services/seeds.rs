@@ -139,8 +139,13 @@ impl Seeds {
         if is_silent && seed.error.is_none() {
             seed.error = Some(seed.silence());
         }
-        let pause = if has_joined && seed.answered.is_some() || seed.is_self() {
+        let is_periodic = has_joined && seed.answered.is_some() || seed.is_self();
+        let was_periodic = std::mem::replace(&mut seed.is_periodic, is_periodic);
+        let pause = if is_periodic && was_periodic {
             cx.settings.seed_interval
+        } else if is_periodic {
+            // Members that start together must not leave long times in which none tries a seed.
+            cx.settings.seed_interval.mul_f64(cx.rng.random()).max(cx.settings.join_retry)
         } else {
             let pause = seed.backoff;
             seed.backoff = pause.mul_f64(BACKOFF_FACTOR).min(cx.settings.join_retry_max);
@@ -281,7 +286,7 @@ impl Seeds {
     /// Tries all seeds at once after an absence of this node.
     pub(crate) fn retry_all(&mut self, cx: &mut Context) {
         for seed in &mut self.0 {
-            seed.next = cx.now;
+            (seed.next, seed.is_periodic) = (cx.now, false);
             seed.backoff = cx.settings.join_retry;
         }
         self.schedule(cx);
