@@ -317,3 +317,33 @@ fn revive(cx: &mut Context, life: LifeId) -> bool {
     newcomer::add(cx, claim, None, known);
     true
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine, record};
+    use crate::wire::packet;
+
+    #[test]
+    fn one_packet_gets_sums_once_and_a_stranger_none() {
+        let (mut engine, member) = (engine(Settings::default()), LifeId(2));
+        engine.merge_for_test(START, member, record(member, 1, MemberStatus::Alive));
+        let (revival, cx) = (&mut engine.revival, &mut engine.cx);
+        let from = cx.members.target(member).expect("a member");
+        // This node gets its own members as the side, so that all sums agree.
+        let side: Vec<&Claim> = cx.members.proven_claims().collect();
+        let query = queries::about_side(cx, from, &side);
+        let mut agreements = |from: Target, count: usize| {
+            cx.reply.reset(1000);
+            (0..count).for_each(|_| revival.on_query(cx, from, &query));
+            cx.outbox.flush(&mut cx.counters);
+            let answer = cx.outbox.pop().expect("an answer").bytes;
+            let frames = packet::frames(&answer[packet::HEAD..]);
+            let frames = frames.flatten().flat_map(|(kind, body)| Frame::decode(kind, body));
+            frames.filter(|frame| matches!(frame, Frame::Vouch(v) if v.alive != 0)).count()
+        };
+        assert_eq!([agreements(from, 3), agreements(from, 1)], [1, 1]);
+        assert_eq!(agreements(Target { nonce: LifeId(9), ..from }, 1), 0);
+    }
+}
