@@ -2,8 +2,10 @@
 """Tests whether the simulator finds bugs: tools/mutants.py [NAME...]. `make mutants` runs all.
 
 Each file of tests/mutants is a patch that puts one bug into a copy of the tree. The lines before
-its first "---" describe the bug. The script builds each mutant and runs up to 256 seeds of the
+its first "---" describe the bug. The script builds each mutant and runs up to 1,024 seeds of the
 adversarial scenario until one fails. A table shows which checker found the bug, and at which seed.
+A line `simulate: OPTIONS` changes the scenario. A line `test: FILE NAME` names a test that must
+fail instead, for a bug that changes nothing that the checkers see.
 
 A mutant fails if it does not apply, does not build or is not found. The tree without a bug must
 pass the same seeds.
@@ -25,7 +27,7 @@ MUTANTS = ROOT / "tests" / "mutants"
 WORK = ROOT / "build" / "mutants"
 TREE = WORK / "tree"
 PROGRAM = WORK / "target/checks/examples/simulate"
-SEEDS = 256
+SEEDS = 1024
 # Limit for one batch of seeds, because a mutant may cause an endless loop.
 LIMIT_SECONDS = 600
 # Files and folders that the simulator needs to build.
@@ -110,7 +112,8 @@ def put_tree(sources):
             target.write_bytes(content)
 
 
-def build():
+def cargo(command, *arguments):
+    """Runs cargo in the tree."""
     env = {
         k: v
         for k, v in os.environ.items()
@@ -122,18 +125,21 @@ def build():
         "CARGO_PROFILE_CHECKS_DEBUG": "0",
         "CARGO_PROFILE_CHECKS_CODEGEN_UNITS": "64",
     }
-    command = [
-        "cargo",
-        "build",
-        "--profile",
-        "checks",
-        "--locked",
-        "--example",
-        "simulate",
-        "--target-dir",
-        WORK / "target",
-    ]
-    done = subprocess.run(command, cwd=TREE, env=env, capture_output=True, text=True)
+    common = ["--profile", "checks", "--locked", "--target-dir", WORK / "target"]
+    command = ["cargo", command, *common, *arguments]
+    return subprocess.run(command, cwd=TREE, env=env, capture_output=True, text=True)
+
+
+def outcome(file, name):
+    """Runs a test of the tree. Returns "ok", "FAILED", or None if it did not run."""
+    done = cargo("test", "--test", file, "--", "--exact", name)
+    found = re.search(rf"^test {name} \.\.\. (ok|FAILED)$", done.stdout, re.M)
+    return found and found.group(1)
+
+
+def build():
+    """Builds the simulator. Returns the problem as text, or None."""
+    done = cargo("build", "--example", "simulate")
     if done.returncode == 0:
         return None
     errors = [line for line in done.stderr.splitlines() if line.startswith("error")]
@@ -180,10 +186,10 @@ def search(arguments):
     return None
 
 
-def options(patch):
-    """Returns the options for the adversarial scenario from the `simulate:` line of a patch."""
-    found = re.search(r"^simulate: (.*)$", patch.read_text().split("\n---", 1)[0], re.M)
-    return tuple(found.group(1).split()) if found else ("--members", "20")
+def words(patch, name):
+    """Returns the words of the line `name:` in the description of a patch."""
+    found = re.search(rf"^{name}: (.*)$", patch.read_text().split("\n---", 1)[0], re.M)
+    return tuple(found.group(1).split()) if found else ()
 
 
 def main(names):
@@ -216,10 +222,16 @@ def main(names):
     for patch in patches:
         start = time.monotonic()
         put_tree(sources)
-        arguments = options(patch)
-        problem = apply(patch, TREE) or build()
-        found = None if problem else search(arguments)
-        if found:
+        arguments, test = words(patch, "simulate") or ("--members", "20"), words(patch, "test")
+        if test and outcome(*test) != "ok":
+            problem = "its test does not pass without the bug"
+        else:
+            problem = apply(patch, TREE) or build()
+        found = None if problem or test else search(arguments)
+        if test and not problem:
+            is_found = outcome(*test) == "FAILED"
+            row, said = ("its test", "any") if is_found else ("NOT FOUND by its test", "-"), ""
+        elif found:
             seed, said = found
             row = (said.split(":", 1)[0].strip(), str(seed))
             needed[arguments] = max(needed.get(arguments, 0), seed + 1)
