@@ -4,8 +4,9 @@
 
 use std::ops::{Index, IndexMut};
 
-/// Number of rows in a page.
-const PAGE: usize = 256;
+/// Size of a page in bytes. It is the same for all tables, so that one can use the pages that
+/// another has freed.
+const PAGE_BYTES: usize = 6144;
 
 /// Reserves space for one more row, an eighth more if the vector is full: doubling would leave a
 /// third of all rows empty.
@@ -31,12 +32,15 @@ pub(super) struct Pages<T> {
 }
 
 impl<T> Pages<T> {
+    /// Number of rows in a page.
+    const ROWS: usize = PAGE_BYTES / size_of::<T>();
+
     pub(super) fn new() -> Pages<T> {
         Pages { full: Vec::new(), last: Vec::new() }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.full.len() * PAGE + self.last.len()
+        self.full.len() * Self::ROWS + self.last.len()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -44,8 +48,9 @@ impl<T> Pages<T> {
     }
 
     pub(super) fn push(&mut self, row: T) {
-        if self.last.len() == PAGE {
-            self.full.push(std::mem::replace(&mut self.last, Vec::with_capacity(PAGE)).into());
+        if self.last.len() == Self::ROWS {
+            self.full
+                .push(std::mem::replace(&mut self.last, Vec::with_capacity(Self::ROWS)).into());
         }
         reserve_one(&mut self.last);
         self.last.push(row);
@@ -75,16 +80,20 @@ impl<T> Pages<T> {
 impl<T> Index<usize> for Pages<T> {
     type Output = T;
     fn index(&self, at: usize) -> &T {
-        match self.full.get(at / PAGE) {
-            Some(page) => &page[at % PAGE],
-            None => &self.last[at - self.full.len() * PAGE],
+        match self.full.get(at / Self::ROWS) {
+            Some(page) => &page[at % Self::ROWS],
+            None => &self.last[at - self.full.len() * Self::ROWS],
         }
     }
 }
 
 impl<T> IndexMut<usize> for Pages<T> {
     fn index_mut(&mut self, at: usize) -> &mut T {
-        let full = self.full.len() * PAGE;
-        if at < full { &mut self.full[at / PAGE][at % PAGE] } else { &mut self.last[at - full] }
+        let full = self.full.len() * Self::ROWS;
+        if at < full {
+            &mut self.full[at / Self::ROWS][at % Self::ROWS]
+        } else {
+            &mut self.last[at - full]
+        }
     }
 }

@@ -137,8 +137,8 @@ impl Engine {
             if !held.above.is_empty() {
                 write!(page, " and {:?}", held.above)?;
             }
-            if peer.unanswered > 0 {
-                write!(page, ", {} requests unanswered", peer.unanswered)?;
+            if peer.contact().unanswered > 0 {
+                write!(page, ", {} requests unanswered", peer.contact().unanswered)?;
             }
             if !claim.tags.is_empty() {
                 let tags = claim.tags.iter().map(|(name, value)| format!("{name}={value}"));

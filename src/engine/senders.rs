@@ -39,9 +39,8 @@ impl Sender {
 pub(super) fn note_heard(cx: &mut Context, life: LifeId, from: SocketAddr, path: Path) -> bool {
     let now = cx.now;
     let Some(member) = cx.members.get_mut(life) else { return false };
-    member.peer.contact_mut().heard = now;
-    member.peer.unanswered = 0;
-    member.peer.missed_ack = false;
+    let contact = member.peer.contact_mut();
+    (contact.heard, contact.unanswered, contact.missed_ack) = (now, 0, false);
     let address = member.claim.address;
     let routes = &cx.outbox.routes;
     if path != Path::Datagram || routes.towards(address) == from {

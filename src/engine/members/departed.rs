@@ -13,8 +13,7 @@ use crate::time::Time;
 pub(crate) struct DepartedLife {
     /// The last claim about it.
     pub claim: ClaimRef,
-    /// [`DepartedLife::known`] above one bit for [`DepartedLife::is_proven`]. So a row has half the
-    /// size of a member's, and the pages of both tables can replace each other.
+    /// [`DepartedLife::known`] above one bit for [`DepartedLife::is_proven`], to keep rows small.
     state: u64,
 }
 

@@ -49,8 +49,8 @@ impl Member {
     /// Whether it has answered the last request and no member suspects it.
     pub(crate) fn is_responsive(&self) -> bool {
         self.claim.status == MemberStatus::Alive
-            && self.peer.unanswered == 0
-            && !self.peer.missed_ack
+            && self.peer.contact().unanswered == 0
+            && !self.peer.contact().missed_ack
     }
 
     /// Whether it is responsive, and probably knows all members.
@@ -70,7 +70,7 @@ mod tests {
         let sizes = [size_of::<Claim>(), size_of::<Peer>(), size_of::<Member>()];
         println!("bytes of a claim, a peer, a member: {sizes:?}");
         println!(
-            "bytes of a contact, a log, a peer's state of a minute, of ten seconds: {:?}",
+            "bytes of a contact, a log, a peer's contact, its recent state: {:?}",
             [
                 size_of::<Contact>(),
                 size_of::<Log>(),
@@ -78,6 +78,6 @@ mod tests {
                 size_of::<PeerRecent>()
             ]
         );
-        assert!(sizes[2] <= 32, "each node keeps one for each member: {sizes:?}");
+        assert!(sizes[2] <= 24, "each node keeps one for each member: {sizes:?}");
     }
 }

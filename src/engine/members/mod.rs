@@ -292,7 +292,9 @@ impl Members {
         let rank = ring.rank(self.me) as u64;
         let axis = member_term(self.cluster, LifeId(self.digest()), 0) % n;
         let partner = ring.at(((axis + n - rank) % n) as usize)?;
-        self.get(partner).filter(|m| partner != self.me && m.peer.unanswered == 0).map(|_| partner)
+        self.get(partner)
+            .filter(|m| partner != self.me && m.peer.contact().unanswered == 0)
+            .map(|_| partner)
     }
 
     /// Updates the rings and the set of dead lives after a change of a claim. Returns whether the
@@ -372,7 +374,8 @@ impl Members {
             }
             let Some(member) = self.get(life) else { continue };
             // A peer that has been silent for long is still tried now and then.
-            let is_silent = member.peer.unanswered >= UNANSWERED_MAX && !rng.random_ratio(1, 8);
+            let is_silent =
+                member.peer.contact().unanswered >= UNANSWERED_MAX && !rng.random_ratio(1, 8);
             if prefer(member) && !is_silent {
                 picked.push(life);
             } else {

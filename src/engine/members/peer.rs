@@ -1,12 +1,13 @@
 //! State of a member as a peer in exchanges.
 //!
 //! A node knows thousands of members, and exchanges packets with few of them at a time. So the
-//! state has three parts. The round-trip time stays while the member is present. [`PeerContact`]
-//! stays until the peer was silent for a minute, [`PeerRecent`] until it has sent no statement for
-//! ten seconds. Peers repeat forgotten statements.
+//! state is allocated on demand, in two parts. [`PeerContact`] stays until the peer was silent for
+//! a minute, unless a round trip was measured or an answer is missing. [`PeerRecent`] stays until
+//! the peer has sent no statement for ten seconds. Peers repeat forgotten statements.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use crate::collections::lazy::{Empty, Lazy};
@@ -130,36 +131,21 @@ pub(crate) struct StatedPart {
 const OVERTAKEN_WITHIN: Duration = Duration::from_secs(1);
 
 /// A member as a peer.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Peer {
     contact: Lazy<PeerContact>,
-    /// [`NO_RTT`] if none was measured.
-    srtt_us: u32,
+}
+
+/// State of a peer with which this node has exchanged packets.
+#[derive(Debug, Default)]
+pub(crate) struct PeerContact {
+    srtt_us: Option<NonZeroU32>,
     /// Number of requests in a row without an answer.
     pub unanswered: u8,
     /// The last measured round trip was an outlier and was left out of the average.
     outlier: bool,
     /// The peer has not acknowledged a rumor since its last packet.
     pub missed_ack: bool,
-}
-
-const NO_RTT: u32 = u32::MAX;
-
-impl Default for Peer {
-    fn default() -> Peer {
-        Peer {
-            contact: Lazy::default(),
-            srtt_us: NO_RTT,
-            unanswered: 0,
-            outlier: false,
-            missed_ack: false,
-        }
-    }
-}
-
-/// State of a peer that has sent a packet within the last minute.
-#[derive(Debug, Default)]
-pub(crate) struct PeerContact {
     /// The peer holds everything that this node held at this position of the change log.
     pub proven: u64,
     /// For an observer: head of the change log at its last notice.
@@ -176,6 +162,10 @@ pub(crate) struct PeerContact {
 impl Empty for PeerContact {
     fn empty() -> &'static PeerContact {
         static EMPTY: PeerContact = PeerContact {
+            srtt_us: None,
+            unanswered: 0,
+            outlier: false,
+            missed_ack: false,
             proven: 0,
             notified: 0,
             heard: Time::from_micros(0),
@@ -272,12 +262,12 @@ pub(crate) struct LocalState {
 }
 
 impl Peer {
-    /// State of the last minute.
+    /// State of the contact with it.
     pub(crate) fn contact(&self) -> &PeerContact {
         &self.contact
     }
 
-    /// State of the last minute, for writing.
+    /// State of the contact with it, for writing.
     pub(crate) fn contact_mut(&mut self) -> &mut PeerContact {
         self.contact.get_or_alloc()
     }
@@ -313,7 +303,7 @@ impl Peer {
 
     /// Smoothed round-trip time in µs.
     pub(crate) fn srtt_us(&self) -> Option<u32> {
-        (self.srtt_us != NO_RTT).then_some(self.srtt_us)
+        self.contact.srtt_us.map(NonZeroU32::get)
     }
 
     /// Forgets statements about single owners, because the peer was proven equal.
@@ -357,7 +347,9 @@ impl Peer {
                 contact.held_of_local = local.watermark;
             }
             contact.proven = 0;
-            if contact.held_of_local == 0 {
+            let is_measured = contact.srtt_us.is_some() || contact.outlier;
+            let is_late = contact.unanswered > 0 || contact.missed_ack;
+            if contact.held_of_local == 0 && !is_measured && !is_late {
                 self.contact.take();
             }
         }
@@ -372,19 +364,20 @@ impl Peer {
     /// Adds a measured round trip to the average (RFC 6298, alpha 1/8). `expected_us` shows
     /// outliers while there is no average.
     pub(crate) fn add_rtt(&mut self, rtt: Duration, expected_us: Option<u32>) {
-        let rtt = u32::try_from(rtt.as_micros()).unwrap_or(u32::MAX).min(NO_RTT - 1);
+        let rtt = u32::try_from(rtt.as_micros()).unwrap_or(u32::MAX);
         // One outlier means that a process was paused, not that the path is long. Two in a row mean
         // the latter.
         let limit = |srtt: u32| srtt.saturating_mul(4).saturating_add(OUTLIER_MIN_US);
-        let outlier = self.srtt_us().or(expected_us).is_some_and(|srtt| rtt > limit(srtt));
-        if outlier && !std::mem::replace(&mut self.outlier, true) {
+        let (old, contact) = (self.srtt_us(), self.contact_mut());
+        let outlier = old.or(expected_us).is_some_and(|srtt| rtt > limit(srtt));
+        if outlier && !std::mem::replace(&mut contact.outlier, true) {
             return;
         }
-        self.outlier = false;
+        contact.outlier = false;
         // A round trip far below the average means that the average began with an outlier.
         let share = |srtt: u32| if rtt < srtt / 4 { 2 } else { 8 };
-        self.srtt_us =
-            self.srtt_us().map_or(rtt, |srtt| srtt - srtt / share(srtt) + rtt / share(srtt));
+        let new = old.map_or(rtt, |srtt| srtt - srtt / share(srtt) + rtt / share(srtt));
+        contact.srtt_us = NonZeroU32::new(new.max(1));
     }
 }
 
@@ -458,6 +451,8 @@ mod tests {
         let (mut peer, slow) = (Peer::default(), Duration::from_secs(1));
         peer.add_rtt(slow, Some(1000));
         assert_eq!(peer.srtt_us(), None);
+        let local = LocalState { nonce: LifeId(1), position: 4, watermark: 0 };
+        peer.prune(Time::from_micros(1 << 50), &local);
         peer.add_rtt(slow, Some(1000));
         assert_eq!(peer.srtt_us(), Some(1_000_000));
     }
@@ -546,13 +541,14 @@ mod tests {
         let start = Time::from_micros(1 << 50);
         let local = |watermark| LocalState { nonce: LifeId(1), position: 4, watermark };
         let mut peer = Peer::default();
-        peer.add_rtt(Duration::from_millis(3), None);
         peer.contact_mut().heard = start;
         peer.contact_mut().proven = 4;
         peer.prune(start + CONTACT_KEPT / 2, &local(0));
         assert_eq!(peer.contact().proven, 4);
         peer.prune(start + CONTACT_KEPT, &local(0));
         assert!(!peer.contact.is_allocated(), "this node has no entries");
+        peer.add_rtt(Duration::from_millis(3), None);
+        peer.prune(start + CONTACT_KEPT, &local(0));
         assert_eq!(peer.srtt_us(), Some(3000));
         peer.contact_mut().heard = start;
         peer.contact_mut().proven = 4;

@@ -335,7 +335,7 @@ impl BatchRumors {
     fn on_hop_failed(&mut self, cx: &mut Context, id: u32, mut hop: BatchHop) {
         hop.tries += 1;
         // A repeat only adds to the queue of a member that is late again and again.
-        let is_late = cx.members.get(hop.peer).is_none_or(|m| m.peer.missed_ack);
+        let is_late = cx.members.get(hop.peer).is_none_or(|m| m.peer.contact().missed_ack);
         if hop.branch == Branch::Root {
             if hop.tries >= SUBMIT_TRIES {
                 self.avoid(cx.now, hop.peer);
@@ -400,6 +400,6 @@ fn remember<T>(past: &mut VecDeque<T>, hop: T) {
 /// Notes that a member has not acknowledged in time, so that trees have it as a leaf.
 fn note_late(cx: &mut Context, peer: LifeId) {
     if let Some(member) = cx.members.get_mut(peer) {
-        member.peer.missed_ack = true;
+        member.peer.contact_mut().missed_ack = true;
     }
 }

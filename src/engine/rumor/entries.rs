@@ -312,7 +312,8 @@ impl EntryRumors {
                 self.await_ack(cx, due, hop);
                 return;
             }
-            member.peer.missed_ack = (member.peer.missed_ack || hop.tries > 0) && !holds;
+            let contact = member.peer.contact_mut();
+            contact.missed_ack = (contact.missed_ack || hop.tries > 0) && !holds;
         } else {
             // The peer is gone, but the other members of its range still need the entries.
             hop.tries = TRIES.len() as u32 - 1;

@@ -296,7 +296,7 @@ impl GroupRumors {
                     self.send(cx, id, Hop { tries: hop.tries + 1, ..hop });
                     continue;
                 }
-                member.peer.missed_ack = true;
+                member.peer.contact_mut().missed_ack = true;
             }
             cx.counters.rumor_arcs_taken_over += 1;
             hop.group.failed.push(hop.peer);

@@ -113,7 +113,8 @@ impl Observing {
         let server = follow::server(cx);
         let now = cx.now;
         let is_silent = |m: &Member| {
-            m.peer.unanswered >= UNANSWERED_MAX && m.peer.contact().heard + SILENT_MIN <= now
+            m.peer.contact().unanswered >= UNANSWERED_MAX
+                && m.peer.contact().heard + SILENT_MIN <= now
         };
         let is_fit = |m: &&Member| m.is_present() && !is_silent(m);
         let Some(member) = cx.members.get(server).filter(is_fit) else {
@@ -159,7 +160,8 @@ impl Observing {
         if self.lost + OUTDATED_AFTER <= cx.now && cx.store.state() == NodeState::Joined {
             cx.set_state(NodeState::Starting, "no member serves this observer");
         }
-        let is_fit = |m: &Member| m.claim.status == MemberStatus::Alive && m.peer.unanswered == 0;
+        let is_fit =
+            |m: &Member| m.claim.status == MemberStatus::Alive && m.peer.contact().unanswered == 0;
         for life in cx.members.pick_peers(&mut cx.rng, 1, is_fit) {
             let Some(to) = cx.members.target(life) else { continue };
             send_join(cx, to.address);

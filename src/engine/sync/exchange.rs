@@ -150,11 +150,12 @@ impl Sync {
         self.exchange.next_id = id.wrapping_add(1).max(1);
         let (digest, position) = (cx.members.digest(), cx.members.changes.head());
         let Some(member) = cx.members.get_mut(peer) else { return };
-        if member.peer.contact().request.is_some() {
-            member.peer.unanswered = member.peer.unanswered.saturating_add(1);
+        let contact = member.peer.contact_mut();
+        if contact.request.is_some() {
+            contact.unanswered = contact.unanswered.saturating_add(1);
         }
         let request = Request { id, sent: cx.now, position, digest, with_rows: !rows.is_empty() };
-        member.peer.contact_mut().request = Some(Box::new(request));
+        contact.request = Some(Box::new(request));
         let to = member.claim.target();
         cx.counters.exchanges_started += 1;
         let purpose = Purpose::Request;
