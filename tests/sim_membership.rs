@@ -573,6 +573,30 @@ fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
     assert!(times[17] < 2.7, "{times:?}");
 }
 
+/// A member that misses every try of the rumor learns of a death only at a later comparison.
+#[test]
+fn rumor_of_death_reaches_all_despite_heavy_loss() {
+    let mut late = Vec::new();
+    for seed in 0..10 {
+        let mut world = cluster(seed, 100, Network::default());
+        world.net.loss = 0.2;
+        for victim in 60..100 {
+            world.run(2 * SECOND);
+            world.lose_host(victim);
+            let life = world.nodes[victim].nonce;
+            let is_known = |w: &World| {
+                (0..victim).any(|n| !w.nodes[n].store.members.status(life).is_present())
+            };
+            assert!(world.run_until(60 * SECOND, 10 * MS, is_known), "seed {seed}: m{victim}");
+            if until_dead(&mut world, seed, &format!("m{victim}")) > 0.6 {
+                late.push((seed, victim));
+            }
+        }
+    }
+    println!("{} of 400 deaths were late", late.len());
+    assert!(late.len() <= 4, "seeds and members: {late:?}");
+}
+
 #[test]
 fn few_members_that_are_cut_off_know_it_in_seconds() {
     let mut world = cluster(1, 150, Network::default());

@@ -32,8 +32,12 @@ const PASS_ON_WINDOW: Duration = Duration::from_secs(1);
 const RATE: f64 = 64e3;
 const BURST: f64 = 256.0 * 1024.0;
 
-/// Maximum number of tries of a hop.
-const TRIES_MAX: u32 = 4;
+/// Maximum number of tries of a hop. With half as many and 20 % loss, every seventh rumor would
+/// miss one of 100 members.
+const TRIES_MAX: u32 = 8;
+
+/// The same in a surge, where a member that does not answer is more likely gone or overloaded.
+const SURGE_TRIES_MAX: u32 = 4;
 
 /// Minimum timeout of the later tries, because the member may be overloaded.
 const LATE_TRY_DELAY: Duration = Duration::from_millis(100);
@@ -219,6 +223,7 @@ impl ClaimRumors {
         }
         hop.tries += 1;
         let tries_max = match cx.members.get(hop.peer).map(|m| m.claim.status) {
+            Some(MemberStatus::Alive) if cx.surge.is_high(cx.now) => SURGE_TRIES_MAX,
             Some(MemberStatus::Alive) => TRIES_MAX,
             Some(status) if status.is_present() => BRANCH_TRIES,
             _ => 0,
