@@ -113,4 +113,26 @@ pub(super) fn prune(cx: &mut Context, pruned: &mut usize) {
     }
     removal::prune(cx);
     cx.repeats.prune(now);
+    cx.members.unproven.prune(now);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine};
+    use crate::model::LifeId;
+
+    #[test]
+    fn prune_frees_old_answers_of_strangers() {
+        let cx = &mut engine(Settings::default()).cx;
+        let mut from = cx.members.local().claim.target();
+        from.nonce = LifeId(2);
+        cx.members.unproven.note_answer(START, from);
+        prune(cx, &mut 0);
+        assert!(cx.members.unproven.answered(cx.now, from.nonce).is_some());
+        cx.now += INTERVAL * 60;
+        prune(cx, &mut 0);
+        assert_eq!(cx.members.unproven.answered.capacity(), 0);
+    }
 }

@@ -114,10 +114,18 @@ impl Unproven {
         let known = self.answered(now, from.nonce).filter(|known| known.address == from.address);
         let first = known.map_or(now, |known| known.first);
         if self.answered.len() >= ANSWERED_MAX {
-            self.answered.retain(|_, answered| answered.last + ANSWERED_KEPT > now);
+            self.prune(now);
         }
         if self.answered.len() < ANSWERED_MAX || known.is_some() {
             self.answered.insert(from.nonce, Answered { address: from.address, first, last: now });
+        }
+    }
+
+    /// Forgets old answers.
+    pub(crate) fn prune(&mut self, now: Time) {
+        self.answered.retain(|_, answered| answered.last + ANSWERED_KEPT > now);
+        if self.answered.is_empty() {
+            self.answered = HashMap::default(); // Frees the table.
         }
     }
 }
