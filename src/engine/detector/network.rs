@@ -24,6 +24,7 @@ impl Detector {
                 self.raise_cause(cx, life, cause);
             }
         }
+        self.suspicions.on_connected(cx, to, reached);
         self.probes.on_connected(cx, to, reached);
         let is_there = |life: &LifeId| {
             cx.members.get(*life).is_some_and(|m| m.is_present() && m.claim.address == to)

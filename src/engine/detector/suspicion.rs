@@ -5,11 +5,13 @@
 //! members wait a little longer, in case the accuser fails too.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use rand::Rng;
 
 use crate::collections::hash::HashMap;
+use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::timers::Timer;
 use crate::model::{Cause, LifeId, MemberStatus};
@@ -38,6 +40,10 @@ const WATCHED_MAX: usize = 128;
 /// Number of suspects up to which a suspicion without any vote requests votes again.
 const UNVOTED_MAX: usize = 4;
 
+/// Number of silent connections that outweigh the accepted one of a probe. With 20 % loss, a stopped
+/// process shows so many once in 200,000 times.
+const SILENCES_MAX: u32 = 12;
+
 /// Maximum number of votes that count.
 const VOTES_MAX: usize = 32;
 
@@ -53,12 +59,20 @@ struct Suspicion {
     /// When to contact the suspect next, while its process may run.
     contact_at: Time,
     voters: Vec<LifeId>,
+    /// Number of silent connections, while only the probe has shown a stopped process. The host may
+    /// have been lost right after it accepted that connection.
+    silences: Option<u32>,
 }
 
 impl Suspicion {
     /// Whether some votes have arrived, but too few. Requests or votes may have been lost.
     fn lacks_votes(&self, cx: &Context) -> bool {
         (1..cx.settings.confirmations).contains(&self.voters.len())
+    }
+
+    /// Whether it is open if the process is stopped or its host lost.
+    fn is_unclear(&self, cx: &Context) -> bool {
+        self.silences.is_some() || self.lacks_votes(cx)
     }
 
     fn due(&self) -> Time {
@@ -115,6 +129,7 @@ impl Suspicions {
             deadline,
             contact_at: cx.now,
             voters: Vec::new(),
+            silences: (is_own && cause == Cause::Stalled).then_some(0),
         };
         self.due.insert((suspicion.due(), life));
         self.all.insert(life, suspicion);
@@ -184,8 +199,23 @@ impl Suspicions {
 
     /// Notes a stronger reason, which may end the suspicion sooner.
     fn raise_cause(&mut self, cx: &mut Context, life: LifeId, cause: Cause) {
-        self.change(life, |s| s.cause = s.cause.max(cause));
+        self.change(life, |s| (s.cause, s.silences) = (s.cause.max(cause), None));
         self.reschedule(cx, life);
+    }
+
+    /// Notes the result of a connection for suspects that only a probe has shown as stopped.
+    pub(super) fn on_connected(&mut self, cx: &mut Context, to: SocketAddr, reached: Reached) {
+        let is_there = |life: &LifeId| cx.members.get(*life).is_some_and(|m| m.claim.address == to);
+        let unclear = self.all.iter().filter(|(_, s)| s.silences.is_some()).map(|(life, _)| *life);
+        for life in unclear.filter(is_there).collect::<BTreeSet<_>>() {
+            self.change(life, |s| {
+                s.silences = s.silences.filter(|_| reached == Reached::Silent).map(|n| n + 1);
+                if s.silences.take_if(|n| *n >= SILENCES_MAX).is_some() {
+                    s.cause = Cause::Silent;
+                }
+            });
+            self.reschedule(cx, life);
+        }
     }
 
     /// Computes the deadline of a suspicion.
@@ -212,10 +242,12 @@ impl Suspicions {
         let due = if suspicion.deadline > cx.now {
             let turns = self.all.len().div_ceil(RECONNECTS_MAX) as u32;
             let (interval, due) = match cause {
-                Cause::Stalled => (NOTIFY_INTERVAL, SuspicionDue::Notify(life)),
+                Cause::Stalled if suspicion.silences.is_none() => {
+                    (NOTIFY_INTERVAL, SuspicionDue::Notify(life))
+                }
                 // The network loses packets, and each connection may show a stopped process.
                 // With many suspects a partition is more likely, and descriptors would run out.
-                _ if suspicion.lacks_votes(cx) && self.all.len() <= RECONNECTS_MAX / 3 => {
+                _ if suspicion.is_unclear(cx) && self.all.len() <= RECONNECTS_MAX / 3 => {
                     (RECONNECT_INTERVAL / 3, SuspicionDue::Reconnect(life))
                 }
                 _ => (RECONNECT_INTERVAL, SuspicionDue::Reconnect(life)),
@@ -273,6 +305,7 @@ impl Suspicions {
         if !suspicion.is_own || suspicion.incarnation != vote.incarnation {
             return false;
         }
+        suspicion.silences.take_if(|_| vote.cause >= Cause::Stalled);
         if !suspicion.voters.contains(&voter) && suspicion.voters.len() < VOTES_MAX {
             suspicion.voters.push(voter);
             cx.counters.confirmations += 1;
@@ -314,6 +347,7 @@ impl Suspicions {
                 // member dead.
                 s.since = (s.since + pause).min(now);
                 s.voters.clear();
+                s.silences = s.silences.map(|_| 0);
                 s.contact_at = now;
             });
             self.reschedule(cx, life);
@@ -384,12 +418,40 @@ mod tests {
         assert!(detector.suspicions.needs_voters(cx, life).is_none());
     }
 
+    /// Accuses a member as stopped, then reports connections to it. Returns the cause that counts.
+    fn cause_after(connections: &[Reached], vote: Cause) -> Option<Cause> {
+        let (mut engine, target) = (engine(Settings::default()), LifeId(2));
+        let alive = record(target, 1, MemberStatus::Alive);
+        engine.merge_for_test(START, target, alive.clone());
+        let (cx, detector) = (&mut engine.cx, &mut engine.detector);
+        detector.accuse(cx, target, Cause::Stalled);
+        detector.suspicions.on_vote(
+            cx,
+            LifeId(3),
+            Accusation { target, incarnation: 1, cause: vote },
+        );
+        connections.iter().for_each(|reached| detector.on_connected(cx, alive.address, *reached));
+        detector.suspicions.own_cause(target)
+    }
+
+    #[test]
+    fn host_lost_after_one_connection_counts_as_silent() {
+        let (silent, accepted) =
+            (&[Reached::Silent; SILENCES_MAX as usize][..], &[Reached::Accepted]);
+        assert_eq!(cause_after(silent, Cause::Silent), Some(Cause::Silent));
+        assert_eq!(cause_after(&silent[1..], Cause::Silent), Some(Cause::Stalled));
+        assert_eq!(cause_after(silent, Cause::Stalled), Some(Cause::Stalled));
+        assert_eq!(cause_after(&[accepted, silent].concat(), Cause::Silent), Some(Cause::Stalled));
+        assert_eq!(cause_after(&[silent, accepted].concat(), Cause::Silent), Some(Cause::Stalled));
+    }
+
     #[test]
     fn stalled_suspect_is_notified_until_its_deadline() {
         let (mut engine, life) = (engine(Settings::default()), LifeId(2));
         engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
         let (cx, detector) = (&mut engine.cx, &mut engine.detector);
         detector.accuse(cx, life, Cause::Stalled);
+        detector.on_connected(cx, record(life, 1, MemberStatus::Alive).address, Reached::Accepted);
         let mut notified = 0;
         while detector.suspicions.is_suspect(life) {
             cx.now = detector.suspicions.next_timeout();
