@@ -576,8 +576,8 @@ fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
 /// A member that misses every try of the rumor learns of a death only at a later comparison.
 #[test]
 fn rumor_of_death_reaches_all_despite_heavy_loss() {
-    let mut late = Vec::new();
-    for seed in 0..10 {
+    let (mut late, mut deaths) = (Vec::new(), 0);
+    for seed in seeds(10) {
         let mut world = cluster(seed, 100, Network::default());
         world.net.loss = 0.2;
         for victim in 60..100 {
@@ -591,10 +591,11 @@ fn rumor_of_death_reaches_all_despite_heavy_loss() {
             if until_dead(&mut world, seed, &format!("m{victim}")) > 0.6 {
                 late.push((seed, victim));
             }
+            deaths += 1;
         }
     }
-    println!("{} of 400 deaths were late", late.len());
-    assert!(late.len() <= 4, "seeds and members: {late:?}");
+    println!("{} of {deaths} deaths were late", late.len());
+    assert!(late.len() * 100 <= deaths, "seeds and members: {late:?}");
 }
 
 #[test]

@@ -36,8 +36,9 @@ const BURST: f64 = 256.0 * 1024.0;
 /// miss one of 100 members.
 const TRIES_MAX: u32 = 8;
 
-/// The same in a surge, where a member that does not answer is more likely gone or overloaded.
-const SURGE_TRIES_MAX: u32 = 4;
+/// Maximum number of tries of a hop in a surge, or if half of the budget is used. A member that
+/// does not answer is more likely gone or overloaded then.
+const BUSY_TRIES_MAX: u32 = 4;
 
 /// Minimum timeout of the later tries, because the member may be overloaded.
 const LATE_TRY_DELAY: Duration = Duration::from_millis(100);
@@ -222,8 +223,9 @@ impl ClaimRumors {
             return;
         }
         hop.tries += 1;
+        let is_busy = cx.surge.is_high(cx.now) || !self.budget.wait_for(0, BURST / 2.0).is_zero();
         let tries_max = match cx.members.get(hop.peer).map(|m| m.claim.status) {
-            Some(MemberStatus::Alive) if cx.surge.is_high(cx.now) => SURGE_TRIES_MAX,
+            Some(MemberStatus::Alive) if is_busy => BUSY_TRIES_MAX,
             Some(MemberStatus::Alive) => TRIES_MAX,
             Some(status) if status.is_present() => BRANCH_TRIES,
             _ => 0,
@@ -267,5 +269,40 @@ fn untrack(cx: &mut Context, lives: &[LifeId]) {
     }
     if tracked.is_empty() {
         *tracked = Default::default(); // Frees the table.
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine, record};
+
+    /// Announces a claim to peers that never answer. Returns the tries for each peer.
+    fn tries(peers: u64, is_surge: bool) -> f64 {
+        let mut engine = engine(Settings::default());
+        for life in (2..2 + peers).map(LifeId) {
+            engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+        }
+        let (cx, mut rumors) = (&mut engine.cx, ClaimRumors::new(START));
+        if is_surge {
+            cx.surge.note_claims(START, 1000, 1000);
+        }
+        let sent = |cx: &Context| cx.counters.frames_sent.iter().sum::<u64>();
+        let before = sent(cx);
+        rumors.spread(cx, Branch::Root, &[cx.me()]);
+        while rumors.pending.next_timeout() != Time::NEVER {
+            cx.now = rumors.pending.next_timeout();
+            rumors.on_ack_timeout(cx);
+        }
+        (sent(cx) - before) as f64 / peers as f64
+    }
+
+    #[test]
+    fn hops_are_tried_less_often_if_many_fail() {
+        assert_eq!(tries(3, false), f64::from(TRIES_MAX));
+        assert_eq!(tries(3, true), f64::from(BUSY_TRIES_MAX));
+        let tries = tries(99, false);
+        assert!(tries < f64::from(BUSY_TRIES_MAX + 1), "{tries}");
     }
 }
