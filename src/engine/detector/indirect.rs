@@ -1,4 +1,5 @@
-//! Members that this node reaches only through others, and members that refute again and again.
+//! Relays: members that probe for this node. Also notes members that it reaches only through them,
+//! and members that refute again and again.
 //!
 //! A firewall or a broken route may separate two members that are both alive. Each probe between
 //! them would lead to a suspicion, and each suspicion to a refutation, at all members. So the relay
@@ -8,8 +9,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::model::LifeId;
+use crate::engine::context::Context;
+use crate::engine::members::member::Member;
+use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
+use crate::wire::frame::{Frame, PingReq};
+
+/// Share of the remaining time that relays have for their probe. The rest covers the way to the
+/// relay and back.
+const RELAY_SHARE: f64 = 0.6;
 
 /// Time without a sign of separation after which a member is treated like all others.
 const KEPT: Duration = Duration::from_secs(600);
@@ -87,6 +95,39 @@ impl Indirect {
         let more = usual << known.refutations.min(RELAYS_MAX.ilog2());
         (known.relay, more.min(RELAYS_MAX).max(usual))
     }
+}
+
+/// Sends `PING_REQ` to `n` members, and returns them: `known`, a member that has sent a packet
+/// lately, and random members.
+pub(super) fn request_relayed_probes(
+    cx: &mut Context,
+    (seq, target): (u32, LifeId),
+    ends_at: Time,
+    (known, n): (Option<LifeId>, usize),
+) -> Vec<LifeId> {
+    let within = ends_at.since(cx.now).mul_f64(RELAY_SHARE).as_millis();
+    let within_ms = u16::try_from(within).unwrap_or(u16::MAX);
+    let routes = &cx.outbox.routes;
+    let is_fit =
+        |m: &Member| m.claim.status == MemberStatus::Alive && routes.reaches(m.claim.address);
+    let known = known.filter(|relay| cx.members.get(*relay).is_some_and(is_fit));
+    let mut found: Vec<LifeId> = known.into_iter().collect();
+    let is_other = |m: &Member| m.claim.nonce != target && is_fit(m);
+    found.extend(cx.members.pick_heard(&mut cx.rng, cx.now, is_other));
+    found.extend(cx.members.pick_peers(&mut cx.rng, n + 1, is_fit));
+    let mut relays = Vec::new();
+    for life in found {
+        if relays.len() < n && life != target && !relays.contains(&life) {
+            relays.push(life);
+        }
+    }
+    for relay in &relays {
+        if let Some(to) = cx.members.target(*relay) {
+            cx.send(to, &Frame::PingReq(PingReq { seq, target, within_ms }));
+        }
+    }
+    cx.counters.probes_indirect += relays.len() as u64;
+    relays
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ mod indirect;
 mod network;
 mod path;
 mod probe;
+mod reason;
 mod reconnect;
 mod suspicion;
 
@@ -27,7 +28,8 @@ use crate::model::event::{Level, kind};
 use crate::model::{Cause, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{Accusation, Frame, Ping, PingReq, Record};
 use closed_ports::ClosedPorts;
-use probe::{Probe, ProbeReason, Probes};
+use probe::{Probe, Probes};
+use reason::ProbeReason;
 use reconnect::Reconnect;
 use suspicion::{SuspicionDue, Suspicions};
 

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use crate::engine::context::Context;
 use crate::engine::detector::Detector;
 use crate::engine::detector::path::{self, Lost};
-use crate::engine::detector::probe::ProbeReason;
+use crate::engine::detector::reason::ProbeReason;
 use crate::engine::effects::Effect;
 use crate::engine::{Reached, SendFailure};
 use crate::model::{Cause, LifeId};

@@ -17,15 +17,15 @@ use rand::Rng;
 use crate::collections::hash::HashMap;
 use crate::engine::Reached;
 use crate::engine::context::Context;
-use crate::engine::detector::indirect::Indirect;
-use crate::engine::detector::path::Lost;
+use crate::engine::detector::indirect::{Indirect, request_relayed_probes};
+use crate::engine::detector::reason::ProbeReason;
 use crate::engine::members::member::Member;
 use crate::engine::membership::newcomer;
 use crate::engine::outbox::Target;
 use crate::engine::timers::Timer;
 use crate::model::{Cause, LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{Frame, Ping, PingReq, Record};
+use crate::wire::frame::{Frame, Ping};
 
 /// Minimum and maximum length of the direct stage. Between them it lasts four round trips.
 const DIRECT_TIMEOUT_MIN: Duration = Duration::from_millis(200);
@@ -42,10 +42,6 @@ const REPEAT_SHARE: f64 = 0.2;
 const REFUSED_ROUND_TRIPS: u32 = 4;
 const REFUSED_TIMEOUT_MIN: Duration = Duration::from_millis(5);
 const REFUSED_TIMEOUT_MAX: Duration = Duration::from_millis(100);
-
-/// Share of the remaining time that relays have for their probe. The rest covers the way to the
-/// relay and back.
-const RELAY_SHARE: f64 = 0.6;
 
 /// Share of the remaining time for the connection, so that it times out before the probe.
 const CONNECT_SHARE: f64 = 0.95;
@@ -73,45 +69,6 @@ const SUCCESSORS_MAX: usize = 1024;
 
 /// Maximum number of open probes in a sweep. Each needs a descriptor for its connection.
 const SWEEP_MAX: usize = 64;
-
-/// Why a member is probed.
-#[derive(Clone, Debug)]
-pub(super) enum ProbeReason {
-    /// It is the successor on the ring.
-    Ring,
-    /// It follows a successor whose host is silent. Many more may be lost.
-    Sweep,
-    /// Its turn in random order.
-    Random,
-    /// `accuser` suspects it and requests a vote.
-    Vote { accuser: LifeId },
-    /// `asker` sent a `PING_REQ` with this number, and expects a `NACK` after this time.
-    Relay { asker: LifeId, seq: u32, within: Duration },
-    /// A suspicion of another member is overdue.
-    Overdue,
-    /// This record accuses it, and is too old to be trusted.
-    Verify(Box<Record>),
-    /// `relay` has reached it. Does this node reach it too?
-    Direct { relay: LifeId },
-    /// Entries for it were lost. An answer shows that the path is the cause.
-    Path(Lost),
-}
-
-impl ProbeReason {
-    /// Whether the probe is a regular turn of failure detection. Its answer is compared too.
-    pub(super) fn is_turn(&self) -> bool {
-        matches!(self, ProbeReason::Ring | ProbeReason::Sweep | ProbeReason::Random)
-    }
-
-    /// Whether a TCP connection shows why there is no answer.
-    fn connects(&self) -> bool {
-        !matches!(self, ProbeReason::Direct { .. })
-    }
-
-    fn uses_relays(&self) -> bool {
-        self.is_turn() || matches!(self, ProbeReason::Overdue | ProbeReason::Verify(_))
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
@@ -513,39 +470,6 @@ fn timeouts(cx: &Context, target: LifeId, reason: &ProbeReason) -> (Duration, Du
     let is_regular = matches!(reason, ProbeReason::Ring | ProbeReason::Random);
     let factor = if is_regular { cx.health.score() + 1 } else { 1 };
     (direct * factor, whole.max(direct + indirect) * factor)
-}
-
-/// Sends `PING_REQ` to `n` members, and returns them: `known`, a member that has sent a packet
-/// lately, and random members.
-fn request_relayed_probes(
-    cx: &mut Context,
-    (seq, target): (u32, LifeId),
-    ends_at: Time,
-    (known, n): (Option<LifeId>, usize),
-) -> Vec<LifeId> {
-    let within = ends_at.since(cx.now).mul_f64(RELAY_SHARE).as_millis();
-    let within_ms = u16::try_from(within).unwrap_or(u16::MAX);
-    let routes = &cx.outbox.routes;
-    let is_fit =
-        |m: &Member| m.claim.status == MemberStatus::Alive && routes.reaches(m.claim.address);
-    let known = known.filter(|relay| cx.members.get(*relay).is_some_and(is_fit));
-    let mut found: Vec<LifeId> = known.into_iter().collect();
-    let is_other = |m: &Member| m.claim.nonce != target && is_fit(m);
-    found.extend(cx.members.pick_heard(&mut cx.rng, cx.now, is_other));
-    found.extend(cx.members.pick_peers(&mut cx.rng, n + 1, is_fit));
-    let mut relays = Vec::new();
-    for life in found {
-        if relays.len() < n && life != target && !relays.contains(&life) {
-            relays.push(life);
-        }
-    }
-    for relay in &relays {
-        if let Some(to) = cx.members.target(*relay) {
-            cx.send(to, &Frame::PingReq(PingReq { seq, target, within_ms }));
-        }
-    }
-    cx.counters.probes_indirect += relays.len() as u64;
-    relays
 }
 
 #[cfg(test)]

@@ -40,8 +40,8 @@ const WATCHED_MAX: usize = 128;
 /// Number of suspects up to which a suspicion without any vote requests votes again.
 const UNVOTED_MAX: usize = 4;
 
-/// Number of silent connections that outweigh the accepted one of a probe. With 20 % loss, a stopped
-/// process shows so many once in 200,000 times.
+/// Number of silent connections that outweigh the accepted one of a probe. With 20 % loss, a
+/// stopped process shows so many once in 200,000 times.
 const SILENCES_MAX: u32 = 12;
 
 /// Maximum number of votes that count.
