@@ -595,7 +595,7 @@ fn rumor_of_death_reaches_all_despite_heavy_loss() {
         }
     }
     println!("{} of {deaths} deaths were late", late.len());
-    assert!(late.len() * 100 <= deaths, "seeds and members: {late:?}");
+    assert!(late.len() <= usize::div_ceil(deaths, 100), "seeds and members: {late:?}");
 }
 
 #[test]

@@ -401,6 +401,7 @@ fn refutation_time(cx: &Context, cause: Cause, votes: usize) -> Duration {
 mod tests {
     use super::*;
     use crate::config::settings::Settings;
+    use crate::engine::Action;
     use crate::engine::testing::{START, engine, record};
 
     #[test]
@@ -443,6 +444,27 @@ mod tests {
         assert_eq!(cause_after(silent, Cause::Stalled), Some(Cause::Stalled));
         assert_eq!(cause_after(&[accepted, silent].concat(), Cause::Silent), Some(Cause::Stalled));
         assert_eq!(cause_after(&[silent, accepted].concat(), Cause::Silent), Some(Cause::Stalled));
+    }
+
+    #[test]
+    fn accuser_connects_until_it_finds_the_host_lost() {
+        let (mut engine, life) = (engine(Settings::default()), LifeId(2));
+        let alive = record(life, 1, MemberStatus::Alive);
+        engine.merge_for_test(START, life, alive.clone());
+        let (cx, detector) = (&mut engine.cx, &mut engine.detector);
+        detector.accuse(cx, life, Cause::Stalled);
+        let mut connections = 0;
+        while detector.suspicions.is_suspect(life) {
+            cx.now = detector.suspicions.next_timeout();
+            detector.on_suspicion_timeout(cx);
+            while let Some(Action::Connect { .. }) = cx.actions.pop_front() {
+                connections += 1;
+                detector.on_connected(cx, alive.address, Reached::Silent);
+            }
+        }
+        assert_eq!(connections, SILENCES_MAX);
+        assert!(cx.now < START + cx.settings.suspicion_stalled / 4);
+        assert_eq!(cx.members.claim(life).map(|claim| claim.cause), Some(Cause::Silent));
     }
 
     #[test]
