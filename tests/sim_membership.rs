@@ -133,10 +133,10 @@ fn stopped_process_returns_without_being_declared_dead() {
             "seed {seed}: {}",
             checks::difference(&world).unwrap_or_default()
         );
-        assert!(
-            (0..100).all(|n| all_hold(&world, &format!("m{n}"), MemberStatus::Alive)),
-            "seed {seed}"
-        );
+        // The loss goes on, so the refutation of a new suspicion may be on its way.
+        let are_alive =
+            |w: &World| (0..100).all(|n| all_hold(w, &format!("m{n}"), MemberStatus::Alive));
+        assert!(world.run_until(SECOND, 100 * MS, are_alive), "seed {seed}");
     }
 }
 
