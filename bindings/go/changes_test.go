@@ -301,7 +301,12 @@ func TestTake(t *testing.T) {
 	}
 	result := make(chan taken)
 	take := func() {
-		changes, err := subscription.Take(patient(t))
+		ctx := patient(t)
+		changes, err := subscription.Take(ctx)
+		// The checks below take too, and may keep this one out.
+		for errors.Is(err, cg.ErrBusy) && ctx.Err() == nil {
+			changes, err = subscription.Take(ctx)
+		}
 		result <- taken{changes, err}
 	}
 	go take()
