@@ -133,10 +133,13 @@ fn stopped_process_returns_without_being_declared_dead() {
             "seed {seed}: {}",
             checks::difference(&world).unwrap_or_default()
         );
-        // The loss goes on, so the refutation of a new suspicion may be on its way.
         let are_alive =
             |w: &World| (0..100).all(|n| all_hold(w, &format!("m{n}"), MemberStatus::Alive));
-        assert!(world.run_until(SECOND, 100 * MS, are_alive), "seed {seed}");
+        if loss >= 0.2 {
+            // Such a loss causes new suspicions, whose refutation may be on its way.
+            world.run_until(SECOND, 100 * MS, are_alive);
+        }
+        assert!(are_alive(&world), "seed {seed}");
     }
 }
 
