@@ -40,8 +40,8 @@ const WATCHED_MAX: usize = 128;
 /// Number of suspects up to which a suspicion without any vote requests votes again.
 const UNVOTED_MAX: usize = 4;
 
-/// Number of silent connections that outweigh the accepted one of a probe. With 20 % loss, a
-/// stopped process shows so many once in 200,000 times.
+/// Number of silent connections that outweigh the accepted one of a probe. A random loss of 20 %
+/// causes so many in a row once in 200,000 times.
 const SILENCES_MAX: u32 = 12;
 
 /// Maximum number of votes that count.
@@ -70,7 +70,7 @@ impl Suspicion {
         (1..cx.settings.confirmations).contains(&self.voters.len())
     }
 
-    /// Whether it is open if the process is stopped or its host lost.
+    /// Whether the suspect may be either a stopped process or a lost host.
     fn is_unclear(&self, cx: &Context) -> bool {
         self.silences.is_some() || self.lacks_votes(cx)
     }
