@@ -322,3 +322,27 @@ pub(crate) fn send_join(cx: &mut Context, address: SocketAddr) {
         cx.send(to, &Frame::Padding(size_of::<u64>()));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine};
+
+    /// A host that wakes up resumes all its members at once.
+    #[test]
+    fn first_pause_after_retry_all_is_spread() {
+        let mut engine =
+            engine(Settings { seeds: vec!["127.0.0.1:1".into()], ..Settings::default() });
+        let (cx, seeds) = (&mut engine.cx, &mut engine.joining.seeds);
+        cx.set_state(NodeState::Joined, "");
+        seeds.0[0].answered = Some(START);
+        let short = cx.settings.seed_interval / 2;
+        let is_short = |_: &u32| {
+            seeds.retry_all(cx);
+            seeds.plan_next(cx, 0, true, 1.0);
+            seeds.0[0].next < START + short
+        };
+        assert!((30..70).contains(&(0..100).filter(is_short).count()));
+    }
+}
