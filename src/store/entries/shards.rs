@@ -11,9 +11,9 @@ use crate::lock::RwLock;
 use crate::model::LifeId;
 use crate::store::entries::entry::Entry;
 
-/// Number of shards, a power of two. At 100,000 keys a shard holds about 400, so a walk under its
+/// Number of shards, a power of two. At 100,000 keys a shard holds about 800, so a walk under its
 /// lock is short.
-const SHARDS: usize = 256;
+const SHARDS: usize = 128;
 
 /// The entries of one key, by owner. Most keys have one owner, and then cost no second map.
 enum Owners {
@@ -69,8 +69,7 @@ impl Owners {
     }
 }
 
-/// A shard; `None` while it is empty, because a process may have many nodes with few keys each.
-type Shard = RwLock<Option<Box<HashTable<Owners>>>>;
+type Shard = RwLock<HashTable<Owners>>;
 
 /// The entries of all members, by key and owner.
 pub(crate) struct Shards {
@@ -95,16 +94,14 @@ impl Shards {
     pub(crate) fn get(&self, key: &str, nonce: LifeId) -> Option<Entry> {
         let key = key.as_bytes();
         let (hash, shard) = self.place(key);
-        shard.read().as_ref()?.find(hash, |row| row.key() == key)?.get(nonce).cloned()
+        shard.read().find(hash, |row| row.key() == key)?.get(nonce).cloned()
     }
 
     /// Every entry under `key`, tombstones included, in no order.
     pub(crate) fn each_of_key(&self, key: &str, f: impl FnMut(&Entry)) {
         let key = key.as_bytes();
         let (hash, shard) = self.place(key);
-        if let Some(row) =
-            shard.read().as_ref().and_then(|shard| shard.find(hash, |row| row.key() == key))
-        {
+        if let Some(row) = shard.read().find(hash, |row| row.key() == key) {
             row.each(f);
         }
     }
@@ -113,7 +110,9 @@ impl Shards {
     pub(crate) fn each_shard(&self, mut f: impl FnMut(&mut dyn Iterator<Item = &Entry>)) {
         for shard in &self.shards {
             let shard = shard.read();
-            let Some(shard) = shard.as_ref() else { continue };
+            if shard.is_empty() {
+                continue;
+            }
             f(&mut shard.iter().flat_map(|row| -> Box<dyn Iterator<Item = &Entry>> {
                 match row {
                     Owners::One(e) => Box::new(std::iter::once(e)),
@@ -127,7 +126,6 @@ impl Shards {
     pub(crate) fn put(&self, entry: Entry) -> Option<Entry> {
         let (hash, shard) = self.place(entry.key_bytes());
         let mut shard = shard.write();
-        let shard = shard.get_or_insert_default();
         match shard.entry(
             hash,
             |row| row.key() == entry.key_bytes(),
@@ -145,8 +143,7 @@ impl Shards {
     pub(crate) fn take(&self, key: &str, nonce: LifeId, seq: u64) -> Option<Entry> {
         let key = key.as_bytes();
         let (hash, shard) = self.place(key);
-        let mut place = shard.write();
-        let shard = place.as_mut()?;
+        let mut shard = shard.write();
         let mut slot = shard.find_entry(hash, |row| row.key() == key).ok()?;
         let taken = match slot.get_mut() {
             Owners::One(e) if e.head().life.nonce == nonce && e.seq() == seq => {
@@ -170,9 +167,7 @@ impl Shards {
                 taken
             }
         };
-        if shard.is_empty() {
-            *place = None;
-        } else if shard.len() * 4 < shard.capacity() {
+        if shard.is_empty() || shard.len() * 4 < shard.capacity() {
             shard.shrink_to_fit(|row| self.hasher.hash_one(row.key()));
         }
         taken
