@@ -5,7 +5,7 @@
 
 use std::cell::RefCell;
 use std::future::Future;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
@@ -19,6 +19,7 @@ use crate::runtime::net::inbox::Input;
 use crate::runtime::net::tasks::Tasks;
 use crate::runtime::net::udp::Udp;
 use crate::runtime::task::node_core::{Core, DRAIN, Shared};
+use crate::runtime::task::wake_flag::WakeFlag;
 use crate::time::Time;
 
 /// Maximum number of datagrams, and of other inputs, in one turn, so that the other nodes of the
@@ -78,19 +79,24 @@ fn polled<T>(
 async fn drive(mut driver: Driver) {
     let shared = driver.shared.clone();
     let mut deadline = Instant::now();
-    let mut timer = Box::pin(sleep_until(deadline));
+    let mut timer = pin!(sleep_until(deadline));
+    let mut woken = pin!(shared.signals.task_woken());
+    // Most turns are for datagrams. The flag shows whether there may be anything else.
+    let others = WakeFlag::new().await;
     let mut first = None;
     loop {
         shared.signals.wake_async_callers();
-        let round = RECEIVED.with_borrow_mut(|buffer| driver.round(buffer, first.take()));
+        let round = RECEIVED.with_borrow_mut(|buffer| driver.round(buffer, first.take(), &others));
         if shared.is_closing() {
             return shared.depart();
         }
         if shared.store.is_frozen() {
-            shared.signals.task_woken().await;
+            woken.as_mut().await;
+            woken.set(shared.signals.task_woken());
+            others.set();
             continue;
         }
-        if driver.tasks.reap() {
+        if others.is_set() && driver.tasks.reap() {
             panic!("a task of its streams or look-ups has panicked");
         }
         if round.more {
@@ -103,17 +109,26 @@ async fn drive(mut driver: Driver) {
             deadline = next;
             // After a `reset` to a later time, the event loop would still wake at the former one.
             timer.set(sleep_until(deadline));
+            others.set();
         }
+        let other = others.wait(|context| {
+            if woken.as_mut().poll(context).is_ready() {
+                woken.set(shared.signals.task_woken());
+                return Poll::Ready(None);
+            }
+            match timer.as_mut().poll(context) {
+                Poll::Ready(()) => Poll::Ready(None),
+                Poll::Pending => driver.inbox.poll_recv(context),
+            }
+        });
         tokio::select! {
-            () = shared.signals.task_woken() => {}
             result = driver.udp.readable() => {
                 if result.is_err() {
                     // The event loop is ending; the node will be closed as well.
                     sleep(Duration::from_millis(5)).await;
                 }
             }
-            input = driver.inbox.recv() => first = input,
-            () = &mut timer => {}
+            input = other => first = input,
         }
     }
 }
@@ -129,7 +144,7 @@ struct Round {
 
 impl Driver {
     /// One turn, with a bounded amount of work. Carries out all outputs after each input.
-    fn round(&mut self, buffer: &mut [u8], first: Option<Input>) -> Round {
+    fn round(&mut self, buffer: &mut [u8], first: Option<Input>, others: &WakeFlag) -> Round {
         let shared = &self.shared;
         let store = &*shared.store;
         // A busy node would otherwise keep API calls out for many turns.
@@ -163,9 +178,8 @@ impl Driver {
             core.engine.handle_timeout(now);
             more |= core.drain(store, now, DRAIN);
         }
-        let mut inputs = first;
-        for _ in 0..INPUTS {
-            let Some(input) = inputs.take().or_else(|| self.inbox.try_recv().ok()) else { break };
+        let waiting = std::iter::from_fn(|| others.is_set().then(|| self.inbox.try_recv().ok())?);
+        for input in first.into_iter().chain(waiting).take(INPUTS) {
             let large = core.handle(store, now, input);
             more |= core.drain(store, now, DRAIN);
             if large {

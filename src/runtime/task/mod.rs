@@ -10,3 +10,4 @@ pub(crate) mod keys_file;
 pub(crate) mod node_core;
 pub(crate) mod open;
 pub(crate) mod wait;
+mod wake_flag;
