@@ -282,11 +282,13 @@ impl Context {
 
     /// Sends rows in as many statements as necessary. Sends nothing if there are no rows.
     pub(super) fn send_rows(&mut self, to: Target, purpose: Purpose, rows: Vec<DigestRow>) {
-        if rows.is_empty() {
-            return;
-        }
-        for rows in self.split_rows(rows) {
-            self.send(to, &Frame::Statement(Statement::of_rows(purpose, rows)));
+        let send = |cx: &mut Context, rows| {
+            cx.send(to, &Frame::Statement(Statement::of_rows(purpose, rows)));
+        };
+        match rows.len() {
+            0 => {}
+            1 => send(self, rows),
+            _ => self.split_rows(rows).into_iter().for_each(|rows| send(self, rows)),
         }
     }
 

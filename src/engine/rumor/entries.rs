@@ -11,10 +11,11 @@
 //! Entries that do not fit a datagram are announced from the beginning, and fetched over a stream.
 
 use std::collections::VecDeque;
+use std::hash::BuildHasher;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::collections::hash::HashMap;
+use crate::collections::hash::{HashMap, HashState};
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
@@ -127,9 +128,9 @@ pub(crate) struct EntryRumors {
     last: Time,
     pending: PendingAcks<EntryHop>,
     pulls: VecDeque<Pull>,
-    /// Recent rumors with their range. A copy is not passed on again, because repeats would
-    /// multiply down the tree.
-    seen: VecDeque<(LifeId, u64, RingRange)>,
+    /// Hashes of recent rumors with their range. A copy is not passed on again, because repeats
+    /// would multiply down the tree.
+    seen: VecDeque<u64>,
     /// Time of the last rumor of each owner that this node has sent.
     passed_on: HashMap<LifeId, Time>,
     budget: TokenBucket,
@@ -366,7 +367,7 @@ impl EntryRumors {
         if !self.pulls.iter().any(is_open) {
             sync.note_gap(cx, sender, head.owner, head.from);
         }
-        if self.note_seen(head.owner, head.to, range) {
+        if tree::is_leaf(cx, cx.me(), range) || self.note_seen(head.owner, head.to, range) {
             return;
         }
         if !is_news {
@@ -416,12 +417,13 @@ impl EntryRumors {
 
     /// Notes a rumor. Returns whether it had come before with the same range.
     fn note_seen(&mut self, owner: LifeId, to: u64, range: RingRange) -> bool {
-        let is_known = self.seen.iter().rev().any(|seen| *seen == (owner, to, range));
+        let hash = HashState.hash_one((owner, to, range.from, range.to));
+        let is_known = self.seen.contains(&hash);
         if !is_known {
             if self.seen.len() >= NOTED_MAX {
                 self.seen.pop_front();
             }
-            self.seen.push_back((owner, to, range));
+            self.seen.push_back(hash);
         }
         is_known
     }

@@ -216,7 +216,7 @@ impl GroupRumors {
             self.held.push(group);
             return self.schedule(cx);
         }
-        if group.range.is_some_and(|range| tree::is_leaf(cx, range)) {
+        if group.range.is_some_and(|range| tree::is_leaf(cx, cx.me(), range)) {
             return note_spreading(cx, group.claims.len());
         }
         let counts = |(life, rank): &&(LifeId, ClaimRank)| {

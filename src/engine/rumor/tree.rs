@@ -119,9 +119,9 @@ fn pick_server(cx: &mut Context, lives: &[LifeId]) -> Option<LifeId> {
     best.or(order.next()).copied()
 }
 
-/// Whether a range has no member for this node to serve. That is so for most hops.
-pub(super) fn is_leaf(cx: &Context, range: RingRange) -> bool {
-    members_in(cx.members.local_ring(), range).all(|life| life == cx.me())
+/// Whether a range has no member for `server` to serve. That is so for most hops.
+pub(super) fn is_leaf(cx: &Context, server: LifeId, range: RingRange) -> bool {
+    members_in(cx.members.local_ring(), range).all(|life| life == server)
 }
 
 /// Members in a range, in the order of the ring.
