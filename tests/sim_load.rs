@@ -34,7 +34,7 @@ fn many_writers_share_packets_until_the_load_ends() {
     let (mut world, ..) = loaded(50);
     let all = world.members();
     let figures = load(&mut world, &all, 100, SECOND);
-    assert!(figures.packets < 0.3 && figures.lag < 5 * MS && figures.catch_up < 20 * MS);
+    assert!(figures.packets < 0.24 && figures.lag < 5 * MS && figures.catch_up < 20 * MS);
     assert!((1000..20_000).contains(&(world.sum("load_lag_microseconds") / 50)));
     world.run(2 * SECOND);
     let batches = world.sum("batches_started");
@@ -71,6 +71,31 @@ fn lost_batches_are_repeated() {
     world.net.loss = 0.05;
     let figures = load(&mut world, &others, 50, 2 * SECOND);
     assert!(figures.lag < 50 * MS && figures.packets < 0.6);
+}
+
+/// Most members submit nothing and send only to leaves, so they need samples to see the loss.
+#[test]
+fn many_leaves_acknowledge_batches_only_after_losses() {
+    let mut world = at_rest(1, Network::default(), 20);
+    let writers = &world.members()[..4];
+    let frames = |w: &World| (w.sum("frames_sent_batch_ack"), w.sum("frames_sent_batch"));
+    for (loss, time, percent) in [(0.0, 4, 0..88), (0.02, 8, 93..101), (0.0, 16, 0..88)] {
+        world.net.loss = loss;
+        load(&mut world, writers, 200, time * SECOND);
+        let before = frames(&world);
+        load(&mut world, writers, 200, SECOND);
+        let (acks, batches) = (frames(&world).0 - before.0, frames(&world).1 - before.1);
+        assert!(percent.contains(&(100 * acks / batches)), "loss {loss}: {acks} of {batches}");
+    }
+}
+
+/// An owner that misses the batch with its flight would send nothing for 250 ms.
+#[test]
+fn first_losses_block_no_owner() {
+    let (mut world, _, others) = loaded(30);
+    load(&mut world, &others, 100, 2 * SECOND);
+    world.net.loss = 0.01;
+    assert!(load(&mut world, &others, 100, SECOND / 2).lag < 30 * MS);
 }
 
 #[test]

@@ -5,13 +5,16 @@
 //! 3. The owner gets the batch too, and only then sends more ([`Flight`]). Meanwhile newer versions
 //!    of its keys replace older ones.
 //!
-//! Each hop is acknowledged, repeated, and then given to another member. Every member collects
-//! on request, so members need not agree on the collector.
+//! A hop is acknowledged, repeated, and then given to another member. While no hop fails, many
+//! leaves do not acknowledge. Every member collects on request, so members need not agree on the
+//! collector.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
+
+use rand::Rng;
 
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
@@ -25,7 +28,7 @@ use crate::engine::rumor::{
 };
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
-use crate::model::{LifeId, MemberStatus};
+use crate::model::{LifeId, MemberStatus, RingRange};
 use crate::time::Time;
 use crate::wire::frame::{Batch, Frame, Segments, kind};
 
@@ -37,6 +40,15 @@ const SUBMIT_TRIES: u32 = 3;
 
 /// Number of flights that a collector may acknowledge without sending them on.
 const LOST_FLIGHTS_MAX: u32 = 2;
+
+/// Number of hops that must succeed before leaves need not acknowledge: at first, and after a hop
+/// has failed.
+const TRIAL_FIRST: u32 = 128;
+const TRIAL_AFTER_FAILURE: u32 = 1024;
+
+/// Leaves acknowledge one of this many batches in any case, so that their sender measures loss and
+/// delay. In a small zone, most members send only to leaves.
+const SAMPLED_ONE_IN: u32 = 8;
 
 /// Maximum number of hops that wait for an acknowledgement. Further ones are not repeated.
 const HOPS_MAX: usize = 512;
@@ -81,6 +93,8 @@ pub(crate) struct BatchRumors {
     /// Hops by their id, with the time at which the acknowledgement is due.
     hops: BTreeMap<u32, (Time, BatchHop)>,
     last_id: u32,
+    /// Number of further hops that must succeed before leaves need not acknowledge.
+    trial: u32,
     /// Hops that were given up, with their time of sending. Late answers show a delay too.
     given_up: VecDeque<((LifeId, u32), Time)>,
     /// Smoothed time until an acknowledgement. Probes are too rare to follow growing queues.
@@ -102,6 +116,7 @@ impl BatchRumors {
             collector: Collector::default(),
             hops: BTreeMap::new(),
             last_id: 0,
+            trial: TRIAL_FIRST,
             given_up: VecDeque::new(),
             ack_delay: Duration::ZERO,
             newest_acked: now,
@@ -214,14 +229,15 @@ impl BatchRumors {
     ) {
         // A leaving node may not stay long enough. Without an answer the sender turns to another.
         let Some(to) = cx.members.target(sender).filter(|_| cx.is_staying()) else { return };
-        cx.send(to, &Frame::BatchAck(batch.id));
-        if self.seen.contains(&(sender, batch.id)) {
-            return;
+        if batch.id != Batch::NO_ACK {
+            cx.send(to, &Frame::BatchAck(batch.id));
+            if self.seen.contains(&(sender, batch.id)) {
+                return;
+            }
+            remember(&mut self.seen, (sender, batch.id));
         }
-        remember(&mut self.seen, (sender, batch.id));
         if let Some(range) = batch.range {
-            let payload = Payload { bytes: batch.segments.bytes().into(), at: cx.began };
-            self.spread(cx, Branch::Local(range), &payload, &[]);
+            self.pass_on(cx, range, &batch.segments);
             self.note_returned(cx, &batch.segments);
         } else {
             self.collect(cx, sender, &batch.segments, cx.began);
@@ -229,15 +245,40 @@ impl BatchRumors {
         apply(cx, sync, sender, batch);
     }
 
-    /// Sends a batch down a branch, without members that have failed to acknowledge it.
-    fn spread(&mut self, cx: &mut Context, branch: Branch, payload: &Payload, failed: &[LifeId]) {
-        for part in tree::split(cx, branch, |life| failed.contains(&life)) {
-            if self.budget.spend(cx.now, payload.bytes.len(), 0.0) {
-                self.start_hop(cx, part, payload.clone(), failed);
+    /// Sends a batch that has arrived to the members of its range.
+    fn pass_on(&mut self, cx: &mut Context, range: RingRange, segments: &Segments<'_>) {
+        if tree::is_leaf(cx, cx.me(), range) {
+            return;
+        }
+        let payload = Payload { bytes: segments.bytes().into(), at: cx.began };
+        let parts = self.split(cx, Branch::Local(range), &payload, &[]);
+        // All or none, because the acknowledgements of the others show that one hop is lost.
+        let needs_acks = self.trial > 0
+            || parts.iter().any(|part| needs_ack(cx, *part, segments))
+            || cx.rng.random_ratio(1, SAMPLED_ONE_IN);
+        for part in parts {
+            if needs_acks {
+                self.start_hop(cx, part, payload.clone(), &[]);
             } else {
-                cx.counters.rumors_held_back += 1;
+                transmit(cx, Batch::NO_ACK, part, &payload);
             }
         }
+    }
+
+    /// Splits a branch, without members that have failed to acknowledge. Returns the parts that the
+    /// budget allows.
+    fn split(
+        &mut self,
+        cx: &mut Context,
+        branch: Branch,
+        payload: &Payload,
+        failed: &[LifeId],
+    ) -> Vec<(LifeId, Branch)> {
+        let mut parts = tree::split(cx, branch, |life| failed.contains(&life));
+        let count = parts.len();
+        parts.retain(|_| self.budget.spend(cx.now, payload.bytes.len(), 0.0));
+        cx.counters.rumors_held_back += (count - parts.len()) as u64;
+        parts
     }
 
     fn start_hop(
@@ -251,18 +292,14 @@ impl BatchRumors {
         if cx.members.get(peer).is_none_or(|m| m.claim.status == MemberStatus::Suspect) {
             return;
         }
-        self.last_id = self.last_id.wrapping_add(1);
+        self.last_id = self.last_id.checked_add(1).unwrap_or(1);
         let (sent, failed) = (cx.now, failed.to_vec());
         let hop = BatchHop { peer, branch, payload, sent, tries: 0, failed };
         self.send(cx, self.last_id, hop);
     }
 
     fn send(&mut self, cx: &mut Context, id: u32, hop: BatchHop) {
-        if let Some(to) = cx.members.target(hop.peer) {
-            let range = (hop.branch != Branch::Root).then(|| hop.branch.range(cx));
-            let aged = Segments::aged(&hop.payload.bytes, cx.now.millis_since(hop.payload.at));
-            cx.send_encoded(to, kind::BATCH, &Batch::encode(id, range, &aged));
-        }
+        transmit(cx, id, (hop.peer, hop.branch), &hop.payload);
         if self.hops.len() < HOPS_MAX {
             let due = cx.now + self.ack_timeout(cx, &hop);
             self.hops.insert(id, (due, hop));
@@ -296,6 +333,7 @@ impl BatchRumors {
         let (sent, is_submit) = match self.hops.entry(id) {
             Entry::Occupied(open) if open.get().1.peer == sender => {
                 let (_, hop) = open.remove();
+                self.trial = self.trial.saturating_sub(1);
                 cx.timers.set(Timer::BatchAck, self.next_ack_timeout());
                 (hop.sent, hop.branch == Branch::Root)
             }
@@ -334,6 +372,7 @@ impl BatchRumors {
     /// Repeats a hop once. Then serves its branch without that member, and tries the member alone.
     fn on_hop_failed(&mut self, cx: &mut Context, id: u32, mut hop: BatchHop) {
         hop.tries += 1;
+        self.trial = TRIAL_AFTER_FAILURE;
         // A repeat only adds to the queue of a member that is late again and again.
         let is_late = cx.members.get(hop.peer).is_none_or(|m| m.peer.contact().missed_ack);
         if hop.branch == Branch::Root {
@@ -351,7 +390,9 @@ impl BatchRumors {
             hop.failed.push(hop.peer);
             if hop.failed.len() < FAILED_MAX && branch != Branch::NONE {
                 cx.counters.rumor_arcs_taken_over += 1;
-                self.spread(cx, branch, &hop.payload, &hop.failed);
+                for part in self.split(cx, branch, &hop.payload, &hop.failed) {
+                    self.start_hop(cx, part, hop.payload.clone(), &hop.failed);
+                }
             }
             if is_late || hop.tries > BRANCH_TRIES {
                 return remember(&mut self.given_up, ((hop.peer, id), hop.sent));
@@ -370,6 +411,22 @@ impl BatchRumors {
 /// Whether the entries of this node travel in batches.
 pub(super) fn are_on(cx: &Context) -> bool {
     cx.load.is_high(cx.now) && cx.is_staying()
+}
+
+/// Whether a hop must be acknowledged even if no loss is seen. A lost hop to a leaf delays only
+/// that leaf, unless the leaf waits for its flight.
+fn needs_ack(cx: &Context, (peer, branch): (LifeId, Branch), segments: &Segments<'_>) -> bool {
+    segments.iter().any(|segment| segment.head.owner == peer)
+        || !matches!(branch, Branch::Local(range) if tree::is_leaf(cx, peer, range))
+        || !cx.members.get(peer).is_some_and(Member::is_responsive)
+}
+
+/// Sends a member the `BATCH` for its branch.
+fn transmit(cx: &mut Context, id: u32, (peer, branch): (LifeId, Branch), payload: &Payload) {
+    let Some(to) = cx.members.target(peer) else { return };
+    let range = (branch != Branch::Root).then(|| branch.range(cx));
+    let aged = Segments::aged(&payload.bytes, cx.now.millis_since(payload.at));
+    cx.send_encoded(to, kind::BATCH, &Batch::encode(id, range, &aged));
 }
 
 /// Applies the entries of a batch.
