@@ -287,6 +287,7 @@ impl Context {
         };
         match rows.len() {
             0 => {}
+            // Most acknowledgements have one row. A split would encode it twice.
             1 => send(self, rows),
             _ => self.split_rows(rows).into_iter().for_each(|rows| send(self, rows)),
         }

@@ -292,6 +292,7 @@ impl BatchRumors {
         if cx.members.get(peer).is_none_or(|m| m.claim.status == MemberStatus::Suspect) {
             return;
         }
+        // Skips `Batch::NO_ACK`.
         self.last_id = self.last_id.checked_add(1).unwrap_or(1);
         let (sent, failed) = (cx.now, failed.to_vec());
         let hop = BatchHop { peer, branch, payload, sent, tries: 0, failed };
