@@ -92,10 +92,13 @@ fn many_leaves_acknowledge_batches_only_after_losses() {
 /// An owner that misses the batch with its flight would send nothing for 250 ms.
 #[test]
 fn first_losses_block_no_owner() {
-    let (mut world, _, others) = loaded(30);
-    load(&mut world, &others, 100, 2 * SECOND);
-    world.net.loss = 0.01;
-    assert!(load(&mut world, &others, 100, SECOND / 2).lag < 30 * MS);
+    for seed in 1..=3 {
+        let mut world = at_rest(seed, Network::default(), 50);
+        let all = world.members();
+        load(&mut world, &all, 100, SECOND);
+        world.net.loss = 0.01;
+        assert!(load(&mut world, &all, 100, SECOND / 2).lag < 15 * MS, "seed {seed}");
+    }
 }
 
 #[test]
