@@ -44,8 +44,7 @@ else
 endif
 
 generate: ## Writes the header, the bindings' declarations and the docs' tables anew from the source.
-	@# This profile needs no optimisation across crates, and the tests use it too.
-	cargo run --profile checks --locked --quiet --example generate
+	cargo run --locked --quiet -p gossip-generate
 
 bench: ## Sets the machine up, builds, and runs the benchmarks; their figures are also in build/bench/*.json (BENCH=NAME: only these rows of the cluster).
 	@tools/setup.sh bench
@@ -85,9 +84,9 @@ SECONDS ?= 300
 MEMBERS ?= 20
 
 sim-soak: ## Adversarial runs of the simulator with new seeds (SECONDS=300, MEMBERS=20); prints the seeds that fail.
-	cargo run --profile checks --locked --example simulate -- --scenario adversary --members $(MEMBERS) --swarm --minimize 120 --wall $(SECONDS) --seed $$(date +%s)000
+	tools/simulate.sh --scenario adversary --members $(MEMBERS) --swarm --minimize 120 --wall $(SECONDS) --seed $$(date +%s)000
 
-SIMULATE = cargo run --profile checks --locked --quiet --example simulate --
+SIMULATE = tools/simulate.sh
 
 plots: ## Draws the simulated curves of docs/benchmarks.md anew, and prints their figures.
 	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg

@@ -1,4 +1,4 @@
-/* Tests that the header's macros work in #if, in switch and as sizes. tests/generated_header.rs
+/* Tests that the header's macros work in #if, in switch and as sizes. tests/repo/header.rs
  * checks their numbers. */
 #include "check.h"
 

@@ -223,7 +223,7 @@ fn every_export_is_declared_and_documented() {
     for name in &exported {
         assert!(
             header.contains(&format!("{name}(")),
-            "{name} is not in the header: see SECTIONS in examples/generate/header.rs"
+            "{name} is not in the header: see SECTIONS in tools/generate/header.rs"
         );
     }
 

@@ -218,5 +218,5 @@ pub fn command() -> String {
         .skip(1)
         .map(|arg| if arg.starts_with("--") { arg } else { format!("'{arg}'") });
     let words: Vec<String> = quoted.collect();
-    format!("cargo run --release --example simulate -- {}", words.join(" "))
+    format!("tools/simulate.sh {}", words.join(" "))
 }

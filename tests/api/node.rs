@@ -17,19 +17,7 @@ use futures_core::Stream;
 use prost::Message;
 
 /// Timeout of every wait.
-const LONG: Duration = Duration::from_secs(60);
-
-/// Tests that count threads and file descriptors take this lock for writing, so that they run
-/// alone. All others take it for reading.
-static ALONE: std::sync::RwLock<()> = std::sync::RwLock::new(());
-
-fn shared() -> std::sync::RwLockReadGuard<'static, ()> {
-    ALONE.read().unwrap_or_else(|e| e.into_inner())
-}
-
-fn alone() -> std::sync::RwLockWriteGuard<'static, ()> {
-    ALONE.write().unwrap_or_else(|e| e.into_inner())
-}
+pub(crate) const LONG: Duration = Duration::from_secs(60);
 
 fn config(settings: &[(&str, &str)]) -> Config {
     let mut config = Config::new();
@@ -40,11 +28,11 @@ fn config(settings: &[(&str, &str)]) -> Config {
     config
 }
 
-fn open(settings: &[(&str, &str)]) -> Node {
+pub(crate) fn open(settings: &[(&str, &str)]) -> Node {
     Node::open(&config(settings)).unwrap()
 }
 
-fn until(what: &str, mut holds: impl FnMut() -> bool) {
+pub(crate) fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let start = Instant::now();
     while !holds() {
         assert!(start.elapsed() < LONG, "did not come to pass: {what}");
@@ -92,7 +80,6 @@ fn burst_of_large_writes_reaches_all_members() {
 
 #[test]
 fn two_nodes_read_each_other_and_follow_changes() {
-    let _turn = shared();
     let nodes = cluster("two", 2);
     let (a, b) = (&nodes[0], &nodes[1]);
     b.wait_synced(Some(LONG)).unwrap();
@@ -144,7 +131,6 @@ fn two_nodes_read_each_other_and_follow_changes() {
 
 #[test]
 fn five_nodes_agree_and_see_one_leave() {
-    let _turn = shared();
     let nodes = cluster("five", 5);
     for (n, node) in nodes.iter().enumerate() {
         node.set("number", n as i64).unwrap();
@@ -180,7 +166,6 @@ fn five_nodes_agree_and_see_one_leave() {
 
 #[test]
 fn large_value_arrives_over_stream() {
-    let _turn = shared();
     let nodes = cluster("large", 3);
     let value: Vec<u8> = (0..5 << 20).map(|i: u32| (i ^ (i >> 11)) as u8).collect();
     nodes[1].set("large", value.clone()).unwrap();
@@ -196,7 +181,6 @@ fn large_value_arrives_over_stream() {
 
 #[test]
 fn nodes_join_over_ipv6_and_dual_stack() {
-    let _turn = shared();
     if UdpSocket::bind("[::1]:0").is_err() {
         eprintln!("skipped: this host has no IPv6");
         return;
@@ -229,7 +213,6 @@ fn nodes_join_over_ipv6_and_dual_stack() {
 
 #[test]
 fn seed_given_by_name_is_resolved() {
-    let _turn = shared();
     let a = open(&[("cluster", "name")]);
     let seed = format!("localhost:{}", a.address().unwrap().port());
     // A node that is bound to a wildcard address announces the address that fits its seeds.
@@ -243,7 +226,6 @@ fn seed_given_by_name_is_resolved() {
 
 #[test]
 fn wait_ends_by_timeout_or_close() {
-    let _turn = shared();
     let node = open(&[("cluster", "waits"), ("seeds", "127.0.0.1:9")]);
     assert_eq!(
         node.wait_for_members(2, Some(Duration::ZERO)).unwrap_err().kind(),
@@ -277,7 +259,6 @@ fn wait_ends_by_timeout_or_close() {
 
 #[test]
 fn async_wait_does_not_block_executor() {
-    let _turn = shared();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let a = open(&[("cluster", "async"), ("id", "a")]);
@@ -324,7 +305,6 @@ fn async_wait_does_not_block_executor() {
 
 #[test]
 fn closed_node_answers_closed() {
-    let _turn = shared();
     let node = open(&[("cluster", "closed")]);
     let copy = node.clone();
     let changes = node.changes(Filter::entries().initial()).unwrap();
@@ -363,7 +343,6 @@ fn closed_node_answers_closed() {
 
 #[test]
 fn open_on_taken_port_or_bad_settings_explains_itself() {
-    let _turn = shared();
     let node = open(&[]);
     let address = node.address().unwrap().to_string();
     let error = Node::open(&config(&[("bind", &address)])).unwrap_err();
@@ -378,7 +357,6 @@ fn open_on_taken_port_or_bad_settings_explains_itself() {
 
 #[test]
 fn live_setting_changed_is_read_back() {
-    let _turn = shared();
     let nodes = cluster("settings", 2);
     let (a, b) = (&nodes[0], &nodes[1]);
     assert_eq!(a.setting("bind").unwrap(), a.address().unwrap().to_string());
@@ -403,7 +381,6 @@ fn live_setting_changed_is_read_back() {
 
 #[test]
 fn misuse_gives_matching_status() {
-    let _turn = shared();
     let node = open(&[]);
     let set = |key: &str| node.set(key, 1i64).unwrap_err().kind();
     assert_eq!(set(""), ErrorKind::InvalidKey);
@@ -416,7 +393,6 @@ fn misuse_gives_matching_status() {
 
 #[test]
 fn node_describes_itself_as_page_metrics_and_snapshot() {
-    let _turn = shared();
     let nodes = cluster("told", 2);
     let a = &nodes[0];
     a.set("k", "text").unwrap();
@@ -458,7 +434,6 @@ fn node_describes_itself_as_page_metrics_and_snapshot() {
 
 #[test]
 fn queue_age_counts_changes_but_no_initial_entries() {
-    let _turn = shared();
     let node = open(&[]);
     node.set("old", 1).unwrap();
     let mut changes = node.changes(Filter::new(EventKinds::ENTRIES).initial()).unwrap();
@@ -483,7 +458,6 @@ fn metrics_in(text: &str) -> Vec<&str> {
 
 #[test]
 fn alerts_dashboard_and_docs_name_existing_metrics() {
-    let _turn = shared();
     let metrics = open(&[]).metrics().unwrap().to_string();
     let read = |file: &str| {
         std::fs::read_to_string(format!("{}/docs/{file}", env!("CARGO_MANIFEST_DIR"))).unwrap()
@@ -507,7 +481,6 @@ fn alerts_dashboard_and_docs_name_existing_metrics() {
 
 #[test]
 fn name_is_shown_to_all_members_beside_the_id() {
-    let _turn = shared();
     let a = open(&[("cluster", "names"), ("name", "till 7"), ("id", "a"), ("log_level", "info")]);
     let seed = a.address().unwrap().to_string();
     let b = open(&[("cluster", "names"), ("seeds", &seed)]);
@@ -540,7 +513,6 @@ fn name_is_shown_to_all_members_beside_the_id() {
 
 #[test]
 fn first_log_subscription_gets_each_line_since_opening_once() {
-    let _turn = shared();
     let node = open(&[("cluster", "log"), ("log_level", "info"), ("seeds", "127.0.0.1:1")]);
     let kinds = EventKinds::LOG | EventKinds::WARNING;
     let mut first = node.changes(kinds).unwrap();
@@ -577,7 +549,6 @@ impl Told {
 
 #[test]
 fn callback_may_call_node() {
-    let _turn = shared();
     let node = open(&[("cluster", "callbacks")]);
     let told = Told::default();
     let (inner, log) = (node.clone(), told.clone());
@@ -615,7 +586,6 @@ fn callback_may_call_node() {
 
 #[test]
 fn subscription_ends_when_dropped_unless_detached() {
-    let _turn = shared();
     let node = open(&[]);
     let (dropped, detached) = (Told::default(), Told::default());
     let note = |told: &Told| {
@@ -632,7 +602,6 @@ fn subscription_ends_when_dropped_unless_detached() {
 
 #[test]
 fn callback_may_close_its_node() {
-    let _turn = shared();
     let node = open(&[("cluster", "callbacks")]);
     let told = Told::default();
     let (inner, log) = (node.clone(), told.clone());
@@ -650,7 +619,6 @@ fn callback_may_close_its_node() {
 
 #[test]
 fn callbacks_closing_each_others_node_get_would_deadlock() {
-    let _turn = shared();
     let nodes = [open(&[("cluster", "callbacks-0")]), open(&[("cluster", "callbacks-1")])];
     let both = Arc::new(std::sync::Barrier::new(2));
     let (statuses, results) = mpsc::channel();
@@ -677,7 +645,6 @@ fn callbacks_closing_each_others_node_get_would_deadlock() {
 
 #[test]
 fn panicking_callback_harms_no_other() {
-    let _turn = shared();
     let nodes = cluster("panics", 2);
     let calls = Arc::new(AtomicUsize::new(0));
     let count = calls.clone();
@@ -708,7 +675,6 @@ fn next_line(lines: &mut Changes) -> String {
 
 #[test]
 fn restart_at_same_address_replaces_crashed_node() {
-    let _turn = shared();
     let a = open(&[("cluster", "restart"), ("id", "a")]);
     let seeds = a.address().unwrap().to_string();
     let b = open(&[("cluster", "restart"), ("id", "b"), ("seeds", &seeds)]);
@@ -724,7 +690,6 @@ fn restart_at_same_address_replaces_crashed_node() {
 
 #[test]
 fn node_reports_bans_statistics_topology_and_death() {
-    let _turn = shared();
     let a = open(&[("cluster", "bans"), ("id", "a"), ("heartbeat_interval", "50ms")]);
     let mut changes = a.changes(EventKinds::TOPOLOGY | EventKinds::MEMBER_DEAD).unwrap();
     let b = open(&[("cluster", "bans"), ("id", "b"), ("seeds", &a.address().unwrap().to_string())]);
@@ -797,7 +762,6 @@ fn node_reports_bans_statistics_topology_and_death() {
 
 #[test]
 fn unknown_name_to_advertise_leaves_the_bound_address() {
-    let _turn = shared();
     let name = "no-such-host.invalid";
     let node = open(&[("advertise", name)]);
     assert!(node.address().unwrap().ip().is_loopback());
@@ -812,7 +776,6 @@ fn unknown_name_to_advertise_leaves_the_bound_address() {
 
 #[test]
 fn every_form_of_bind_opens() {
-    let _turn = shared();
     for bind in [":0", "127.0.0.1", "0.0.0.0", "localhost:0", "localhost"] {
         let node = open(&[("bind", bind)]);
         assert_ne!(node.address().unwrap().port(), 0, "{bind}");
@@ -829,7 +792,6 @@ fn every_form_of_bind_opens() {
 
 #[test]
 fn packets_of_strangers_are_dropped_and_reported() {
-    let _turn = shared();
     let node = open(&[("cluster", "mine")]);
     let mut warnings = node.changes(EventKinds::WARNING).unwrap();
     let other = open(&[("cluster", "theirs"), ("seeds", &node.address().unwrap().to_string())]);
@@ -844,140 +806,6 @@ fn packets_of_strangers_are_dropped_and_reported() {
     until("they are counted", || figure(&node, "udp_received_packets") >= 5);
     node.set("still", "alive").unwrap();
     assert_eq!(node.state(), NodeState::Alone);
-}
-
-#[cfg(target_os = "linux")]
-mod guest {
-    use super::*;
-
-    fn threads() -> usize {
-        std::fs::read_dir("/proc/self/task")
-            .unwrap()
-            .filter_map(|task| std::fs::read_to_string(task.ok()?.path().join("comm")).ok())
-            .filter(|name| name.starts_with("gossip-"))
-            .count()
-    }
-
-    fn descriptors() -> usize {
-        std::fs::read_dir("/proc/self/fd").unwrap().count()
-    }
-
-    /// Anonymous memory of this process in bytes.
-    fn allocated() -> usize {
-        let status = std::fs::read_to_string("/proc/self/status").unwrap();
-        let line = status.lines().find(|line| line.starts_with("RssAnon")).unwrap();
-        line.split_whitespace().nth(1).unwrap().parse::<usize>().unwrap() * 1024
-    }
-
-    fn rounds(n: usize) {
-        for round in 0..n {
-            let node = open(&[("cluster", "rounds")]);
-            node.set("k", vec![7u8; 10_000]).unwrap();
-            match round % 4 {
-                0 => node.close().unwrap(),
-                1 => {
-                    node.on_change(Filter::entries(), |_| ()).unwrap().detach();
-                    node.close().unwrap();
-                }
-                2 => {
-                    let mut changes = node.changes(Filter::entries().initial()).unwrap();
-                    assert!(changes.next_timeout(LONG).is_some());
-                    drop(changes);
-                    node.leave(Some(LONG)).unwrap();
-                    node.close().unwrap();
-                }
-                _ => drop(node),
-            }
-        }
-    }
-
-    #[test]
-    fn a_thousand_opens_and_closes_leave_nothing_behind() {
-        let _turn = alone();
-        // The first rounds allocate what a process allocates only once.
-        rounds(100);
-        until("all threads are gone", || threads() == 0);
-        let (fds, memory) = (descriptors(), allocated());
-        rounds(1000);
-        until("all threads are gone", || threads() == 0);
-        until("all file descriptors are closed", || descriptors() <= fds);
-        // A leak of each node's 10 kB value would exceed this.
-        let grown = allocated().saturating_sub(memory);
-        assert!(grown < 5 << 20, "memory has grown by {grown} bytes");
-    }
-
-    #[test]
-    fn close_returns_when_the_threads_are_gone() {
-        let _turn = alone();
-        for _ in 0..20 {
-            let nodes: Vec<Node> = (0..3).map(|_| open(&[("cluster", "gone")])).collect();
-            let _subscription = nodes[0].on_change(Filter::entries(), |_| ()).unwrap();
-            // A thread sets its name when it starts to run.
-            until("two workers, the keeper and the dispatcher have started", || threads() == 4);
-            nodes.iter().for_each(|node| node.close().unwrap());
-            // The kernel may list a joined thread for a moment.
-            until("all threads are gone", || threads() == 0);
-        }
-    }
-
-    #[test]
-    fn threads_are_few_and_shared_by_all_nodes() {
-        let _turn = alone();
-        let nodes: Vec<Node> = (0..50).map(|_| open(&[("cluster", "many")])).collect();
-        until("the workers have started", || threads() >= 3);
-        assert_eq!(threads(), 3);
-        drop(nodes);
-        until("all threads are gone", || threads() == 0);
-    }
-
-    #[test]
-    #[allow(unsafe_code)]
-    fn a_forked_child_has_nodes_of_its_own_only() {
-        let _turn = alone();
-        let node = open(&[("cluster", "fork"), ("id", "parent")]);
-        let subscription = node.on_change(Filter::entries(), |_| ()).unwrap();
-        let mut changes = node.changes(Filter::entries()).unwrap();
-        let address = node.address().unwrap().to_string();
-        // SAFETY: the child leaves by _exit, and runs nothing of the test harness.
-        let pid = unsafe { libc::fork() };
-        if pid == 0 {
-            let child = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-                let forked = |result: Result<(), cluster_gossip::Error>| {
-                    result.unwrap_err().kind() == ErrorKind::Forked
-                };
-                let all = forked(node.set("k", 1i64).map(drop))
-                    && forked(node.get("k").map(drop))
-                    && forked(node.wait_for_members(2, None))
-                    && forked(node.leave(None))
-                    && forked(subscription.end())
-                    && forked(node.close_nowait())
-                    && forked(node.close());
-                drop(changes);
-                drop(node);
-                let own = open(&[("cluster", "fork"), ("id", "child"), ("seeds", &address)]);
-                own.on_change(Filter::entries(), |_| ()).unwrap().detach();
-                own.set("k", "from the child").unwrap();
-                own.wait_for_members(2, Some(LONG)).unwrap();
-                until("the parent's answer", || own.value("parent", "answer").unwrap().is_some());
-                own.leave(Some(LONG)).unwrap();
-                own.close().unwrap();
-                all && threads() == 0
-            }));
-            // SAFETY: ends the child at once.
-            unsafe { libc::_exit(if child.is_ok_and(|all| all) { 0 } else { 1 }) };
-        }
-        until("the child's value is read", || {
-            node.value("child", "k").unwrap() == Some(Value::from("from the child"))
-        });
-        node.set("answer", true).unwrap();
-        assert!(changes.next_timeout(LONG).is_some());
-        let mut status = -1;
-        // SAFETY: waits for the child made above.
-        assert_eq!(unsafe { libc::waitpid(pid, &mut status, 0) }, pid);
-        assert_eq!(status, 0);
-        node.close().unwrap();
-        until("all threads are gone", || threads() == 0);
-    }
 }
 
 #[test]
@@ -1010,7 +838,6 @@ fn log_lines_go_to_tracing() {
         fn exit(&self, _: &span::Id) {}
     }
 
-    let _turn = shared();
     let lines = Lines::default();
     // The thread that opens the node writes the log line about it.
     let node = tracing::subscriber::with_default(lines.clone(), || {

@@ -1,14 +1,11 @@
 //! Committed files that are generated from the source match the output of `make generate`.
 
-#[path = "../examples/generate/main.rs"]
-#[allow(dead_code)]
-mod generate;
+use crate::ROOT;
 
 #[test]
 fn committed_files_are_as_generated() {
-    let root = env!("CARGO_MANIFEST_DIR");
-    let committed = |path| std::fs::read_to_string(format!("{root}/{path}")).unwrap_or_default();
-    let files = generate::files();
+    let committed = |path| std::fs::read_to_string(format!("{ROOT}/{path}")).unwrap_or_default();
+    let files = crate::files();
     let stale: Vec<_> = files
         .iter()
         .filter(|(path, text)| committed(path) != *text)

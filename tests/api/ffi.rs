@@ -24,6 +24,8 @@ use cluster_gossip::ffi::sub::*;
 use cluster_gossip::ffi::table::*;
 use cluster_gossip::ffi::types::*;
 
+use crate::alone::alone;
+
 // SAFETY, for all of this file: pointers come from live Rust values with their lengths, from C
 // string literals, or from the functions under test, and are used before they are freed.
 
@@ -1061,40 +1063,31 @@ fn callback_may_end_its_subscription_and_node() {
 
 #[test]
 fn caught_panic_is_reported_and_not_printed() {
-    const CHILD: &str = "CLUSTER_GOSSIP_TEST_PANICS";
-    let name = "caught_panic_is_reported_and_not_printed";
-    if std::env::var_os(CHILD).is_some() {
+    let printed = alone(|| {
         ok(gossip_close(node()));
         let caught = cluster_gossip::runtime::host::panics::caught(|| panic!("not to be seen"));
-        assert!(caught.is_err_and(|text| text.starts_with("not to be seen (at tests/api_ffi.rs:")));
+        assert!(caught.is_err_and(|text| text.starts_with("not to be seen (at tests/api/ffi.rs:")));
         // Panics of the host are still printed.
         assert!(std::thread::spawn(|| panic!("to be seen")).join().is_err());
-        return;
-    }
-    let program = std::env::current_exe().unwrap();
-    let child = std::process::Command::new(program)
-        .args(["--exact", name, "--nocapture"])
-        .env(CHILD, "1")
-        .output()
-        .unwrap();
-    let printed = String::from_utf8_lossy(&child.stderr);
-    assert!(child.status.success(), "{printed}");
+    });
+    let Some(printed) = printed else { return };
     assert!(printed.contains("to be seen") && !printed.contains("not to be seen"), "{printed}");
 }
 
 #[test]
 fn repeated_open_and_close_leaks_no_ids() {
-    let mut highest = 0;
-    for _ in 0..200 {
-        let (node, queue) = (node(), queue());
-        subscribe_queue(node, GOSSIP_EVENTS_ALL, GOSSIP_SUB_INITIAL, queue, 0);
-        ok(gossip_close(node));
-        ok(gossip_queue_free(queue));
-        highest = highest.max(node.id & 0xf_ffff);
-    }
-    // The library reuses the slot of a closed handle only after a while. Other tests in this
-    // process use slots too.
-    assert!(highest < 150, "{highest}");
+    alone(|| {
+        let mut highest = 0;
+        for _ in 0..200 {
+            let (node, queue) = (node(), queue());
+            subscribe_queue(node, GOSSIP_EVENTS_ALL, GOSSIP_SUB_INITIAL, queue, 0);
+            ok(gossip_close(node));
+            ok(gossip_queue_free(queue));
+            highest = highest.max(node.id & 0xf_ffff);
+        }
+        // The library reuses the slot of a closed handle only after a while.
+        assert!(highest < 150, "{highest}");
+    });
 }
 
 /// Parses bytes of the library as JSON, and frees them.

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 PROMTOOL = ROOT / "build" / "promtool"
 ALERTS = ROOT / "docs" / "prometheus" / "alerts.yml"
 DASHBOARD = ALERTS.with_name("dashboard.json")

@@ -1,4 +1,4 @@
-//! Simulates a cluster and prints figures: `cargo run --release --example simulate -- --help`.
+//! Simulates a cluster and prints figures: `tools/simulate.sh --help`.
 
 mod adversary;
 mod curves;

@@ -15,7 +15,7 @@ const FILES: [(&str, &str); 3] = [
 
 /// Path and text of each file.
 pub(crate) fn files() -> Vec<(&'static str, String)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("proto");
+    let folder = Path::new(crate::ROOT).join("proto");
     let sources = ["cluster.proto", "cluster_gossip.proto", "gossip.proto"];
     let descriptors = protox::compile(sources, [folder]).expect("proto/*.proto compile");
     let mut config = prost_build::Config::new();

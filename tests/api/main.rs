@@ -1,0 +1,12 @@
+//! Real nodes on the loopback interface, through the Rust API and the C functions.
+
+mod agreement;
+mod alone;
+mod ffi;
+mod hosts;
+mod metrics;
+mod node;
+#[cfg(target_os = "linux")]
+mod process;
+mod sealed;
+mod waits;
