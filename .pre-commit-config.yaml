@@ -12,7 +12,7 @@ repos:
       - id: ruff-format
         name: ruff format
         language: python
-        additional_dependencies: [ruff==0.17.7]
+        additional_dependencies: [ruff==0.17.8]
         entry: ruff format --check
         files: \.pyi?$
       - id: shellcheck

@@ -8,7 +8,7 @@ out=$(cd "$(dirname "$0")/.." && pwd)/build/google-protobuf
 rm -rf "$out"
 mkdir -p "$out/apt/sources" "$out/apt/lists/partial" "$out/include/google/protobuf" "$out/protoc"
 cd "$out/apt"
-# This machine's own mirror has the sources too.
+# Each mirror of Debian's packages has their sources too.
 sed 's/^Types: deb$/Types: deb-src/' /etc/apt/sources.list.d/debian.sources >sources/debian.sources
 options=(-o "Dir::Etc::SourceParts=$PWD/sources" -o Dir::Etc::SourceList=/dev/null
     -o "Dir::State::Lists=$PWD/lists" -o APT::Sandbox::User=root)

@@ -33,6 +33,7 @@ for manifest in Cargo.toml fuzz/Cargo.toml benches/cluster/Cargo.toml tests/bind
 done
 check "licenses and sources" tools/deny.sh --offline
 check "width of text" tools/width.py
+check "other languages" tools/linters.py
 
 printf '%d passed, %d failed, 0 skipped\n' "$passed" "$failed"
 ((failed == 0))

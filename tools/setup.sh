@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Installs the tools that a make target needs: tools/setup.sh SUITE
 #
-# The suites are demo, test, bench, lint, docs, check, dist and dist-test. `lint` is for make lint,
-# deny and fuzz, and `check` for the platforms in TARGETS.
+# The suites are build, demo, test, test-all, bench, lint, cargo, docs, check, dist and dist-test.
+# `cargo` is for make deny and fuzz, and `check` for the platforms in TARGETS.
 #
 # - Debian packages: installed with apt-get if run as root. Otherwise an error lists missing ones.
+#   If another program holds the lock of apt, this one waits.
 # - Go: installed from Debian if that version is new enough, otherwise only checked.
 # - .NET SDK: the one in the PATH if it is new enough, otherwise installed into build/dotnet.
 # - Rust: only checked. `dist` adds the standard libraries of other platforms with rustup.
@@ -22,21 +23,21 @@ needs() {
 all             | build-essential       | command -v cc && command -v c++ && command -v make
 all             | python3               | python3 -c 'import sys; assert sys.version_info >= (3, 9)'
 all             | python3-venv          | python3 -c 'import ensurepip, venv'
-test            | mono-runtime          | command -v mono
-test            | libmono-system-core4.0-cil | test -e /usr/lib/mono/4.5/System.Core.dll
+test-all        | mono-runtime          | command -v mono
+test-all        | libmono-system-core4.0-cil | test -e /usr/lib/mono/4.5/System.Core.dll
 test            | patch                 | command -v patch
 test            | binutils              | command -v nm && command -v readelf
 test            | pkg-config            | command -v pkg-config
 test            | cmake                 | command -v cmake
-test            | valgrind libc6-dbg    | command -v valgrind && valgrind --error-exitcode=9 true
-test lint       | xz-utils              | command -v xz
-test            | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
-test            | libclang-dev          | ls -d /usr/lib/clang/*/include
-test            | nodejs npm            | command -v node && command -v npm
-test bench      | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
-test            | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
-test            | chromium              | command -v chromium
-test            | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v dnsmasq
+test-all        | valgrind libc6-dbg    | command -v valgrind && valgrind --error-exitcode=9 true
+test-all cargo  | xz-utils              | command -v xz
+test-all        | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
+test-all        | libclang-dev          | ls -d /usr/lib/clang/*/include
+test-all        | nodejs npm            | command -v node && command -v npm
+test-all bench  | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
+test-all        | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
+test-all        | chromium              | command -v chromium
+test-all        | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v dnsmasq
 dist            | binutils-aarch64-linux-gnu    | command -v aarch64-linux-gnu-strip
 dist dist-test  | gcc-mingw-w64-x86-64-win32    | command -v x86_64-w64-mingw32-gcc
 dist-test       | pkg-config            | command -v pkg-config
@@ -52,12 +53,15 @@ TABLE
 
 suite=${1:-}
 case $suite in
-demo | test | bench | lint | docs | check | dist | dist-test) ;;
+build | demo | test | test-all | bench | lint | cargo | docs | check | dist | dist-test) ;;
 *)
-    echo "usage: tools/setup.sh demo|test|bench|lint|docs|check|dist|dist-test" >&2
+    echo "usage: tools/setup.sh build|demo|test|test-all|bench|lint|cargo|docs|check|dist|dist-test" >&2
     exit 2
     ;;
 esac
+
+# is_for SUITE...: succeeds if one of them is being set up. test-all needs all that test needs.
+is_for() { [[ " $* " == *" $suite "* || ($suite == test-all && " $* " == *" test "*) ]]; }
 
 say() { printf '%s\n' "setup: $*"; }
 fail() {
@@ -67,6 +71,24 @@ fail() {
 
 # at_least WANTED HAVE: succeeds if version HAVE is WANTED or later
 at_least() { [[ $(printf '%s\n' "$1" "$2" | sort -V | head -n 1) == "$1" ]]; }
+
+# apt-get, which waits while another program holds one of its locks. Its own option for that covers
+# only the lock of dpkg.
+apt_get() {
+    local output deadline=$((SECONDS + 1800))
+    until output=$(LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get "$@" 2>&1); do
+        if [[ $output != *"Could not get lock"* ]] || ((SECONDS > deadline)); then
+            printf '%s\n' "$output"
+            return 1
+        fi
+        [[ ${apt_waits:-} ]] || say "waiting for another program that uses apt" >&3
+        apt_waits=yes
+        sleep 2
+    done
+    printf '%s\n' "$output"
+}
+# Stays the terminal where output goes to a log.
+exec 3>&1
 
 apt_install() {
     command -v apt-get >/dev/null ||
@@ -78,8 +100,7 @@ apt_install() {
     say "installing $*"
     mkdir -p build
     if ! {
-        apt-get update &&
-            DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@"
+        apt_get update && apt_get install -y --no-install-recommends "$@"
     } >build/setup-apt.log 2>&1; then
         tail -n 20 build/setup-apt.log >&2
         fail "apt-get could not install $* (the whole output: build/setup-apt.log)"
@@ -88,7 +109,7 @@ apt_install() {
 
 missing=()
 while IFS='|' read -r suites packages probe; do
-    [[ " $suites " == *" $suite "* || $suites == all\ * ]] || continue
+    is_for "$suites" || [[ $suites == all\ * ]] || continue
     if ! bash -c "$probe" >/dev/null 2>&1; then
         read -ra names <<<"$packages"
         missing+=("${names[@]}")
@@ -104,13 +125,13 @@ go_wanted=$(sed -n 's/^go \([0-9.]*\)$/\1/p' bindings/go/go.mod)
 [[ $go_wanted ]] || fail "bindings/go/go.mod states no version of Go"
 go_have() { GOTOOLCHAIN=local go env GOVERSION 2>/dev/null | sed -n 's/^go\([0-9.]*\).*/\1/p'; }
 go_good() { at_least "$go_wanted" "$(go_have)" && command -v gofmt >/dev/null; }
-if [[ " lint check dist " != *" $suite "* ]] && ! go_good; then
+if ! is_for build cargo check dist && ! go_good; then
     offered() {
         apt-cache policy golang-go 2>/dev/null |
             sed -n 's/^ *Candidate: *\([0-9]*:\)\{0,1\}\([0-9.]*\).*/\2/p'
     }
     # A fresh machine has no package lists yet.
-    [[ $(offered) ]] || ((EUID != 0)) || apt-get update >/dev/null 2>&1 || true
+    [[ $(offered) ]] || ((EUID != 0)) || apt_get update >/dev/null 2>&1 || true
     if at_least "$go_wanted" "$(offered)" && ! command -v go >/dev/null; then
         apt_install golang-go
     fi
@@ -131,7 +152,7 @@ command -v cargo >/dev/null && command -v rustc >/dev/null ||
 have=$(rustc --version | sed 's/^rustc \([0-9.]*\).*/\1/')
 at_least "$wanted" "$have" ||
     fail "Rust $have is too old: version $wanted or later is needed. $get"
-if [[ $suite == test || $suite == lint ]]; then
+if is_for test lint; then
     for part in fmt clippy; do
         cargo "$part" --version >/dev/null 2>&1 ||
             fail "cargo $part is missing: rustup component add ${part/fmt/rustfmt}"
@@ -143,19 +164,16 @@ dotnet_wanted=10
 dotnet_good() { at_least "$dotnet_wanted" "$("$1" --list-sdks 2>/dev/null | tail -n 1)"; }
 # conda_forge SCRIPT ARGUMENT...: runs a script that installs packages from conda-forge
 conda_forge() {
-    local work=build/conda-setup status=1
-    python3 -m venv "$work" &&
-        "$work/bin/python" -m pip install --disable-pip-version-check "py-rattler==0.28.*" ||
-        return 1
+    local work=build/conda-setup
+    # Later calls of this run use it too, with its list of packages.
+    trap 'rm -rf build/conda-setup' EXIT
+    [[ -x $work/bin/python ]] || python3 -m venv "$work" || return 1
+    "$work/bin/python" -m pip install --disable-pip-version-check "py-rattler==0.28.*" || return 1
     # py-rattler crashes now and then. What it has fetched stays in its cache.
     for _ in 1 2 3; do
-        if RATTLER_CACHE_DIR=$PWD/$work/cache "$work/bin/python" "$@"; then
-            status=0
-            break
-        fi
+        RATTLER_CACHE_DIR=$PWD/$work/cache "$work/bin/python" "$@" && return
     done
-    rm -rf "$work"
-    return $status
+    return 1
 }
 dotnet_install() {
     conda_forge tools/dotnet_install.py build/dotnet "$@" &&
@@ -173,7 +191,7 @@ dotnet_get() {
         tail -n 3 build/setup-dotnet.log >&2
     fi
 }
-if [[ " lint docs check " != *" $suite "* ]] && ! dotnet_good build/dotnet/dotnet; then
+if ! is_for build cargo docs check && ! dotnet_good build/dotnet/dotnet; then
     dotnet_get
     if ! dotnet_good build/dotnet/dotnet; then
         get="The .NET SDK $dotnet_wanted is missing, and could not be installed (the whole output:"
@@ -186,7 +204,7 @@ if [[ " lint docs check " != *" $suite "* ]] && ! dotnet_good build/dotnet/dotne
 fi
 
 # Tests and packages need .NET 8, the oldest supported version, which an installed SDK lacks.
-if [[ ($suite == test || $suite == dist) && -d build/dotnet/sdk && ! -d build/dotnet/net8 ]]; then
+if is_for test dist && [[ -d build/dotnet/sdk && ! -d build/dotnet/net8 ]]; then
     dotnet_get net8
 fi
 
@@ -212,7 +230,7 @@ python_tools() {
     printf '%s\n' "$stamp" >"$1/stamp"
 }
 case $suite in
-test | lint) python_tools build/venv tools/requirements.txt ;;
+test | test-all | lint | cargo) python_tools build/venv tools/requirements.txt ;;
 bench) python_tools build/venv-bench benches/processes/requirements.txt ;;
 docs) python_tools build/venv-docs tools/requirements-docs.txt ;;
 check | dist | dist-test) python_tools build/venv-dist tools/requirements-dist.txt ;;
@@ -233,6 +251,7 @@ conda_tools() {
     printf '%s\n' "$*" >"$folder/stamp"
 }
 case $suite in
+test | test-all | lint) conda_tools build/staticcheck "staticcheck 2026.1.*" ;;
 dist-test) conda_tools build/vcpkg "vcpkg 2023.*" ;;
 docs)
     conda_tools build/docs-tools \
@@ -243,12 +262,12 @@ esac
 # Unpacks Debian's package, because installing it would start a server.
 promtool_get() (
     rm -rf build/prometheus && mkdir -p build/prometheus && cd build/prometheus || exit
-    ((EUID != 0)) || apt-get update
+    ((EUID != 0)) || apt_get update
     # Since Debian 13, it has a package of its own.
     { apt-get download promtool || apt-get download prometheus; } &&
         dpkg-deb --extract ./*.deb . && mv usr/bin/promtool ..
 )
-if [[ $suite == test && ! -x build/promtool ]]; then
+if is_for test && [[ ! -x build/promtool ]]; then
     if command -v promtool >/dev/null; then
         ln -sfn "$(command -v promtool)" build/promtool
     else

@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+"""Runs the usual linter of each language but Rust: tools/linters.py [FILE...]
+
+Without names it checks each file of the repository that tools/unlinted.txt does not list. mypy
+checks source alone, the others check tests too.
+"""
+
+from __future__ import annotations
+
+import itertools
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from xml.sax.saxutils import quoteattr
+
+ROOT = Path(__file__).resolve().parent.parent
+UNLINTED = Path("tools/unlinted.txt")
+TOOLS = ROOT / "build/venv/bin"
+# For `dotnet format`, which needs a project. Most C# programs here are built without one.
+PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup>
+    <TargetFramework>net$(BundledNETCoreAppTargetFrameworkVersion)</TargetFramework>
+    <AnalysisLevel>latest-recommended</AnalysisLevel>
+    <AllowUnsafeBlocks>true</AllowUnsafeBlocks>
+    <EnableDefaultItems>false</EnableDefaultItems>
+    <Nullable>annotations</Nullable>
+    <NuGetAudit>false</NuGetAudit>
+    <RestoreSources>.</RestoreSources>
+  </PropertyGroup>
+  <ItemGroup>
+{sources}
+  </ItemGroup>
+</Project>
+"""
+
+
+def run(*command: str | Path) -> bool:
+    return subprocess.run(command, check=False).returncode == 0
+
+
+def ruff_check(files: list[Path]) -> bool:
+    return run(TOOLS / "ruff", "check", "--quiet", "--no-cache", *files)
+
+
+def ruff_format(files: list[Path]) -> bool:
+    return run(TOOLS / "ruff", "format", "--quiet", "--no-cache", "--diff", *files)
+
+
+def mypy(files: list[Path]) -> bool:
+    sources = [file for file in files if not any(part.startswith("tests") for part in file.parts)]
+    os.environ["MYPYPATH"] = "bindings/python/src"
+    command = ("--strict", "--follow-imports=silent", "--cache-dir=build/mypy-linters")
+    # One run for each top folder, because scripts of different folders may have the same name.
+    groups = itertools.groupby(sorted(sources), lambda file: file.parts[0])
+    results = [run(TOOLS / "mypy", *command, *group) for _, group in groups]
+    return all(results)
+
+
+def shellcheck(files: list[Path]) -> bool:
+    return run(TOOLS / "shellcheck", *files)
+
+
+def staticcheck(files: list[Path]) -> bool:
+    """Checks whole packages, as it must, and reports only what is in the given files."""
+    wanted, is_clean = {file.resolve() for file in files}, True
+    for package in sorted({file.parent for file in wanted}):
+        done = subprocess.run(
+            [ROOT / "bindings/go/repo-go", "-f", "json", "."],
+            env={**os.environ, "GO_TOOL": str(ROOT / "build/staticcheck/bin/staticcheck")},
+            cwd=package,
+            stdout=subprocess.PIPE,
+            check=False,
+        )
+        findings = [json.loads(line) for line in done.stdout.splitlines()]
+        is_clean &= done.returncode == 0 or bool(findings)
+        for finding in findings:
+            place, code = finding["location"], finding["code"]
+            if code == "compile" or Path(place["file"]) in wanted:
+                print(f"{place['file']}:{place['line']}: {finding['message']} ({code})")
+                is_clean = False
+    return is_clean
+
+
+def clang_tidy(files: list[Path]) -> bool:
+    flags = ("-D_GNU_SOURCE", "-Iinclude", "-Ibindings/cpp", "-Wno-pragma-once-outside-header")
+    c, cpp = ("-xc", "-std=c11"), ("-xc++", "-std=c++17")
+    results = [
+        run(TOOLS / "clang-tidy", "--quiet", file, "--", *language, *flags)
+        for file in files
+        for language in [c if file.suffix in (".c", ".h") else cpp]
+    ]
+    return all(results)
+
+
+def dotnet_format(files: list[Path]) -> bool:
+    """Checks white space, style and the rules of the analyzers."""
+    # The analyzers need the types that the files use: those of the binding and of their neighbours.
+    sources = {*Path("bindings/csharp/ClusterGossip").rglob("*.cs")}
+    sources.update(neighbour for file in files for neighbour in file.parent.glob("*.cs"))
+    items = [f"    <Compile Include={quoteattr(str(ROOT / file))} />" for file in sorted(sources)]
+    project = Path("build/linters/linters.csproj")
+    project.parent.mkdir(parents=True, exist_ok=True)
+    project.write_text(PROJECT.format(sources="\n".join(items)), encoding="utf-8")
+    return run("tools/dotnet.sh", "format", project, "--verify-no-changes", "--include", *files)
+
+
+LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [
+    (ruff_check, (".py", ".pyi")),
+    (ruff_format, (".py", ".pyi")),
+    (mypy, (".py", ".pyi")),
+    (shellcheck, (".sh",)),
+    (staticcheck, (".go",)),
+    (clang_tidy, (".c", ".h", ".cpp", ".hpp")),
+    (dotnet_format, (".cs",)),
+]
+
+
+def kind(file: Path) -> str:
+    """The suffix of a file, or the one that fits the first line of a script."""
+    if file.suffix:
+        return file.suffix
+    with file.open("rb") as content:
+        line = content.readline().rstrip()
+    if not line.startswith(b"#!"):
+        return ""
+    return ".py" if b"python" in line else ".sh" if line.endswith(b"sh") else ""
+
+
+def files_of_repository() -> Iterator[Path]:
+    lines = UNLINTED.read_text(encoding="utf-8").splitlines()
+    unlinted = {line for line in lines if not line.startswith("#")}
+    if gone := sorted(name for name in unlinted if not Path(name).exists()):
+        sys.exit(f"{UNLINTED} lists {', '.join(gone)}: correct or remove the line")
+    listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    for name in subprocess.check_output(listing, text=True).split("\0"):
+        if name not in unlinted and Path(name).is_file():
+            yield Path(name)
+
+
+def main(names: list[str]) -> int:
+    given = [Path(os.path.relpath(name, ROOT)) for name in names]
+    os.chdir(ROOT)
+    if missing := [str(file) for file in given if not file.is_file()]:
+        sys.exit(f"there is no file {', '.join(missing)}")
+    files, status = given or list(files_of_repository()), 0
+    for linter, kinds in LINTERS:
+        chosen = [file for file in files if kind(file) in kinds]
+        print(f"{linter.__name__}: {len(chosen)} files", flush=True)
+        if chosen and not linter(chosen):
+            print(f"FAILED: {linter.__name__}", flush=True)
+            status = 1
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
