@@ -1,7 +1,7 @@
 # `make` alone lists the targets: the sentence after ## is what it shows.
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-dotnet build check generate bench lint deny fuzz fmt install clean \
+.PHONY: help demo test test-all test-dotnet build check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
 	bench-apart plots sim-large soak sim-soak sim-coverage mutants
 
@@ -19,11 +19,15 @@ demo: ## Sets the machine up, builds, and runs one program per language as a clu
 	@$(MAKE) --no-print-directory build
 	@python3 examples/demo/run.py
 
-test: ## Sets the machine up, builds, and runs every test suite; `tools/test.py NAME...` runs some.
-	@tools/setup.sh test
+test: ## Sets the machine up, builds, and runs the tests that each change must pass; `tools/test.py NAME...` runs some.
+	@tools/setup.sh build
 	@tools/test.py
 
-test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK. Not part of `make test`.
+test-all: ## The same with all slow tests: long seeds, figures, fuzzing, valgrind, ASan, the browser, old members.
+	@tools/setup.sh build
+	@tools/test.py --all
+
+test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK. Not part of `make test-all`.
 	@tools/setup.sh test
 	@$(MAKE) --no-print-directory build
 	@bindings/csharp/test-dotnet.sh
@@ -105,16 +109,16 @@ sim-coverage: ## Prints which part of the lines of the engine and the store the 
 mutants: ## Puts bugs into copies of the engine: which checker of the simulator finds each, at which seed.
 	@tools/mutants.py
 
-lint: ## Checks format, clippy, rustdoc and dependencies; warnings are errors.
+lint: ## Checks format, rustdoc and dependencies, and runs the linter of each language; warnings are errors.
 	@tools/setup.sh lint
 	@tools/lint.sh
 
 deny: ## Checks licenses, sources and advisories of all dependencies.
-	@tools/setup.sh lint
+	@tools/setup.sh cargo
 	@tools/deny.sh
 
 fuzz: ## Runs all fuzz targets, SECONDS=300 in total (fuzz/README.md).
-	@tools/setup.sh lint
+	@tools/setup.sh cargo
 	@tools/fuzz.sh $(SECONDS)
 
 fmt: ## Formats the Rust sources.

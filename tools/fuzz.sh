@@ -3,7 +3,7 @@
 #
 # SECONDS is the sum over all targets. Without names all targets run. They start with the inputs in
 # fuzz/corpus.tar.xz. New inputs go to fuzz/corpus, crashes to fuzz/artifacts. `tools/fuzz.sh keep`
-# puts the useful inputs into the archive.
+# puts the useful inputs into the archive, and `tools/fuzz.sh build` only builds.
 #
 # RUSTC_BOOTSTRAP lets a stable compiler use AddressSanitizer, so that no nightly one is needed.
 set -euo pipefail
@@ -18,6 +18,7 @@ targets=("${@:2}")
 host=$(rustc --print host-tuple)
 programs=fuzz/target/$host/release
 $fuzz build --target "$host" --codegen-units 16
+[[ $total != build ]] || exit 0
 tar -xf fuzz/corpus.tar.xz -C fuzz
 
 if [[ $total == keep ]]; then

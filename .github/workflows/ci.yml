@@ -25,14 +25,13 @@ jobs:
 
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    # Root in Debian, so that `make test` can install what the suites need. Privileged, because
-    # some suites create network namespaces.
+    timeout-minutes: 30
+    # Root in Debian, so that `make test` can install what the suites need.
     container:
       image: rust:1-trixie
-      options: --privileged
     steps:
       - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$PWD"
       - run: rustup component add clippy rustfmt
       - run: make test
         env: {CI: "true"}

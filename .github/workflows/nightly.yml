@@ -1,4 +1,4 @@
-# New seeds for the simulator and the fuzz targets, and newly published advisories.
+# All tests, new seeds for the simulator, and newly published advisories.
 name: nightly
 
 on:
@@ -11,6 +11,26 @@ env:
   CARGO_TERM_COLOR: always
 
 jobs:
+  test-all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    # Root in Debian, so that `make test-all` can install what the suites need. Privileged, because
+    # some suites create network namespaces.
+    container:
+      image: rust:1-trixie
+      options: --privileged
+    steps:
+      # With the history, from which the tests build the released library.
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0}
+      - run: git config --global --add safe.directory "$PWD"
+      - run: rustup component add clippy rustfmt
+      - run: make test-all
+        env: {CI: "true"}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with: {name: test-logs, path: build/test-logs}
+
   sim-soak:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

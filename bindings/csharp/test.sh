@@ -2,11 +2,12 @@
 # Builds the C# binding and runs its tests: test.sh [PART-OF-A-NAME...]
 #
 # All run on .NET 8, or on the SDK's own version if it lacks 8. Those of what differs between the
-# runtimes run on the newest .NET and on Mono too. The last line has the counts.
+# runtimes run on the newest .NET too. TEST_ALL=1 adds Mono and the names of Proto.Actor. The last
+# line has the counts.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 export CLUSTER_GOSSIP_LIBRARY=${CLUSTER_GOSSIP_LIBRARY:-$root/target/release/libcluster_gossip.so.1}
-"$root/bindings/csharp/build.sh" tests hosting mono standard
+"$root/bindings/csharp/build.sh" tests hosting standard ${TEST_ALL:+mono}
 # Loading, exit, threads and interruption.
 differs=(Library Process Lifecycle Interruption HandlerThread)
 log=$root/build/csharp/test.log
@@ -33,6 +34,8 @@ if ((!$#)); then
     run "the newest .NET" "$root/tools/dotnet.sh" exec --roll-forward LatestMajor \
         "$root/build/csharp/ClusterGossip.Tests.exe" Sigterm Plugin ReturnFromMain
     run Hosting "$root/tools/dotnet.sh" "$root/build/csharp/ClusterGossip.Hosting.Tests.exe"
+fi
+if ((!$#)) && [[ ${TEST_ALL:-} ]]; then
     if "$root/tools/google-protobuf.sh" >"$log" 2>&1; then
         "$root/bindings/csharp/build.sh" protoactor
         run ProtoActor \
@@ -43,7 +46,9 @@ if ((!$#)); then
         ((total[2] += 1))
     fi
 fi
-(($#)) || set -- "${differs[@]}"
-run Mono mono --debug "$root/build/csharp/mono/ClusterGossip.Tests.exe" "$@"
+if [[ ${TEST_ALL:-} ]]; then
+    (($#)) || set -- "${differs[@]}"
+    run Mono mono --debug "$root/build/csharp/mono/ClusterGossip.Tests.exe" "$@"
+fi
 echo "${total[0]} passed, ${total[1]} failed, ${total[2]} skipped"
 exit "$status"

@@ -3,6 +3,7 @@
 #
 #     bindings/go/test.sh [ARGUMENT OF go test...]
 #
+# TEST_ALL=1 adds the modules that have dependencies, which take long to build.
 # The last line is "N passed, N failed, N skipped". gofmt and each go vet count as a test.
 set -uo pipefail
 cd "$(dirname "$0")" || exit
@@ -38,15 +39,19 @@ tests() {
         (($(grep -c '^--- FAIL' "$log") > failed_before)) || broken=$((broken + 1))
     fi
 }
-for module in . pb prom protoactor ../../examples/demo/go ../../tests/hosts/{peers,guests}/go; do
+modules=(. ../../examples/demo/go ../../tests/hosts/{peers,guests}/go)
+[[ ! ${TEST_ALL:-} ]] || modules+=(pb prom protoactor)
+for module in "${modules[@]}"; do
     count go vet -C "$module" ./...
 done
-# protoactor runs without the race detector, because its dependencies would take longer to build
-# than everything else.
 tests . -race "$@"
-tests pb -race "$@"
-tests prom -race "$@"
-tests protoactor "$@"
+if [[ ${TEST_ALL:-} ]]; then
+    tests pb -race "$@"
+    tests prom -race "$@"
+    # Without the race detector, because its dependencies would take longer to build than
+    # everything else.
+    tests protoactor "$@"
+fi
 
 passed=$((passed + $(grep -c '^--- PASS' "$log")))
 failed=$((broken + $(grep -c '^--- FAIL' "$log")))

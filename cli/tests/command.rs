@@ -351,6 +351,7 @@ fn serve_reports_how_long_a_change_was_held_up() {
 }
 
 #[test]
+#[ignore = "slow: needs Chromium"]
 fn page_shows_the_cluster_in_a_browser() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-page"));
     a.set("markup", "<b>bold</b>").unwrap();

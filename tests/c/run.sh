@@ -3,15 +3,17 @@
 #   plain     as programs are built by users, with the installed form and the demo programs too
 #   valgrind  the same programs under valgrind: invalid reads and definite leaks fail
 #   asan      compiled with -fsanitize=address,undefined
+# `run.sh MODE build` only compiles. TEST_ALL=1 adds variants of the C++ binding, and a long race.
 # CLUSTER_GOSSIP_LIBRARY names the library; without it target/release/libcluster_gossip.so is taken.
 # CC and CXX as usual.
 # The last line counts everything. A skipped test is a failure where CI=true.
 set -u
 
 mode=${1:-}
+only_build=${2:-}
 case $mode in
     plain | valgrind | asan) ;;
-    *) echo "usage: $0 plain|valgrind|asan" >&2; exit 2 ;;
+    *) echo "usage: $0 plain|valgrind|asan [build]" >&2; exit 2 ;;
 esac
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
@@ -27,7 +29,7 @@ if [ ! -f "$library" ]; then
     exit 1
 fi
 library=$(cd "$(dirname "$library")" && pwd)/$(basename "$library")
-rm -rf "$out"
+rm -rf "$out/lib" "$out/prefix"
 mkdir -p "$out/lib"
 # Under both names that programs look for, wherever the file itself lies.
 ln -s "$library" "$out/lib/libcluster_gossip.so"
@@ -38,9 +40,14 @@ export CLUSTER_GOSSIP_TEST_MODE="$mode"
 
 warnings="-Wall -Wextra -Werror -pedantic"
 debug="-g -O1"
+# The gate saves the compiler's time: optimising C++ takes longer than running it.
+[ "$mode" != plain ] || [ -n "${TEST_ALL:-}" ] || debug=-O0
 runner=""
 case $mode in
-    plain) export RACE_SECONDS="${RACE_SECONDS:-60}" ;;
+    plain)
+        [ -z "${TEST_ALL:-}" ] || RACE_SECONDS=${RACE_SECONDS:-60}
+        export RACE_SECONDS="${RACE_SECONDS:-3}"
+        ;;
     valgrind)
         if ! command -v valgrind >/dev/null 2>&1; then
             echo "skip everything: valgrind is not installed"
@@ -84,6 +91,25 @@ one() { # NAME COMMAND...
     return 1
 }
 
+# Runs the compiler, unless the same command has succeeded since the last change of a source.
+compile() { # NAME COMMAND...
+    stamp=$out/$1.built
+    shift
+    if [ "$(cat "$stamp" 2>/dev/null)" = "$*" ] &&
+        [ -z "$(find "$here" "$root/include" "$root/bindings/cpp" "$root/tests/hosts/peers" \
+            "$root/examples/demo" "$library" -type f -newer "$stamp")" ]; then
+        return 0
+    fi
+    rm -f "$stamp"
+    "$@" && echo "$*" >"$stamp"
+}
+build() { # NAME COMMAND...
+    one "$1" compile "$@"
+}
+runs() { # COMMAND...
+    [ -n "$only_build" ] || "$@"
+}
+
 # A program whose last line counts its tests. The time limit ends what hangs; nothing is measured by
 # it.
 run() { # NAME ARGUMENT...
@@ -115,7 +141,7 @@ run() { # NAME ARGUMENT...
 build_and_run() { # NAME "COMPILER FLAGS" SOURCE "LINK" ARGUMENT...
     program=$1 compile=$2 source=$3 with=$4
     shift 4
-    one "build-$program" $compile -o "$out/$program" "$source" $with && run "$program" "$@"
+    build "build-$program" $compile -o "$out/$program" "$source" $with && runs run "$program" "$@"
 }
 
 # The tools are there and find what they are for.
@@ -126,9 +152,9 @@ finds() { # FAULT
 case $mode in
     asan) build_and_run tools "$c11" "$here/tools.c" "$link" ;;
     valgrind)
-        one build-tools $c11 -o "$out/tools" "$here/tools.c" $link
-        one valgrind-finds-a-leak finds --leak
-        one valgrind-finds-an-invalid-read finds --invalid-read
+        build build-tools $c11 -o "$out/tools" "$here/tools.c" $link
+        runs one valgrind-finds-a-leak finds --leak
+        runs one valgrind-finds-an-invalid-read finds --invalid-read
         ;;
 esac
 
@@ -146,7 +172,7 @@ with_leaks=$runner
 [ "$mode" = valgrind ] && runner="$runner --leak-check=no"
 build_and_run fork "$c11" "$here/fork.c" "$link"
 runner=$with_leaks
-one build-other-abi $CC -shared -fPIC -o "$out/libother_abi.so" "$here/other_abi.c"
+build build-other-abi $CC -shared -fPIC -o "$out/libother_abi.so" "$here/other_abi.c"
 export CLUSTER_GOSSIP_TEST_OTHER_ABI="$out/libother_abi.so"
 build_and_run dlopen_c "$c11" "$here/dlopen.c" "-ldl -lpthread" "$library"
 
@@ -156,22 +182,27 @@ refuses() { # VALUE
     ! $cxx17 $strict "-DVALUE=$1" "$here/strict.cpp" 2>/dev/null
 }
 if [ "$mode" = plain ]; then
-    one strict-cxx17 $cxx17 $strict "$here/strict.cpp"
-    one strict-cxx20 $cxx17 -std=c++20 $strict "$here/strict.cpp"
-    one strict-dlopen $cxx17 $strict -DCLUSTER_GOSSIP_DLOPEN "$here/strict.cpp"
-    one refuses-null refuses nullptr
-    one refuses-a-character refuses "'c'"
+    build strict-cxx17 $cxx17 $strict "$here/strict.cpp"
+fi
+if [ "$mode" = plain ] && [ -n "${TEST_ALL:-}" ]; then
+    build strict-cxx20 $cxx17 -std=c++20 $strict "$here/strict.cpp"
+    build strict-dlopen $cxx17 $strict -DCLUSTER_GOSSIP_DLOPEN "$here/strict.cpp"
+    runs one refuses-null refuses nullptr
+    runs one refuses-a-character refuses "'c'"
 fi
 build_and_run binding "$cxx17" "$here/binding.cpp" "$link"
-build_and_run binding_plain "$cxx17 $plain_cxx" "$here/binding.cpp" "$link"
 build_and_run dlopen_cpp "$cxx17" "$here/dlopen.cpp" "-ldl -lpthread" "$library"
-build_and_run dlopen_cpp_plain "$cxx17 $plain_cxx" "$here/dlopen.cpp" "-ldl -lpthread" "$library"
+if [ -n "${TEST_ALL:-}" ]; then
+    build_and_run binding_plain "$cxx17 $plain_cxx" "$here/binding.cpp" "$link"
+    build_and_run dlopen_cpp_plain "$cxx17 $plain_cxx" "$here/dlopen.cpp" "-ldl -lpthread" \
+        "$library"
+fi
 
 # ---- the scenario of all bindings; the suite "scenario" plays it in plain mode ----
 
 scenario() { # NAME "COMPILER FLAGS" SOURCE
-    one "build-$1" $2 -o "$out/$1" "$root/tests/hosts/peers/$3" $link &&
-        one "scenario-$1" python3 "$root/tests/hosts/driver.py" $runner "$out/$1"
+    build "build-$1" $2 -o "$out/$1" "$root/tests/hosts/peers/$3" $link &&
+        runs one "scenario-$1" python3 "$root/tests/hosts/driver.py" $runner "$out/$1"
 }
 if [ "$mode" != plain ]; then
     scenario peer_c "$c11" peer.c
@@ -215,12 +246,14 @@ int main() { return cluster_gossip::load().empty() ? 0 : 1; }' >"$out/load_insta
 if [ "$mode" = plain ]; then
     awk '/^```cpp$/ { inside = 1; next } /^```/ { inside = 0 } inside' \
         "$root/bindings/cpp/README.md" >"$out/readme.cpp"
-    one build-readme $cxx17 -o "$out/readme" "$out/readme.cpp" $link &&
-        one readme-program "$out/readme"
-    one installed-headers installed
-    one build-demo-c $c11 -o "$out/demo_c" "$root/examples/demo/demo.c" $link &&
-        one build-demo-cpp $cxx17 -o "$out/demo_cpp" "$root/examples/demo/demo.cpp" $link &&
-        one demo-programs demos
+    build build-readme $cxx17 -o "$out/readme" "$out/readme.cpp" $link &&
+        runs one readme-program "$out/readme"
+fi
+if [ "$mode" = plain ] && [ -n "${TEST_ALL:-}" ]; then
+    runs one installed-headers installed
+    build build-demo-c $c11 -o "$out/demo_c" "$root/examples/demo/demo.c" $link &&
+        build build-demo-cpp $cxx17 -o "$out/demo_cpp" "$root/examples/demo/demo.cpp" $link &&
+        runs one demo-programs demos
 fi
 
 echo "$passed passed, $failed failed, $skipped skipped"

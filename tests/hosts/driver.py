@@ -48,7 +48,10 @@ PEERS = {
     "Go": (f"{GO} -o {BUILD}/go .", f"{BUILD}/go"),
     "C#": (f"{ROOT}/bindings/csharp/build.sh peer", f"{DOTNET} {ROOT}/build/csharp/peer.exe"),
 }
-LANGUAGES = [language for language in PEERS if language != "C++ without exceptions"]
+SLOW_PEERS = ["C++ without exceptions"]
+LANGUAGES = [language for language in PEERS if language not in SLOW_PEERS]
+# tools/test.py has run build.py. Building again would replace programs that other suites run.
+IS_BUILT = bool(os.environ.get("HOSTS_BUILT"))
 
 
 @functools.cache
@@ -56,7 +59,8 @@ def built(language):
     """Builds the peer of a language and returns the command that runs it."""
     BUILD.mkdir(parents=True, exist_ok=True)
     build, command = PEERS[language]
-    subprocess.run(shlex.split(build), cwd=ROOT, check=True)
+    if not IS_BUILT:
+        subprocess.run(shlex.split(build), cwd=ROOT, check=True)
     return shlex.split(command)
 
 

@@ -59,6 +59,7 @@ def test_every_language_sees_all():
         assert len(lines) > 1, f"{language} is in no line of the table:\n{out}"
 
 
+@pytest.mark.slow
 def test_ctrl_c_lets_all_leave():
     process = start()
     try:
@@ -101,6 +102,7 @@ FAILURES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failure", FAILURES, ids=lambda failure: failure[0].split()[0])
 def test_program_that_fails_ends_the_demo(tmp_path, failure):
     row, *messages = failure

@@ -121,6 +121,7 @@ def test_consensus(cluster):
                 other.expect("agreed w", value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_stopped(cluster, dead, language):
     before = list(dead)
@@ -131,6 +132,7 @@ def test_stopped(cluster, dead, language):
     assert dead == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("pause", [False, True], ids=["at once", "once it is dead"])
 def test_restarted(cluster, dead, language, pause):

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from driver import ROOT
+from driver import IS_BUILT, ROOT
 from netns import addresses, data, lab, scenarios
 
 
@@ -15,11 +15,12 @@ def played(request):
     if reason := lab.why_not():
         pytest.skip(reason)
     lab.sweep()
-    subprocess.run(
-        ["cargo", "build", "--release", "--locked", "--quiet", "--example", "netns_peer"],
-        cwd=ROOT,
-        check=True,
-    )
+    if not IS_BUILT:
+        subprocess.run(
+            ["cargo", "build", "--release", "--locked", "--quiet", "--example", "netns_peer"],
+            cwd=ROOT,
+            check=True,
+        )
     selected = [
         item.callspec.params["scenario"]
         for item in request.session.items

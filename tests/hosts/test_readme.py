@@ -121,7 +121,15 @@ def broken_links(path):
     return broken
 
 
-@pytest.mark.parametrize("language, file, code", PROGRAMS, ids=[file for _, file, _ in PROGRAMS])
+def cases(programs):
+    """A Rust program is slow, because its project compiles the crate once more."""
+    return [
+        pytest.param(language, file, code, id=file, marks=[pytest.mark.slow] * (language == "rust"))
+        for language, file, code in programs
+    ]
+
+
+@pytest.mark.parametrize("language, file, code", cases(PROGRAMS))
 def test_program_compiles_and_runs(language, file, code):
     path = BUILD / language / file
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -154,7 +162,7 @@ def until_answer(port, status):
         time.sleep(0.05)
 
 
-@pytest.mark.parametrize("language, file, code", SERVERS, ids=[file for _, file, _ in SERVERS])
+@pytest.mark.parametrize("language, file, code", cases(SERVERS))
 def test_program_is_ready_when_it_knows_the_cluster(language, file, code):
     seed, port = free_port(), free_port()
     for shown, used in {

@@ -4,16 +4,20 @@ import contextlib
 
 import pytest
 
-from driver import LANGUAGES, PEERS, Peer, play
+from driver import LANGUAGES, SLOW_PEERS, Peer, play
 
 
-@pytest.mark.parametrize("language", PEERS)
+@pytest.mark.parametrize(
+    "language", LANGUAGES + [pytest.param(each, marks=pytest.mark.slow) for each in SLOW_PEERS]
+)
 def test_one_language(language):
     with Peer(language) as peer:
         play(peer)
 
 
-@pytest.mark.parametrize("first", range(len(LANGUAGES)))
+@pytest.mark.parametrize(
+    "first", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in range(1, len(LANGUAGES)))]
+)
 def test_all_languages(first):
     """The four nodes of the scenario open in four languages; every language has every part once."""
     with contextlib.ExitStack() as stack:

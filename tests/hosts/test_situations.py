@@ -16,7 +16,7 @@ import threading
 
 import pytest
 
-from driver import BUILD, LIMIT_SECONDS, ROOT, until
+from driver import BUILD, IS_BUILT, LIMIT_SECONDS, ROOT, until
 from situations import LANGUAGES, cells, expected
 from cluster_gossip import Kind, Node
 
@@ -30,6 +30,8 @@ KINDS = {
     Kind.MEMBER_DEAD: "dead",
 }
 NUMBERS = itertools.count(1)
+# The gate plays an exit, a close and a failure.
+IN_GATE = ("return", "close-everywhere", "failing-callback")
 
 
 class Witness:
@@ -65,6 +67,8 @@ def built(language):
     """Builds the program of a language once. Returns its command, or the error as a text."""
     BUILD.mkdir(parents=True, exist_ok=True)
     program = LANGUAGES[language]
+    if IS_BUILT:
+        return shlex.split(program.command)
     build = subprocess.run(
         shlex.split(program.build), cwd=ROOT, stderr=subprocess.STDOUT, stdout=subprocess.PIPE
     )
@@ -100,9 +104,12 @@ def play(witness, language, situation):
     assert counts in [{"joined": 1, kind: 1} for kind in departure.split(" or ")]
 
 
-@pytest.mark.parametrize(
-    "language, situation", [pytest.param(*cell, id=f"{cell[0]}-{cell[1].name}") for cell in cells()]
-)
+def case(language, situation):
+    marks = () if situation.name in IN_GATE else pytest.mark.slow
+    return pytest.param(language, situation, id=f"{language}-{situation.name}", marks=marks)
+
+
+@pytest.mark.parametrize("language, situation", [case(*cell) for cell in cells()])
 def test_situation(witness, language, situation):
     built(language)
     with concurrent.futures.ThreadPoolExecutor(min(AT_ONCE, ROUNDS)) as programs:

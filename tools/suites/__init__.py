@@ -1,0 +1,1 @@
+"""The parts of tools/test.py: the table of suites, their schedule, and readers of their logs."""

@@ -1,0 +1,107 @@
+"""The builds and suites of `make test` and `make test-all`.
+
+`make test-all` runs the same suites without their filters, and some more. So a test that the gate
+leaves out cannot get lost. Scripts have their filter inside, and read TEST_ALL.
+"""
+
+from __future__ import annotations
+
+from .counts import cargo, closing_line, mypy, pytest
+from .schedule import Step
+
+PYTHON = "build/venv/bin/python"
+# The simulator's tests need optimisation. All others build much faster without.
+UNOPTIMISED = "cargo test --locked --workspace --exclude gossip-simulate --no-fail-fast"
+PROGRAMS = "--lib --bins --test api --test repo --test command"
+OPTIMISED = "cargo test --locked --release --test protocol"
+BINDGEN = "cargo test --locked --manifest-path tests/bindgen/Cargo.toml --target-dir build/bindgen"
+
+
+def builds(everything: bool) -> list[Step]:
+    """Those that the waiting suites need come first, so that these wait while others compute."""
+    csharp = "tests hosting demo peer guest standard" + (" mono" if everything else "")
+    return [
+        Step("setup", f"tools/setup.sh {'test-all' if everything else 'test'}"),
+        Step("build", "make build", holds="release"),
+        Step("build-csharp", f"bindings/csharp/build.sh {csharp}", "setup", computes=True),
+        Step("build-go", "bindings/go/test.sh -run '^$'", "setup build", computes=True),
+        Step("build-c", "tests/c/run.sh plain build", "setup build", computes=True),
+        Step(
+            "build-hosts",
+            f"{PYTHON} tests/hosts/build.py",
+            "setup build build-csharp",
+            computes=True,
+            holds="release",
+        ),
+        Step("build-rust", f"{UNOPTIMISED} {PROGRAMS} --no-run", computes=True, holds="debug"),
+        Step("build-protocol", f"{OPTIMISED} --no-run", "build", computes=True, holds="release"),
+        Step("build-valgrind", "tests/c/run.sh valgrind build", "setup build", computes=True),
+        Step("build-asan", "tests/c/run.sh asan build", "setup build", computes=True),
+        Step("build-fuzz", "tools/fuzz.sh build", "setup", computes=True),
+        Step("build-bindgen", f"{BINDGEN} --no-run", "setup", computes=True),
+    ]
+
+
+def suites(everything: bool) -> list[Step]:
+    """Long ones come first, so that no long one runs alone at the end."""
+    ignored = "--include-ignored" if everything else ""
+    marks = "" if everything else "-m 'not slow'"
+
+    def python(name: str, arguments: str, after: str = "build-hosts", holds: str = "") -> Step:
+        command = f"{PYTHON} -m pytest -q -p no:cacheprovider -rfEs --durations=10 {marks}"
+        return Step(name, f"{command} {arguments}", after, pytest, holds=holds)
+
+    gate = [
+        python("python", "bindings/python/tests", "setup build"),
+        Step("csharp", "bindings/csharp/test.sh", "build build-csharp", closing_line),
+        Step("c-plain", "tests/c/run.sh plain", "build-c", closing_line),
+        Step("go", "bindings/go/test.sh", "build-go", closing_line),
+        Step(
+            "rust",
+            f"{UNOPTIMISED} {PROGRAMS} -- --test-threads 4 {ignored}",
+            "setup build-rust",
+            cargo,
+            holds="debug",
+        ),
+        python("scenario", "tests/hosts/test_scenario.py"),
+        python("mixed", "tests/hosts/test_mixed.py tests/hosts/test_sealed.py"),
+        python("situations", "tests/hosts/test_situations.py"),
+        python("compat", "tests/compat", "build build-csharp build-go build-rust"),
+        python("readme", "tests/hosts/test_readme.py"),
+        python("demo", "tests/hosts/test_demo.py", holds="release"),
+        python("exports", "tests/repo/exports.py", "setup build"),
+        python("monitoring", "tests/repo/monitoring.py", "setup build"),
+        python("tools", "tests/repo/linters.py tests/repo/runner.py", "setup build"),
+        Step("mutants-apply", "tools/mutants.py --check", "setup", closing_line),
+        Step("lint", "tools/lint.sh", "setup build", closing_line, computes=True, holds="debug"),
+        Step("protocol", f"{OPTIMISED} -- {ignored}", "build-protocol", cargo, computes=True),
+        Step("rust-docs", f"{UNOPTIMISED} --doc", "build-rust", cargo, True, holds="debug"),
+        Step(
+            "python-types",
+            f"cd bindings/python && ../../{PYTHON} -m mypy --strict --cache-dir ../../build/mypy",
+            "setup",
+            mypy,
+            computes=True,
+        ),
+    ]
+    rest = [
+        Step("c-valgrind", "tests/c/run.sh valgrind", "build-valgrind", closing_line),
+        Step("c-asan", "tests/c/run.sh asan", "build-asan", closing_line),
+        python("netns", "-rfEsP tests/hosts/test_netns.py"),
+        python("generic-ffi", "tests/hosts/test_generic_ffi.py"),
+        Step("install", "tests/hosts/install.sh", "build-hosts", closing_line),
+        Step("bindgen", BINDGEN, "build build-bindgen", cargo),
+        Step("fuzz", "tools/fuzz.sh 300", "build-fuzz", closing_line, computes=True),
+    ]
+    return gate + rest if everything else gate
+
+
+def steps(names: list[str], everything: bool) -> list[Step]:
+    """The suites of these names, or all, with the builds that they need."""
+    table = builds(everything) + suites(everything)
+    wanted = set(names) or {suite.name for suite in suites(everything)}
+    # A step stands behind those that it needs.
+    for step in reversed(table):
+        if step.name in wanted:
+            wanted.update(step.after.split())
+    return [step for step in table if step.name in wanted]
