@@ -68,7 +68,6 @@ fn figure(node: &Node, name: &str) -> u64 {
 /// check that none is left behind.
 #[test]
 fn burst_of_large_writes_reaches_all_members() {
-    let _shared = shared();
     let nodes = cluster("burst", 6);
     for i in 0..4000 {
         nodes[0].set(&format!("k{i}"), vec![1; 1000]).unwrap();
