@@ -59,7 +59,7 @@ const STALLED_REPEAT_DELAY: Duration = Duration::from_secs(1);
 /// Bytes of a statement besides its rows, at most.
 const STATEMENT_HEAD: usize = 64;
 
-/// The shared part of the engine. Rooms own their state and get this as an argument.
+/// The shared part of the engine. Rooms get it as an argument.
 pub(super) struct Context {
     /// Time of the call that is being handled.
     pub now: Time,

@@ -7,8 +7,10 @@
 //! [`Engine::next_timeout`]. Late or extra calls are harmless. Hosts read results from the
 //! [`Store`].
 //!
-//! The engine owns one room for each concern. A room owns its state and gets the [`Context`] as an
-//! argument. It calls only rooms below it in this table, and reports to those above by [`effects`].
+//! The engine has one room for each concern. Rooms get the [`Context`] as an argument. It holds the
+//! state that they share, above all the table of members, in which several rooms keep state about
+//! each member. A room calls only rooms below it in this table, and reports to those above by
+//! [`effects`].
 //!
 //! | room | concern |
 //! | --- | --- |
