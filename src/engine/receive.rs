@@ -31,7 +31,14 @@ impl Engine {
         if sealed::is_sealed(bytes) {
             return self.handle_sealed(from, path, bytes);
         }
-        match packet::open(bytes, self.cluster) {
+        let opened = packet::open(bytes, self.cluster);
+        // Even if this node requires seals, because keys are no remedy for that sender.
+        if let Ok((head, frames)) = &opened
+            && let Some(id) = rejected::former_newcomer(*head, frames)
+        {
+            return rejected::count_former(&mut self.cx, from, &id);
+        }
+        match opened {
             Ok((head, _)) if self.cx.sealer.refuses_plain(head.sender) => {
                 rejected::count(&mut self.cx, from, Reject::Plain);
             }
