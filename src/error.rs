@@ -168,8 +168,7 @@ impl Error {
         ErrorKind::of(self.status)
     }
 
-    /// Status that the C ABI returns for this error.
-    #[doc(hidden)]
+    /// Status that the C ABI returns for this error. [`Error::kind`] suits Rust programs better.
     pub fn status(&self) -> Status {
         self.status
     }

@@ -94,11 +94,12 @@ pub mod wire;
 
 pub use config::{Config, Profile};
 pub use engine::{Accusation, Metric};
-pub use error::{Error, ErrorKind, Result};
+pub use error::{Error, ErrorKind, Result, Status};
 pub use model::event::Level;
 pub use model::{Ban, BanOptions, Cause, Holders, MemberStatus, NodeState, SealMode};
 pub use runtime::api::{
     Agreement, ChangeStream, Changes, Consensus, Entry, Event, EventKinds, Filter, Member, Metrics,
     Node, Query, SetOptions, Subscription, Topology, Value, cluster_name, new_key,
 };
+pub use runtime::api::{EntryView, Format, MemberView, kind};
 pub use store::merge::Merge;

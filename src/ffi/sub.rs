@@ -181,7 +181,7 @@ pub(super) fn subscribe_callback(
 
     let taken = Arc::new(AtomicBool::new(true));
     let mut callback = HostCallback { call, user, drop, sub: new_sub.id(), taken: taken.clone() };
-    let subscribed = object.node.subscribe_callback(
+    let subscribed = object.node.subscribe_raw_callback(
         filter,
         new_sub.id(),
         Box::new(move |event| callback.run(event)),

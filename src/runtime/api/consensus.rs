@@ -305,7 +305,7 @@ impl Node {
                     panic!("the function that computes parts has panicked: {text}");
                 }
             });
-            self.subscribe_callback(watch::events(id, kind::ASKED), subscription, answer)
+            self.subscribe_raw_callback(watch::events(id, kind::ASKED), subscription, answer)
                 .map_err(|(error, _)| error)?;
             consensus.computing = Some(Subscription::new(self.shared().clone(), subscription));
             check.ask_again(self.store()?);

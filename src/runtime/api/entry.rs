@@ -1,6 +1,7 @@
 //! Entries in the Rust API.
 
 use std::fmt;
+use std::ops::Deref;
 use std::time::Duration;
 
 use crate::model::MemberStatus;
@@ -50,7 +51,7 @@ impl Entry {
 
     /// Value; `None` for a deleted entry.
     pub fn value(&self) -> Option<Value> {
-        Value::of(&self.view)
+        Value::of_view(&self.view)
     }
 
     /// Type URL of the encoded value, as in `google.protobuf.Any`; empty for plain bytes.
@@ -100,6 +101,16 @@ impl Entry {
     /// in between become one event. 1 for an entry that was read.
     pub fn changes(&self) -> u64 {
         self.changes
+    }
+}
+
+// Released programs read the fields `entry`, `status` and `read_at`.
+#[doc(hidden)]
+impl Deref for Entry {
+    type Target = EntryView;
+
+    fn deref(&self) -> &EntryView {
+        &self.view
     }
 }
 

@@ -1,5 +1,6 @@
 //! Filters: the events that a subscription receives.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::BitOr;
 
@@ -79,14 +80,37 @@ impl fmt::Debug for EventKinds {
 /// assert!(matches!(changes.next(), Some(Event::InitialDone)));
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 #[must_use]
-pub struct Filter(hub::Filter);
+pub struct Filter {
+    /// Kinds of event, as a mask of [`kind`](crate::kind). The default has none.
+    pub what: u32,
+    /// See [`Filter::member()`].
+    pub member: Option<String>,
+    /// See [`Filter::key()`].
+    pub key: Option<String>,
+    /// `key` is a prefix; see [`Filter::prefix()`].
+    pub prefix: bool,
+    /// See [`Filter::initial()`].
+    pub initial: bool,
+    /// See [`Filter::no_self()`].
+    pub no_self: bool,
+    /// Public only because `..Filter::default()` needs access to all fields.
+    #[doc(hidden)]
+    pub rest: Rest,
+}
+
+/// The parts of a filter that only its methods set.
+#[derive(Clone, Debug, Default)]
+pub struct Rest {
+    positions: BTreeMap<String, u64>,
+    merge: Option<Merge>,
+}
 
 impl Filter {
     /// Receives the events of these kinds, about all members and keys.
     pub fn new(kinds: EventKinds) -> Filter {
-        Filter(hub::Filter { kinds: kinds.0, ..hub::Filter::default() })
+        Filter { what: kinds.0, ..Filter::default() }
     }
 
     /// Receives all events of entries.
@@ -118,27 +142,27 @@ impl Filter {
     /// ```
     pub fn merged(key: impl Into<String>, merge: Merge) -> Filter {
         let mut filter = Filter::new(EventKinds(kind::MERGED)).key(key).initial();
-        filter.0.merge = Some(merge);
+        filter.rest.merge = Some(merge);
         filter
     }
 
     /// Continues a member's journals behind the entry at `position`: the
     /// [sequence number](crate::Entry::seq) of the last entry that was handled.
     pub fn after(mut self, member: impl Into<String>, position: u64) -> Filter {
-        self.0.positions.insert(member.into(), position);
+        self.rest.positions.insert(member.into(), position);
         self
     }
 
     /// Leaves out events about other members and their entries.
     pub fn member(mut self, id: impl Into<String>) -> Filter {
-        self.0.member = Some(id.into());
+        self.member = Some(id.into());
         self
     }
 
     /// Leaves out events of entries under other keys. Events of members are not affected.
     pub fn key(mut self, key: impl Into<String>) -> Filter {
-        self.0.key = Some(key.into());
-        self.0.prefix = false;
+        self.key = Some(key.into());
+        self.prefix = false;
         self
     }
 
@@ -147,26 +171,28 @@ impl Filter {
     /// Keys of the library begin with `cluster:`. Their events come only for a prefix or key that
     /// begins so.
     pub fn prefix(mut self, prefix: impl Into<String>) -> Filter {
-        self.0.key = Some(prefix.into());
-        self.0.prefix = true;
+        self.key = Some(prefix.into());
+        self.prefix = true;
         self
     }
 
     /// Begins with the members and entries that exist, followed by
     /// [`Event::InitialDone`](crate::Event::InitialDone). Changes follow without gap or repetition.
     pub fn initial(mut self) -> Filter {
-        self.0.initial = true;
+        self.initial = true;
         self
     }
 
     /// Leaves out events about this node's own entries and membership.
     pub fn no_self(mut self) -> Filter {
-        self.0.no_self = true;
+        self.no_self = true;
         self
     }
 
     pub(in crate::runtime) fn into_raw(self) -> hub::Filter {
-        self.0
+        let Filter { what: kinds, member, key, prefix, initial, no_self, rest } = self;
+        let Rest { positions, merge } = rest;
+        hub::Filter { kinds, member, key, prefix, initial, no_self, positions, merge, watch: None }
     }
 }
 

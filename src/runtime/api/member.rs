@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
+use std::ops::Deref;
 use std::time::Duration;
 
 use crate::model::MemberStatus;
@@ -74,6 +75,16 @@ impl Member {
     /// Whether this member is the node that returned it.
     pub fn is_self(&self) -> bool {
         self.view.is_self
+    }
+}
+
+// Released programs read fields such as `address`, `status` and `tags`.
+#[doc(hidden)]
+impl Deref for Member {
+    type Target = MemberView;
+
+    fn deref(&self) -> &MemberView {
+        &self.view
     }
 }
 

@@ -50,6 +50,11 @@ impl Subscription {
         ended
     }
 
+    /// Like dropping it, but with the result.
+    pub(in crate::runtime) fn end_nowait(mut self) -> Result<()> {
+        self.id.take().map_or(Ok(()), |id| unsubscribe_nowait(&self.shared, id))
+    }
+
     /// Lets the subscription run until the node is closed.
     pub fn detach(mut self) {
         self.id = None;

@@ -52,7 +52,7 @@ pub enum Value {
 
 impl Value {
     /// Value of an entry; `None` for a deleted one.
-    pub(in crate::runtime) fn of(view: &EntryView) -> Option<Value> {
+    pub(in crate::runtime) fn of_view(view: &EntryView) -> Option<Value> {
         let entry = &view.entry;
         Some(match read(entry.type_url(), entry.value(), entry.head().deleted) {
             Plain::None => return None,
@@ -91,7 +91,7 @@ impl Value {
         }
     }
 
-    fn plain(&self) -> Plain<'_> {
+    pub(in crate::runtime) fn plain(&self) -> Plain<'_> {
         match self {
             Value::Bytes(bytes) => Plain::Bytes(bytes),
             Value::Text(text) => Plain::Text(text),

@@ -23,8 +23,10 @@ use crate::store::merge::Merge;
 #[derive(Clone, Copy, Debug, Default)]
 #[must_use]
 pub struct SetOptions {
-    pub(crate) ttl: Option<Duration>,
-    pub(crate) if_changed: bool,
+    /// See [`SetOptions::ttl()`].
+    pub ttl: Option<Duration>,
+    /// See [`SetOptions::if_changed()`].
+    pub if_changed: bool,
 }
 
 impl SetOptions {
@@ -129,7 +131,7 @@ impl Node {
     /// As [`Node::get`].
     pub fn merged(&self, key: &str, merge: Merge) -> Result<Option<Value>> {
         let found = self.store()?.merged(clock::now(), key, merge);
-        Ok(found.and_then(|view| Value::of(&view)))
+        Ok(found.and_then(|view| Value::of_view(&view)))
     }
 
     /// Entry of this node under `key`, also when the node has left or is banned.

@@ -52,7 +52,7 @@ impl Node {
             }
         };
         let subscribed =
-            self.subscribe_callback(filter.into().into_raw(), subscription, Box::new(call));
+            self.subscribe_raw_callback(filter.into().into_raw(), subscription, Box::new(call));
         subscribed.map_err(|(error, _)| error)?;
         Ok(Subscription::new(self.shared().clone(), subscription))
     }

@@ -89,7 +89,8 @@ impl Node {
     }
 
     /// Like [`Node::open`]. Raw events carry `id` as their node: the handle of the C ABI.
-    pub(crate) fn open_with_id(config: &Config, id: u64) -> Result<Node> {
+    #[doc(hidden)]
+    pub fn open_with_id(config: &Config, id: u64) -> Result<Node> {
         Ok(Node { handles: Arc::new(Handles { shared: open::open(config, id)? }) })
     }
 

@@ -32,7 +32,7 @@ impl Node {
     }
 
     /// Subscribes a callback. On failure it is returned, and was not called.
-    pub(crate) fn subscribe_callback(
+    pub(crate) fn subscribe_raw_callback(
         &self,
         filter: Filter,
         subscription: u64,
@@ -42,6 +42,11 @@ impl Node {
             Ok(shared) => shared.dispatcher.subscribe(filter, subscription, callback),
             Err(e) => Err((e, callback)),
         }
+    }
+
+    /// The message of [`Node::snapshot`].
+    pub(crate) fn snapshot_state(&self) -> Result<crate::wire::proto::gossip::GossipState> {
+        self.store()?.snapshot(clock::now(), clock::wall_ms())
     }
 
     /// This node's own record.
@@ -58,16 +63,6 @@ impl Node {
 /// Functions that only the C ABI calls.
 #[cfg(feature = "capi")]
 impl Node {
-    /// Like [`Subscription::end`](crate::Subscription::end).
-    pub(crate) fn unsubscribe(&self, subscription: u64) -> Result<()> {
-        crate::runtime::api::subscription::unsubscribe(self.shared(), subscription)
-    }
-
-    /// Ends a subscription without waiting.
-    pub(crate) fn unsubscribe_nowait(&self, subscription: u64) -> Result<()> {
-        crate::runtime::api::subscription::unsubscribe_nowait(self.shared(), subscription)
-    }
-
     /// [`Node::close_nowait`]; `at_end` is called when nothing of the node runs any more.
     ///
     /// # Errors
@@ -84,10 +79,5 @@ impl Node {
     /// Whether the node was closed, or is being closed.
     pub(crate) fn is_closed(&self) -> bool {
         self.shared().is_closing()
-    }
-
-    /// The message of [`Node::snapshot`].
-    pub(crate) fn snapshot_state(&self) -> Result<crate::wire::proto::gossip::GossipState> {
-        self.store()?.snapshot(clock::now(), clock::wall_ms())
     }
 }
