@@ -262,7 +262,7 @@ const char *gossip_setting_name(size_t index);
 //
 // - "text", "integer", or "choice" (one of the words in gossip_setting_bounds)
 // - "list": items separated by commas
-// - "duration": "300ms", "1.5s", "10m", "2h"
+// - "duration": "300ms", "1.5s", "10m", "2h"; without a unit, milliseconds
 // - "size": "1400", "64KiB", "16MiB"; without a unit, bytes
 const char *gossip_setting_type(size_t index);
 
@@ -464,7 +464,7 @@ gossip_status gossip_offsets(gossip_node node, gossip_bytes **out);
 gossip_status gossip_offsets_get(gossip_node node, gossip_table **out);
 
 // Exports counters and gauges. Format: GOSSIP_FORMAT_JSON (one object, name to number) or
-// GOSSIP_FORMAT_PROMETHEUS. Free *out with gossip_bytes_free.
+// GOSSIP_FORMAT_PROMETHEUS (see the setting prometheus_flat). Free *out with gossip_bytes_free.
 gossip_status gossip_metrics(gossip_node node, int32_t format, gossip_bytes **out);
 
 // Exports counters and gauges as a table of names and numbers. Free *out with gossip_table_free.
@@ -1196,8 +1196,8 @@ gossip_status gossip_queue_free(gossip_queue queue);
 #define GOSSIP_EVENT_SYNCED 0x20000u
 // Agreement was reached, has changed its value or was lost.
 //
-// Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_CONSENSUS_*. Entry: one with the
-// agreed value.
+// Only for subscriptions of gossip_watch_subscribe; others may request it, but never get it. Code:
+// GOSSIP_CONSENSUS_*. Entry: one with the agreed value.
 #define GOSSIP_EVENT_CONSENSUS 0x40000u
 // The set of present members has changed, and has then stayed the same for a second.
 //

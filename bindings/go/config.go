@@ -18,7 +18,7 @@ import (
 //
 //   - a string, in the library's notation
 //   - a bool, for a setting that is on or off
-//   - an integer or a float; a size is in bytes, and a duration needs a unit
+//   - an integer or a float; a size is in bytes, and a duration in milliseconds
 //   - a [time.Duration]
 //   - a []string: a list, separated by commas
 //   - a map[string]string: a list of "name=value"

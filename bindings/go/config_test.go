@@ -170,9 +170,9 @@ func TestValuesOfTheWrongType(t *testing.T) {
 			t.Errorf("%s=true: %v", name, err)
 		}
 	}
-	if _, err := Open(Config{"leave_timeout": 5}); !errors.Is(err, ErrBadSetting) ||
+	if _, err := Open(Config{"leave_timeout": 0.5}); !errors.Is(err, ErrBadSetting) ||
 		!strings.Contains(err.Error(), "unit") {
-		t.Errorf("a duration without a unit: %v", err)
+		t.Errorf("a fraction of a millisecond: %v", err)
 	}
 }
 

@@ -29,11 +29,12 @@ type Options struct {
 	Seeds []string `gossip:"seeds"`
 	// Maximum UDP payload in bytes. Default: 1400. Allowed: 508..65507.
 	MaxPacket int `gossip:"max_packet"`
-	// Interval at which this node exchanges state with random members while anything is new.
-	// Default: 300ms. Allowed: 10ms..1h.
+	// Interval at which this node compares state with other members while anything is new: with one
+	// partner that follows from the hash ring, and with random members after a difference or with
+	// rumors=off. Default: 300ms. Allowed: 10ms..1h.
 	GossipInterval time.Duration `gossip:"gossip_interval"`
 	// Number of random members contacted at each gossip interval while differences are found;
-	// otherwise one. Default: 3. Allowed: 1..100.
+	// otherwise one partner is contacted. Default: 3. Allowed: 1..100.
 	GossipFanout int `gossip:"gossip_fanout"`
 	// Maximum number of segments in a message over TCP; the rest follows in the next message.
 	// Default: 50. Allowed: 1..10000.
@@ -157,4 +158,6 @@ type Options struct {
 	// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
 	// given count in any order. Default: lan. Allowed: local lan wan.
 	Profile string `gossip:"profile"`
+	// Form of the metrics for Prometheus. Default: off. Allowed: on off.
+	PrometheusFlat bool `gossip:"prometheus_flat"`
 }

@@ -38,13 +38,10 @@ fn scaled(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     whole.checked_add(u64::try_from(part).ok()?)
 }
 
-/// Reads a duration in whole milliseconds: "300ms", "1.5s", "10m", "2h". Only 0 needs no unit,
-/// because some hosts would take "5" for seconds and others for milliseconds.
+/// Reads a duration in whole milliseconds: "300ms", "1.5s", "10m", "2h". A number without a unit
+/// is milliseconds, like every time in the C interface.
 pub(super) fn duration(text: &str) -> Option<Duration> {
-    if text == "0" {
-        return Some(Duration::ZERO);
-    }
-    scaled(text, &[("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)])
+    scaled(text, &[("", 1), ("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)])
         .map(Duration::from_millis)
 }
 
@@ -218,6 +215,8 @@ mod tests {
     fn durations() {
         for (text, ms) in [
             ("300ms", 300),
+            ("300", 300),
+            ("300.0", 300),
             ("1s", 1000),
             ("1.5s", 1500),
             ("0.001s", 1),
@@ -233,7 +232,6 @@ mod tests {
         }
         for text in [
             "",
-            "300",
             "0.5",
             "s",
             "-1s",

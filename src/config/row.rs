@@ -16,7 +16,7 @@ pub enum Type {
     List,
     /// A whole number.
     Integer,
-    /// A number with a unit: ms, s, m, h.
+    /// A number with a unit: ms, s, m, h. Without a unit: milliseconds.
     Duration,
     /// A number with a unit: KiB, MiB, GiB, kB, MB, GB. Without a unit: bytes.
     Size,
@@ -121,7 +121,7 @@ impl Setting {
                     self.within(value, "a size (as 1400, 64KiB, 16MiB, 10MB)", parse::size)?;
             }
             Access::Duration(field) => {
-                let what = "a duration with a unit (as 300ms, 1.5s, 10m, 2h)";
+                let what = "a duration (as 300ms, 1.5s, 10m, 2h; without a unit, whole ms)";
                 let millis = |text: &str| u64::try_from(parse::duration(text)?.as_millis()).ok();
                 *field(settings) = Duration::from_millis(self.within(value, what, millis)?);
             }

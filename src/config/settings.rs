@@ -78,6 +78,7 @@ pub struct Settings {
     /// Empty: the tag of this name, if there is one.
     pub zone: String,
     pub profile: Profile,
+    pub prometheus_flat: bool,
 }
 
 impl Default for Settings {
@@ -137,6 +138,7 @@ impl Default for Settings {
             seal_force: false,
             zone: String::new(),
             profile: Profile::Lan,
+            prometheus_flat: false,
         }
     }
 }

@@ -163,8 +163,10 @@ pub static ROWS: &[Setting] = &[
         default: c"300ms",
         bounds: c"10ms..1h",
         live: true,
-        text: c"Interval at which this node exchanges state with random members while anything \
-                is new. Lower: news spreads faster, for more packets.",
+        text: c"Interval at which this node compares state with other members while anything is \
+                new: with one partner that follows from the hash ring, and with random members \
+                after a difference or with rumors=off. Lower: losses are repaired sooner, for \
+                more packets.",
         ..row(c"gossip_interval", Access::Duration(|s| &mut s.gossip_interval))
     },
     Setting {
@@ -172,8 +174,8 @@ pub static ROWS: &[Setting] = &[
         bounds: c"1..100",
         live: true,
         text: c"Number of random members contacted at each gossip interval while differences are \
-                found; otherwise one. With rumors=off always this many. Higher: news reaches all \
-                members in fewer intervals, for more redundant packets.",
+                found; otherwise one partner is contacted. With rumors=off always this many. \
+                Higher: news reaches all members in fewer intervals, for more redundant packets.",
         ..row(c"gossip_fanout", Access::Integer(|s| &mut s.gossip_fanout))
     },
     Setting {
@@ -692,5 +694,15 @@ pub static ROWS: &[Setting] = &[
                 },
             ),
         )
+    },
+    Setting {
+        default: c"off",
+        bounds: c"on off",
+        live: true,
+        text: c"Form of the metrics for Prometheus. off: families with labels, and histograms, as \
+                the shipped alert rules and dashboard need them. on: one family for each name of \
+                the metrics in JSON, as cluster_gossip_frames_sent_ping_total, with the member \
+                id as its only label, member.",
+        ..row(c"prometheus_flat", Access::Switch(|s| &mut s.prometheus_flat))
     },
 ];

@@ -34,8 +34,8 @@ macro_rules! setters {
 
 setters! {
     max_packet: usize, "Maximum UDP payload that this node sends, in bytes.";
-    gossip_interval: Duration, "Interval of state exchanges with random members while there are \
-        differences.";
+    gossip_interval: Duration, "Interval of comparisons with other members while anything is \
+        new.";
     gossip_fanout: usize, "Number of members in one gossip interval.";
     gossip_max_send: usize, "Maximum number of segments in a message over TCP.";
     gossip_settle: Duration, "Minimum age of a change before the gossip interval offers it.";
@@ -84,6 +84,7 @@ setters! {
     content_interval: Duration, "Interval at which the whole state is compared by content.";
     observer: bool, "Whether this node only reads: it is no member, and cannot set entries.";
     max_observers: usize, "Maximum number of observers that this node serves.";
+    prometheus_flat: bool, "Whether the text for Prometheus has one family for each metric.";
 }
 
 /// Settings with texts.

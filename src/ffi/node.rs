@@ -386,7 +386,7 @@ pub unsafe extern "C" fn gossip_offsets_get(
 }
 
 /// Exports counters and gauges. Format: GOSSIP_FORMAT_JSON (one object, name to number) or
-/// GOSSIP_FORMAT_PROMETHEUS. Free *out with gossip_bytes_free.
+/// GOSSIP_FORMAT_PROMETHEUS (see the setting prometheus_flat). Free *out with gossip_bytes_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_metrics(
     node: gossip_node,

@@ -74,7 +74,7 @@ pub extern "C" fn gossip_setting_name(index: usize) -> *const c_char {
 ///
 /// - "text", "integer", or "choice" (one of the words in gossip_setting_bounds)
 /// - "list": items separated by commas
-/// - "duration": "300ms", "1.5s", "10m", "2h"
+/// - "duration": "300ms", "1.5s", "10m", "2h"; without a unit, milliseconds
 /// - "size": "1400", "64KiB", "16MiB"; without a unit, bytes
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_setting_type(index: usize) -> *const c_char {

@@ -70,8 +70,8 @@ unsafe fn filter(
     key_len: usize,
     flags: u32,
 ) -> Result<Filter> {
-    // Masks of all kinds include CONSENSUS. A caller that asks for it alone would wait for ever.
-    if kinds & kind::WATCH != 0 && kinds & kind::NODE & !kind::WATCH == 0 {
+    // CONSENSUS passes, although only watches report it: released programs request it here.
+    if kinds & (kind::HELD | kind::ASKED) != 0 {
         let text = "events of a consensus or a delivery come only from its own object: \
                     subscribe to the changes of that";
         return Err(invalid(text));

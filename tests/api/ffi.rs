@@ -1016,13 +1016,15 @@ fn failed_subscribe_leaves_user_pointer_alone() {
 }
 
 #[test]
-fn only_masks_of_nothing_but_consensus_are_refused() {
+fn masks_may_have_consensus_but_no_other_kind_of_a_watch() {
     let all = GOSSIP_EVENTS_ALL;
     for (kinds, is_refused) in [
         (all, false),
         (all & !GOSSIP_EVENT_TOPOLOGY, false),
-        (GOSSIP_EVENT_CONSENSUS, true),
-        (GOSSIP_EVENT_CONSENSUS | GOSSIP_EVENT_ENTRY_CHANGED, true),
+        (GOSSIP_EVENT_CONSENSUS, false),
+        (GOSSIP_EVENT_CONSENSUS | GOSSIP_EVENT_ENTRY_CHANGED, false),
+        (GOSSIP_EVENT_HELD, true),
+        (GOSSIP_EVENT_ASKED | all, true),
     ] {
         // SAFETY: NULL stands for no text.
         let status = unsafe { gossip_filter_check(kinds, null(), null(), 0, 0, null_mut(), 0) };

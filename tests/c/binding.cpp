@@ -110,7 +110,7 @@ TEST(settings_have_types) {
           settings->try_gossip_fanout(4));
     CHECK_STATUS(settings->try_seeds({"a:1,b:2"}).status(), GOSSIP_ERR_INVALID_ARGUMENT);
     CHECK_STATUS(settings->try_tags({{"a=b", "c"}}).status(), GOSSIP_ERR_INVALID_ARGUMENT);
-    CHECK_STATUS(settings->try_set("leave_timeout", "5").status(), GOSSIP_ERR_BAD_SETTING);
+    CHECK_STATUS(settings->try_set("leave_timeout", "0.5").status(), GOSSIP_ERR_BAD_SETTING);
     CHECK(settings->try_get("clustr").error().message().find("cluster") != std::string_view::npos);
     auto node = cg::node::try_open(*settings);
     CHECK(node && *node->try_name() == "till 7" && (*node->try_self())[0].name() == "till 7");

@@ -69,6 +69,15 @@ def test_metrics_follow_the_conventions(metrics):
     promtool("check", "metrics", text=metrics.replace("load_lag_microseconds", "load_lag"))
 
 
+def test_flat_metrics_follow_the_conventions(metrics):
+    from cluster_gossip import Node
+
+    with Node(cluster="monitoring", bind="127.0.0.1:0", id="a", prometheus_flat=True) as node:
+        text = node.metrics_text()
+    assert 'cluster_gossip_members_present{member="a"} 1' in text and text != metrics
+    promtool("check", "metrics", text=text.replace("load_lag_microseconds", "load_lag"))
+
+
 def test_healthy_nodes_raise_no_alert(metrics, tmp_path):
     expect(tmp_path, [*scraped(metrics, "a"), *scraped(metrics, "b")], {"ALERTS": []})
 

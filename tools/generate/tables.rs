@@ -14,7 +14,8 @@ pub fn configuration() -> String {
          `#`.\n\
          Each value is checked when it is set, and against the other settings when the node \
          opens.\n\n\
-         - A *duration* is a number with a unit: `300ms`, `1.5s`, `10m`, `2h`.\n\
+         - A *duration* is a number with a unit: `300ms`, `1.5s`, `10m`, `2h`. Without a unit \
+         it is\n  milliseconds; only Python takes a number that is no text as seconds.\n\
          - A *size* is a number of bytes, or has a unit (`1400`, `64KiB`, `16MiB`, `10MB`).\n\
          - A *list* has commas between its items.\n\
          - *Live* settings can be changed while the node is open, with `gossip_reconfigure`.\n\

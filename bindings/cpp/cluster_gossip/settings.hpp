@@ -40,13 +40,14 @@ public:
     result<void> try_max_packet(std::uint64_t value) {
         return put("max_packet", setting_text(value));
     }
-    /// Interval at which this node exchanges state with random members while anything is new.
-    /// Default: 300ms. Allowed: 10ms..1h.
+    /// Interval at which this node compares state with other members while anything is new: with
+    /// one partner that follows from the hash ring, and with random members after a difference or
+    /// with rumors=off. Default: 300ms. Allowed: 10ms..1h.
     result<void> try_gossip_interval(std::chrono::milliseconds value) {
         return put("gossip_interval", setting_text(value));
     }
     /// Number of random members contacted at each gossip interval while differences are found;
-    /// otherwise one. Default: 3. Allowed: 1..100.
+    /// otherwise one partner is contacted. Default: 3. Allowed: 1..100.
     result<void> try_gossip_fanout(std::uint64_t value) {
         return put("gossip_fanout", setting_text(value));
     }
@@ -248,6 +249,10 @@ public:
     /// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
     /// given count in any order. Default: lan. Allowed: local lan wan.
     result<void> try_profile(std::string_view value) { return put("profile", setting_text(value)); }
+    /// Form of the metrics for Prometheus. Default: off. Allowed: on off.
+    result<void> try_prometheus_flat(bool value) {
+        return put("prometheus_flat", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -335,6 +340,7 @@ public:
     C &seal_force(bool value) { return checked(try_seal_force(value)); }
     C &zone(std::string_view value) { return checked(try_zone(value)); }
     C &profile(std::string_view value) { return checked(try_profile(value)); }
+    C &prometheus_flat(bool value) { return checked(try_prometheus_flat(value)); }
 #endif
 
 private:

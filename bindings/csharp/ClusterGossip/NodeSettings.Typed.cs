@@ -72,8 +72,9 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval at which this node exchanges state with random members while anything is new.
-        /// Default: 300ms. Allowed: 10ms..1h.
+        /// Interval at which this node compares state with other members while anything is new:
+        /// with one partner that follows from the hash ring, and with random members after a
+        /// difference or with rumors=off. Default: 300ms. Allowed: 10ms..1h.
         /// </summary>
         public TimeSpan? GossipInterval
         {
@@ -83,7 +84,7 @@ namespace ClusterGossip
 
         /// <summary>
         /// Number of random members contacted at each gossip interval while differences are found;
-        /// otherwise one. Default: 3. Allowed: 1..100.
+        /// otherwise one partner is contacted. Default: 3. Allowed: 1..100.
         /// </summary>
         public int? GossipFanout
         {
@@ -523,6 +524,13 @@ namespace ClusterGossip
         {
             get => Typed<string?>("profile");
             set => this["profile"] = value;
+        }
+
+        /// <summary>Form of the metrics for Prometheus. Default: off. Allowed: on off.</summary>
+        public bool? PrometheusFlat
+        {
+            get => Typed<bool?>("prometheus_flat");
+            set => this["prometheus_flat"] = value;
         }
     }
 }

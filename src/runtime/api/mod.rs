@@ -18,6 +18,7 @@ pub(in crate::runtime) mod key;
 pub(in crate::runtime) mod member;
 #[cfg(feature = "messages")]
 mod message;
+mod metric_aliases;
 pub(in crate::runtime) mod name;
 pub(crate) mod node;
 mod prometheus;

@@ -2,11 +2,13 @@
 //!
 //! Counters of the same kind form a family with labels. So there are few names, and a query can add
 //! up a family. No label changes with a restart, except in the one series about the node itself.
+//! The setting `prometheus_flat` chooses [`write_flat`] instead.
 
 use std::fmt::{self, Write};
 
 use crate::engine::Metric;
 use crate::model::Histogram;
+use crate::runtime::api::metric_aliases;
 
 /// Prefix of all names.
 const PREFIX: &str = "cluster_gossip";
@@ -71,7 +73,9 @@ const LEFT_OUT: &[&str] = &[
 /// Writes all metrics. Those of a family follow each other, as the format requires.
 pub(super) fn write_metrics(f: &mut fmt::Formatter<'_>, all: &[Metric]) -> fmt::Result {
     let mut rows: Vec<(&str, String, &Metric, &str)> = Vec::new();
-    for metric in all.iter().filter(|metric| !LEFT_OUT.contains(&metric.name)) {
+    // With an alias, the sum of a family would count its frames twice.
+    let is_shown = |name| !LEFT_OUT.contains(&name) && !metric_aliases::is_alias(name);
+    for metric in all.iter().filter(|metric| is_shown(metric.name)) {
         let family = FAMILIES.iter().filter(|_| !metric.gauge).find_map(|family| {
             metric.name.strip_prefix(family.prefix).map(|value| (family, value))
         });
@@ -85,8 +89,7 @@ pub(super) fn write_metrics(f: &mut fmt::Formatter<'_>, all: &[Metric]) -> fmt::
     rows.sort_by_key(|(name, ..)| *name);
     let mut last = "";
     for (name, labels, metric, help) in rows {
-        // Prometheus expects this ending in the names of counters.
-        let (kind, suffix) = if metric.gauge { ("gauge", "") } else { ("counter", "_total") };
+        let (kind, suffix) = kind_and_suffix(metric);
         if name != last {
             write_head(f, &format!("{name}{suffix}"), kind, help)?;
         }
@@ -94,6 +97,28 @@ pub(super) fn write_metrics(f: &mut fmt::Formatter<'_>, all: &[Metric]) -> fmt::
         writeln!(f, "{PREFIX}_{name}{suffix}{labels} {}", metric.value)?;
     }
     Ok(())
+}
+
+/// Writes each metric as a family of its own, with the member id as its label.
+pub(super) fn write_flat(f: &mut fmt::Formatter<'_>, member: &str, all: &[Metric]) -> fmt::Result {
+    let member = escaped(member);
+    for metric in all {
+        let (kind, suffix) = kind_and_suffix(metric);
+        let name = format!("{}{suffix}", metric.name);
+        write_head(f, &name, kind, metric.help)?;
+        writeln!(f, "{PREFIX}_{name}{{member=\"{member}\"}} {}", metric.value)?;
+    }
+    Ok(())
+}
+
+/// The type of a metric, and the ending that Prometheus expects in its name.
+fn kind_and_suffix(metric: &Metric) -> (&'static str, &'static str) {
+    if metric.gauge { ("gauge", "") } else { ("counter", "_total") }
+}
+
+/// A text as the value of a label.
+fn escaped(text: &str) -> String {
+    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 
 fn write_head(f: &mut fmt::Formatter<'_>, name: &str, kind: &str, help: &str) -> fmt::Result {
@@ -119,7 +144,7 @@ pub(super) fn write_info(f: &mut fmt::Formatter<'_>, labels: &[(&str, &str)]) ->
     write_head(f, "info", "gauge", "This node and its version")?;
     let mut text = String::new();
     for (name, value) in labels {
-        let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+        let value = escaped(value);
         let comma = if text.is_empty() { "" } else { "," };
         write!(text, "{comma}{name}=\"{value}\"")?;
     }

@@ -7,10 +7,11 @@ use crate::config::value_of;
 use crate::engine::{Engine, Metric, Times};
 use crate::error::Result;
 use crate::model::{Histogram, MemberStatus, NodeState};
-use crate::runtime::api::prometheus;
+use crate::runtime::api::{metric_aliases, prometheus};
 use crate::runtime::task::node_core::Shared;
 
-/// Counters and gauges of a node. `Display` writes the text format of Prometheus.
+/// Counters and gauges of a node. `Display` writes the text format of Prometheus, in the form that
+/// [`Config::prometheus_flat`](crate::Config::prometheus_flat) chooses.
 ///
 /// ```
 /// # use cluster_gossip::{Config, Node};
@@ -26,6 +27,7 @@ pub struct Metrics {
     name: String,
     cluster: String,
     is_observer: bool,
+    is_flat: bool,
     state: NodeState,
     /// Status of each member.
     statuses: Vec<MemberStatus>,
@@ -47,18 +49,26 @@ impl Metrics {
             value: shared.store.hub.count() as u64,
         });
         all.push(Metric {
+            name: "callbacks",
+            help: "Subscriptions with callbacks",
+            gauge: true,
+            value: shared.dispatcher.count() as u64,
+        });
+        all.push(Metric {
             name: "state",
             help: "State of the node, by number: 1 starting, 2 joined, 3 alone, 4 leaving, 5 \
                 left, 6 banned, 7 failed",
             gauge: true,
             value: shared.store.state() as u64,
         });
+        metric_aliases::add(&mut all);
         let settings = shared.store.settings();
         Ok(Metrics {
             member: shared.member.clone(),
             name: settings.name.clone(),
             cluster: settings.cluster.clone(),
             is_observer: settings.observer,
+            is_flat: settings.prometheus_flat,
             state: shared.store.state(),
             statuses: shared.store.members.list(true).iter().map(|m| m.status).collect(),
             all,
@@ -90,7 +100,8 @@ impl Metrics {
         }
     }
 
-    /// All metrics.
+    /// All metrics. The counters of six kinds of frame come twice, under two names; the help of the
+    /// second begins with "Alias".
     pub fn iter(&self) -> std::slice::Iter<'_, Metric> {
         self.all.iter()
     }
@@ -107,6 +118,9 @@ impl<'a> IntoIterator for &'a Metrics {
 
 impl fmt::Display for Metrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_flat {
+            return prometheus::write_flat(f, &self.member, &self.all);
+        }
         let role = if self.is_observer { "observer" } else { "member" };
         let labels = [
             ("id", &*self.member),

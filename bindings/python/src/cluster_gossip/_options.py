@@ -30,11 +30,12 @@ class Settings(TypedDict, total=False):
     seeds: Optional[Union[Sequence[str], str]]
     #: Maximum UDP payload in bytes. Default: 1400. Allowed: 508..65507.
     max_packet: Optional[Union[int, str]]
-    #: Interval at which this node exchanges state with random members while anything is new.
-    #: Default: 300ms. Allowed: 10ms..1h.
+    #: Interval at which this node compares state with other members while anything is new: with one
+    #: partner that follows from the hash ring, and with random members after a difference or with
+    #: rumors=off. Default: 300ms. Allowed: 10ms..1h.
     gossip_interval: Optional[Union[timedelta, float, str]]
     #: Number of random members contacted at each gossip interval while differences are found;
-    #: otherwise one. Default: 3. Allowed: 1..100.
+    #: otherwise one partner is contacted. Default: 3. Allowed: 1..100.
     gossip_fanout: Optional[int]
     #: Maximum number of segments in a message over TCP; the rest follows in the next message.
     #: Default: 50. Allowed: 1..10000.
@@ -158,6 +159,8 @@ class Settings(TypedDict, total=False):
     #: Kind of network, which chooses the defaults of intervals and timeouts; settings that are
     #: given count in any order. Default: lan. Allowed: local lan wan.
     profile: Optional[str]
+    #: Form of the metrics for Prometheus. Default: off. Allowed: on off.
+    prometheus_flat: Optional[Union[bool, str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -203,3 +206,4 @@ class LiveSettings(TypedDict, total=False):
     max_observers: int
     seal_force: Union[bool, str]
     zone: str
+    prometheus_flat: Union[bool, str]

@@ -246,7 +246,6 @@ impl Dispatcher {
     }
 
     /// Number of callbacks.
-    #[cfg(test)]
     pub(crate) fn count(&self) -> usize {
         self.inner.slots.lock().len()
     }

@@ -1,0 +1,48 @@
+//! Second names of the counters of frames. Released programs read them.
+
+use crate::engine::Metric;
+
+macro_rules! aliases {
+    ($($alias:literal = $frame:literal,)*) => {
+        &[$(
+            aliases!("frames_sent_", $alias, $frame),
+            aliases!("frame_bytes_sent_", $alias, $frame),
+            aliases!("frames_received_", $alias, $frame),
+        )*]
+    };
+    ($prefix:literal, $alias:literal, $frame:literal) => {
+        Alias {
+            name: concat!($prefix, $alias),
+            of: concat!($prefix, $frame),
+            help: concat!("Alias of ", $prefix, $frame),
+        }
+    };
+}
+
+struct Alias {
+    name: &'static str,
+    of: &'static str,
+    help: &'static str,
+}
+
+const ALIASES: &[Alias] = aliases! {
+    "want_members" = "members_request",
+    "not_me" = "wrong_target",
+    "ping_for" = "ping_req",
+    "confirm" = "suspect_query",
+    "accuse" = "suspect_vote",
+    "coming" = "transfer_begin",
+};
+
+/// Appends the aliases of the metrics in `all`.
+pub(super) fn add(all: &mut Vec<Metric>) {
+    for Alias { name, of, help } in ALIASES {
+        let metric = all.iter().find(|metric| metric.name == *of).copied();
+        all.extend(metric.map(|metric| Metric { name, help, ..metric }));
+    }
+}
+
+/// Whether another metric counts the same.
+pub(super) fn is_alias(name: &str) -> bool {
+    ALIASES.iter().any(|alias| alias.name == name)
+}
