@@ -3,6 +3,7 @@
 mod agreement;
 mod alone;
 mod ffi;
+mod former;
 mod hosts;
 mod metrics;
 mod node;
