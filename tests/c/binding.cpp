@@ -219,7 +219,6 @@ TEST(set_get_erase) {
     const auto first = a.try_set("key\0zero"sv, "x");
     CHECK(first && *first > 0);
     CHECK_EQ(*a.try_set("key\0zero"sv, "x", {{}, true}), *first);
-    CHECK_STATUS(a.try_set("short", "x", {milliseconds(0)}).status(), GOSSIP_ERR_INVALID_ARGUMENT);
     CHECK_STATUS(a.try_set("short", "x", {milliseconds(-1)}).status(), GOSSIP_ERR_INVALID_ARGUMENT);
     CHECK(*a.try_set("key\0zero"sv, "y") > *first);
     CHECK(b.try_set("key\0zero"sv, "z"));
@@ -410,6 +409,42 @@ TEST(pages_are_texts) {
     CHECK(node.try_offsets());
     CHECK(*node.try_state() == cg::node_state::alone ||
           *node.try_state() == cg::node_state::starting);
+}
+
+TEST(snapshot_takes_a_format) {
+    OPEN(node, "formats");
+    CHECK(node.try_set("page:key", 1));
+    const auto json = node.try_snapshot(GOSSIP_FORMAT_JSON);
+    CHECK(json->front() == '{' && json->find("\"page:key\"") != std::string::npos);
+    const auto encoded = node.try_snapshot(GOSSIP_FORMAT_PROTOBUF);
+    CHECK(encoded->front() == '\n' && encoded->find("page:key") != std::string::npos);
+    CHECK(!node.try_snapshot(GOSSIP_FORMAT_PROMETHEUS));
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    CHECK(node.snapshot(GOSSIP_FORMAT_JSON).front() == '{');
+    CHECK(node.snapshot(GOSSIP_FORMAT_PROTOBUF).front() == '\n');
+#endif
+}
+
+TEST(time_to_live_of_zero_is_no_limit_for_entries_only) {
+    OPEN(node, "zero");
+    CHECK(node.try_set("stays", 1, {milliseconds(0)}));
+    CHECK(node.try_set("goes", 1, {milliseconds(20)}));
+    CHECK(UNTIL(!*node.try_get_own("goes")));
+    CHECK(*node.try_get_own("stays"));
+    CHECK_STATUS(node.try_ban("other", "", milliseconds(0)).status(), GOSSIP_ERR_INVALID_ARGUMENT);
+}
+
+TEST(time_to_live_is_used_as_milliseconds) {
+    cg::set_options options;
+    CHECK(options.ttl == milliseconds(0) && options.ttl.is_unlimited());
+    options.ttl += milliseconds(10);
+    options.ttl *= 2;
+    const milliseconds read = options.ttl;
+    CHECK(read.count() == 20 && options.ttl.count() == 20 && !options.ttl.is_unlimited());
+    CHECK(options.ttl < std::chrono::seconds(1) && options.ttl / 2 == milliseconds(10));
+    OPEN(node, "sums");
+    CHECK(node.try_set("goes", 1, options));
+    CHECK(UNTIL(!*node.try_get_own("goes")));
 }
 
 TEST(filter_selects_entries_by_default) {
@@ -871,6 +906,9 @@ int main() {
     RUN(bans_statistics_and_topology);
     RUN(members_agree_and_hold_entries);
     RUN(pages_are_texts);
+    RUN(snapshot_takes_a_format);
+    RUN(time_to_live_of_zero_is_no_limit_for_entries_only);
+    RUN(time_to_live_is_used_as_milliseconds);
     RUN(filter_selects_entries_by_default);
     RUN(queues_take_wake_and_end);
     RUN(callbacks_are_called_and_destroyed);

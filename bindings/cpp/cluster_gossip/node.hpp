@@ -251,16 +251,12 @@ public:
     }
     /// Exports the whole state, as this node sees it: the protobuf message
     /// cluster.gossip.GossipState, as Proto.Actor encodes it.
-    result<std::string> try_snapshot() const {
-        return text_of([&](auto out) {
-            return gossip_snapshot(id_.get(), GOSSIP_FORMAT_PROTOBUF, out);
-        });
-    }
+    result<std::string> try_snapshot() const { return try_snapshot(GOSSIP_FORMAT_PROTOBUF); }
     /// Exports the whole state as JSON.
-    result<std::string> try_snapshot_json() const {
-        return text_of([&](auto out) {
-            return gossip_snapshot(id_.get(), GOSSIP_FORMAT_JSON, out);
-        });
+    result<std::string> try_snapshot_json() const { return try_snapshot(GOSSIP_FORMAT_JSON); }
+    /// Exports the whole state. Format: GOSSIP_FORMAT_PROTOBUF or GOSSIP_FORMAT_JSON.
+    result<std::string> try_snapshot(std::int32_t format) const {
+        return text_of([&](auto out) { return gossip_snapshot(id_.get(), format, out); });
     }
     /// Exports the committed offsets as JSON, for each member and each owner.
     result<std::string> try_offsets() const {
@@ -314,6 +310,7 @@ public:
     }
     std::string describe() const { return try_describe().value(); }
     std::string snapshot() const { return try_snapshot().value(); }
+    std::string snapshot(std::int32_t format) const { return try_snapshot(format).value(); }
     std::string snapshot_json() const { return try_snapshot_json().value(); }
     std::string offsets() const { return try_offsets().value(); }
     std::string metrics(std::int32_t format = GOSSIP_FORMAT_JSON) const {

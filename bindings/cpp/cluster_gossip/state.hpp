@@ -14,22 +14,21 @@ enum class members_of : std::uint32_t {
     departed_too = GOSSIP_GET_DEPARTED,  ///< also dead, left and banned
 };
 
-/// Time to live of an entry: a duration of at least 1 ms, or {} for an entry that stays until it is
-/// deleted.
-class time_to_live {
+/// Time to live of an entry or a ban: a duration of at least 1 ms, or {} for no limit. For an
+/// entry, 0 ms means no limit too. Programs may compare it and calculate with it as milliseconds.
+class time_to_live : public milliseconds {
 public:
-    constexpr time_to_live() noexcept = default;
+    constexpr time_to_live() noexcept : milliseconds(0) {}
     template <class D, class = std::enable_if_t<std::is_convertible_v<D, milliseconds>>>
-    constexpr time_to_live(D limit) : limit_(limit), is_limited_(true) {}
+    constexpr time_to_live(D limit) : milliseconds(limit), is_given_(true) {}
 
-    /// Whether the entry stays until it is deleted.
-    constexpr bool is_unlimited() const noexcept { return !is_limited_; }
+    /// Whether no duration was given.
+    constexpr bool is_unlimited() const noexcept { return !is_given_ && count() == 0; }
     /// The duration; 0 if there is none.
-    constexpr milliseconds limit() const noexcept { return limit_; }
+    constexpr milliseconds limit() const noexcept { return *this; }
 
 private:
-    milliseconds limit_{0};
-    bool is_limited_ = false;
+    bool is_given_ = false;
 };
 
 /// Options of set().
@@ -179,7 +178,7 @@ private:
                                    set_options options) {
         const std::uint32_t flags = options.if_changed ? GOSSIP_SET_IF_CHANGED : 0;
         const std::int64_t ttl = options.ttl.limit().count();
-        if (ttl <= 0 && !options.ttl.is_unlimited())
+        if (ttl < 0)
             return error(GOSSIP_ERR_INVALID_ARGUMENT,
                          "a time to live of " + std::to_string(ttl) +
                              " ms has passed already: give none for no limit");
