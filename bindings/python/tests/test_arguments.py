@@ -26,7 +26,7 @@ WAITS: List[Callable[[Node, Any], object]] = [
 
 @pytest.mark.parametrize("wait", WAITS)
 def test_timeouts_follow_one_rule(node: Node, wait: Callable[[Node, Any], object]) -> None:
-    for wrong in (float("nan"), float("inf"), float("-inf"), 10**400):
+    for wrong in (float("nan"), float("-inf"), 10**400):
         with pytest.raises(ValueError, match="finite"):
             wait(node, wrong)
     for other in ("1", True, [1]):
@@ -63,7 +63,7 @@ def test_settings_from_enumerations_and_odd_tags() -> None:
 def test_wrong_arguments_are_named(node: Node) -> None:
     anything: Any = node
     for call in (
-        lambda: anything.get("member", None),
+        lambda: anything.get("member", 5),
         lambda: anything.get(5),
         lambda: anything.get(5, "key"),
         lambda: anything.entries(member=5),

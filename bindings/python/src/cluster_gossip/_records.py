@@ -101,7 +101,7 @@ class Member(NamedTuple):
     rtt: Optional[float]
     tags: Dict[str, str]
     #: Name for people, for example ``"db1/4242"`` (setting ``name``). Not unique, and may be empty.
-    name: str
+    name: str = ""
 
 
 class Ban(NamedTuple):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import os
+import warnings
 from datetime import timedelta
 from typing import Any as AnyType
 from typing import Dict, Mapping, NamedTuple, Sequence, Tuple, Union
@@ -22,6 +23,12 @@ SettingValue = Union[
     Mapping[str, Union[str, int]],
     None,
 ]
+
+#: From this number on, an interval or timeout was probably meant as milliseconds: most of them
+#: have a default of at least 100 ms, and a cluster hardly works with as many seconds.
+_DOUBTFUL_SECONDS = 100
+#: Durations that are neither an interval nor a timeout. Minutes and hours are usual for them.
+_RETENTIONS = ("tombstone_grace", "departed_grace", "departed_record")
 
 
 class Setting(NamedTuple):
@@ -94,12 +101,7 @@ def as_text(name: str, value: SettingValue) -> str:
     if isinstance(value, (int, float)):
         if _types().get(name) != "duration":
             return _number(value)
-        try:
-            value = timedelta(seconds=value)
-        except (OverflowError, ValueError):
-            raise ValueError(
-                f"setting {name}: {value} is no number of seconds that a timedelta can hold"
-            ) from None
+        value = _duration(name, value)
     if isinstance(value, timedelta):
         # Not rounded, so that the library refuses a value that is too fine for it.
         whole, rest = divmod(value // timedelta(microseconds=1), 1000)
@@ -113,6 +115,25 @@ def as_text(name: str, value: SettingValue) -> str:
     raise TypeError(
         f"setting {name}: a value of type {type(value).__name__} cannot be written as text"
     )
+
+
+def _duration(name: str, seconds: float) -> timedelta:
+    """Converts the number of a duration, and warns if it looks like milliseconds."""
+    try:
+        duration = timedelta(seconds=seconds)
+    except (OverflowError, ValueError):
+        raise ValueError(
+            f"setting {name}: {seconds} is no number of seconds that a timedelta can hold"
+        ) from None
+    if seconds >= _DOUBTFUL_SECONDS and name not in _RETENTIONS:
+        number = _number(seconds)
+        warnings.warn(
+            f"setting {name}: the number {number} means {number} seconds. "
+            f'Write "{number}ms" for milliseconds, or "{number}s" or a timedelta for seconds.',
+            # The line of the program: above as_text and the method of Node.
+            stacklevel=4,
+        )
+    return duration
 
 
 def _item(name: str, item: object) -> str:

@@ -19,7 +19,7 @@ from ._settings import c_text
 from ._subscriptions import Subscribing
 from ._times import Seconds, ttl_in_ms
 
-# Stands for an argument that was not given.
+# Stands for the result of a fold that has not run, because None is a result too.
 _ABSENT: AnyType = object()
 
 T = TypeVar("T")
@@ -99,23 +99,25 @@ class State(Subscribing):
         return seq.value
 
     @overload
-    def get(self, key: Key, /, *, departed: bool = False) -> Dict[str, Entry]: ...
+    def get(
+        self, key: Key, no_key: None = None, /, *, departed: bool = False
+    ) -> Dict[str, Entry]: ...
 
     @overload
     def get(self, member: str, key: Key, /, *, departed: bool = False) -> Optional[Entry]: ...
 
     def get(
-        self, first: Key, second: Key = _ABSENT, /, *, departed: bool = False
+        self, first: Key, second: Optional[Key] = None, /, *, departed: bool = False
     ) -> Union[Dict[str, Entry], Optional[Entry]]:
         """Reads the entries under a key. Never waits for the network.
 
-        - ``get(key)`` returns the entries of all members, by member id.
+        - ``get(key)`` and ``get(key, None)`` return the entries of all members, by member id.
         - ``get(member, key)`` returns the entry of one member, or None.
         - ``departed``: include dead, departed and banned members, whose state is kept for a while
           (setting ``departed_grace``).
         """
         flags = _constants.GET_DEPARTED if departed else 0
-        if second is _ABSENT:
+        if second is None:
             return {entry.member: entry for entry in self._get(None, key_bytes(first), flags)}
         if not isinstance(first, str):
             raise TypeError(f"a member's id is str, not {type(first).__name__}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import time
 from datetime import timedelta
+from decimal import Decimal
 from numbers import Real
 from typing import Optional, Union
 
@@ -19,7 +20,7 @@ def seconds(what: str, value: Seconds) -> float:
     """Returns a time in seconds. Refuses everything that is no finite number."""
     if isinstance(value, timedelta):
         return value.total_seconds()
-    if isinstance(value, bool) or not isinstance(value, Real):
+    if isinstance(value, bool) or not isinstance(value, (Real, Decimal)):
         raise TypeError(f"{what} is a number of seconds or a timedelta, not {type(value).__name__}")
     try:
         number = float(value)
@@ -31,8 +32,10 @@ def seconds(what: str, value: Seconds) -> float:
 
 
 def wait_seconds(timeout: Optional[Seconds]) -> Optional[float]:
-    """Returns a timeout in seconds, at least 0; None, which waits for ever, stays None."""
-    return None if timeout is None else max(0.0, seconds("a timeout", timeout))
+    """Returns a timeout in seconds, at least 0; None for None and infinity, which wait for ever."""
+    if timeout is None or timeout == math.inf:
+        return None
+    return max(0.0, seconds("a timeout", timeout))
 
 
 def deadline(timeout: Optional[Seconds]) -> Optional[float]:
