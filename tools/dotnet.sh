@@ -15,9 +15,11 @@ if [[ ${1:-} == --root ]]; then
 fi
 export DOTNET_ROOT=${dotnet%/*} DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 # An SDK that setup.sh has installed has all references that the projects need, so that they build
-# without NuGet. It has no data of languages and countries.
+# without NuGet.
+#
+# .NET needs the library ICU, for languages and countries. That SDK brings its own from conda-forge,
+# and any other one uses the system's. Invariant globalization stays off, as it is for most users.
 if [[ $dotnet == "$installed"/* ]]; then
     export ClusterGossipOffline=${ClusterGossipOffline:-true}
-    export DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
 fi
 exec "$dotnet" "$@"

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Threading;
 using ClusterGossip.Interop;
 
@@ -230,19 +231,27 @@ namespace ClusterGossip
         {
             try
             {
-                if (change != null)
-                {
-                    text += ", at " + change.Kind + " " + change.Member + " " + change.Key;
-                }
-                text = "Cluster Gossip: " + text + ": " + error;
-                Trace.TraceError(text);
-                // By default, traces go nowhere.
-                Console.Error.WriteLine(text);
+                Write(text, change, error);
             }
             catch (Exception)
             {
                 // No receiver is left for this exception.
             }
+        }
+
+        // .NET loads the assemblies of Trace and Console when it compiles this method. That fails
+        // without a free file descriptor, so it must happen inside the caller's try block.
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        private static void Write(string text, Change? change, Exception error)
+        {
+            if (change != null)
+            {
+                text += ", at " + change.Kind + " " + change.Member + " " + change.Key;
+            }
+            text = "Cluster Gossip: " + text + ": " + error;
+            Trace.TraceError(text);
+            // By default, traces go nowhere.
+            Console.Error.WriteLine(text);
         }
 
         /// <summary>Hands over the next change.</summary>

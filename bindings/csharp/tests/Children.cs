@@ -56,6 +56,9 @@ namespace ClusterGossip.Tests
                 case "no-descriptors":
                     NoDescriptors();
                     return 0;
+                case "no-descriptors-to-report":
+                    NoDescriptorsToReport();
+                    return 0;
                 case "no-memory":
                     NoMemory();
                     return 0;
@@ -210,6 +213,33 @@ namespace ClusterGossip.Tests
                 node.Subscribe(filter, Handle);
                 node.Set("key", 1);
                 Console.WriteLine(called.Wait(Patience) ? "called" : "never called");
+            }
+        }
+
+        /// <summary>Lets a handler fail while no descriptor is left, then calls it again.</summary>
+        private static void NoDescriptorsToReport()
+        {
+            using (Node node = new Node(new NodeSettings { ["bind"] = "127.0.0.1:0" }))
+            using (SemaphoreSlim called = new SemaphoreSlim(0))
+            {
+                node.Changed += (sender, change) =>
+                {
+                    if (change.Key == "fails")
+                    {
+                        throw new InvalidOperationException("the handler fails");
+                    }
+                    called.Release();
+                };
+                node.Set("first", 1);
+                called.Wait(Patience);
+                UIntPtr[] limit = new UIntPtr[2];
+                getrlimit(Descriptors, limit);
+                setrlimit(Descriptors, new[] { UIntPtr.Zero, limit[1] });
+                node.Set("fails", 1);
+                node.Set("last", 1);
+                bool goesOn = called.Wait(Patience);
+                setrlimit(Descriptors, limit);
+                Console.WriteLine(goesOn ? "called" : "never called");
             }
         }
 

@@ -221,6 +221,13 @@ namespace ClusterGossip.Tests
             Check.Equal("called\n", new Child("no-threads", null).End());
         }
 
+        public void HandlerThatFailsWithoutDescriptorsEndsNothing()
+        {
+            Child child = new Child("no-descriptors-to-report", null);
+            Check.Equal(0, child.End(out string output), child.Errors);
+            Check.Equal("called\n", output);
+        }
+
         public void LackOfMemoryCostsAtMostOneChange()
         {
             Dictionary<string, string> limit = new Dictionary<string, string>

@@ -27,8 +27,11 @@ namespace ClusterGossip.Interop
             // Each runtime has its own exception for this.
             catch (SystemException error) when (!(error is ThreadInterruptedException))
             {
+                // Not error.Message: .NET loads the library ICU to translate it, and ends the
+                // process if there is no file descriptor for that.
                 throw Errors.Make(GossipStatus.NoResources,
-                    "the system cannot start a thread: " + error.Message);
+                    "the system cannot start a thread (" + error.GetType().Name
+                    + "): raise the limits of the process for threads, memory and open files");
             }
             finally
             {
