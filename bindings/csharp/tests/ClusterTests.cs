@@ -48,6 +48,15 @@ namespace ClusterGossip.Tests
             }
         }
 
+        public void BanIsAMethodWithOneParameterToo()
+        {
+            Node node = Open();
+            new List<string> { "one", "two" }.ForEach(node.Ban);
+            Check.Equal(new[] { "one", "two" }, node.GetBans().Select(ban => ban.Member));
+            Check.True(node.GetBans().All(ban => ban.Reason.Length == 0 && ban.Left == null),
+                "the bans have neither a reason nor an end");
+        }
+
         public void MisuseOfBansAndStatistics()
         {
             Node node = Open(new NodeSettings { ["id"] = "own" });
