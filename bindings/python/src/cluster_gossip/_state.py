@@ -19,7 +19,7 @@ from ._settings import c_text
 from ._subscriptions import Subscribing
 from ._times import Seconds, ttl_in_ms
 
-# Stands for the result of a fold that has not run, because None is a result too.
+# Stands for an argument that was not given.
 _ABSENT: AnyType = object()
 
 T = TypeVar("T")
@@ -107,7 +107,7 @@ class State(Subscribing):
     def get(self, member: str, key: Key, /, *, departed: bool = False) -> Optional[Entry]: ...
 
     def get(
-        self, first: Key, second: Optional[Key] = None, /, *, departed: bool = False
+        self, first: Key, second: Optional[Key] = _ABSENT, /, *, departed: bool = False
     ) -> Union[Dict[str, Entry], Optional[Entry]]:
         """Reads the entries under a key. Never waits for the network.
 
@@ -117,7 +117,7 @@ class State(Subscribing):
           (setting ``departed_grace``).
         """
         flags = _constants.GET_DEPARTED if departed else 0
-        if second is None:
+        if second is _ABSENT or second is None:
             return {entry.member: entry for entry in self._get(None, key_bytes(first), flags)}
         if not isinstance(first, str):
             raise TypeError(f"a member's id is str, not {type(first).__name__}")
