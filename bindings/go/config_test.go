@@ -176,6 +176,17 @@ func TestValuesOfTheWrongType(t *testing.T) {
 	}
 }
 
+func TestNumberAsDurationIsMilliseconds(t *testing.T) {
+	node, err := Open(Config{"bind": "127.0.0.1:0", "leave_timeout": 5})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	if found, err := node.Setting("leave_timeout"); err != nil || found != "5ms" {
+		t.Errorf("leave_timeout is %q, %v", found, err)
+	}
+}
+
 func TestOpenText(t *testing.T) {
 	node, err := OpenText("# a comment\ncluster=text\n\nbind=127.0.0.1:0\nid=of the text")
 	if err != nil {

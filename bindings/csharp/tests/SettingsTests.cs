@@ -136,8 +136,12 @@ namespace ClusterGossip.Tests
                 settings[name] = true;
                 Check.Contains(name, Check.Throws<ArgumentException>(() => Open(settings)).Message);
             }
-            Check.Contains("leave_timeout", Check.Throws<GossipSettingException>(
-                () => Open(new NodeSettings { ["leave_timeout"] = 5 })).Message);
+        }
+
+        public void NumberAsDurationIsMilliseconds()
+        {
+            Node node = Open(new NodeSettings { ["leave_timeout"] = 5 });
+            Check.Equal("5ms", node.Setting("leave_timeout"));
         }
 
         public void SettingsAsText()

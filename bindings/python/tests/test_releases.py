@@ -58,6 +58,10 @@ def test_number_that_looks_like_milliseconds_warns_and_is_seconds(name):
     assert [each.filename for each in [*opening, *changing]] == [__file__, __file__]
 
 
+def test_text_without_a_unit_is_milliseconds(open_node):
+    assert open_node(gossip_interval="300").setting("gossip_interval") == "300ms"
+
+
 def test_number_beyond_the_bounds_warns_before_it_is_refused():
     with pytest.warns(UserWarning, match='"500ms"'), pytest.raises(cg.BadSettingError):
         cg.Node(bind="127.0.0.1:0", probe_timeout=500)

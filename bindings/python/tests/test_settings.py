@@ -56,7 +56,7 @@ def test_a_duration_as_a_number_is_in_seconds(open_node: Open, value: Any, text:
     assert node.setting("leave_timeout") == text
 
 
-@pytest.mark.parametrize("value", ["5", -1, 0.0001, float("nan"), float("inf"), 1e300])
+@pytest.mark.parametrize("value", ["5x", -1, 0.0001, float("nan"), float("inf"), 1e300])
 def test_a_duration_that_is_refused(value: Any) -> None:
     with pytest.raises(ValueError, match="leave_timeout"):
         Node(bind="127.0.0.1:0", leave_timeout=value)
