@@ -1,0 +1,7 @@
+//! Rust programs of each release still compile and run. `tests/compat/freeze.py` adds the names.
+
+#[path = "../compat/releases/3a24483/program.rs"]
+mod program_3a24483;
+
+#[path = "../compat/releases/3a24483/names.rs"]
+mod names_3a24483;

@@ -1,0 +1,103 @@
+"""Makes and reads what users store, and the packets that a node sends first.
+
+As a program, it writes them with the examined tree: stored.py FOLDER
+"""
+
+import json
+import socket
+import sys
+from pathlib import Path
+
+from checkout import PATIENCE_SECONDS, binding
+from listers.reports import in_force
+
+gossip = binding()
+SETTINGS_TEXT = """\
+# A settings file with each form of value.
+cluster=shop
+name=till 7
+  tags = role=web,rack=7
+
+profile=wan
+zone=eu-west
+gossip_interval=1.5s
+leave_timeout=300ms
+departed_grace=20m
+tombstone_grace=2h
+max_packet=1200
+max_value_size=64KiB
+max_state_size=10MB
+max_state_size_per_member=1MiB
+rumors=off
+log_level=info
+"""
+
+
+def node(**settings):
+    return gossip.Node(bind="127.0.0.1:0", cluster="shop", **settings)
+
+
+def settings_in_force(text, names):
+    with gossip.Node.from_text(f"{text}bind=127.0.0.1:0\n") as opened:
+        return {name: opened.setting(name) for name in names}
+
+
+def allowed_values():
+    """Name -> default, bound or choice -> how the library reads it back."""
+    found = {}
+    for each in gossip.settings():
+        texts = each.bounds.split(".." if each.type != "choice" else None)
+        texts = [each.default, *(texts if each.type not in ("text", "list") else [])]
+        found[each.name] = {text: in_force(each.name, text) for text in texts}
+    return found
+
+
+def example():
+    """Returns the snapshot of a value of each type and a journal, and the journal's positions."""
+    values = {"text": "héllo", "bool": True, "int": -7, "double": 0.5, "bytes": b"\0\1"}
+    values.update(
+        json={"a": [1]}, message=gossip.Any("type.googleapis.com/shop.Order", b"\x08\x01")
+    )
+    with node(id="stored", topology_members=0) as writer:
+        for key, value in values.items():
+            writer.set(key, value)
+        positions = [writer.append("journal", text) for text in ("one", "two")]
+        return writer.snapshot(), positions
+
+
+def own_socket():
+    own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    own.bind(("127.0.0.1", 0))
+    own.settimeout(PATIENCE_SECONDS)
+    return own
+
+
+def first_packet(**settings):
+    """The request of an observer. Unlike a JOIN, it is answered at the address that sends it."""
+    with own_socket() as seed:
+        seeds = [f"127.0.0.1:{seed.getsockname()[1]}"]
+        with node(id="observer", name="observer", observer=True, seeds=seeds, **settings):
+            return seed.recv(65536).hex()
+
+
+def write(folder):
+    keys = [gossip.new_key(), gossip.new_key()]
+    names = [line.partition("=")[0].strip() for line in SETTINGS_TEXT.splitlines() if "=" in line]
+    snapshot, positions = example()
+    (folder / "snapshot.bin").write_bytes(snapshot)
+    (folder / "settings.conf").write_text(SETTINGS_TEXT)
+    (folder / "keys.txt").write_text(
+        f"# Keys for tests. They protect nothing.\n{keys[0]}\n\n{keys[1]}\n"
+    )
+    expected = {
+        "settings.conf": settings_in_force(SETTINGS_TEXT, names),
+        "allowed values": allowed_values(),
+        "positions": positions,
+        "plain packet": first_packet(),
+        "sealed packets": [first_packet(seal="require", keys=[key]) for key in keys],
+    }
+    (folder / "expected.json").write_text(json.dumps(expected, indent=1) + "\n")
+
+
+if __name__ == "__main__":
+    write(Path(sys.argv[1]))

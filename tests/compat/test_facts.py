@@ -1,0 +1,37 @@
+"""Each fact about a release still holds."""
+
+import difflib
+import functools
+import sys
+
+import pytest
+
+import listers
+from checkout import HERE, run
+
+facts_of_today = functools.cache(listers.facts)
+
+
+def frozen(release, kind):
+    return set((release / "facts" / f"{kind}.txt").read_text().splitlines())
+
+
+@pytest.mark.parametrize("kind", listers.KINDS)
+def test_facts_of_release_hold(release, kind):
+    released, today = frozen(release, kind), facts_of_today(kind)
+    assert released, f"the release has no facts about {kind}"
+    lost = sorted(released - today)
+    lines = [f"{kind}: this breaks the release {release.name}. Facts lost: {len(lost)}"]
+    for fact in lost[:30]:
+        lines.append(f"was: {fact}")
+        lines += [f" is: {each}" for each in difflib.get_close_matches(fact, today - released, 1)]
+    if lost:
+        pytest.fail("\n".join([*lines, "Change the product: docs/compatibility.md"]), pytrace=False)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", listers.KINDS)
+def test_frozen_facts_are_those_of_release(release, old, kind):
+    """Nobody has removed a fact to make a break pass."""
+    listed = run(sys.executable, "-m", "listers", kind, cwd=HERE, env=old.environment())
+    assert set(listed.splitlines()) == frozen(release, kind)

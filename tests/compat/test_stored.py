@@ -1,0 +1,112 @@
+"""What users have stored with a release opens, and means the same."""
+
+import json
+
+import pytest
+
+import stored
+from checkout import PATIENCE_SECONDS
+from listers.reports import in_force
+from wire import Packet, varint
+
+
+@pytest.fixture
+def expected(release):
+    return json.loads((release / "stored/expected.json").read_text())
+
+
+def answer(node, packet):
+    with stored.own_socket() as own:
+        return exchange(own, node, packet)
+
+
+def exchange(own, node, packet):
+    """Sends a packet to a node, and returns its answer. Fails if the node drops the packet."""
+    own.connect(("127.0.0.1", int(node.address.rpartition(":")[2])))
+    own.send(packet)
+    own.settimeout(0.1)
+    for _ in range(10 * PATIENCE_SECONDS):
+        try:
+            return own.recv(65536)
+        except TimeoutError:
+            drops = {k: v for k, v in node.metrics().items() if k.startswith("dropped_") and v}
+            assert not drops, f"the node drops a packet of the release: {drops}"
+    raise AssertionError("the node does not answer a packet of the release")
+
+
+def test_settings_text_gives_same_settings(release, expected):
+    text, wanted = (release / "stored/settings.conf").read_text(), expected["settings.conf"]
+    assert stored.settings_in_force(text, wanted) == wanted
+
+
+def test_defaults_bounds_and_choices_stay_allowed(expected):
+    for name, values in expected["allowed values"].items():
+        assert {text: in_force(name, text) for text in values} == values, name
+
+
+def test_keys_file_opens_sealed_packets_of_each_key(release, expected):
+    for packet in map(bytes.fromhex, expected["sealed packets"]):
+        with stored.node(seal="require", keys_file=str(release / "stored/keys.txt")) as node:
+            found = answer(node, packet)
+            assert node.metrics()["frames_received_observe"] == 1
+        # Magic, version and flags; the cluster; the target is the sender of the request.
+        assert (found[:3], found[4:8], found[16:24]) == (packet[:3], packet[4:8], packet[8:16])
+
+
+def test_plain_packets_get_in_and_have_same_digest(expected):
+    request = Packet.read(bytes.fromhex(expected["plain packet"]))
+    with stored.node(id="server", topology_members=0) as node, stored.own_socket() as own:
+        watermark = node.set("key", "value")
+        node.describe()  # waits for the engine
+        challenge = Packet.read(exchange(own, node, request.encode()))
+        assert (challenge.cluster, challenge.target) == (request.cluster, request.sender)
+        welcome = Packet.read(exchange(own, node, request.with_token(challenge).encode()))
+    assert welcome.record_id() == "server"
+    assert welcome.digest() == welcome.digest_of_sender(watermark), "the digest has changed"
+
+
+def test_journal_positions_keep_their_meaning(expected):
+    with stored.node(id="stored") as node:
+        life = Packet.read(answer(node, bytes.fromhex(expected["plain packet"]))).sender
+        seq = node.set("key", "value")
+        # What a reader of the release has stored for the first entry.
+        position = life >> 41 << 40 | seq + 1
+        assert node.append("journal", "one") == position, "positions have another form"
+        node.append("journal", "two")
+        assert [each.value for each in node.read_journal("stored", "journal", position)] == ["two"]
+        for former_life in expected["positions"]:
+            found = node.read_journal("stored", "journal", former_life)
+            assert [each.value for each in found] == ["one", "two"]
+
+
+def fields(message):
+    """Field number -> values, for a protobuf message of numbers and bytes."""
+    found, rest = {}, iter(message)
+    for first in rest:
+        tag, value = varint(rest, first), varint(rest)
+        if tag & 7 == 2:
+            value = bytes(next(rest) for _ in range(value))
+        found.setdefault(tag >> 3, []).append(value)
+    return found
+
+
+def entries(snapshot):
+    """Reads a snapshot with the field numbers of the first release, without what varies."""
+    found = {}
+    for member in map(fields, fields(snapshot)[1]):
+        for pair in map(fields, fields(member[2][0])[1]):
+            entry = fields(pair[2][0])
+            value = fields(entry[4][0])
+            assert entry[2][0] > 0, "it has a sequence number"
+            assert 1e12 < entry[5][0] < 1e13, "its time is in milliseconds"
+            if pair[1] == [b"journal"]:
+                value[2] = [fields(row)[2] for row in fields(value[2][0])[1]]
+            found[member[1][0], pair[1][0]] = value
+    return found
+
+
+def test_snapshot_has_same_encoding(release):
+    """With the facts about proto/, this shows that old and new readers read both."""
+    wanted = entries((release / "stored/snapshot.bin").read_bytes())
+    assert len(wanted) == 8
+    assert entries(stored.example()[0]) == wanted, "snapshots have another encoding"
