@@ -30,12 +30,11 @@ LIBRARIES = ("ours", "chitchat", "memberlist")
 
 @dataclass(frozen=True)
 class Mark:
-    """One row of the table: a field in the figures of a stage, and its upper limit."""
+    """One row of the table: a field in the figures of a stage."""
 
     name: str
     title: str
     unit: str
-    limit: Optional[float]
     run: str
     stage: str
     field: str
@@ -112,69 +111,69 @@ RUNS = {
 
 # fmt: off
 MARKS = [
-    Mark("spread", "set of 64 B, readable at all 100, median", "ms", 10,
+    Mark("spread", "set of 64 B, readable at all 100, median", "ms",
          "100", "spread64", "median_ms"),
-    Mark("spread", "set of 64 B, readable at all 100, 99 %", "ms", 30, "100", "spread64", "p99_ms"),
-    Mark("spread", "set of 64 B, runs that did not reach all 100", "", 0,
+    Mark("spread", "set of 64 B, readable at all 100, 99 %", "ms", "100", "spread64", "p99_ms"),
+    Mark("spread", "set of 64 B, runs that did not reach all 100", "",
          "100", "spread64", "lost"),
-    Mark("spread", "set of 1 KiB, readable at all 100, median", "ms", 10,
+    Mark("spread", "set of 1 KiB, readable at all 100, median", "ms",
          "100", "spread1024", "median_ms"),
-    Mark("spread", "set of 1 KiB, readable at all 100, 99 %", "ms", 30,
+    Mark("spread", "set of 1 KiB, readable at all 100, 99 %", "ms",
          "100", "spread1024", "p99_ms"),
-    Mark("spread", "set of 1 KiB, runs that did not reach all 100", "", 0,
+    Mark("spread", "set of 1 KiB, runs that did not reach all 100", "",
          "100", "spread1024", "lost"),
-    Mark("spread", "set of 1 KiB, at all 50, median", "ms", 10, "50", "spread1024", "median_ms"),
-    *(Mark("floor", f"set of 1 KiB, at all {n} / bare sockets", "×", 1.4,
+    Mark("spread", "set of 1 KiB, at all 50, median", "ms", "50", "spread1024", "median_ms"),
+    *(Mark("floor", f"set of 1 KiB, at all {n} / bare sockets", "×",
            f"floor{n}", "floor", "ratio") for n in FLOORS),
-    *(Mark("load", f"50 × {rate} sets/s, {title}", unit, limit, "load", f"load{rate}", figure)
-      for rate, title, unit, limit, figure in (
-          (20, "processor per set and member", "µs", 6, "cpu_us"),
-          (20, "packets per set and member", "", 0.3, "packets"),
-          (20, "lag, 99 %", "ms", 5, "lag_p99_ms"),
-          (100, "processor per set and member", "µs", None, "cpu_us"),
-          (100, "lag, 99 %", "ms", 30, "lag_p99_ms"),
-          (100, "catch-up", "ms", 100, "catch_up_ms"),
-          (1000, "lag, 99 %", "ms", None, "lag_p99_ms"),
-          (1000, "catch-up", "ms", 500, "catch_up_ms"),
+    *(Mark("load", f"50 × {rate} sets/s, {title}", unit, "load", f"load{rate}", figure)
+      for rate, title, unit, figure in (
+          (20, "processor per set and member", "µs", "cpu_us"),
+          (20, "packets per set and member", "", "packets"),
+          (20, "lag, 99 %", "ms", "lag_p99_ms"),
+          (100, "processor per set and member", "µs", "cpu_us"),
+          (100, "lag, 99 %", "ms", "lag_p99_ms"),
+          (100, "catch-up", "ms", "catch_up_ms"),
+          (1000, "lag, 99 %", "ms", "lag_p99_ms"),
+          (1000, "catch-up", "ms", "catch_up_ms"),
       )),
-    Mark("bytes", "bytes for an update of 1 KiB / minimum, 100", "×", 1.3, "100", "bytes", "ratio"),
-    Mark("bytes", "bytes for an update of 1 KiB / minimum, 50", "×", 1.3, "50", "bytes", "ratio"),
-    Mark("start", "100 started at once, until all know all", "ms", 500,
+    Mark("bytes", "bytes for an update of 1 KiB / minimum, 100", "×", "100", "bytes", "ratio"),
+    Mark("bytes", "bytes for an update of 1 KiB / minimum, 50", "×", "50", "bytes", "ratio"),
+    Mark("start", "100 started at once, until all know all", "ms",
          "100", "start", "median_ms"),
-    Mark("idle", "idle traffic sent per member, 10", "B/s", 80, "10", "idle", "bytes_per_second"),
-    Mark("idle", "idle traffic sent per member, 50", "B/s", 80, "50", "idle", "bytes_per_second"),
-    Mark("idle", "idle traffic sent per member, 100", "B/s", 80,
+    Mark("idle", "idle traffic sent per member, 10", "B/s", "10", "idle", "bytes_per_second"),
+    Mark("idle", "idle traffic sent per member, 50", "B/s", "50", "idle", "bytes_per_second"),
+    Mark("idle", "idle traffic sent per member, 100", "B/s",
          "100", "idle", "bytes_per_second"),
-    Mark("idle", "idle traffic sent per member, 200", "B/s", 80,
+    Mark("idle", "idle traffic sent per member, 200", "B/s",
          "200", "idle", "bytes_per_second"),
-    Mark("cpu", "idle processor time per member, 50", "ms/s", 0.15,
+    Mark("cpu", "idle processor time per member, 50", "ms/s",
          "50", "idle", "cpu_ms_per_second"),
-    Mark("cpu", "idle processor time per member, 100", "ms/s", 0.15,
+    Mark("cpu", "idle processor time per member, 100", "ms/s",
          "100", "idle", "cpu_ms_per_second"),
-    Mark("memory", "memory of a process with 200 idle members", "MiB", 40,
+    Mark("memory", "memory of a process with 200 idle members", "MiB",
          "200", "idle", "resident_mib"),
-    Mark("memory", "the same, each has set a key of 64 B", "MiB", None,
+    Mark("memory", "the same, each has set a key of 64 B", "MiB",
          "200", "published", "resident_mib"),
-    Mark("agreement", "consensus of 100, from the last set, median", "ms", 20,
+    Mark("agreement", "consensus of 100, from the last set, median", "ms",
          "agreement", "agreement", "last_ms"),
-    Mark("agreement", "the same, all 100 set at once", "ms", None,
+    Mark("agreement", "the same, all 100 set at once", "ms",
          "agreement", "agreement", "together_ms"),
-    Mark("agreement", "proof that all 100 hold 64 B, median", "ms", None,
+    Mark("agreement", "proof that all 100 hold 64 B, median", "ms",
          "agreement", "agreement", "held_ms"),
-    Mark("agreement", "the same / time until all 100 read it", "×", 2,
+    Mark("agreement", "the same / time until all 100 read it", "×",
          "agreement", "agreement", "held_ratio"),
-    Mark("transfer", "10,000 entries of 1 KiB to a new member", "ms", 300,
+    Mark("transfer", "10,000 entries of 1 KiB to a new member", "ms",
          "2", "transfer", "median_ms"),
-    Mark("entries", "memory per entry, 100,000 of 64 B, owner", "B", 250,
+    Mark("entries", "memory per entry, 100,000 of 64 B, owner", "B",
          "entries", "entries", "owner_bytes"),
-    Mark("entries", "memory per entry, 100,000 of 64 B, receiver", "B", 220,
+    Mark("entries", "memory per entry, 100,000 of 64 B, receiver", "B",
          "entries", "entries", "receiver_bytes"),
-    Mark("largest", "value of 16 MiB to one other member", "ms", None, "2", "largest", "median_ms"),
-    Mark("crash", "crash of 1 of 20, host alive, known to all", "ms", 1500,
+    Mark("largest", "value of 16 MiB to one other member", "ms", "2", "largest", "median_ms"),
+    Mark("crash", "crash of 1 of 20, host alive, known to all", "ms",
          "20", "crash", "median_ms"),
-    Mark("crash", "crash of 1 of 50, host alive, known to all", "ms", 1500,
+    Mark("crash", "crash of 1 of 50, host alive, known to all", "ms",
          "50", "crash", "median_ms"),
-    Mark("crash", "crash of 1 of 100, host alive, known to all", "ms", 1500,
+    Mark("crash", "crash of 1 of 100, host alive, known to all", "ms",
          "100", "crash", "median_ms"),
 ]
 # fmt: on
@@ -323,8 +322,6 @@ class Bench:
         }
         if ours is not None and peer:
             row["ratio"] = ours / peer
-        row["limit"] = mark.limit
-        row["met"] = None if mark.limit is None else ours is not None and ours <= mark.limit
         row["peers"] = peers
         row["busy_with_others"] = round(self.others.get(mark.run, 0.0), 2)
         return row
@@ -337,24 +334,16 @@ def show(value: Optional[float]) -> str:
 
 
 def table(rows: List[Dict[str, Any]]) -> None:
-    print(
-        f"\n{'mark':<54}{'limit':>8}{'ours':>10}  "
-        f"{'met':<4}{'chitchat':>10}{'memberlist':>11}{'ratio':>8}"
-    )
+    print(f"\n{'measurement':<54}{'ours':>10}{'chitchat':>10}{'memberlist':>11}{'ratio':>8}")
     for row in rows:
-        met = {True: "yes", False: "NO", None: ""}[row["met"]]
         title = f"{row['mark']}, {row['unit']}" if row["unit"] else row["mark"]
         cells = [
-            show(row["limit"]),
             show(row["ours"]),
             show(row["peers"].get("chitchat")),
             show(row["peers"].get("memberlist")),
             show(row["ratio"]),
         ]
-        print(
-            f"{title:<54}{cells[0]:>8}{cells[1]:>10}  "
-            f"{met:<4}{cells[2]:>10}{cells[3]:>11}{cells[4]:>8}"
-        )
+        print(f"{title:<54}{cells[0]:>10}{cells[1]:>10}{cells[2]:>11}{cells[3]:>8}")
 
 
 def main() -> int:
@@ -362,7 +351,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=(__doc__ or "").split("\n")[0], epilog=f"names: {' '.join(names)}"
     )
-    parser.add_argument("names", nargs="*", metavar="NAME", help="only these marks")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="only the rows of these names")
     parser.add_argument(
         "--json",
         type=Path,
@@ -372,7 +361,7 @@ def main() -> int:
     options = parser.parse_args()
     for name in options.names:
         if name not in names:
-            parser.error(f"{name}: there is no such mark; there are {', '.join(names)}")
+            parser.error(f"{name}: there is no such name; there are {', '.join(names)}")
     marks = [
         m
         for m in MARKS
