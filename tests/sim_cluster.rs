@@ -286,7 +286,7 @@ fn engine_invariants_hold_after_each_step() {
 
 /// Spreads `runs` values of `size` bytes to `n` members, one at a time. Returns the median and the
 /// maximum time in ms, and the bytes sent per byte of payload without idle traffic.
-fn spread(seed: u64, n: usize, size: usize, net: Network, runs: usize) -> (f64, f64, f64) {
+fn spread_at_rest(seed: u64, n: usize, size: usize, net: Network, runs: usize) -> (f64, f64, f64) {
     let mut world = World::new(seed, net);
     cluster(&mut world, n);
     converge(&mut world, seed, 60 * SECOND);
@@ -324,7 +324,7 @@ fn spread(seed: u64, n: usize, size: usize, net: Network, runs: usize) -> (f64, 
 fn rumor_reaches_hundred_members_within_15_ms() {
     for (n, size, loss) in [(100, 1024, 0.0), (100, 64, 0.0), (100, 1024, 0.1)] {
         let (median, worst, amplification) =
-            spread(21, n, size, Network { loss, ..Network::default() }, 21);
+            spread_at_rest(21, n, size, Network { loss, ..Network::default() }, 21);
         println!(
             "{n} members, {size} B, loss {loss}: median {median:.1} ms, worst {worst:.1} ms, \
              {amplification:.2} x the payload"

@@ -15,7 +15,7 @@ use gossip_sim::world::{Latency, Network, World};
 use rand::rngs::SmallRng;
 use rand::{Rng, RngCore, SeedableRng};
 
-fn cluster(seed: u64, net: Network, n: usize) -> World {
+fn equal_cluster(seed: u64, net: Network, n: usize) -> World {
     let mut world = World::new(seed, Network::default());
     gossip_sim::run::cluster(&mut world, n);
     // Compares digests, because comparing all views takes N² look-ups.
@@ -34,10 +34,6 @@ fn noise(seed: usize, n: usize) -> Vec<u8> {
     let mut bytes = vec![0; n];
     SmallRng::seed_from_u64(seed as u64).fill_bytes(&mut bytes);
     bytes
-}
-
-fn sent(world: &World) -> u64 {
-    world.traffic.datagram_bytes + world.traffic.message_bytes
 }
 
 /// Bytes of all frames that carry or announce entries, with their headers and an acknowledgement
@@ -68,15 +64,15 @@ struct Figures {
 /// members is stopped for a second when each value is set. Times count only the other members.
 /// Traffic counts for 2 s after each set.
 fn spread(seed: u64, n: usize, size: usize, net: Network, paused: f64, runs: usize) -> Figures {
-    spread_in(&mut cluster(seed, net, n), size, paused, runs)
+    spread_in(&mut equal_cluster(seed, net, n), size, paused, runs)
 }
 
 fn spread_in(world: &mut World, size: usize, paused: f64, runs: usize) -> Figures {
     let n = world.nodes.len();
     let span = 2 * SECOND;
-    let before = sent(world);
+    let before = world.traffic.bytes();
     world.run(span * 10);
-    let idle = (sent(world) - before) / 10;
+    let idle = (world.traffic.bytes() - before) / 10;
     let data = data_sent(world);
     let mut times = Vec::new();
     let mut bytes = 0.0;
@@ -100,7 +96,7 @@ fn spread_in(world: &mut World, size: usize, paused: f64, runs: usize) -> Figure
             world.pause(i, SECOND);
         }
         let (id, key) = (format!("m{owner}"), format!("key{}", world.now.as_micros()));
-        let (start, before) = (world.now, sent(world));
+        let (start, before) = (world.now, world.traffic.bytes());
         world.set(owner, &key, &noise(run, size), None);
         let mut left: Vec<usize> = (0..n).filter(|i| !stopped.contains(i)).collect();
         let done = world.run_until(30 * SECOND, Duration::from_micros(200), |w| {
@@ -111,7 +107,7 @@ fn spread_in(world: &mut World, size: usize, paused: f64, runs: usize) -> Figure
         times.push(world.now.since(start).as_secs_f64() * 1000.0);
         let rest = (start + span).since(world.now);
         world.run(rest);
-        bytes += sent(world) as f64 - before as f64 - idle as f64;
+        bytes += world.traffic.bytes() as f64 - before as f64 - idle as f64;
     }
     if std::env::var("SIM_KINDS").is_ok() {
         for ((name, a), (_, b)) in first.iter().zip(counted(world)) {
@@ -159,7 +155,7 @@ fn rumor_past_stopped_members_is_not_delayed() {
 
 #[test]
 fn rumor_to_thousand_members_takes_few_more_hops() {
-    let mut world = cluster(4, lossy(0.0), 1000);
+    let mut world = equal_cluster(4, lossy(0.0), 1000);
     let f = spread_in(&mut world, 1024, 0.0, 5);
     assert!(f.median < 10.0 && f.worst < 15.0 && f.amplification <= 1.2);
     world.net = lossy(0.1);
@@ -182,16 +178,16 @@ fn count(world: &World, node: usize, member: &str) -> usize {
 
 #[test]
 fn newcomer_gets_ten_megabytes_in_few_round_trips() {
-    let mut world = cluster(7, lossy(0.0), 3);
+    let mut world = equal_cluster(7, lossy(0.0), 3);
     for i in 0..10_000 {
         world.set(0, &format!("key-{i}"), &noise(i, 1024), None);
     }
     world.run(20 * SECOND);
-    let before = sent(&world);
+    let before = world.traffic.bytes();
     let start = world.now;
     let late = world.start("late", &[1], |_| ());
     assert!(world.run_until(10 * SECOND, MS, |w| count(w, late, "m0") == 10_000));
-    let (took, bytes) = (world.now.since(start), sent(&world) - before);
+    let (took, bytes) = (world.now.since(start), world.traffic.bytes() - before);
     println!("10,000 entries of 1 KiB: {took:?}, {bytes} B");
     // The time is mostly the bandwidth of the simulated stream. Messages one after the other would
     // take 104 ms.
@@ -205,8 +201,8 @@ fn slow() -> Network {
 /// Sends 6 MB to a newcomer of `n` members, over a path of 1 MB/s. Returns the time and the bytes
 /// sent. With `dies`, the member that sends most ends midway. Returns `None` if this member is the
 /// owner, because nobody else could complete its entries.
-fn catch_up(seed: u64, n: usize, net: Network, dies: bool) -> Option<(Duration, u64)> {
-    let mut world = cluster(seed, lossy(0.0), n);
+fn serve_newcomer(seed: u64, n: usize, net: Network, dies: bool) -> Option<(Duration, u64)> {
+    let mut world = equal_cluster(seed, lossy(0.0), n);
     for i in 0..6_000 {
         world.set(0, &format!("key-{i}"), &noise(i, 1000), None);
     }
@@ -216,7 +212,7 @@ fn catch_up(seed: u64, n: usize, net: Network, dies: bool) -> Option<(Duration, 
     let sent_by = |w: &World| {
         (0..n).map(|i| w.nodes[i].engine.counters().message_bytes_sent).collect::<Vec<_>>()
     };
-    let (before, by, start) = (sent(&world), sent_by(&world), world.now);
+    let (before, by, start) = (world.traffic.bytes(), sent_by(&world), world.now);
     let late = world.start("late", &[1], |_| ());
     if dies {
         assert!(world.run_until(20 * SECOND, 20 * MS, |w| count(w, late, "m0") > 1_500));
@@ -232,7 +228,7 @@ fn catch_up(seed: u64, n: usize, net: Network, dies: bool) -> Option<(Duration, 
         world.run_until(60 * SECOND, 20 * MS, |w| count(w, late, "m0") == 6_000),
         "seed {seed}"
     );
-    let figures = (world.now.since(start), sent(&world) - before);
+    let figures = (world.now.since(start), world.traffic.bytes() - before);
     println!(
         "seed {seed}, {n} members, shared: {}, one dies: {dies}: {figures:?}",
         world.net.shared
@@ -245,8 +241,8 @@ fn newcomer_on_slow_link_is_served_by_one_member() {
     for seed in 1..4 {
         for n in [3, 10] {
             for shared in [true, false] {
-                let (took, bytes) =
-                    catch_up(seed, n, Network { shared, ..slow() }, false).expect("nobody dies");
+                let (took, bytes) = serve_newcomer(seed, n, Network { shared, ..slow() }, false)
+                    .expect("nobody dies");
                 assert!(bytes < 9_000_000, "{bytes} B in {took:?}");
             }
         }
@@ -258,17 +254,17 @@ fn newcomer_on_slow_link_is_served_by_one_member() {
 #[test]
 fn newcomer_on_very_slow_link_gets_few_entries_twice() {
     for seed in 1..4 {
-        let mut world = cluster(seed, lossy(0.0), 4);
+        let mut world = equal_cluster(seed, lossy(0.0), 4);
         for i in 0..300 {
             world.set(0, &format!("key-{i}"), &noise(i, 1000), None);
         }
         world.set(0, "large", &noise(0, 400_000), None);
         world.run(20 * SECOND);
         world.net = Network { bandwidth: 20e3, shared: true, ..Network::default() };
-        let (before, start) = (sent(&world), world.now);
+        let (before, start) = (world.traffic.bytes(), world.now);
         let late = world.start("late", &[1], |_| ());
         let done = world.run_until(300 * SECOND, 100 * MS, |w| count(w, late, "m0") == 301);
-        let (took, bytes) = (world.now.since(start), sent(&world) - before);
+        let (took, bytes) = (world.now.since(start), world.traffic.bytes() - before);
         println!("seed {seed}: 700 kB at 20 kB/s: {took:?}, {bytes} B sent");
         assert!(done && bytes < 1_600_000, "seed {seed}: {bytes} B in {took:?}");
     }
@@ -278,18 +274,18 @@ fn newcomer_on_very_slow_link_gets_few_entries_twice() {
 #[test]
 fn interrupted_large_value_resumes_where_it_stopped() {
     for seed in 1..4 {
-        let mut world = cluster(seed, lossy(0.0), 3);
+        let mut world = equal_cluster(seed, lossy(0.0), 3);
         world.set(0, "large", &noise(0, 4_000_000), None);
         world.run(20 * SECOND);
         world.net = Network { bandwidth: 100e3, shared: true, ..Network::default() };
-        let before = sent(&world);
+        let before = world.traffic.bytes();
         let late = world.start("late", &[1], |_| ());
         world.run(25 * SECOND);
         world.partition(&[late]);
         world.run(2 * SECOND);
         world.heal();
         let done = world.run_until(300 * SECOND, 100 * MS, |w| count(w, late, "m0") == 1);
-        let bytes = sent(&world) - before;
+        let bytes = world.traffic.bytes() - before;
         println!("seed {seed}: 4 MB with an interruption: {bytes} B sent");
         assert!(done && bytes < 6_000_000, "seed {seed}: {bytes} B");
     }
@@ -298,7 +294,7 @@ fn interrupted_large_value_resumes_where_it_stopped() {
 #[test]
 fn sender_that_dies_during_transfer_is_replaced() {
     for n in [3, 10] {
-        let runs = (1..20).filter_map(|seed| catch_up(seed, n, slow(), true));
+        let runs = (1..20).filter_map(|seed| serve_newcomer(seed, n, slow(), true));
         let runs: Vec<_> = runs.take(3).collect();
         assert_eq!(runs.len(), 3, "{n} members: the owner serves nearly every newcomer");
         for (took, bytes) in runs {
@@ -311,15 +307,15 @@ fn sender_that_dies_during_transfer_is_replaced() {
 
 #[test]
 fn compressible_value_is_sent_compressed() {
-    let mut world = cluster(12, lossy(0.0), 2);
+    let mut world = equal_cluster(12, lossy(0.0), 2);
     for i in 0..2_000 {
         world.set(0, &format!("key-{i}"), &[b'a'; 1024], None);
     }
     world.run(20 * SECOND);
-    let before = sent(&world);
+    let before = world.traffic.bytes();
     let late = world.start("late", &[1], |_| ());
     assert!(world.run_until(10 * SECOND, MS, |w| count(w, late, "m0") == 2_000));
-    let bytes = sent(&world) - before;
+    let bytes = world.traffic.bytes() - before;
     assert!(bytes < 500_000, "{bytes} B");
 }
 
@@ -336,7 +332,7 @@ fn interrupted_transfer_resumes_where_it_stopped() {
 /// Interrupts a transfer of 20,000 entries after more than 8,000. Returns the number of entries
 /// that arrive twice.
 fn interrupted(seed: u64) -> u64 {
-    let mut world = cluster(seed, lossy(0.0), 2);
+    let mut world = equal_cluster(seed, lossy(0.0), 2);
     for i in 0..20_000 {
         let value = noise(i, 1000);
         world.set(0, &format!("key-{i}"), &value, None);
@@ -364,7 +360,7 @@ fn interrupted(seed: u64) -> u64 {
 
 #[test]
 fn newcomers_joining_together_serve_each_other() {
-    let mut world = cluster(9, lossy(0.0), 3);
+    let mut world = equal_cluster(9, lossy(0.0), 3);
     for i in 0..3_000 {
         world.set(0, &format!("key-{i}"), &noise(i, 1000), None);
     }
@@ -385,7 +381,7 @@ fn newcomers_joining_together_serve_each_other() {
 
 #[test]
 fn fresh_small_value_overtakes_bulk_transfer() {
-    let mut world = cluster(10, lossy(0.01), 5);
+    let mut world = equal_cluster(10, lossy(0.01), 5);
     for i in 0..20_000 {
         world.set(0, &format!("key-{i}"), &noise(i, 1000), None);
     }
@@ -406,7 +402,7 @@ fn fresh_small_value_overtakes_bulk_transfer() {
 #[test]
 fn difference_missing_in_rows_is_found_by_buckets() {
     const N: usize = 200;
-    let mut world = cluster(13, lossy(0.0), N);
+    let mut world = equal_cluster(13, lossy(0.0), N);
     // While m7 is cut off, more owners change than one answer has rows for.
     world.partition(&[7]);
     for i in 0..150 {
@@ -414,7 +410,7 @@ fn difference_missing_in_rows_is_found_by_buckets() {
         world.run(20 * MS);
     }
     world.run(SECOND);
-    let (before, rows) = (sent(&world), world.sum("frame_bytes_sent_statement"));
+    let (before, rows) = (world.traffic.bytes(), world.sum("frame_bytes_sent_statement"));
     world.heal();
     let start = world.now;
     let all =
@@ -425,7 +421,7 @@ fn difference_missing_in_rows_is_found_by_buckets() {
         "150 of {N} owners repaired in {:?}, {} B, {} B of them statements, {buckets} times by \
          buckets",
         world.now.since(start),
-        sent(&world) - before,
+        world.traffic.bytes() - before,
         world.sum("frame_bytes_sent_statement") - rows,
     );
     assert!(buckets > 0);
@@ -433,7 +429,7 @@ fn difference_missing_in_rows_is_found_by_buckets() {
 
 #[test]
 fn hot_key_is_conflated_and_delays_no_other_key() {
-    let mut world = cluster(11, lossy(0.01), 10);
+    let mut world = equal_cluster(11, lossy(0.01), 10);
     let tick = Duration::from_micros(100);
     let everywhere = |w: &World, member: &str, key: &str| (0..10).all(|n| has(w, n, member, key));
     let hot = |world: &mut World, n: u32| {
@@ -445,7 +441,7 @@ fn hot_key_is_conflated_and_delays_no_other_key() {
         }
     };
     hot(&mut world, 5_000);
-    let before = sent(&world);
+    let before = world.traffic.bytes();
     let (start, rumors) = (world.now, world.sum("rumors_started"));
     world.set(3, "fresh", b"of another member", None);
     world.set(0, "fresh", b"of the same member", None);
@@ -459,7 +455,7 @@ fn hot_key_is_conflated_and_delays_no_other_key() {
         }
     }
     let seconds = world.now.since(start).as_secs_f64();
-    let rate = (sent(&world) - before) as f64 / 10.0 / seconds;
+    let rate = (world.traffic.bytes() - before) as f64 / 10.0 / seconds;
     let rumors = (world.sum("rumors_started") - rumors) as f64 / seconds;
     println!(
         "two keys at 10 kHz: {rumors:.0} rumors and {rate:.0} B a second and member; fresh keys \
@@ -474,7 +470,7 @@ fn hot_key_is_conflated_and_delays_no_other_key() {
 
 #[test]
 fn corrupted_entry_is_fetched_again_from_its_owner() {
-    let mut world = cluster(14, lossy(0.0), 5);
+    let mut world = equal_cluster(14, lossy(0.0), 5);
     world.set(0, "other", b"value", None);
     world.run(5 * SECOND);
     // Before the owner sets the key, another member sends m1 a wrong value for it, and a key that
@@ -538,7 +534,7 @@ fn content_comparison_follows_interval_and_its_change() {
 /// A content request is small, but its answer costs a hash of all held entries.
 #[test]
 fn content_requests_cost_bounded_work() {
-    let mut world = cluster(15, lossy(0.0), 3);
+    let mut world = equal_cluster(15, lossy(0.0), 3);
     for i in 0..10_000 {
         world.set(0, &format!("key-{i}"), &noise(i, 1024), None);
     }
@@ -574,7 +570,7 @@ fn time_to_live_includes_time_on_the_way() {
         entry.head().expires.since(end)
     };
     // The transfer takes 5 s.
-    let mut world = cluster(1, Network { bandwidth: 100e3, ..Network::default() }, 3);
+    let mut world = equal_cluster(1, Network { bandwidth: 100e3, ..Network::default() }, 3);
     let end = world.now + ttl;
     world.set(0, "k", &noise(1, 500_000), Some(ttl));
     assert!(world.run_until(ttl, 10 * MS, |w| has(w, 1, "m0", "k")));

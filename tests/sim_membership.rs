@@ -24,10 +24,6 @@ use gossip_sim::world::{Network, Start, World};
 use prost::Message;
 use rand::Rng;
 
-fn cluster(seed: u64, n: usize, net: Network) -> World {
-    at_rest(seed, net, n)
-}
-
 /// Runs until a member is dead at all others. Returns the time that this took, in seconds.
 fn until_dead(world: &mut World, seed: u64, id: &str) -> f64 {
     let start = world.now;
@@ -55,7 +51,7 @@ fn crash_is_known_to_all_within_seconds() {
         for host in [false, true] {
             let mut times = Vec::new();
             for seed in seeds(4) {
-                let mut world = cluster(seed, n, Network { loss, ..Network::default() });
+                let mut world = at_rest(seed, Network { loss, ..Network::default() }, n);
                 for victim in (1..n).rev().take(5.min(n / 2).max(1)) {
                     let pause = MS * world.rng.random_range(0..1000);
                     world.run(pause);
@@ -91,7 +87,7 @@ fn false_deaths(world: &World) -> u64 {
 fn running_member_under_loss_is_not_declared_dead() {
     for loss in [0.05, 0.2] {
         for seed in seeds(2) {
-            let mut world = cluster(seed, 100, Network { loss, ..Network::default() });
+            let mut world = at_rest(seed, Network { loss, ..Network::default() }, 100);
             let before = world.sum("suspicions");
             world.run(60 * SECOND);
             let suspicions = world.sum("suspicions") - before;
@@ -112,7 +108,7 @@ fn running_member_under_loss_is_not_declared_dead() {
 #[test]
 fn stopped_process_returns_without_being_declared_dead() {
     for (share, seed, loss) in [(1, 0, 0.01), (10, 1, 0.05), (25, 2, 0.05), (25, 3, 0.2)] {
-        let mut world = cluster(seed, 100, Network { loss, ..Network::default() });
+        let mut world = at_rest(seed, Network { loss, ..Network::default() }, 100);
         for _ in 0..20 {
             for _ in 0..share {
                 let node = world.rng.random_range(0..100);
@@ -184,7 +180,7 @@ fn woken_process_does_not_believe_stale_packets() {
     // Includes loss, because a lost connection attempt does not prove that the host is gone.
     for (loss, share) in [(0.0, 0.25), (0.05, 0.25), (0.2, 0.1)] {
         for seed in seeds(3) {
-            let mut world = cluster(seed, 100, Network { loss, ..Network::default() });
+            let mut world = at_rest(seed, Network { loss, ..Network::default() }, 100);
             let wronged = wronged(&mut world, seed, share, 150 * SECOND);
             assert_eq!(wronged, Vec::<String>::new(), "seed {seed}, loss {loss}");
         }
@@ -194,7 +190,7 @@ fn woken_process_does_not_believe_stale_packets() {
 #[test]
 fn prober_of_killed_processes_keeps_its_health() {
     for seed in seeds(4) {
-        let mut world = cluster(seed, 30, Network::default());
+        let mut world = at_rest(seed, Network::default(), 30);
         for victim in 20..30 {
             world.kill(victim);
             let took = until_dead(&mut world, seed, &format!("m{victim}"));
@@ -206,7 +202,7 @@ fn prober_of_killed_processes_keeps_its_health() {
 #[test]
 fn returning_dead_member_is_synced_within_a_second() {
     for seed in seeds(8) {
-        let mut world = cluster(seed, 50, Network::default());
+        let mut world = at_rest(seed, Network::default(), 50);
         world.set(7, "k", b"before", None);
         world.run(SECOND);
         let back = world.now + 40 * SECOND;
@@ -265,7 +261,7 @@ fn partition_of_any_length_heals() {
 #[test]
 fn pair_split_briefly_reconnects_soon() {
     for seed in seeds(12) {
-        let mut world = cluster(seed, 2, Network::default());
+        let mut world = at_rest(seed, Network::default(), 2);
         world.partition(&[0]);
         let apart = |w: &World| {
             all_hold(w, "m0", MemberStatus::Dead) && all_hold(w, "m1", MemberStatus::Dead)
@@ -286,7 +282,7 @@ fn pair_split_briefly_reconnects_soon() {
 #[test]
 fn contacting_dead_members_costs_same_at_any_size() {
     for n in [10, 100] {
-        let mut world = cluster(1, n, Network::default());
+        let mut world = at_rest(1, Network::default(), n);
         world.lose_host(n - 1);
         until_dead(&mut world, 1, &format!("m{}", n - 1));
         let calls = |w: &World| w.sum("frames_sent_members_request");
@@ -318,7 +314,7 @@ fn false_deaths_within(world: &World, side: &[usize]) -> usize {
 #[test]
 fn member_that_only_sends_is_dead_and_accuses_nobody() {
     for seed in seeds(4) {
-        let mut world = cluster(seed, 20, Network::default());
+        let mut world = at_rest(seed, Network::default(), 20);
         for other in (0..20).filter(|n| *n != 5) {
             world.cuts.one_way(other, 5);
         }
@@ -352,9 +348,9 @@ fn taken(world: &World, queue: &Queue) -> Vec<Event> {
 #[test]
 fn member_back_from_isolation_declares_nobody_dead() {
     for seed in seeds(24) {
-        let mut world = cluster(seed, 7, Network::default());
+        let mut world = at_rest(seed, Network::default(), 7);
         world.partition(&[5]);
-        until_dead_at_others(&mut world, seed, "m5");
+        until_dead(&mut world, seed, "m5");
         // Heal right after m5 has declared another member dead, while this claim is still new.
         let others = (0..7).filter(|n| *n != 5);
         let mistaken = |w: &World| {
@@ -373,18 +369,6 @@ fn member_back_from_isolation_declares_nobody_dead() {
         }
         must(seed, checks::order(&mut world));
     }
-}
-
-/// Runs until a member is dead at all others.
-fn until_dead_at_others(world: &mut World, seed: u64, id: &str) {
-    let known = |w: &World| {
-        let others = w.members().into_iter().filter(|n| w.nodes[*n].id != id);
-        others.into_iter().all(|n| status(w, n, id) == Some(MemberStatus::Dead))
-    };
-    assert!(
-        world.run_until(60 * SECOND, 10 * MS, known),
-        "seed {seed}: {id} is not known to be dead"
-    );
 }
 
 #[test]
@@ -439,7 +423,7 @@ fn members_of_one_and_both_ip_versions_form_one_cluster() {
 #[test]
 fn newcomer_that_one_member_cannot_reach_is_known_to_all() {
     for seed in seeds(8) {
-        let mut world = cluster(seed, 5, Network::default());
+        let mut world = at_rest(seed, Network::default(), 5);
         world.cuts.one_way(2, 5);
         world.cuts.one_way(5, 2);
         world.start("m5", &[0], |_| ());
@@ -493,7 +477,7 @@ fn forged_packet_does_not_redirect_detour() {
 #[test]
 fn blocked_tcp_with_working_udp_gives_warning() {
     for seed in seeds(4) {
-        let mut world = cluster(seed, 5, Network::default());
+        let mut world = at_rest(seed, Network::default(), 5);
         let queues: Vec<_> =
             (0..5).map(|n| listen(&world, n, kind::WARNING | kind::MEMBER_DEAD)).collect();
         world.nodes[3].tcp_blocked = true;
@@ -515,7 +499,7 @@ fn blocked_tcp_with_working_udp_gives_warning() {
 
 #[test]
 fn refused_entries_give_one_log_line_and_all_events() {
-    let mut world = cluster(1, 1, Network::default());
+    let mut world = at_rest(1, Network::default(), 1);
     let strict = world.start("strict", &[0], |s| s.max_value_size = 100);
     converge(&mut world, 1, 10 * SECOND);
     let queues = [kind::LOG, kind::ENTRY_REFUSED].map(|what| listen(&world, strict, what));
@@ -529,7 +513,7 @@ fn refused_entries_give_one_log_line_and_all_events() {
 #[test]
 fn death_during_transfer_gives_no_tcp_warning() {
     for seed in seeds(4) {
-        let mut world = cluster(seed, 5, Network::default());
+        let mut world = at_rest(seed, Network::default(), 5);
         let queues: Vec<_> = (0..5).map(|n| listen(&world, n, kind::WARNING)).collect();
         world.set(0, "large", &vec![7; 300_000], None);
         world.run(MS);
@@ -546,7 +530,7 @@ fn death_during_transfer_gives_no_tcp_warning() {
 #[test]
 fn simultaneous_deaths_are_all_detected() {
     for seed in seeds(3) {
-        let mut world = cluster(seed, 60, Network::default());
+        let mut world = at_rest(seed, Network::default(), 60);
         for n in 30..55 {
             if n % 2 == 0 { world.lose_host(n) } else { world.kill(n) }
         }
@@ -564,7 +548,7 @@ fn simultaneous_deaths_are_all_detected() {
 
 #[test]
 fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
-    let mut world = cluster(1, 100, Network::default());
+    let mut world = at_rest(1, Network::default(), 100);
     world.net.loss = 0.2;
     let lose = |victim| {
         world.run(3 * SECOND);
@@ -581,7 +565,7 @@ fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
 fn rumor_of_death_reaches_all_despite_heavy_loss() {
     let (mut late, mut deaths) = (Vec::new(), 0);
     for seed in seeds(10) {
-        let mut world = cluster(seed, 100, Network::default());
+        let mut world = at_rest(seed, Network::default(), 100);
         world.net.loss = 0.2;
         for victim in 60..100 {
             world.run(2 * SECOND);
@@ -603,7 +587,7 @@ fn rumor_of_death_reaches_all_despite_heavy_loss() {
 
 #[test]
 fn few_members_that_are_cut_off_know_it_in_seconds() {
-    let mut world = cluster(1, 150, Network::default());
+    let mut world = at_rest(1, Network::default(), 150);
     let few = [7, 8, 9];
     world.partition(&few);
     let know = |w: &World| few.iter().all(|n| w.nodes[*n].store.members.present() == few.len());
@@ -613,7 +597,7 @@ fn few_members_that_are_cut_off_know_it_in_seconds() {
 /// Random voters are all behind the partition.
 #[test]
 fn members_that_are_cut_off_vote_for_each_other() {
-    let mut world = cluster(1, 300, Network::default());
+    let mut world = at_rest(1, Network::default(), 300);
     let few: Vec<usize> = (10..16).collect();
     world.partition(&few);
     let know = |w: &World| few.iter().all(|n| w.nodes[*n].store.members.present() == few.len());
@@ -624,7 +608,7 @@ fn members_that_are_cut_off_vote_for_each_other() {
 #[test]
 fn idle_traffic_per_member_is_same_at_any_size() {
     for n in [2, 10, 100] {
-        let mut world = cluster(1, n, Network::default());
+        let mut world = at_rest(1, Network::default(), n);
         world.run(10 * SECOND);
         let before = world.traffic.bytes();
         world.run(60 * SECOND);
@@ -637,7 +621,7 @@ fn idle_traffic_per_member_is_same_at_any_size() {
 #[test]
 fn banned_member_is_hidden_until_any_member_unbans() {
     for seed in seeds(4) {
-        let mut world = cluster(seed, 8, Network { loss: 0.05, ..Network::default() });
+        let mut world = at_rest(seed, Network { loss: 0.05, ..Network::default() }, 8);
         world.set(3, "k", b"before", None);
         world.run(SECOND);
         world.call(1, |engine, now| engine.ban(now, "m3")).unwrap();
@@ -688,7 +672,7 @@ fn banned_member_is_hidden_until_any_member_unbans() {
 
 #[test]
 fn equal_views_publish_equal_topology_hash() {
-    let mut world = cluster(1, 10, Network::default());
+    let mut world = at_rest(1, Network::default(), 10);
     let hashes = |w: &World| -> Vec<Vec<u8>> {
         let all = w.nodes[0].store.get(w.now, None, key::TOPOLOGY, false);
         all.iter().map(|v| v.entry.value().to_vec()).collect()
@@ -708,7 +692,7 @@ fn equal_views_publish_equal_topology_hash() {
 
 #[test]
 fn changed_statistics_are_published_at_interval() {
-    let mut world = cluster(1, 5, Network::default());
+    let mut world = at_rest(1, Network::default(), 5);
     let seq = |w: &World| {
         w.nodes[4]
             .store
@@ -774,7 +758,7 @@ fn missing_heartbeat_bans_and_next_one_unbans() {
 
 #[test]
 fn leaving_member_notes_it_in_its_state() {
-    let mut world = cluster(1, 5, Network::default());
+    let mut world = at_rest(1, Network::default(), 5);
     world.leave(3);
     world.run(2 * SECOND);
     assert_eq!(world.nodes[0].store.get(world.now, Some("m3"), key::LEFT, true).len(), 1);
@@ -891,7 +875,7 @@ fn late_timer_is_not_taken_for_pause() {
     world.run(60 * SECOND);
     assert_eq!(world.sum("pauses"), 0);
     // A more certain cause shortens a suspicion. It arrives after the shorter time is already over.
-    let mut world = cluster(1, 3, Network::default());
+    let mut world = at_rest(1, Network::default(), 3);
     world.pause(2, 60 * SECOND);
     let (to, accuser) = (world.nodes[0].nonce, world.nodes[1].nonce);
     for cause in [Cause::Silent, Cause::Refused] {
@@ -900,7 +884,7 @@ fn late_timer_is_not_taken_for_pause() {
             status: MemberStatus::Suspect,
             cause,
             accuser,
-            ..record_of(&world, 0, "m2")
+            ..known_record(&world, 0, "m2")
         };
         let mut body = Vec::new();
         record.put(&mut body);
@@ -918,7 +902,7 @@ fn forged(sender: LifeId, target: LifeId, frames: &[(u8, Vec<u8>)]) -> Vec<u8> {
 
 #[test]
 fn often_paused_member_still_detects_death() {
-    let mut world = cluster(1, 2, Network::default());
+    let mut world = at_rest(1, Network::default(), 2);
     world.lose_host(1);
     for _ in 0..30 {
         world.pause(0, 500 * MS);
@@ -970,7 +954,7 @@ fn banned_member_returns_after_partition() {
 
 #[test]
 fn reply_to_one_datagram_is_no_larger() {
-    let mut world = cluster(1, 2, Network::default());
+    let mut world = at_rest(1, Network::default(), 2);
     let record = record_of_nobody("x", LifeId(4711), ([10, 9, 9, 9], 999).into());
     let join =
         (frame::kind::JOIN, frame::Frame::Join(Join { token: 0, record: record.clone() }).encode());
@@ -1001,7 +985,7 @@ fn without_beat() -> World {
     world
 }
 
-fn beat(world: &mut World) {
+fn beat_and_wait(world: &mut World) {
     world.nodes[2].store.set_statistic("echo", Some(1)).unwrap();
     world.call(2, |engine, now| engine.handle_dirty(now));
     world.run(2 * SECOND);
@@ -1037,7 +1021,7 @@ fn stopped_process_bans_nobody_for_its_own_pause() {
 #[test]
 fn heartbeat_lifts_only_bans_for_its_absence() {
     let mut world = without_beat();
-    beat(&mut world);
+    beat_and_wait(&mut world);
     assert!(all_hold(&world, "m2", MemberStatus::Alive));
     assert_eq!(world.nodes[2].store.state(), NodeState::Joined);
     // A ban by a host stays.
@@ -1048,14 +1032,14 @@ fn heartbeat_lifts_only_bans_for_its_absence() {
     world.run(2 * SECOND);
     world.call(host, |engine, now| engine.ban(now, "m2")).unwrap();
     world.run(2 * SECOND);
-    beat(&mut world);
+    beat_and_wait(&mut world);
     assert!(all_hold(&world, "m2", MemberStatus::Banned));
     assert_eq!(world.nodes[0].engine.bans_json(), r#"[{"by":"m5","id":"m2"}]"#);
 }
 
 #[test]
 fn unban_does_not_repeat_earlier_events() {
-    let mut world = cluster(1, 3, Network::default());
+    let mut world = at_rest(1, Network::default(), 3);
     must(1, checks::order(&mut world));
     // An entry and a ban arrive at the same time, as when one wake-up reads several packets.
     world.partition(&[1]);
@@ -1078,7 +1062,7 @@ fn unban_does_not_repeat_earlier_events() {
 
 #[test]
 fn topology_event_comes_despite_constant_tag_changes() {
-    let mut world = cluster(1, 5, Network::default());
+    let mut world = at_rest(1, Network::default(), 5);
     let hash = |w: &World| {
         w.nodes[1].store.get(w.now, Some("m1"), key::TOPOLOGY, false)[0].entry.value().to_vec()
     };
@@ -1096,7 +1080,7 @@ fn topology_event_comes_despite_constant_tag_changes() {
 #[test]
 fn members_leaving_together_do_not_block_each_other() {
     for n in [2, 8] {
-        let mut world = cluster(1, n, Network::default());
+        let mut world = at_rest(1, Network::default(), n);
         (0..n).for_each(|node| world.leave(node));
         world.run(2 * SECOND);
         assert!(
@@ -1168,7 +1152,7 @@ fn member_away_for_long_revives_no_departed() {
 
 #[test]
 fn new_member_at_dead_address_ends_grace() {
-    let mut world = cluster(1, 5, Network::default());
+    let mut world = at_rest(1, Network::default(), 5);
     let address = world.nodes[3].address;
     world.set(3, "k", b"v", None);
     world.kill(3);
@@ -1187,7 +1171,7 @@ fn new_member_at_dead_address_ends_grace() {
 }
 
 /// The record of a member, as the member `at` knows it.
-fn record_of(world: &World, at: usize, id: &str) -> Record {
+fn known_record(world: &World, at: usize, id: &str) -> Record {
     let member = world.nodes[at].store.members.by_id(id).unwrap();
     let record = record_of_nobody(id, member.life.nonce, member.address);
     Record { generation: member.life.generation, ..record }
@@ -1210,13 +1194,13 @@ fn tell(world: &mut World, sender: usize, to: usize, record: &Record) {
 #[test]
 fn unproven_record_does_not_change_address() {
     for (seed, elsewhere) in [(1, None), (2, Some(3)), (3, None)] {
-        let mut world = cluster(seed, 8, Network::default());
+        let mut world = at_rest(seed, Network::default(), 8);
         let home = world.nodes[1].address;
         // The forged address belongs to nobody, or to another member.
         let elsewhere =
             elsewhere.map_or(([10, 7, 7, 7], 7).into(), |n: usize| world.nodes[n].address);
         for status in [MemberStatus::Alive, MemberStatus::Suspect, MemberStatus::Dead] {
-            let record = record_of(&world, 0, "m1");
+            let record = known_record(&world, 0, "m1");
             let record = Record {
                 incarnation: 50,
                 address: elsewhere,
@@ -1254,12 +1238,12 @@ fn unproven_record_does_not_change_address() {
 fn huge_incarnation_does_not_silence_member() {
     for incarnation in [1 << 40, (1 << 53) - 1, (1 << 63) - 1, u64::MAX] {
         for status in [MemberStatus::Alive, MemberStatus::Dead] {
-            let mut world = cluster(1, 5, Network::default());
+            let mut world = at_rest(1, Network::default(), 5);
             let record = Record {
                 incarnation,
                 status,
                 accuser: world.nodes[2].nonce,
-                ..record_of(&world, 0, "m1")
+                ..known_record(&world, 0, "m1")
             };
             for to in [0, 1] {
                 let (dropped, doubted) =
@@ -1290,12 +1274,12 @@ fn huge_incarnation_does_not_silence_member() {
 
 #[test]
 fn huge_generation_does_not_lock_member_out() {
-    let mut world = cluster(1, 5, Network::default());
+    let mut world = at_rest(1, Network::default(), 5);
     let record = Record {
         id: "late".into(),
         nonce: LifeId(4711),
         status: MemberStatus::Dead,
-        ..record_of(&world, 0, "m1")
+        ..known_record(&world, 0, "m1")
     };
     for generation in [(1 << 63) - 1, u64::MAX] {
         let dropped = world.sum("dropped_malformed");
@@ -1321,7 +1305,7 @@ fn raised_generation_keeps_tombstones_collected() {
     converge(&mut world, 1, 10 * SECOND);
     world.run(5 * SECOND);
     assert!(world.nodes[0].metric("tombstone_collections") > 0, "the floor did not rise");
-    let record = record_of(&world, 1, "m0");
+    let record = known_record(&world, 1, "m0");
     let generation = record.generation + 5;
     tell(
         &mut world,
@@ -1355,7 +1339,7 @@ fn indirect_probe_over_long_link_answers_in_time() {
             latency: gossip_sim::world::Latency::constant(MS * rtt / 2),
             ..Network::default()
         };
-        let mut world = cluster(1, 12, net);
+        let mut world = at_rest(1, net, 12);
         world.run(60 * SECOND);
         for victim in [9, 10, 11] {
             let (nacks, before) = (world.sum("frames_received_nack"), world.now);
@@ -1377,7 +1361,7 @@ fn indirect_probe_over_long_link_answers_in_time() {
 #[test]
 fn mutually_dead_lives_leave_one_alive() {
     for seed in seeds(8) {
-        let mut world = cluster(seed, 8, Network::default());
+        let mut world = at_rest(seed, Network::default(), 8);
         world.pause(4, 60 * SECOND);
         world.run(5 * SECOND);
         let seeds = vec![world.nodes[1].address.to_string()];

@@ -8,10 +8,9 @@ use cluster_gossip::store::SetRequest;
 use cluster_gossip::wire::frame::kind;
 use cluster_gossip::wire::packet;
 use gossip_sim::checks::{self, observers};
+use gossip_sim::faults::swarm::KEYS;
 use gossip_sim::run::{MS, SECOND, at_rest, converge, must, seeds};
 use gossip_sim::world::{Network, Start, World};
-
-const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 
 /// Starts observers that know only member 0.
 fn observe(world: &mut World, count: usize) -> Vec<usize> {
@@ -193,7 +192,7 @@ fn late_observer_knows_who_has_died_and_why() {
 #[test]
 fn observer_of_sealed_cluster_needs_its_key() {
     let mut world = World::new(1, Network::default());
-    world.base.keys = KeyRing::parse(KEY).expect("a key");
+    world.base.keys = KeyRing::parse(KEYS[0]).expect("a key");
     world.base.seal = SealMode::Require;
     gossip_sim::run::cluster(&mut world, 4);
     converge(&mut world, 1, 20 * SECOND);

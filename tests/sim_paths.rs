@@ -25,7 +25,7 @@ fn warned(seed: u64, net: Network, members: usize) -> World {
 }
 
 /// Warnings of a member since the last call.
-fn warnings_of(world: &World, node: usize) -> Vec<String> {
+fn warnings(world: &World, node: usize) -> Vec<String> {
     let now = world.now;
     let mut texts = Vec::new();
     while let Ok(events) = world.nodes[node].queue.take(0, Some(Duration::ZERO), &|| now) {
@@ -35,8 +35,8 @@ fn warnings_of(world: &World, node: usize) -> Vec<String> {
 }
 
 /// Warnings of all members since the last call.
-fn warnings(world: &World) -> Vec<String> {
-    (0..world.nodes.len()).flat_map(|node| warnings_of(world, node)).collect()
+fn all_warnings(world: &World) -> Vec<String> {
+    (0..world.nodes.len()).flat_map(|node| warnings(world, node)).collect()
 }
 
 fn set_many(world: &mut World, prefix: &str) {
@@ -82,7 +82,7 @@ fn values_of_all_sizes_arrive_without_tcp() {
             converge(&mut world, seed, 60 * SECOND);
             // Before the warning, a connection is tried for some seconds.
             world.run(10 * SECOND);
-            let texts = warnings(&world);
+            let texts = all_warnings(&world);
             let names = |part: &str| texts.iter().any(|text| text.contains(part));
             assert!(names("can not be reached by TCP"), "seed {seed}: {texts:?}");
             assert!(!names("MTU"), "seed {seed}: {texts:?}");
@@ -107,7 +107,7 @@ fn black_hole_for_large_packets_delays_nothing_for_long() {
             set_many(&mut world, "b");
             arrive(&mut world, seed, late, "b", 30 * SECOND);
             converge(&mut world, seed, 30 * SECOND);
-            let texts = warnings(&world);
+            let texts = all_warnings(&world);
             assert!(texts.iter().any(|text| text.contains("MTU")), "seed {seed}: {texts:?}");
             assert!(
                 !texts.iter().any(|text| text.contains("TCP blocked")),
@@ -129,7 +129,7 @@ fn lost_streams_are_not_taken_for_a_narrow_path() {
         }
         converge(&mut world, seed, 30 * SECOND);
         world.run(10 * SECOND);
-        let texts = warnings(&world);
+        let texts = all_warnings(&world);
         assert!(!texts.iter().any(|text| text.contains("MTU")), "seed {seed}: {texts:?}");
     }
 }
@@ -170,7 +170,7 @@ fn own_failure_to_send_is_not_taken_for_a_firewall() {
         world.set(0, "large", &[1; 100_000], None);
         converge(&mut world, 1, 30 * SECOND);
         world.run(10 * SECOND);
-        let texts = warnings(&world);
+        let texts = all_warnings(&world);
         assert!(texts.iter().any(|text| text.contains(part)), "{texts:?}");
         assert!(!texts.iter().any(|text| text.contains("TCP blocked")), "{texts:?}");
     }
@@ -197,10 +197,13 @@ fn member_with_one_neighbor_causes_no_flood_of_suspicions() {
                  {more}"
             );
             assert!(more <= 3, "seed {seed}, {members} members: {more} suspicions in 3 minutes");
-            let texts = warnings_of(&world, lone);
+            let texts = warnings(&world, lone);
             let is_told = |text: &String| text.contains("only through others");
             assert!(texts.iter().any(is_told), "seed {seed}, {members} members: {texts:?}");
-            assert!(!warnings(&world).iter().any(is_told), "seed {seed}: another member is warned");
+            assert!(
+                !all_warnings(&world).iter().any(is_told),
+                "seed {seed}: another member is warned"
+            );
             world.set(lone, "from", b"lone", None);
             world.set(lone - 1, "to", b"lone", None);
             // It compares with its only neighbor when their turn comes.
@@ -228,7 +231,7 @@ fn loss_is_not_taken_for_a_narrow_path() {
             world.run(SECOND);
         }
         converge(&mut world, seed, 30 * SECOND);
-        let texts = warnings(&world);
+        let texts = all_warnings(&world);
         for wrong in ["MTU", "by TCP", "only through others"] {
             assert!(!texts.iter().any(|text| text.contains(wrong)), "seed {seed}: {texts:?}");
         }
