@@ -33,7 +33,7 @@ printf '#!/bin/sh\nexec "$@" -C instrument-coverage\n' >"$out/rustc"
 chmod +x "$out/rustc"
 export RUSTC_WORKSPACE_WRAPPER="$PWD/$out/rustc" CARGO_PROFILE_CHECKS_DEBUG=0
 export LLVM_PROFILE_FILE="$PWD/$out/raw/%p-%m.profraw"
-args=(--profile checks --locked --target-dir "$out/target" --test='sim_*')
+args=(--profile checks --locked --target-dir "$out/target" --test protocol)
 cargo test "${args[@]}" --no-run 2>&1 | tee "$out/build.log" | grep -v '^ *Compiling' || true
 # Lines of a failed test count too. Judging tests is the task of `make test`.
 SIM_SEEDS=${SIM_SEEDS:-16} cargo test "${args[@]}" --no-fail-fast >"$out/tests.log" 2>&1 ||

@@ -1,4 +1,4 @@
-//! Sealed clusters in the simulator.
+//! Sealed clusters: keys, their roll-out, and packets of outsiders.
 
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::{NodeState, SealMode};

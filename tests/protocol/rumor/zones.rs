@@ -1,4 +1,4 @@
-//! Clusters over several regions, in the simulator. Times are virtual.
+//! Clusters over several regions, each of which is a zone.
 
 use std::sync::Arc;
 use std::time::Duration;

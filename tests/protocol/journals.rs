@@ -1,5 +1,4 @@
-//! Journals under faults: every follower gets each entry once, in order, or a gap. A failing run
-//! prints the command that repeats it.
+//! Journals under faults: every follower gets each entry once, in order, or a gap.
 
 use std::time::Duration;
 

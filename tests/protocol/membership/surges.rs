@@ -1,5 +1,4 @@
-//! Many members of a large cluster change at once. A failing run prints the command that repeats
-//! it.
+//! Many members of a large cluster change at once.
 
 use cluster_gossip::model::{Cause, LifeId, MemberStatus, RingRange, SealMode};
 use cluster_gossip::seal::key::KeyRing;

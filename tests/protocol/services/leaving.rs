@@ -1,15 +1,34 @@
-//! Leaving in the simulator: who must know of a departure before it counts, and how long a node
-//! waits for that.
+//! Leaving: who must know of a departure, and how long a node waits for that.
 
 use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
+use cluster_gossip::model::keys::key;
 use cluster_gossip::model::{Cause, LifeId, MemberStatus};
 use cluster_gossip::wire::frame::{Challenge, Frame, Record};
-use gossip_sim::checks::membership;
+use gossip_sim::checks::{self, membership};
 use gossip_sim::faults::forge::{Forger, raw, record_of};
-use gossip_sim::run::{MS, SECOND, at_rest, must, seeds, status};
+use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Network, World};
+
+#[test]
+fn dead_member_stays_dead_and_leaver_is_left() {
+    let mut world = World::new(8, Network::default());
+    cluster(&mut world, 8);
+    converge(&mut world, 8, 20 * SECOND);
+    world.leave(3);
+    let left = |world: &World| {
+        world.members().iter().all(|n| {
+            world.nodes[*n].store.members.by_id("m3").is_some_and(|m| m.status.word() == "left")
+        })
+    };
+    assert!(world.run_until(10 * SECOND, 100 * MS, left));
+    assert_eq!(world.nodes[3].store.leave_result(), Some(true));
+    world.kill(3);
+    world.run(700 * SECOND);
+    assert!(world.members().iter().all(|n| world.nodes[*n].store.members.by_id("m3").is_none()));
+    must(8, checks::order(&mut world));
+}
 
 /// Starts a member that waits long for acknowledgements.
 fn start_patient(world: &mut World, id: &str, seeds: &[usize]) -> usize {
@@ -191,4 +210,26 @@ fn leave_without_acks_right_after_a_claim_is_announced() {
     world.leave(3);
     world.run(5 * SECOND);
     assert_eq!(status(&world, 0, "m3"), Some(MemberStatus::Left));
+}
+
+#[test]
+fn leaving_member_notes_it_in_its_state() {
+    let mut world = at_rest(1, Network::default(), 5);
+    world.leave(3);
+    world.run(2 * SECOND);
+    assert_eq!(world.nodes[0].store.get(world.now, Some("m3"), key::LEFT, true).len(), 1);
+    assert!(all_hold(&world, "m3", MemberStatus::Left));
+}
+
+#[test]
+fn members_leaving_together_do_not_block_each_other() {
+    for n in [2, 8] {
+        let mut world = at_rest(1, Network::default(), n);
+        (0..n).for_each(|node| world.leave(node));
+        world.run(2 * SECOND);
+        assert!(
+            world.nodes.iter().all(|node| node.store.leave_result() == Some(true)),
+            "{n} members"
+        );
+    }
 }

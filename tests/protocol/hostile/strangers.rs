@@ -9,7 +9,7 @@ use gossip_sim::faults::forge::{Forger, RawFrame, raw, record_of_nobody};
 use gossip_sim::run::{MS, SECOND, at_rest, status};
 use gossip_sim::world::{Network, Start, World};
 
-use crate::{assert_unharmed, memory};
+use super::{assert_unharmed, memory};
 
 #[test]
 fn forged_wrong_target_ends_nobody() {

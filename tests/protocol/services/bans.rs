@@ -1,134 +1,119 @@
-//! Bans, heartbeats and the topology, which the library publishes under reserved keys, in the
-//! simulator. A failing run prints its seed.
+//! Bans: who sees them, how long they last, and which events they defer.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_gossip::config::settings::Settings;
 use cluster_gossip::error::Status;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::model::keys::key;
-use cluster_gossip::model::{BanOptions, MemberStatus};
+use cluster_gossip::model::{BanOptions, MemberStatus, NodeState};
 use cluster_gossip::store::SetRequest;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
-use cluster_gossip::time::Time;
 use cluster_gossip::wire::proto::cluster_gossip::Bans;
-use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, seeds, status};
+use gossip_sim::checks;
+use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Latency, Network, Start, World};
 use prost::Message;
 
-const NEVER: Duration = Duration::from_secs(600);
+use crate::helpers::{subscribe, texts_of, until_all_hold};
 
-fn until_all_hold(world: &mut World, seed: u64, id: &str, wanted: MemberStatus) {
-    let held = world.run_until(20 * SECOND, 10 * MS, |w| all_hold(w, id, wanted));
-    assert!(held, "seed {seed}: {id} is not {} everywhere", wanted.word());
+#[test]
+fn banned_member_is_hidden_until_any_member_unbans() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network { loss: 0.05, ..Network::default() }, 8);
+        world.set(3, "k", b"before", None);
+        world.run(SECOND);
+        world.call(1, |engine, now| engine.ban(now, "m3")).unwrap();
+        world.call(2, |engine, now| engine.ban(now, "m3")).unwrap();
+        let hidden = |w: &World| {
+            let at_all = (0..8)
+                .all(|n| n == 3 || w.nodes[n].store.get(w.now, Some("m3"), "k", false).is_empty());
+            at_all && all_hold(w, "m3", MemberStatus::Banned)
+        };
+        assert!(world.run_until(5 * SECOND, 10 * MS, hidden), "seed {seed}");
+        let state = |w: &World| w.nodes[3].store.state();
+        assert!(
+            world.run_until(5 * SECOND, 10 * MS, |w| state(w) == NodeState::Banned),
+            "seed {seed}"
+        );
+        let refused = world.nodes[3].store.set(world.now, "k", SetRequest::bytes(b"no"));
+        assert_eq!(refused.unwrap_err().status(), Status::Banned);
+        // The ban outlives its authors.
+        world.kill(1);
+        world.leave(2);
+        world.run(30 * SECOND);
+        let late = world.start("late", &[0], |_| ());
+        world.run(5 * SECOND);
+        assert!(
+            hidden(&world) && status(&world, late, "m3") == Some(MemberStatus::Banned),
+            "seed {seed}"
+        );
+        // Two members that ban each other are banned everywhere, and a third member can lift both
+        // bans.
+        world.call(3, |engine, now| engine.ban(now, "m4")).unwrap();
+        world.run(5 * SECOND);
+        assert!(all_hold(&world, "m4", MemberStatus::Banned), "seed {seed}");
+        world.call(late, |engine, now| engine.unban(now, "m3")).unwrap();
+        world.call(late, |engine, now| engine.unban(now, "m4")).unwrap();
+        let back = |w: &World| {
+            all_hold(w, "m3", MemberStatus::Alive) && all_hold(w, "m4", MemberStatus::Alive)
+        };
+        assert!(world.run_until(5 * SECOND, 10 * MS, back), "seed {seed}");
+        assert!(
+            world.run_until(5 * SECOND, 10 * MS, |w| state(w) == NodeState::Joined),
+            "seed {seed}"
+        );
+        world.set(3, "k", b"after", None);
+        assert!(world.run_until(5 * SECOND, 10 * MS, World::converged), "seed {seed}");
+        must(seed, checks::order(&mut world));
+    }
 }
 
-/// Starts five members with a heartbeat each second. `change` adjusts the settings of each one.
-fn beating(seed: u64, change: impl Fn(usize, &mut Settings)) -> World {
-    let mut world = World::new(seed, Network::default());
+#[test]
+fn banned_member_returns_after_partition() {
+    let mut world = World::new(1, Network::default());
     for i in 0..5 {
         let seeds: Vec<usize> = if i == 0 { vec![] } else { vec![0] };
         world.start(&format!("m{i}"), &seeds, |s| {
-            (s.heartbeat_interval, s.heartbeat_expiration) = (SECOND, NEVER);
-            change(i, s);
+            s.departed_grace = 10 * SECOND;
+            s.departed_record = 30 * SECOND;
         });
     }
-    assert!(world.run_until(10 * SECOND, 100 * MS, World::converged), "seed {seed}");
-    world
-}
-
-/// Starts a cluster in which only m0 bans for missing heartbeats. m2 sends none, so m0 bans it.
-fn banned_by_one(seed: u64) -> World {
-    let mut world = beating(seed, |i, s| match i {
-        0 => s.heartbeat_expiration = 5 * SECOND,
-        2 => s.heartbeat_expiration = Duration::ZERO,
-        _ => {}
-    });
-    until_all_hold(&mut world, seed, "m2", MemberStatus::Banned);
-    assert!(
-        ["m1", "m3", "m4"].iter().all(|id| all_hold(&world, id, MemberStatus::Alive)),
-        "seed {seed}"
-    );
-    world
-}
-
-/// Sets a statistic as the host of m2, which causes a heartbeat.
-fn beat(world: &mut World, value: i64) {
-    world.nodes[2].store.set_statistic("echo", Some(value)).unwrap();
-    world.call(2, |engine, now| engine.handle_dirty(now));
-}
-
-/// Ends the process of a member and starts another one in its place.
-fn restart(world: &mut World, node: usize, change: impl FnOnce(&mut Settings)) -> usize {
-    world.kill(node);
-    let (id, address) = (world.nodes[node].id.clone(), world.nodes[node].address);
-    let seeds = vec![world.nodes[1].address.to_string()];
-    world.spawn(Start { id, address: Some(address), seeds, back_ms: 0 }, change)
+    world.run(10 * SECOND);
+    world.call(1, |engine, now| engine.ban(now, "m3")).unwrap();
+    world.run(5 * SECOND);
+    // Longer than records are kept, so only m3 still knows an address of the others.
+    world.partition(&[3]);
+    world.run(120 * SECOND);
+    world.heal();
+    let back = |w: &World| {
+        all_hold(w, "m3", MemberStatus::Banned) && w.nodes[3].store.members.present() == 4
+    };
+    assert!(world.run_until(120 * SECOND, 100 * MS, back), "{:?} at m0", status(&world, 0, "m3"));
 }
 
 #[test]
-fn heartbeat_ban_outlives_restart_of_its_author() {
-    for seed in seeds(20) {
-        for comes_again in [false, true] {
-            let mut world = banned_by_one(seed);
-            // The ban must not be lifted for a moment either.
-            let queue = cluster_gossip::store::events::queue::Queue::new(0);
-            let what = cluster_gossip::model::event::kind::MEMBER_UNBANNED;
-            let filter = Filter { kinds: what, ..Filter::default() };
-            world.nodes[1].store.subscribe(world.now, filter, &queue, 1 << 20, 0).unwrap();
-            if comes_again {
-                restart(&mut world, 0, |s| {
-                    (s.heartbeat_interval, s.heartbeat_expiration) = (SECOND, 5 * SECOND)
-                });
-            } else {
-                world.kill(0);
-            }
-            world.run(20 * SECOND);
-            assert!(
-                all_hold(&world, "m2", MemberStatus::Banned),
-                "seed {seed}, back {comes_again}"
-            );
-            let now = world.now;
-            assert!(
-                queue.take(0, Some(Duration::ZERO), &|| now).is_err(),
-                "seed {seed}: lifted for a while"
-            );
-            beat(&mut world, 1);
-            until_all_hold(&mut world, seed, "m2", MemberStatus::Alive);
-            let bans = world.nodes[1].engine.bans_json();
-            assert_eq!(bans, "[]", "seed {seed}, back {comes_again}");
-            // m0 bans again when the next heartbeat is missing.
-            if comes_again {
-                until_all_hold(&mut world, seed, "m2", MemberStatus::Banned);
-            }
-        }
+fn unban_does_not_repeat_earlier_events() {
+    let mut world = at_rest(1, Network::default(), 3);
+    must(1, checks::order(&mut world));
+    // An entry and a ban arrive at the same time, as when one wake-up reads several packets.
+    world.partition(&[1]);
+    world.record = true;
+    world.set(2, "k", b"v", None);
+    let sent = std::mem::take(&mut world.recorded);
+    world.heal();
+    let (from, target) = (world.nodes[2].address, world.nodes[1].nonce.to_le_bytes());
+    for packet in sent.iter().filter(|packet| packet.windows(8).any(|w| w == target)) {
+        world.inject(1, from, packet);
     }
-}
-
-#[test]
-fn lifted_heartbeat_ban_waits_for_next_expiry() {
-    for seed in seeds(4) {
-        let mut world = banned_by_one(seed);
-        world.call(3, |engine, now| engine.unban(now, "m2")).unwrap();
-        until_all_hold(&mut world, seed, "m2", MemberStatus::Alive);
-        restart(&mut world, 0, |s| {
-            (s.heartbeat_interval, s.heartbeat_expiration) = (SECOND, 5 * SECOND)
-        });
-        for _ in 0..200 {
-            world.run(100 * MS);
-            assert_eq!(
-                status(&world, 1, "m2"),
-                Some(MemberStatus::Alive),
-                "seed {seed}: banned again"
-            );
-        }
-        beat(&mut world, 1);
-        world.run(2 * SECOND);
-        until_all_hold(&mut world, seed, "m2", MemberStatus::Banned);
-    }
+    assert_eq!(world.nodes[1].store.get(world.now, Some("m2"), "k", false).len(), 1);
+    must(1, checks::order(&mut world));
+    world.call(1, |engine, now| engine.ban(now, "m2")).unwrap();
+    world.run(SECOND);
+    world.call(1, |engine, now| engine.unban(now, "m2")).unwrap();
+    world.run(SECOND);
+    must(1, checks::order(&mut world));
 }
 
 #[test]
@@ -168,13 +153,6 @@ fn told_of(world: &World, queue: &Queue) -> Vec<(u32, String)> {
     let mut told: Vec<_> = events.iter().filter_map(of).collect();
     told.sort_by(|a, b| a.1.cmp(&b.1));
     told
-}
-
-fn subscribe(world: &World, node: usize, what: u32) -> Arc<Queue> {
-    let queue = Queue::new(0);
-    let filter = Filter { kinds: what, initial: true, ..Filter::default() };
-    world.nodes[node].store.subscribe(world.now, filter, &queue, 7, 0).unwrap();
-    queue
 }
 
 fn told(kind: u32, keys: &[&str]) -> Vec<(u32, String)> {
@@ -387,90 +365,6 @@ fn ban_lifted_by_leaving_member_stays_lifted() {
 }
 
 #[test]
-fn shorter_heartbeat_interval_applies_at_once() {
-    let mut world = at_rest(1, Network::default(), 3);
-    let seq = |w: &World| {
-        w.nodes[0]
-            .store
-            .get(w.now, Some("m2"), key::HEARTBEAT, false)
-            .first()
-            .map(|v| v.entry.seq())
-    };
-    let interval = |world: &mut World, interval| {
-        let mut settings = (*world.nodes[2].settings).clone();
-        settings.heartbeat_interval = interval;
-        world.call(2, |engine, now| engine.reconfigure(now, settings.into()));
-    };
-    interval(&mut world, 3600 * SECOND);
-    beat(&mut world, 1);
-    world.run(SECOND);
-    let first = seq(&world);
-    beat(&mut world, 2);
-    world.run(5 * SECOND);
-    assert_eq!(seq(&world), first);
-    interval(&mut world, SECOND);
-    world.run(SECOND);
-    assert_ne!(seq(&world), first, "it waits for the interval that is no more");
-}
-
-#[test]
-fn statistics_are_published_in_ban_and_after_refusal() {
-    let mut world = at_rest(1, Network::default(), 3);
-    let seq = |w: &World, id: &str| {
-        w.nodes[0].store.get(w.now, Some(id), key::HEARTBEAT, true).first().map(|v| v.entry.seq())
-    };
-    world.call(1, |engine, now| engine.ban(now, "m2")).unwrap();
-    world.run(SECOND);
-    beat(&mut world, 1);
-    world.run(SECOND);
-    assert!(seq(&world, "m2").is_some());
-    world.call(0, |engine, now| engine.unban(now, "m2")).unwrap();
-    world.run(SECOND);
-    // The store refuses writes for a while, whatever the reason.
-    world.nodes[2].store.refuse_writes(Some(Status::Failed));
-    let before = seq(&world, "m2");
-    world.run(20 * SECOND);
-    beat(&mut world, 2);
-    world.run(SECOND);
-    assert_eq!(seq(&world, "m2"), before);
-    world.nodes[2].store.refuse_writes(None);
-    world.run(2 * SECOND);
-    assert!(seq(&world, "m2") > before, "what was refused once is lost");
-}
-
-#[test]
-fn reserved_keys_do_not_count_against_host_limits() {
-    let mut world = World::new(1, Network::default());
-    for i in 0..3 {
-        let seeds: Vec<usize> = if i == 0 { vec![] } else { vec![0] };
-        world.start(&format!("m{i}"), &seeds, |s| {
-            (s.max_keys_per_member, s.max_state_size_per_member, s.max_value_size) = (1, 1024, 1);
-        });
-    }
-    assert!(world.run_until(20 * SECOND, 100 * MS, World::converged));
-    world.run(5 * SECOND);
-    world.call(2, |engine, now| engine.ban(now, "x")).unwrap();
-    beat(&mut world, 1);
-    assert!(world.set(2, "a", b"1", None).is_some(), "the only key that this host may have");
-    assert_eq!(
-        world.nodes[2].store.set(world.now, "b", SetRequest::bytes(b"1")).unwrap_err().status(),
-        Status::Limit
-    );
-    assert_eq!(
-        world.nodes[2].store.set(world.now, "a", SetRequest::bytes(b"12")).unwrap_err().status(),
-        Status::ValueTooLarge
-    );
-    world.run(5 * SECOND);
-    for at in 0..3 {
-        for key in ["a", key::TOPOLOGY, key::HEARTBEAT, key::BANNED] {
-            let held = world.nodes[at].store.get(world.now, Some("m2"), key, false).len();
-            assert_eq!(held, 1, "{key} at m{at}");
-        }
-    }
-    assert_eq!(world.sum("entries_refused"), 0);
-}
-
-#[test]
 fn ban_over_limit_is_refused_and_others_stand() {
     let mut world = at_rest(1, Network::default(), 2);
     let id = |n: usize| format!("{n:0>255}");
@@ -488,58 +382,6 @@ fn ban_over_limit_is_refused_and_others_stand() {
     world.call(0, |engine, now| engine.unban(now, &id(0))).unwrap();
     world.run(5 * SECOND);
     assert!(!world.nodes[1].engine.bans_json().contains(&id(0)));
-}
-
-/// Times at which each member published its current topology, as seen at a node.
-fn topologies(world: &World, at: usize) -> Vec<Time> {
-    let all = world.nodes[at].store.get(world.now, None, key::TOPOLOGY, false);
-    all.iter().map(|view| view.entry.head().written()).collect()
-}
-
-#[test]
-fn topology_over_limit_is_withdrawn() {
-    for live in [false, true] {
-        let mut world = World::new(1, Network::default());
-        world.base.topology_members = 5;
-        gossip_sim::run::cluster(&mut world, 5);
-        assert!(world.run_until(20 * SECOND, 100 * MS, World::converged));
-        world.run(5 * SECOND);
-        assert_eq!(topologies(&world, 0).len(), 5);
-        if live {
-            for n in 0..5 {
-                let mut settings = (*world.nodes[n].settings).clone();
-                settings.topology_members = 4;
-                world.call(n, |engine, now| engine.reconfigure(now, settings.into()));
-            }
-        } else {
-            world.start("m5", &[0], |_| ());
-        }
-        world.run(10 * SECOND);
-        assert_eq!(topologies(&world, 0).len(), 0, "the old one is still read");
-        if !live {
-            world.leave(5);
-            world.run(10 * SECOND);
-            assert_eq!(topologies(&world, 0).len(), 5, "few enough again");
-        }
-    }
-}
-
-#[test]
-fn members_joining_together_spread_topology_updates() {
-    let mut world = World::new(1, Network::default());
-    world.base.topology_members = 1000;
-    gossip_sim::run::cluster(&mut world, 100);
-    assert!(world.run_until(60 * SECOND, 100 * MS, World::converged));
-    world.run(20 * SECOND);
-    let mut times = topologies(&world, 0);
-    assert_eq!(times.len(), 100);
-    times.sort();
-    let most = times
-        .iter()
-        .map(|from| times.iter().filter(|t| **t >= *from && t.since(*from) < 100 * MS).count())
-        .max();
-    println!("{most:?} of 100 within 100 ms");
-    assert!(most < Some(40), "{most:?} of 100 within 100 ms");
 }
 
 /// Lets m1 ban m2 for a while.
@@ -577,12 +419,6 @@ fn ban_with_duration_ends_in_time_without_its_author() {
     }
 }
 
-/// Takes the texts of all waiting events.
-fn texts_of(world: &World, queue: &Queue) -> Vec<String> {
-    let events = queue.take(0, Some(Duration::ZERO), &|| world.now).unwrap_or_default();
-    events.iter().filter_map(|event| Some(event.text.as_ref()?.to_string())).collect()
-}
-
 #[test]
 fn later_ban_replaces_duration_and_is_collected() {
     let mut world = World::new(1, Network::default());
@@ -599,46 +435,4 @@ fn later_ban_replaces_duration_and_is_collected() {
     }
     world.run(120 * SECOND);
     assert_eq!(published(&world), 0);
-}
-
-#[test]
-fn forgotten_member_stays_away_until_it_returns() {
-    for seed in seeds(6) {
-        let mut world = at_rest(seed, Network::default(), 4);
-        world.invariants = true;
-        world.set(2, "k", b"v", None);
-        world.run(SECOND);
-        let forget = |world: &mut World| world.call(0, |engine, now| engine.forget(now, "m2"));
-        assert_eq!(forget(&mut world).unwrap_err().status(), Status::InvalidArgument);
-        world.partition(&[2]);
-        until_all_hold(&mut world, seed, "m2", MemberStatus::Dead);
-        let has_entry = |w: &World| w.nodes[0].store.get_of(w.now, "m2", "k", true).is_some();
-        assert!(has_entry(&world), "seed {seed}");
-        forget(&mut world).unwrap();
-        let before = world.traffic.datagrams;
-        world.run(10 * SECOND);
-        assert!(world.traffic.datagrams - before < 500, "seed {seed}: the others keep sending it");
-        assert!(!has_entry(&world) && status(&world, 0, "m2").is_none(), "seed {seed}");
-        assert_eq!(status(&world, 1, "m2"), Some(MemberStatus::Dead), "seed {seed}");
-        world.heal();
-        converge(&mut world, seed, 60 * SECOND);
-        assert!(has_entry(&world) && world.violations.is_empty(), "seed {seed}");
-    }
-}
-
-#[test]
-fn expiry_without_heartbeat_bans_warns_once() {
-    let mut world = beating(1, |i, s| match i {
-        0 => (s.heartbeat_expiration, s.heartbeat_bans) = (5 * SECOND, false),
-        2 => s.heartbeat_expiration = Duration::ZERO,
-        _ => {}
-    });
-    let warnings = subscribe(&world, 0, kind::WARNING);
-    for expiry in 0..2 {
-        world.run(20 * SECOND);
-        let texts = texts_of(&world, &warnings);
-        assert!(texts.len() == 1 && texts[0].contains("\"m2\" has expired"), "{texts:?}");
-        assert!(all_hold(&world, "m2", MemberStatus::Alive));
-        beat(&mut world, expiry);
-    }
 }

@@ -17,7 +17,7 @@ use gossip_sim::world::{Network, World};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use crate::assert_unharmed;
+use super::assert_unharmed;
 
 /// Four members with some entries of each, some of them deleted and collected. The last one lies.
 fn four(seed: u64) -> World {

@@ -1,18 +1,81 @@
 //! Networks that carry less than everything: no TCP, no large packets, little bandwidth, or only
 //! one neighbor. Entries must arrive where there is a way, and warnings must name the cause.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_gossip::engine::{Path, SendFailure};
+use cluster_gossip::config::settings::Settings;
+use cluster_gossip::engine::{Engine, Path, SendFailure};
 use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::store::events::Event;
+use gossip_sim::checks;
 use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary};
-use gossip_sim::run::{MS, SECOND, all_hold, converge, must, seeds};
+use gossip_sim::run::{MS, SECOND, all_hold, at_rest, converge, must, seeds};
 use gossip_sim::world::{Network, World};
+
+use crate::helpers::{listen, settled, taken, warnings, writes};
 
 /// Number of small values that a newcomer must get.
 const VALUES: usize = 3000;
+
+#[test]
+fn blocked_tcp_with_working_udp_gives_warning() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network::default(), 5);
+        let queues: Vec<_> =
+            (0..5).map(|n| listen(&world, n, kind::WARNING | kind::MEMBER_DEAD)).collect();
+        world.nodes[3].tcp_blocked = true;
+        world.set(0, "large", &vec![7; 300_000], None);
+        world.run(30 * SECOND);
+        let events: Vec<_> = queues.iter().flat_map(|queue| taken(&world, queue)).collect();
+        let warned = |e: &Event| {
+            e.text
+                .as_ref()
+                .is_some_and(|t| t.contains("answers UDP packets but can not be reached by TCP"))
+        };
+        assert!(events.iter().any(warned), "seed {seed}");
+        assert!(
+            events.iter().all(|e| e.kind == kind::WARNING),
+            "seed {seed}: somebody is held dead"
+        );
+    }
+}
+
+#[test]
+fn death_during_transfer_gives_no_tcp_warning() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network::default(), 5);
+        let queues: Vec<_> = (0..5).map(|n| listen(&world, n, kind::WARNING)).collect();
+        world.set(0, "large", &vec![7; 300_000], None);
+        world.run(MS);
+        world.kill(3);
+        world.run(30 * SECOND);
+        let events: Vec<_> = queues.iter().flat_map(|queue| taken(&world, queue)).collect();
+        assert!(
+            events.iter().all(|e| !e.text.as_ref().is_some_and(|t| t.contains("by TCP"))),
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
+fn failing_tcp_gives_warning() {
+    let mut world = World::new(1, Network::default());
+    world.events = kind::WARNING;
+    for i in 0..3 {
+        let seeds: Vec<usize> = if i == 0 { vec![] } else { vec![0] };
+        world.start(&format!("m{i}"), &seeds, |_| ());
+    }
+    assert!(world.run_until(20 * SECOND, 100 * MS, World::converged));
+    world.nodes[1].tcp_blocked = true;
+    world.set(0, "large", &vec![7; 100_000], None);
+    world.run(20 * SECOND);
+    let texts = warnings(&world, 0);
+    assert!(texts.iter().any(|text| text.contains("answers UDP packets")), "{texts:?}");
+    assert!((0..3).all(|n| all_hold(&world, &format!("m{n}"), MemberStatus::Alive)));
+}
 
 /// Starts members whose hosts receive warnings only.
 fn warned(seed: u64, net: Network, members: usize) -> World {
@@ -22,16 +85,6 @@ fn warned(seed: u64, net: Network, members: usize) -> World {
     converge(&mut world, seed, 60 * SECOND);
     world.run(5 * SECOND);
     world
-}
-
-/// Warnings of a member since the last call.
-fn warnings(world: &World, node: usize) -> Vec<String> {
-    let now = world.now;
-    let mut texts = Vec::new();
-    while let Ok(events) = world.nodes[node].queue.take(0, Some(Duration::ZERO), &|| now) {
-        texts.extend(events.into_iter().filter_map(|event| event.text).map(|t| t.to_string()));
-    }
-    texts
 }
 
 /// Warnings of all members since the last call.
@@ -246,4 +299,49 @@ fn members_with_one_ip_version_pass_other_faults() {
         let only = vec![OneVersion, Kill, Restart, Join, Leave, Pause, Partition, Loss, LoseHost];
         must(seed, adversary::run(seed, &Adversary { members: 8, only, ..Adversary::default() }));
     }
+}
+
+#[test]
+fn cluster_with_576_byte_packets_converges() {
+    for seed in seeds(4) {
+        let mut world = World::new(seed, Network { loss: 0.05, ..Network::default() });
+        for i in 0..40 {
+            let seeds: Vec<usize> = if i == 0 { vec![] } else { vec![0] };
+            world.start(&format!("m{i}"), &seeds, |s| {
+                s.max_packet = 576;
+                s.tags = [("role".to_owned(), "x".repeat(100))].into();
+            });
+        }
+        converge(&mut world, seed, 60 * SECOND);
+        for (i, size) in [0, 100, 500, 540, 576, 1200, 1400, 30_000].into_iter().enumerate() {
+            world.set(i, &format!("size{size}"), &vec![i as u8; size], None);
+        }
+        writes(&mut world, 300, 10 * MS);
+        converge(&mut world, seed, 30 * SECOND);
+        settled(&mut world, seed);
+    }
+}
+
+/// A path carries less than expected. The sender then makes its datagrams smaller, and all members
+/// still agree.
+#[test]
+fn datagram_above_path_mtu_shrinks_later_ones() {
+    let mut world = at_rest(1, Network::default(), 10);
+    let to = world.nodes[7].address;
+    for limit in [1232, 508, 508] {
+        let failed = |engine: &mut Engine, now| {
+            engine.handle_send_failed(now, to, Path::Datagram, SendFailure::TooBig, "too long")
+        };
+        world.call(3, failed);
+        assert_eq!(world.nodes[3].metric("datagram_limit"), limit);
+        // The check reports datagrams above the limit in the settings.
+        let settings =
+            Settings { max_packet: limit as usize, ..(*world.nodes[3].settings).clone() };
+        world.nodes[3].settings = Arc::new(settings);
+        writes(&mut world, 20, 20 * MS);
+        world.set(3, "large", &[limit as u8; 5000], None);
+        converge(&mut world, 1, 5 * SECOND);
+        must(1, checks::order(&mut world));
+    }
+    settled(&mut world, 1);
 }

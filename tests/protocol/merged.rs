@@ -1,5 +1,4 @@
-//! Merged views under faults: once all is quiet, each agrees with the values that it merges. A
-//! failing run prints the command that repeats it.
+//! Merged views under faults: once all is quiet, each agrees with the values that it merges.
 
 use std::time::{Duration, Instant};
 

@@ -7,7 +7,7 @@ use gossip_sim::faults::swarm::KEYS;
 use gossip_sim::run::{SECOND, cluster, converge};
 use gossip_sim::world::{Network, World};
 
-use crate::memory;
+use super::memory;
 
 #[test]
 fn forged_packets_cost_no_memory_and_get_no_answer() {

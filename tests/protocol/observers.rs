@@ -1,5 +1,4 @@
-//! Observers in the simulator: they see what members see, and no member notices them. A failing run
-//! prints the command that repeats it.
+//! Observers see what members see, and no member notices them.
 
 use cluster_gossip::error::Status;
 use cluster_gossip::model::{Cause, SealMode};

@@ -1,4 +1,4 @@
-//! Many members write at once, in the simulator. Times are virtual.
+//! Many members write at once, so that their entries travel in batches.
 
 use std::time::Duration;
 
@@ -193,14 +193,4 @@ fn batch_of_broken_member_mutes_no_owner_and_is_no_load() {
     assert!(world.sum("frames_sent_members_request") - requests <= 10);
     must(1, checks::at_once(&mut world, 0));
     assert_eq!(world.sum("batches_started"), 0);
-}
-
-#[test]
-fn idle_member_sends_less_than_80_bytes_a_second() {
-    let mut world = at_rest(1, Network::default(), 10);
-    world.run(20 * SECOND);
-    let before = world.traffic.bytes();
-    world.run(100 * SECOND);
-    let rate = (world.traffic.bytes() - before) as f64 / 1000.0;
-    assert!(rate < 80.0, "{rate} B/s");
 }

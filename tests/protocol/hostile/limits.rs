@@ -15,7 +15,7 @@ use gossip_sim::world::{Network, World};
 use rand::Rng;
 use rand::seq::IndexedRandom;
 
-use crate::assert_unharmed;
+use super::assert_unharmed;
 
 /// A packet from the member `by` to the member `at`.
 fn packet_of(world: &World, by: usize, at: usize, frames: &[(u8, Vec<u8>)]) -> Vec<u8> {

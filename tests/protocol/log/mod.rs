@@ -1,0 +1,4 @@
+//! The entries of one owner.
+
+mod deletes;
+mod limits;

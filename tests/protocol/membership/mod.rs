@@ -1,0 +1,6 @@
+//! Which members belong to the cluster, and where they are.
+
+mod addresses;
+mod lives;
+mod partitions;
+mod surges;

@@ -1,0 +1,5 @@
+//! Rumors, which send new entries at once.
+
+mod batches;
+mod entries;
+mod zones;

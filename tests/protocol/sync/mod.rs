@@ -1,0 +1,4 @@
+//! Sync, which compares members and sends what is missing.
+
+mod repair;
+mod transfers;
