@@ -4,8 +4,8 @@
 Each file of tests/mutants is a patch that puts one bug into a copy of the tree. The lines before
 its first "---" describe the bug. The script builds each mutant and runs up to 1,024 seeds of the
 adversarial scenario until one fails. A table shows which checker found the bug, and at which seed.
-A line `simulate: OPTIONS` changes the scenario. A line `test: FILE NAME` names a test that must
-fail instead, for a bug that changes nothing that the checkers see.
+A line `simulate: OPTIONS` changes the scenario. A line `test: PROGRAM PATH` names a test that
+must fail instead, for a bug that changes nothing that the checkers see.
 
 A mutant fails if it does not apply, does not build or is not found. The tree without a bug must
 pass the same seeds.
@@ -26,7 +26,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 MUTANTS = ROOT / "tests" / "mutants"
 WORK = ROOT / "build" / "mutants"
 TREE = WORK / "tree"
-PROGRAM = WORK / "target/checks/examples/simulate"
+PROGRAM = WORK / "target/release/simulate"
 SEEDS = 1024
 # Limit for one batch of seeds, because a mutant may cause an endless loop.
 LIMIT_SECONDS = 600
@@ -39,6 +39,7 @@ NEEDED = [
     "proto",
     "tests",
     "examples",
+    "tools",
     "benches",
     "bindings/c",
     "cli",
@@ -122,24 +123,24 @@ def cargo(command, *arguments):
     # All mutants share a build directory, so that cargo compiles only what differs.
     env |= {
         "CARGO_INCREMENTAL": "1",
-        "CARGO_PROFILE_CHECKS_DEBUG": "0",
-        "CARGO_PROFILE_CHECKS_CODEGEN_UNITS": "64",
+        "CARGO_PROFILE_RELEASE_DEBUG": "0",
+        "CARGO_PROFILE_RELEASE_CODEGEN_UNITS": "64",
     }
-    common = ["--profile", "checks", "--locked", "--target-dir", WORK / "target"]
+    common = ["--release", "--locked", "--target-dir", WORK / "target"]
     command = ["cargo", command, *common, *arguments]
     return subprocess.run(command, cwd=TREE, env=env, capture_output=True, text=True)
 
 
-def outcome(file, name):
+def outcome(program, name):
     """Runs a test of the tree. Returns "ok", "FAILED", or None if it did not run."""
-    done = cargo("test", "--test", file, "--", "--exact", name)
+    done = cargo("test", "--test", program, "--", "--include-ignored", "--exact", name)
     found = re.search(rf"^test {name} \.\.\. (ok|FAILED)$", done.stdout, re.M)
     return found and found.group(1)
 
 
 def build():
     """Builds the simulator. Returns the problem as text, or None."""
-    done = cargo("build", "--example", "simulate")
+    done = cargo("build", "--package", "gossip-simulate")
     if done.returncode == 0:
         return None
     errors = [line for line in done.stderr.splitlines() if line.startswith("error")]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures which lines of engine and store the simulator's tests run. Prints a table by file.
 #
-# SIM_SEEDS (16): number of adversarial seeds, for 20 members and for 100.
+# SIM_SEEDS (16): number of seeds of each adversarial test.
 # Needs llvm-cov and llvm-profdata of rustc's LLVM version: `rustup component add llvm-tools`, or
 # the package of a distribution (Debian: llvm-22).
 set -euo pipefail
@@ -31,12 +31,12 @@ mkdir -p "$out/raw"
 # Measure only this crate, so that its dependencies run at full speed.
 printf '#!/bin/sh\nexec "$@" -C instrument-coverage\n' >"$out/rustc"
 chmod +x "$out/rustc"
-export RUSTC_WORKSPACE_WRAPPER="$PWD/$out/rustc" CARGO_PROFILE_CHECKS_DEBUG=0
+export RUSTC_WORKSPACE_WRAPPER="$PWD/$out/rustc" CARGO_PROFILE_RELEASE_DEBUG=0
 export LLVM_PROFILE_FILE="$PWD/$out/raw/%p-%m.profraw"
-args=(--profile checks --locked --target-dir "$out/target" --test protocol)
+args=(--release --locked --target-dir "$out/target" --test protocol)
 cargo test "${args[@]}" --no-run 2>&1 | tee "$out/build.log" | grep -v '^ *Compiling' || true
-# Lines of a failed test count too. Judging tests is the task of `make test`.
-SIM_SEEDS=${SIM_SEEDS:-16} cargo test "${args[@]}" --no-fail-fast >"$out/tests.log" 2>&1 ||
+# Lines of a failed test count too. Judging tests is the task of `make test-all`.
+SIM_SEEDS=${SIM_SEEDS:-16} cargo test "${args[@]}" -- --include-ignored >"$out/tests.log" 2>&1 ||
     echo "sim-coverage: some tests failed, see $out/tests.log"
 mapfile -t binaries < <(sed -n 's/^ *Executable .*(\(.*\))$/\1/p' "$out/build.log")
 if ((${#binaries[@]} == 0)); then

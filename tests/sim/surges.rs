@@ -1,4 +1,4 @@
-//! Many members change at once: they join, die, or are cut off and return. Tests and the example
+//! Many members change at once: they join, die, or are cut off and return. Tests and the command
 //! `simulate` share these steps.
 
 use std::collections::BTreeMap;

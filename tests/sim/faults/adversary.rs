@@ -28,7 +28,7 @@ const SETTINGS: &[(&str, &str)] =
     &[("tombstone_grace", "5s"), ("departed_grace", "40s"), ("max_packet", "1400|1400|1232|576")];
 
 /// Parameters of a run. The text form ([`std::fmt::Display`]) is the options of
-/// `examples/simulate`.
+/// `tools/simulate.sh`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Adversary {
     pub members: usize,
@@ -76,9 +76,7 @@ impl std::fmt::Display for Adversary {
 impl Adversary {
     /// Returns the command that repeats the run of a seed.
     pub fn command(&self, seed: u64) -> String {
-        format!(
-            "cargo run --release --example simulate -- --scenario adversary {self} --seed {seed}"
-        )
+        format!("tools/simulate.sh --scenario adversary {self} --seed {seed}")
     }
 
     /// Whether a run may have this kind of fault.

@@ -468,8 +468,8 @@ impl Run<'_> {
     }
 
     /// Lets a member state wrong numbers of another one to a third. Entries that their owner has
-    /// never written would fail the checks during the run, so that only `tests/sim_hostile` has
-    /// them.
+    /// never written would fail the checks during the run, so that only `tests/protocol/hostile`
+    /// has them.
     fn lie(&mut self) -> bool {
         let (liar, at, owner) = (self.any(), self.any(), self.any());
         if liar == owner || at == liar || self.world.is_paused(at) {
