@@ -1,7 +1,9 @@
 //! Random faults of every kind, drawn from one seed. After the last one, all members must agree.
 
+use std::ops::Range;
+
 use gossip_sim::faults::adversary::{self, Adversary};
-use gossip_sim::run::{MS, cluster};
+use gossip_sim::run::{MS, cluster, seeds_in, variable};
 use gossip_sim::world::{Network, World, pool};
 use rand::Rng;
 
@@ -22,16 +24,11 @@ fn equal_seeds_give_equal_runs() {
     assert_ne!(run(7), run(8));
 }
 
-/// Runs the adversarial scenario with `count` seeds. `SIM_SEEDS` changes the number, and `SIM_SEED`
-/// selects a single one.
-fn adversary(count: u64, how: impl Fn(u64) -> Adversary + Sync) {
-    let (first, count) = match std::env::var("SIM_SEED") {
-        Ok(seed) => (seed.parse().expect("SIM_SEED is a number"), 1),
-        Err(_) => (
-            0,
-            std::env::var("SIM_SEEDS").map_or(count, |n| n.parse().expect("SIM_SEEDS is a number")),
-        ),
-    };
+/// Runs the adversarial scenario with these seeds. `SIM_SEEDS` changes their number.
+fn adversary(seeds: Range<u64>, how: impl Fn(u64) -> Adversary + Sync) {
+    let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
+    let seeds = seeds_in(seeds.start..end);
+    let (first, count) = (seeds.start, seeds.end - seeds.start);
     let outcome = pool::seeds(first, count, 8, None, |seed| adversary::run(seed, &how(seed)));
     for failure in &outcome.failures {
         println!(
@@ -58,25 +55,55 @@ fn adversary(count: u64, how: impl Fn(u64) -> Adversary + Sync) {
     assert!(least >= Some(if how(first).only.is_empty() { 200 } else { 1 }), "{least:?} faults");
 }
 
+fn usual(seed: u64) -> Adversary {
+    Adversary::default().odd_sealed(seed)
+}
+
+fn drawn(seed: u64) -> Adversary {
+    Adversary::default().swarm(seed)
+}
+
+fn checked(seed: u64) -> Adversary {
+    Adversary { invariants: true, ..drawn(seed) }
+}
+
 #[test]
 fn adversary_with_20_members_ends_in_agreement() {
-    adversary(256, |seed| Adversary::default().odd_sealed(seed));
+    adversary(0..12, usual);
+}
+
+#[test]
+#[ignore = "slow"]
+fn adversary_with_20_members_ends_in_agreement_at_further_seeds() {
+    adversary(12..256, usual);
 }
 
 /// Few seeds, because each costs more than ten with 20 members. `make sim-soak MEMBERS=100` runs
 /// more.
 #[test]
+#[ignore = "slow"]
 fn adversary_with_100_members_ends_in_agreement() {
-    let how = Adversary { members: 100, ..Adversary::default() };
-    adversary(8, |seed| how.clone().odd_sealed(seed));
+    adversary(0..8, |seed| Adversary { members: 100, ..Adversary::default() }.odd_sealed(seed));
 }
 
 #[test]
 fn adversary_with_drawn_settings_ends_in_agreement() {
-    adversary(64, |seed| Adversary::default().swarm(seed));
+    adversary(0..16, drawn);
+}
+
+#[test]
+#[ignore = "slow"]
+fn adversary_with_drawn_settings_ends_in_agreement_at_further_seeds() {
+    adversary(16..64, drawn);
 }
 
 #[test]
 fn engine_invariants_hold_after_each_step() {
-    adversary(8, |seed| Adversary { invariants: true, ..Adversary::default().swarm(seed) });
+    adversary(0..4, checked);
+}
+
+#[test]
+#[ignore = "slow"]
+fn engine_invariants_hold_after_each_step_at_further_seeds() {
+    adversary(4..8, checked);
 }

@@ -12,62 +12,6 @@ use rand::Rng;
 
 use crate::helpers::{forged, known_record, listen, settled, taken, until_dead, writes};
 
-#[test]
-fn idle_member_sends_less_than_80_bytes_a_second() {
-    let mut world = at_rest(1, Network::default(), 10);
-    world.run(20 * SECOND);
-    let before = world.traffic.bytes();
-    world.run(100 * SECOND);
-    let rate = (world.traffic.bytes() - before) as f64 / 1000.0;
-    assert!(rate < 80.0, "{rate} B/s");
-}
-
-fn print(what: &str, mut times: Vec<f64>) -> f64 {
-    times.sort_by(f64::total_cmp);
-    let at = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
-    println!(
-        "{what}: p50 {:.2} s, p99 {:.2} s, worst {:.2} s of {}",
-        at(0.5),
-        at(0.99),
-        at(1.0),
-        times.len()
-    );
-    at(1.0)
-}
-
-#[test]
-fn crash_is_known_to_all_within_seconds() {
-    for (n, loss) in [(2, 0.0), (3, 0.0), (20, 0.0), (100, 0.0), (100, 0.05)] {
-        for host in [false, true] {
-            let mut times = Vec::new();
-            for seed in seeds(4) {
-                let mut world = at_rest(seed, Network { loss, ..Network::default() }, n);
-                for victim in (1..n).rev().take(5.min(n / 2).max(1)) {
-                    let pause = MS * world.rng.random_range(0..1000);
-                    world.run(pause);
-                    if host {
-                        world.lose_host(victim)
-                    } else {
-                        world.kill(victim)
-                    }
-                    times.push(until_dead(&mut world, seed, &format!("m{victim}")));
-                }
-                must(seed, checks::order(&mut world));
-            }
-            let what = if host { "host lost" } else { "process killed" };
-            let worst = print(&format!("{what}, {n} members, loss {loss}"), times);
-            // Virtual time counts timeouts, so the bound does not depend on this machine's speed.
-            let bound = match (n, host) {
-                (2 | 3, true) => 6.5, // at most one other member can confirm
-                (_, true) => 3.3,
-                (_, false) if loss == 0.0 => 1.5,
-                (_, false) => 2.5,
-            };
-            assert!(worst < bound, "{worst:.2} s");
-        }
-    }
-}
-
 /// Number of deaths that members declared. Only for runs in which nobody dies.
 fn false_deaths(world: &World) -> u64 {
     world.sum("deaths")
@@ -96,6 +40,7 @@ fn running_member_under_loss_is_not_declared_dead() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stopped_process_returns_without_being_declared_dead() {
     for (share, seed, loss) in [(1, 0, 0.01), (10, 1, 0.05), (25, 2, 0.05), (25, 3, 0.2)] {
         let mut world = at_rest(seed, Network { loss, ..Network::default() }, 100);
@@ -166,6 +111,7 @@ fn wronged(world: &mut World, seed: u64, share: f64, time: Duration) -> Vec<Stri
 }
 
 #[test]
+#[ignore = "slow"]
 fn woken_process_does_not_believe_stale_packets() {
     // Includes loss, because a lost connection attempt does not prove that the host is gone.
     for (loss, share) in [(0.0, 0.25), (0.05, 0.25), (0.2, 0.1)] {
@@ -173,18 +119,6 @@ fn woken_process_does_not_believe_stale_packets() {
             let mut world = at_rest(seed, Network { loss, ..Network::default() }, 100);
             let wronged = wronged(&mut world, seed, share, 150 * SECOND);
             assert_eq!(wronged, Vec::<String>::new(), "seed {seed}, loss {loss}");
-        }
-    }
-}
-
-#[test]
-fn prober_of_killed_processes_keeps_its_health() {
-    for seed in seeds(4) {
-        let mut world = at_rest(seed, Network::default(), 30);
-        for victim in 20..30 {
-            world.kill(victim);
-            let took = until_dead(&mut world, seed, &format!("m{victim}"));
-            assert!(took < 1.5, "seed {seed}: m{victim} after {took:.2} s");
         }
     }
 }
@@ -273,78 +207,6 @@ fn simultaneous_deaths_are_all_detected() {
 }
 
 #[test]
-fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
-    let mut world = at_rest(1, Network::default(), 100);
-    world.net.loss = 0.2;
-    let lose = |victim| {
-        world.run(3 * SECOND);
-        world.lose_host(victim);
-        until_dead(&mut world, 1, &format!("m{victim}"))
-    };
-    let mut times: Vec<f64> = (80..100).map(lose).collect();
-    times.sort_by(f64::total_cmp);
-    assert!(times[17] < 2.7, "{times:?}");
-}
-
-/// A member that misses every try of the rumor learns of a death only at a later comparison.
-#[test]
-fn rumor_of_death_reaches_all_despite_heavy_loss() {
-    let (mut late, mut deaths) = (Vec::new(), 0);
-    for seed in seeds(10) {
-        let mut world = at_rest(seed, Network::default(), 100);
-        world.net.loss = 0.2;
-        for victim in 60..100 {
-            world.run(2 * SECOND);
-            world.lose_host(victim);
-            let life = world.nodes[victim].nonce;
-            let is_known = |w: &World| {
-                (0..victim).any(|n| !w.nodes[n].store.members.status(life).is_present())
-            };
-            assert!(world.run_until(60 * SECOND, 10 * MS, is_known), "seed {seed}: m{victim}");
-            if until_dead(&mut world, seed, &format!("m{victim}")) > 0.6 {
-                late.push((seed, victim));
-            }
-            deaths += 1;
-        }
-    }
-    println!("{} of {deaths} deaths were late", late.len());
-    assert!(late.len() <= usize::div_ceil(deaths, 100), "seeds and members: {late:?}");
-}
-
-#[test]
-fn few_members_that_are_cut_off_know_it_in_seconds() {
-    let mut world = at_rest(1, Network::default(), 150);
-    let few = [7, 8, 9];
-    world.partition(&few);
-    let know = |w: &World| few.iter().all(|n| w.nodes[*n].store.members.present() == few.len());
-    assert!(world.run_until(12 * SECOND, 100 * MS, know));
-}
-
-/// Random voters are all behind the partition.
-#[test]
-fn members_that_are_cut_off_vote_for_each_other() {
-    let mut world = at_rest(1, Network::default(), 300);
-    let few: Vec<usize> = (10..16).collect();
-    world.partition(&few);
-    let know = |w: &World| few.iter().all(|n| w.nodes[*n].store.members.present() == few.len());
-    assert!(world.run_until(10 * SECOND, 100 * MS, know));
-    assert!(few.iter().map(|n| world.nodes[*n].metric("confirmations")).sum::<u64>() > 150);
-}
-
-#[test]
-fn idle_traffic_per_member_is_same_at_any_size() {
-    for n in [2, 10, 100] {
-        let mut world = at_rest(1, Network::default(), n);
-        world.run(10 * SECOND);
-        let before = world.traffic.bytes();
-        world.run(60 * SECOND);
-        let each = (world.traffic.bytes() - before) / 60 / n as u64;
-        println!("{n} idle members: {each} B/s each");
-        assert!(each <= 86, "{n} members: {each} B/s each");
-    }
-}
-
-#[test]
 fn late_timer_is_not_taken_for_pause() {
     // A name server that answers late.
     let mut world = World::new(1, Network::default());
@@ -406,6 +268,35 @@ fn indirect_probe_over_long_link_answers_in_time() {
             let health: Vec<u64> =
                 world.members().iter().map(|n| world.nodes[*n].metric("health")).collect();
             assert!(health.iter().all(|points| *points == 0), "{rtt} ms: {health:?} {:?}", before);
+        }
+    }
+}
+
+/// Ends up to five members, one after the other. Returns the longest time until all knew of one.
+pub(crate) fn slowest_death(seed: u64, n: usize, loss: f64, is_host_lost: bool) -> f64 {
+    let mut world = at_rest(seed, Network { loss, ..Network::default() }, n);
+    let mut worst: f64 = 0.0;
+    for victim in (1..n).rev().take(5.min(n / 2).max(1)) {
+        let pause = MS * world.rng.random_range(0..1000);
+        world.run(pause);
+        if is_host_lost {
+            world.lose_host(victim)
+        } else {
+            world.kill(victim)
+        }
+        worst = worst.max(until_dead(&mut world, seed, &format!("m{victim}")));
+    }
+    must(seed, checks::order(&mut world));
+    worst
+}
+
+/// A process that only stands still is dead after 15 s.
+#[test]
+fn crash_is_known_sooner_than_a_stall() {
+    for seed in seeds(4) {
+        for (n, is_host_lost) in [2, 3, 20].into_iter().flat_map(|n| [(n, false), (n, true)]) {
+            let worst = slowest_death(seed, n, 0.0, is_host_lost);
+            assert!(worst < 10.0, "seed {seed}, {n} members, host lost {is_host_lost}: {worst} s");
         }
     }
 }

@@ -2,10 +2,14 @@
 //!
 //! `cargo test --release --test protocol NAME` runs the tests whose path contains NAME. A failing
 //! run prints its seed. See `docs/simulation.md`.
+//!
+//! Long and large runs, further seeds and all of [`figures`] are ignored as slow. Add
+//! `-- --include-ignored` to run them too.
 
 mod adversary;
 mod consensus;
 mod detector;
+mod figures;
 mod helpers;
 mod hostile;
 mod journals;

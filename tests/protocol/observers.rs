@@ -87,6 +87,7 @@ fn observers_of_one_seed_spread_over_all_members() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn thousands_of_observers_follow_fifty_members() {
     let mut world = at_rest(2, Network::default(), 50);
     world.events = 0;

@@ -114,6 +114,7 @@ fn arrive(world: &mut World, seed: u64, node: usize, prefix: &str, limit: Durati
 /// A firewall passes UDP only. All values arrive, both at a newcomer and at members that were there
 /// before, and the host learns the cause.
 #[test]
+#[ignore = "slow"]
 fn values_of_all_sizes_arrive_without_tcp() {
     for (members, loss) in [(1, 0.0), (3, 0.0), (3, 0.1), (20, 0.0)] {
         for seed in seeds(3) {
@@ -293,6 +294,7 @@ fn loss_is_not_taken_for_a_narrow_path() {
 
 /// The predecessor of a dead member may lack its IP version, so others must probe it.
 #[test]
+#[ignore = "slow"]
 fn members_with_one_ip_version_pass_other_faults() {
     use Fault::*;
     for seed in seeds(16) {

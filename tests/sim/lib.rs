@@ -10,10 +10,12 @@
 //! | [`faults`] | kinds of fault, and the adversary that draws them |
 //! | [`checks`] | what must hold in every run |
 //! | [`measure`] | figures of one value, and of many writers |
+//! | [`figures`] | limits for the median of a figure over several seeds |
 //! | [`run`] | helpers of tests: start a cluster, wait for agreement, report the seed |
 
 pub mod checks;
 pub mod faults;
+pub mod figures;
 pub mod measure;
 pub mod run;
 pub mod surges;

@@ -1,5 +1,6 @@
 //! Helpers of tests: start a cluster, wait for agreement, report the seed of a failure.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use cluster_gossip::model::MemberStatus;
@@ -10,12 +11,21 @@ use crate::world::{Network, World};
 pub const MS: Duration = Duration::from_millis(1);
 pub const SECOND: Duration = Duration::from_secs(1);
 
-/// Seeds to run: `count` of them, or only the one in `SIM_SEED`.
+/// The number in a variable of the environment, if it is set.
+pub fn variable(name: &str) -> Option<u64> {
+    let text = std::env::var(name).ok()?;
+    Some(text.parse().unwrap_or_else(|_| panic!("{name} must be a whole number, not {text:?}")))
+}
+
+/// The seeds of `range` plus `SIM_SHIFT`, or only the one in `SIM_SEED`.
+pub fn seeds_in(range: Range<u64>) -> Range<u64> {
+    let shift = variable("SIM_SHIFT").unwrap_or(0);
+    variable("SIM_SEED").map_or(range.start + shift..range.end + shift, |seed| seed..seed + 1)
+}
+
+/// The first `count` seeds, as [`seeds_in`] selects them.
 pub fn seeds(count: u64) -> Vec<u64> {
-    match std::env::var("SIM_SEED") {
-        Ok(seed) => vec![seed.parse().expect("SIM_SEED is a number")],
-        Err(_) => (0..count).collect(),
-    }
+    seeds_in(0..count).collect()
 }
 
 /// Arguments of cargo that select the running test program. Cargo names its file after the program,
@@ -30,17 +40,16 @@ fn test_program() -> String {
     }
 }
 
+/// The command that runs the current test with this seed alone.
+pub(crate) fn repeat_command(seed: u64) -> String {
+    // The harness names a test's thread after the test.
+    let test = std::thread::current().name().unwrap_or_default().to_owned();
+    format!("SIM_SEED={seed} cargo test --release {} {test} -- --include-ignored", test_program())
+}
+
 /// Panics on an error, with the seed and the command that repeats the run.
 pub fn must<T>(seed: u64, result: Result<T, String>) -> T {
-    result.unwrap_or_else(|e| {
-        // The harness names a test's thread after the test.
-        let test = std::thread::current().name().unwrap_or_default().to_owned();
-        let program = test_program();
-        panic!(
-            "seed {seed}: {e}\nrepeat with: SIM_SEED={seed} cargo test --profile checks \
-            {program} {test}"
-        )
-    })
+    result.unwrap_or_else(|e| panic!("seed {seed}: {e}\nrepeat with: {}", repeat_command(seed)))
 }
 
 /// Runs until all members agree. Fails after `limit` of virtual time.

@@ -12,23 +12,16 @@ use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::forge::{Forger, raw, record_of, record_of_nobody, segment};
 use gossip_sim::faults::lies::Lie;
 use gossip_sim::faults::script;
-use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
-use gossip_sim::world::{Network, World};
+use gossip_sim::run::{MS, SECOND, converge, must, seeds};
+use gossip_sim::world::World;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use super::assert_unharmed;
+use super::{assert_unharmed, four_writers};
 
 /// Four members with some entries of each, some of them deleted and collected. The last one lies.
 fn four(seed: u64) -> World {
-    let mut world = World::new(seed, Network::default());
-    (world.base.tombstone_grace, world.base.content_interval) = (SECOND, 10 * SECOND);
-    cluster(&mut world, 4);
-    for i in 0..40 {
-        world.set(i % 4, &format!("k{i}"), &[i as u8; 100], None);
-        world.run(10 * MS);
-    }
-    (0..20).for_each(|i| _ = world.delete(i % 4, &format!("k{i}")));
+    let mut world = four_writers(seed, |s| s.content_interval = 10 * SECOND);
     (0..4).for_each(|n| _ = world.set(n, "own", b"true", None));
     converge(&mut world, seed, 20 * SECOND);
     world.run(5 * SECOND);

@@ -10,12 +10,12 @@ use cluster_gossip::wire::packet;
 use cluster_gossip::wire::segment::{Segment, SegmentBuilder, WireEntry};
 use gossip_sim::checks;
 use gossip_sim::faults::forge::Forger;
-use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds, status};
-use gossip_sim::world::{Network, World};
+use gossip_sim::run::{MS, SECOND, converge, must, seeds, status};
+use gossip_sim::world::World;
 use rand::Rng;
 use rand::seq::IndexedRandom;
 
-use super::assert_unharmed;
+use super::{assert_unharmed, four_writers};
 
 /// A packet from the member `by` to the member `at`.
 fn packet_of(world: &World, by: usize, at: usize, frames: &[(u8, Vec<u8>)]) -> Vec<u8> {
@@ -32,15 +32,7 @@ fn four(seed: u64) -> World {
 }
 
 fn four_with(seed: u64, change: impl Fn(&mut Settings)) -> World {
-    let mut world = World::new(seed, Network::default());
-    world.base.tombstone_grace = SECOND;
-    change(&mut world.base);
-    cluster(&mut world, 4);
-    for i in 0..40 {
-        world.set(i % 4, &format!("k{i}"), &[i as u8; 100], None);
-        world.run(10 * MS);
-    }
-    (0..20).for_each(|i| _ = world.delete(i % 4, &format!("k{i}")));
+    let mut world = four_writers(seed, change);
     converge(&mut world, seed, 20 * SECOND);
     world.run(5 * SECOND);
     world

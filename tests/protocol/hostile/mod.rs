@@ -11,13 +11,14 @@ mod strangers;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::{LifeId, MemberStatus};
 use cluster_gossip::wire::frame::{self, Challenge, Frame, Join, Ping, Record};
 use cluster_gossip::wire::packet::{self, Head};
 use cluster_gossip::wire::segment::SegmentHead;
 use gossip_sim::checks::{self, aftermath};
 use gossip_sim::faults::forge::{self, Forger, raw, record_of_nobody, segment};
-use gossip_sim::run::{MS, SECOND, at_rest, must};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, must};
 use gossip_sim::world::{Network, World};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -30,6 +31,20 @@ fn assert_unharmed(world: &mut World, seed: u64) {
     must(seed, aftermath::unharmed(world));
     let held = memory::held() - world.sum("state_bytes") as isize;
     assert!(held < HELD_MAX, "seed {seed}: {held} bytes are held");
+}
+
+/// Starts four members, which set some entries and delete half of them. Tombstones last a second.
+fn four_writers(seed: u64, change: impl Fn(&mut Settings)) -> World {
+    let mut world = World::new(seed, Network::default());
+    world.base.tombstone_grace = SECOND;
+    change(&mut world.base);
+    cluster(&mut world, 4);
+    for i in 0..40 {
+        world.set(i % 4, &format!("k{i}"), &[i as u8; 100], None);
+        world.run(10 * MS);
+    }
+    (0..20).for_each(|i| _ = world.delete(i % 4, &format!("k{i}")));
+    world
 }
 
 /// A packet that an attacker sends to a member.

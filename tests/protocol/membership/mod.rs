@@ -3,4 +3,4 @@
 mod addresses;
 mod lives;
 mod partitions;
-mod surges;
+pub(crate) mod surges;

@@ -1,5 +1,7 @@
 //! Many members of a large cluster change at once.
 
+use std::time::Duration;
+
 use cluster_gossip::model::{Cause, LifeId, MemberStatus, RingRange, SealMode};
 use cluster_gossip::seal::key::KeyRing;
 use cluster_gossip::wire::frame::{Frame, Group, Record, Vouch};
@@ -9,10 +11,10 @@ use gossip_sim::faults::forge::{Forger, raw, record_of, record_of_nobody};
 use gossip_sim::faults::swarm::key;
 use gossip_sim::run::{MS, SECOND, all_hold, converge, must, seeds};
 use gossip_sim::surges;
-use gossip_sim::world::{Network, Regions, World};
+use gossip_sim::world::{Network, World};
 
 /// Members that know each other. Every tenth has an entry.
-fn established(mut world: World, n: usize) -> World {
+pub(crate) fn established(mut world: World, n: usize) -> World {
     surges::start(&mut world, n, 0);
     world.acquaint();
     (0..n).step_by(10).for_each(|node| _ = world.set(node, "before", b"1", None));
@@ -20,12 +22,12 @@ fn established(mut world: World, n: usize) -> World {
     world
 }
 
-fn quiet(seed: u64, n: usize) -> World {
+pub(crate) fn quiet(seed: u64, n: usize) -> World {
     established(World::new(seed, Network::default()), n)
 }
 
 /// Cuts off the members from `first` on, until each side is dead for the other.
-fn split(world: &mut World, seed: u64, first: usize) -> surges::Cost {
+pub(crate) fn split(world: &mut World, seed: u64, first: usize) -> surges::Cost {
     let members = world.members();
     let (rest, side) = members.split_at(first);
     world.partition(side);
@@ -33,85 +35,11 @@ fn split(world: &mut World, seed: u64, first: usize) -> surges::Cost {
 }
 
 /// Checks entries, events and indexes.
-fn check(world: &mut World, seed: u64) {
+pub(crate) fn check(world: &mut World, seed: u64) {
     converge(world, seed, 20 * SECOND);
     must(seed, checks::at_rest(world, &[0]));
     for node in world.members() {
         must(seed, world.nodes[node].engine.check_invariants());
-    }
-}
-
-#[test]
-fn halves_die_in_groups_and_return_with_few_refutations() {
-    // The second partition lasts until the entries of the other side are removed.
-    for (seed, apart) in [(1, 3 * SECOND), (2, 80 * SECOND)] {
-        let mut world = World::new(seed, Network::default());
-        world.base.departed_grace = 60 * SECOND;
-        let mut world = established(world, 300);
-        let cost = split(&mut world, seed, 150);
-        assert!(cost.frames["group"] > 2 * cost.frames["claims"], "seed {seed}: {cost:?}");
-        world.delete(0, "before");
-        world.set(299, "apart", b"2", None);
-        world.run(apart);
-        world.heal();
-        let cost = must(seed, surges::settle_all(&mut world));
-        assert!(cost.time <= 5 * SECOND && cost.bytes < 20_000, "seed {seed}: {cost:?}");
-        // A list of the other side has 1,800 bytes.
-        assert!(cost.frames.get("vouch_query").is_none_or(|bytes| *bytes < 450), "{cost:?}");
-        assert!(world.sum("refutations") < 15, "seed {seed}: {}", world.sum("refutations"));
-        check(&mut world, seed);
-    }
-}
-
-#[test]
-fn sides_that_move_join_and_die_heal_on_bad_networks() {
-    for seed in seeds(4) {
-        let mut world = World::new(seed, Network { loss: 0.03, ..Network::default() });
-        if seed % 4 >= 2 {
-            world.regions = Regions::parse("40,75,60").unwrap();
-        }
-        let mut world = established(world, 160);
-        split(&mut world, seed, if seed % 2 == 0 { 80 } else { 144 });
-        surges::renumber(&mut world, &(5..160).step_by(3).collect::<Vec<_>>());
-        surges::start(&mut world, 10, 3);
-        (6..160).step_by(15).for_each(|node| world.lose_host(node));
-        world.run(SECOND);
-        world.heal();
-        let cost = must(seed, surges::settle_all(&mut world));
-        assert!(cost.time <= 20 * SECOND, "seed {seed}: {cost:?}");
-        assert!(world.sum("members_revived") > 0, "seed {seed}");
-        check(&mut world, seed);
-    }
-}
-
-#[test]
-fn sides_that_have_moved_entirely_heal_by_a_name() {
-    for (seed, first) in [(1, 100), (2, 180)] {
-        let mut world = World::new(seed, Network::default());
-        surges::start_acquainted(&mut world, 200);
-        world.run(SECOND);
-        split(&mut world, seed, first);
-        surges::renumber(&mut world, &(0..200).collect::<Vec<_>>());
-        world.run(5 * SECOND);
-        world.heal();
-        let cost = must(seed, surges::settle_all(&mut world));
-        assert!(cost.time <= 10 * SECOND, "seed {seed}: {cost:?}");
-        check(&mut world, seed);
-    }
-}
-
-/// Neither the member nor the others know the address of the other side.
-#[test]
-fn lone_member_finds_a_moved_cluster_soon() {
-    for seed in seeds(4) {
-        let mut world = World::new(seed, Network::default());
-        surges::start_acquainted(&mut world, 8);
-        world.run(SECOND);
-        split(&mut world, seed, 7);
-        surges::renumber(&mut world, &(0..8).collect::<Vec<_>>());
-        world.heal();
-        let cost = must(seed, surges::settle_all(&mut world));
-        assert!(cost.time <= 7 * SECOND, "seed {seed}: {cost:?}");
     }
 }
 
@@ -129,26 +57,6 @@ fn outdated_member_revives_no_dead() {
     assert!(world.sum("frames_sent_vouch") > before, "a revival was tried");
     assert_eq!(world.sum("members_revived"), 0);
     check(&mut world, 3);
-}
-
-#[test]
-fn newcomer_proves_few_members_and_gets_all_entries_at_once() {
-    let mut world = quiet(4, 300);
-    surges::start(&mut world, 1, 1);
-    assert!(must(4, surges::settle_all(&mut world)).time <= 150 * MS);
-    assert!(world.nodes[300].metric("frames_sent_prove") < 160);
-    check(&mut world, 4);
-}
-
-#[test]
-fn many_join_while_others_die_with_few_packets() {
-    let mut world = quiet(5, 200);
-    (160..200).for_each(|node| world.lose_host(node));
-    surges::start(&mut world, 300, 3);
-    let cost = must(5, surges::settle_all(&mut world));
-    assert!(cost.datagrams < 900 && cost.time < 10 * SECOND, "{cost:?}");
-    assert_eq!(world.sum("refutations"), 0);
-    check(&mut world, 5);
 }
 
 /// The liar reads all queries, and vouches for every life. It cannot answer for the witness.
@@ -183,24 +91,31 @@ fn made_up_lives_of_one_voucher_reach_no_table() {
     assert!(queries > 0 && world.astray(victim).bytes <= sent as u64);
 }
 
-#[test]
-fn sealed_sides_with_small_packets_heal_for_observers_too() {
-    let mut world = World::new(7, Network::default());
+/// Splits and heals a sealed cluster twice, the second time with an observer. Returns the time of
+/// the second healing.
+pub(crate) fn sealed_sides_heal(seed: u64) -> Duration {
+    let mut world = World::new(seed, Network::default());
     (world.base.seal, world.base.keys) = (SealMode::Require, KeyRing::parse(key(0)).unwrap());
     world.base.max_packet = 508;
     let mut world = established(world, 140);
-    split(&mut world, 7, 70);
+    split(&mut world, seed, 70);
     world.heal();
-    must(7, surges::settle_all(&mut world));
+    must(seed, surges::settle_all(&mut world));
     let observer = world.start("observer", &[0], |s| s.observer = true);
     world.run(6 * SECOND);
-    split(&mut world, 7, 100);
+    split(&mut world, seed, 100);
     world.run(5 * SECOND);
     assert_eq!(world.nodes[observer].store.members.present(), 100);
     world.heal();
-    assert!(must(7, surges::settle_all(&mut world)).time < 3 * SECOND);
+    let cost = must(seed, surges::settle_all(&mut world));
     assert!(world.run_until(2 * SECOND, 100 * MS, observers::converged));
-    check(&mut world, 7);
+    check(&mut world, seed);
+    cost.time
+}
+
+#[test]
+fn sealed_sides_with_small_packets_heal_for_observers_too() {
+    sealed_sides_heal(7);
 }
 
 #[test]
@@ -230,24 +145,29 @@ fn groups_without_news_go_no_further() {
     assert_eq!((world.sum("frames_sent_group_ack"), world.sum("frames_sent_group")), (100, 0));
 }
 
-#[test]
-fn newcomers_that_wait_for_admission_join_or_leave() {
-    let mut world = quiet(9, 130);
+/// Starts 100 newcomers, of which ten leave while they wait. Returns the time until all agree.
+pub(crate) fn waiting_newcomers_settle(seed: u64) -> Duration {
+    let mut world = quiet(seed, 130);
     surges::start(&mut world, 100, 1);
     world.run(20 * MS);
     let waiting: Vec<_> =
         (130..230).filter(|n| world.nodes[*n].store.members.present() == 1).collect();
     assert!(waiting.len() > 50, "{}", waiting.len());
     waiting[..10].iter().for_each(|node| world.leave(*node));
-    assert!(must(9, surges::settle_all(&mut world)).time < 2 * SECOND);
+    let cost = must(seed, surges::settle_all(&mut world));
     assert_eq!(world.sum("suspicions"), 0);
-    check(&mut world, 9);
+    check(&mut world, seed);
+    cost.time
 }
 
-/// No member probes a suspect, and all survivors first watch the same ones.
 #[test]
-fn many_suspects_without_an_accuser_all_die() {
-    let mut world = quiet(10, 200);
+fn newcomers_that_wait_for_admission_join_or_leave() {
+    waiting_newcomers_settle(9);
+}
+
+/// Lets four members suspect 196 lost hosts, without an accuser. Returns the time until all are dead.
+pub(crate) fn many_suspects_die(seed: u64) -> Duration {
+    let mut world = quiet(seed, 200);
     let (status, cause) = (MemberStatus::Suspect, Cause::Silent);
     let suspect = |node| Record { status, cause, age_ms: 0, ..record_of(&world, node) };
     let records: Vec<_> = (4..200).map(suspect).collect();
@@ -258,36 +178,15 @@ fn many_suspects_without_an_accuser_all_die() {
             Forger::member(&world, (node + 1) % 4).send(&mut world, node, &[raw(&frame)]);
         }
     }
-    assert!(must(10, surges::settle_all(&mut world)).time < 25 * SECOND);
+    let cost = must(seed, surges::settle_all(&mut world));
     assert_eq!(world.sum("suspicions"), 0);
+    cost.time
 }
 
+/// No member probes a suspect, and all survivors first watch the same ones.
 #[test]
-fn sides_that_have_forgotten_each_other_heal_by_a_seed() {
-    let mut world = World::new(11, Network::default());
-    (world.base.departed_grace, world.base.departed_record) = (SECOND, 60 * SECOND);
-    surges::start(&mut world, 300, 1);
-    must(11, surges::settle_all(&mut world));
-    split(&mut world, 11, 150);
-    world.set(299, "apart", b"2", None);
-    world.run(70 * SECOND);
-    world.heal();
-    let cost = must(11, surges::settle_all(&mut world));
-    assert!(cost.time <= 10 * SECOND && world.sum("members_revived") == 0, "{cost:?}");
-    check(&mut world, 11);
-}
-
-/// In the sums, the older deaths would make nearly all ranges differ.
-#[test]
-fn older_deaths_stay_out_of_the_sums_of_a_side() {
-    let mut world = quiet(12, 230);
-    (200..230).for_each(|node| world.lose_host(node));
-    world.run(80 * SECOND);
-    split(&mut world, 12, 100);
-    world.heal();
-    let cost = must(12, surges::settle_all(&mut world));
-    assert!(cost.frames["vouch_query"] < 60 * 12, "{cost:?}");
-    check(&mut world, 12);
+fn many_suspects_without_an_accuser_all_die() {
+    many_suspects_die(10);
 }
 
 /// An accusation raises the incarnation here, but does not bring the new address.
@@ -307,4 +206,27 @@ fn member_whose_move_was_missed_is_not_revived_at_its_old_address() {
     for node in &world.nodes {
         assert_eq!(node.store.members.by_id("m79").unwrap().address, world.nodes[79].address);
     }
+}
+
+/// Splits 300 members into halves, and heals them after `apart`. Returns the world, and the costs of
+/// both steps.
+pub(crate) fn halves_part_and_meet(seed: u64, apart: Duration) -> (World, [surges::Cost; 2]) {
+    let mut world = World::new(seed, Network::default());
+    world.base.departed_grace = 60 * SECOND;
+    let mut world = established(world, 300);
+    let parting = split(&mut world, seed, 150);
+    world.delete(0, "before");
+    world.set(299, "apart", b"2", None);
+    world.run(apart);
+    world.heal();
+    let meeting = must(seed, surges::settle_all(&mut world));
+    (world, [parting, meeting])
+}
+
+#[test]
+fn halves_die_in_groups_and_are_revived() {
+    let (mut world, [parting, _]) = halves_part_and_meet(1, 3 * SECOND);
+    assert!(parting.frames.contains_key("group"), "{parting:?}");
+    assert!(world.sum("members_revived") > 0);
+    check(&mut world, 1);
 }

@@ -1,5 +1,5 @@
 //! Rumors, which send new entries at once.
 
-mod batches;
-mod entries;
-mod zones;
+pub(crate) mod batches;
+pub(crate) mod entries;
+pub(crate) mod zones;

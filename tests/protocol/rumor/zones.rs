@@ -9,42 +9,18 @@ use gossip_sim::measure::{self, Spread};
 use gossip_sim::run::{MS, SECOND, cluster, converge, must};
 use gossip_sim::world::{Network, Regions, World};
 
-fn regions(text: &str, n: usize, profile: Profile) -> World {
-    let mut world = World::new(1, Network::default());
+pub(crate) fn regions(seed: u64, text: &str, n: usize, profile: Profile) -> World {
+    let mut world = World::new(seed, Network::default());
     world.regions = Regions::parse(text).unwrap();
     world.base = Config::new().profile(profile).settings().unwrap();
     cluster(&mut world, n);
-    converge(&mut world, 1, 60 * SECOND);
+    converge(&mut world, seed, 60 * SECOND);
     world.run(10 * SECOND);
     world
 }
 
-fn time(spread: &Spread) -> Duration {
+pub(crate) fn time(spread: &Spread) -> Duration {
     spread.arrivals.last().unwrap().1
-}
-
-#[test]
-fn value_crosses_once_to_each_zone() {
-    for text in ["40,75,60", "120,70,95/12,5,1"] {
-        let mut world = regions(text, 90, Profile::Lan);
-        let mut crossing = 0.0;
-        for owner in 0..36 {
-            let spread = must(1, measure::spread(&mut world, owner, 1024));
-            let farthest = (0..90).map(|n| world.regions.between(owner, n)).max().unwrap();
-            assert!(time(&spread) < farthest.mul_f64(1.1), "{text}: {:?}", time(&spread));
-            crossing += spread.crossing / 36.0;
-        }
-        assert!((2.0..3.0).contains(&crossing), "{text}: {crossing} copies");
-    }
-}
-
-/// Each member probes another zone in the second after a change.
-#[test]
-fn probes_add_little_to_the_bytes_between_far_zones() {
-    let mut world = regions("150,150,150", 200, Profile::Lan);
-    let crossing = |owner| must(1, measure::spread(&mut world, owner, 1024)).crossing;
-    let copies = (0..20).map(crossing).sum::<f64>() / 20.0;
-    assert!(copies < 3.0, "{copies} copies");
 }
 
 /// Without rumors and comparisons at the interval, only probes find the difference.
@@ -61,16 +37,8 @@ fn probes_find_a_difference_between_zones() {
 }
 
 #[test]
-fn large_value_is_fetched_once_by_each_zone() {
-    let mut world = regions("40,75,60", 30, Profile::Lan);
-    let crossing = |owner| must(1, measure::spread(&mut world, owner, 100_000)).crossing;
-    let crossing = (0..9).map(crossing).sum::<f64>() / 9.0;
-    assert!(crossing < 3.0, "{crossing} copies");
-}
-
-#[test]
 fn zones_of_open_nodes_count_at_once() {
-    let mut world = regions("40,75,60", 60, Profile::Lan);
+    let mut world = regions(1, "40,75,60", 60, Profile::Lan);
     world.invariants = true;
     for has_zones in [false, true] {
         for n in 0..60 {
@@ -86,7 +54,7 @@ fn zones_of_open_nodes_count_at_once() {
 
 #[test]
 fn loss_between_regions_causes_no_suspicion() {
-    let mut world = regions("40,75,60", 90, Profile::Wan);
+    let mut world = regions(1, "40,75,60", 90, Profile::Wan);
     world.net.loss = 0.05;
     world.run(600 * SECOND);
     assert_eq!(world.sum("suspicions"), 0);
@@ -95,7 +63,7 @@ fn loss_between_regions_causes_no_suspicion() {
 #[test]
 fn only_profile_wan_rides_out_an_outage_of_seconds() {
     for (profile, has_deaths) in [(Profile::Lan, true), (Profile::Wan, false)] {
-        let mut world = regions("40,75,60", 30, profile);
+        let mut world = regions(1, "40,75,60", 30, profile);
         world.partition(&(0..30).step_by(3).collect::<Vec<_>>());
         world.run(4 * SECOND);
         world.heal();

@@ -1,6 +1,7 @@
 //! Proofs that other members hold an entry.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use cluster_gossip::engine::Outcome;
 use cluster_gossip::error::Status;
@@ -49,33 +50,6 @@ fn proven(world: &mut World, seed: u64, pending: &Pending) {
         }
     }
     panic!("seed {seed}: the delivery is not proven in a minute");
-}
-
-#[test]
-fn delivery_is_proven_soon_and_costs_nothing_without_a_wait() {
-    for rumors in [true, false] {
-        let mut world = World::new(1, Network::default());
-        (world.vote, world.base.rumors) = (None, rumors);
-        cluster(&mut world, 100);
-        world.run(20 * SECOND);
-        assert_eq!(world.sum("deliveries_queried"), 0);
-        let pending = wait_held(&mut world, 7, "config").expect("the node runs");
-        let nonce = world.nodes[7].nonce;
-        let has = |w: &World| {
-            w.nodes
-                .iter()
-                .all(|n| n.store.entry("config", nonce).is_some_and(|e| !e.head().deleted))
-        };
-        assert!(world.run_until(SECOND, MS / 10, has));
-        let spread = world.now.since(pending.since);
-        assert!(world.run_until(SECOND, MS / 10, |_| pending.outcome.get() == Some(&None)));
-        let proven = world.now.since(pending.since);
-        println!("100 members, rumors {rumors}: spread {spread:?}, proven after {proven:?}");
-        assert!(proven <= spread * 2);
-        let present = agreement::present(&world.nodes[7]);
-        assert_eq!(present.len(), 100);
-        must(1, agreement::delivery(&world, 7, ("config", pending.seq), &present));
-    }
 }
 
 /// The other members have removed the node, and hold nothing of it when it continues.
@@ -221,4 +195,32 @@ fn reports_are_so_under_faults() {
         }
     }
     assert!(agreements > 100 && proofs > 100, "{agreements} agreements, {proofs} proofs");
+}
+
+/// Returns the time until all members hold an entry, and until its owner has the proof.
+pub(crate) fn spread_and_proven(seed: u64, members: usize, rumors: bool) -> (Duration, Duration) {
+    let mut world = World::new(seed, Network::default());
+    (world.vote, world.base.rumors) = (None, rumors);
+    cluster(&mut world, members);
+    world.run(20 * SECOND);
+    assert_eq!(world.sum("deliveries_queried"), 0);
+    let pending = wait_held(&mut world, 7, "config").expect("the node runs");
+    let nonce = world.nodes[7].nonce;
+    let has = |w: &World| {
+        w.nodes.iter().all(|n| n.store.entry("config", nonce).is_some_and(|e| !e.head().deleted))
+    };
+    assert!(world.run_until(SECOND, MS / 10, has));
+    let spread = world.now.since(pending.since);
+    assert!(world.run_until(SECOND, MS / 10, |_| pending.outcome.get() == Some(&None)));
+    let present = agreement::present(&world.nodes[7]);
+    assert_eq!(present.len(), members);
+    must(seed, agreement::delivery(&world, 7, ("config", pending.seq), &present));
+    (spread, world.now.since(pending.since))
+}
+
+#[test]
+fn delivery_costs_nothing_without_a_wait() {
+    for rumors in [true, false] {
+        spread_and_proven(1, 20, rumors);
+    }
 }

@@ -99,8 +99,7 @@ fn without_beat() -> World {
 }
 
 fn beat_and_wait(world: &mut World) {
-    world.nodes[2].store.set_statistic("echo", Some(1)).unwrap();
-    world.call(2, |engine, now| engine.handle_dirty(now));
+    beat(world, 1);
     world.run(2 * SECOND);
 }
 

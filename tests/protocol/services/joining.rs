@@ -2,23 +2,10 @@
 
 use cluster_gossip::model::NodeState;
 use cluster_gossip::model::event::kind;
-use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, seeds, status};
+use gossip_sim::run::{MS, SECOND, at_rest, converge, status};
 use gossip_sim::world::{Network, Start, World};
 
 use crate::helpers::warnings;
-
-/// Each member proves the address of each other one, which must not delay them.
-#[test]
-fn three_hundred_members_starting_together_agree_soon() {
-    for seed in seeds(2) {
-        let mut world = World::new(seed, Network::default());
-        cluster(&mut world, 300);
-        converge(&mut world, seed, 20 * SECOND);
-        let (took, sent) = (world.seconds(), world.traffic.datagrams / 300);
-        println!("seed {seed}: after {took:.1} s and {sent} datagrams a member");
-        assert!(took < 5.0 && sent < 5_000, "seed {seed}");
-    }
-}
 
 #[test]
 fn silent_seed_gives_warning() {

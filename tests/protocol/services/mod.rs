@@ -1,7 +1,7 @@
 //! Joining, leaving, bans, heartbeats, the topology and proofs of delivery.
 
 mod bans;
-mod deliveries;
+pub(crate) mod deliveries;
 mod heartbeat;
 mod joining;
 mod leaving;

@@ -1,4 +1,4 @@
 //! Sync, which compares members and sends what is missing.
 
 mod repair;
-mod transfers;
+pub(crate) mod transfers;
