@@ -14,14 +14,17 @@ pub const SECTIONS: [&str; 16] = [
     "topology", "sub", "queue", "events", "watch", "table", "bytes",
 ];
 
+/// Major, minor and patch version of the library, which is another package than this program.
+fn version() -> [u8; 3] {
+    let mut lines = include_str!("../../Cargo.toml").lines();
+    let version = lines.find_map(|line| line.strip_prefix("version = \"")).expect("a version");
+    let mut parts = version.split(['.', '-', '+', '"']).map(str::parse);
+    [(); 3].map(|()| parts.next().and_then(Result::ok).expect("three numbers below 256"))
+}
+
 /// The text of the header.
 pub fn header() -> String {
-    let [major, minor, patch] = [
-        env!("CARGO_PKG_VERSION_MAJOR"),
-        env!("CARGO_PKG_VERSION_MINOR"),
-        env!("CARGO_PKG_VERSION_PATCH"),
-    ]
-    .map(|part| part.parse::<u8>().expect("a part of the version is below 256"));
+    let [major, minor, patch] = version();
     let mut out = String::from(BEGIN);
     out += &format!(
         "\n// The version of this header as 0xMMmmpp00.\n#define GOSSIP_VERSION_NUMBER \
