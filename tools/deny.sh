@@ -13,10 +13,13 @@ log=build/deny-fetch.log
 $deny --locked check --hide-inclusion-graph \
     -A unused-wrapper -A license-exception-not-encountered bans licenses sources
 $deny --locked --manifest-path cli/Cargo.toml check --hide-inclusion-graph bans licenses sources
+# The packages in tools/ are not published, so only the origin of their dependencies matters.
+with_tools=(--locked --workspace --exclude cluster-gossip-cli)
+$deny "${with_tools[@]}" check --hide-inclusion-graph sources
 [[ ${1:-} != --offline ]] || exit 0
 
 if $deny fetch db >"$log" 2>&1; then
-    $deny --locked check --hide-inclusion-graph --disable-fetch advisories
+    $deny "${with_tools[@]}" check --hide-inclusion-graph --disable-fetch advisories
 elif [[ ${ADVISORIES:-} == required ]]; then
     tail -n 5 "$log" >&2
     echo "advisories FAILED: their database could not be fetched" >&2

@@ -40,6 +40,8 @@ def environment(everything: bool) -> dict[str, str]:
     env["CLUSTER_GOSSIP_COMMAND"] = str(ROOT / "target/debug/cluster-gossip")
     env["TEST_ALL"] = "1" if everything else ""
     env["HOSTS_BUILT"] = "1"
+    # Most runs start without a cache, and filling one costs time.
+    env["CARGO_INCREMENTAL"] = "0"
     return env
 
 

@@ -9,5 +9,6 @@ mod metrics;
 mod node;
 #[cfg(target_os = "linux")]
 mod process;
+mod released;
 mod sealed;
 mod waits;

@@ -11,7 +11,10 @@ from .schedule import Step
 
 PYTHON = "build/venv/bin/python"
 # The simulator's tests need optimisation. All others build much faster without.
-UNOPTIMISED = "cargo test --locked --workspace --exclude gossip-simulate --no-fail-fast"
+UNOPTIMISED = (
+    "cargo test --locked --no-fail-fast --workspace"
+    " --exclude gossip-simulate --exclude cluster-gossip-capi"
+)
 PROGRAMS = "--lib --bins --test api --test repo --test command"
 OPTIMISED = "cargo test --locked --release --test protocol"
 BINDGEN = "cargo test --locked --manifest-path tests/bindgen/Cargo.toml --target-dir build/bindgen"
