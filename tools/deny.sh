@@ -11,7 +11,8 @@ log=build/deny-fetch.log
 
 # deny.toml has exceptions that only the command needs.
 $deny --locked check --hide-inclusion-graph \
-    -A unused-wrapper -A license-exception-not-encountered bans licenses sources
+    -A unused-wrapper -A unmatched-skip -A license-exception-not-encountered \
+    bans licenses sources
 $deny --locked --manifest-path cli/Cargo.toml check --hide-inclusion-graph bans licenses sources
 # The packages in tools/ are not published, so only the origin of their dependencies matters.
 with_tools=(--locked --workspace --exclude cluster-gossip-cli)
