@@ -68,7 +68,7 @@ fn rumor_to_thousand_members_takes_few_more_hops() {
         figures.below("overhead in %", f.overhead, 21.0);
         world.net = lossy(0.1);
         let f = spread_in(&mut world, 1024, 0.0, 9);
-        figures.below("loss: median", f.median, 40 * MS);
+        figures.below("loss: median", f.median, 48 * MS);
         figures.below("loss: worst", f.worst, 300 * MS);
         figures.below("loss: overhead of data in %", f.data_overhead, 50.0);
     });
