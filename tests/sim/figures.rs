@@ -1,8 +1,8 @@
 //! Judges figures by their median over several seeds.
 //!
 //! Any change of the engine's random draws gives each seed another run, so the figure of one seed
-//! says little. Choose a limit about 20 % or more beyond the median that a test prints, and short of
-//! the figure without the mechanism. Plain assertions in a run must hold at every seed.
+//! says little. Choose a limit about 20 % or more beyond the median that a test prints, and short
+//! of the figure without the mechanism. Plain assertions in a run must hold at every seed.
 
 use std::time::Duration;
 

@@ -165,7 +165,8 @@ fn newcomers_that_wait_for_admission_join_or_leave() {
     waiting_newcomers_settle(9);
 }
 
-/// Lets four members suspect 196 lost hosts, without an accuser. Returns the time until all are dead.
+/// Lets four members suspect 196 lost hosts, without an accuser. Returns the time until all are
+/// dead.
 pub(crate) fn many_suspects_die(seed: u64) -> Duration {
     let mut world = quiet(seed, 200);
     let (status, cause) = (MemberStatus::Suspect, Cause::Silent);
@@ -208,8 +209,8 @@ fn member_whose_move_was_missed_is_not_revived_at_its_old_address() {
     }
 }
 
-/// Splits 300 members into halves, and heals them after `apart`. Returns the world, and the costs of
-/// both steps.
+/// Splits 300 members into halves, and heals them after `apart`. Returns the world, and the costs
+/// of both steps.
 pub(crate) fn halves_part_and_meet(seed: u64, apart: Duration) -> (World, [surges::Cost; 2]) {
     let mut world = World::new(seed, Network::default());
     world.base.departed_grace = 60 * SECOND;
