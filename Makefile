@@ -48,7 +48,7 @@ else
 endif
 
 generate: ## Writes the header, the bindings' declarations and the docs' tables anew from the source.
-	cargo run --locked --quiet -p gossip-generate
+	cargo run --locked --quiet -p gossip-generate --features proto
 
 bench: ## Sets the machine up, builds, and runs the benchmarks; their figures are also in build/bench/*.json (BENCH=NAME: only these rows of the cluster).
 	@tools/setup.sh bench
@@ -111,7 +111,7 @@ mutants: ## Puts bugs into copies of the engine: which checker of the simulator 
 
 lint: ## Checks format, rustdoc and dependencies, and runs the linter of each language; warnings are errors.
 	@tools/setup.sh lint
-	@tools/lint.sh
+	@TEST_ALL=1 tools/lint.sh
 
 deny: ## Checks licenses, sources and advisories of all dependencies.
 	@tools/setup.sh cargo

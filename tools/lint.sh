@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Static checks of the sources, each counted as one test. Warnings are errors.
+#
+# TEST_ALL=1 adds the code that only slow tests build: the fuzz targets and the protobuf generator.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -19,12 +21,15 @@ check() {
 }
 
 check rustfmt cargo fmt --all --check
-check clippy cargo clippy --workspace --locked --all-targets -- -D warnings
+check clippy cargo clippy --workspace --locked --all-targets \
+    ${TEST_ALL:+--features gossip-generate/proto} -- -D warnings
 # As dependants build it: without the C interface, which other packages of the workspace ask for.
 check "library alone" cargo clippy --locked --package cluster-gossip --lib -- -D warnings
-# With this path set, nothing builds libFuzzer. It need not exist, because clippy links nothing.
-CUSTOM_LIBFUZZER_PATH=/none/libfuzzer.a check "fuzz targets" \
-    cargo clippy --locked --manifest-path fuzz/Cargo.toml --target-dir target -- -D warnings
+if [[ ${TEST_ALL:-} ]]; then
+    # With this path set, nothing builds libFuzzer. It need not exist, because clippy links nothing.
+    CUSTOM_LIBFUZZER_PATH=/none/libfuzzer.a check "fuzz targets" \
+        cargo clippy --locked --manifest-path fuzz/Cargo.toml --target-dir target -- -D warnings
+fi
 # Private items too: most of the documentation is for people who work on the library.
 RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" check rustdoc \
     cargo doc --workspace --locked --no-deps --document-private-items

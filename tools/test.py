@@ -118,7 +118,7 @@ def main() -> int:
     counts = total(row[0] for row in rows.values())
     rows["all"] = counts, time.monotonic() - began, schedule.processor_seconds()
     print(f"\n{'step':<16}", *(f"{title:>9}" for title in COLUMNS))
-    for name in [step.name for step in steps] + ["all"]:
+    for name in [*sorted(step.name for step in steps), "all"]:
         print(f"{name:<16}", *(f"{number:>9.0f}" for number in (*rows[name][0], *rows[name][1:])))
     # Here again, because some only keep the end of the output.
     if failed:

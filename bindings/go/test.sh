@@ -3,7 +3,7 @@
 #
 #     bindings/go/test.sh [ARGUMENT OF go test...]
 #
-# TEST_ALL=1 adds the modules that have dependencies, which take long to build.
+# TEST_ALL=1 adds what takes long to build: the race detector, and the modules with dependencies.
 # The last line is "N passed, N failed, N skipped". gofmt and each go vet count as a test.
 set -uo pipefail
 cd "$(dirname "$0")" || exit
@@ -44,7 +44,7 @@ modules=(. ../../examples/demo/go ../../tests/hosts/{peers,guests}/go)
 for module in "${modules[@]}"; do
     count go vet -C "$module" ./...
 done
-tests . -race "$@"
+tests . ${TEST_ALL:+-race} "$@"
 if [[ ${TEST_ALL:-} ]]; then
     tests pb -race "$@"
     tests prom -race "$@"

@@ -32,8 +32,10 @@ sys.path.append(BINDING)
 INCLUDE = f"-Wall -Wextra -Werror -I{ROOT}/include -I{ROOT}/bindings/cpp"
 LINK = f"-L{RELEASE} -lcluster_gossip -pthread -Wl,-rpath,{RELEASE}"
 CXX = f"c++ -std=c++17 {INCLUDE} {HERE}/peers/peer.cpp {LINK}"
-# With the race detector: a race ends the peer with a status other than 0.
-GO = f"{ROOT}/bindings/go/repo-go build -C {HERE}/peers/go -race"
+# With the race detector, a race ends a program with a status other than 0. The gate does without,
+# because Go would compile its standard library twice.
+RACE = "-race" if os.environ.get("TEST_ALL") else ""
+GO = f"{ROOT}/bindings/go/repo-go build -C {HERE}/peers/go {RACE}"
 DOTNET = f"{ROOT}/tools/dotnet.sh"
 # language: the command that builds its peer, the command that runs it
 PEERS = {

@@ -9,7 +9,7 @@ import re
 import subprocess
 import sys
 
-from driver import BUILD, DOTNET, INCLUDE, LINK, RELEASE, ROOT
+from driver import BUILD, DOTNET, INCLUDE, LINK, RACE, RELEASE, ROOT
 
 LEFT, DEAD = "left", "dead"
 # The library cannot send the notice if the exiting thread holds one of its locks.
@@ -127,7 +127,7 @@ LANGUAGES = {
         },
     ),
     "Go": Language(
-        f"bindings/go/repo-go build -C {GUESTS}/go -race -o {BUILD}/guest-go .",
+        f"bindings/go/repo-go build -C {GUESTS}/go {RACE} -o {BUILD}/guest-go .",
         f"{BUILD}/guest-go",
         # Go runs no code at exit. The program defers Close, which os.Exit skips.
         differs={

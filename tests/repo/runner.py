@@ -68,11 +68,9 @@ def test_broken_suite_counts_as_a_failure(failure, output, counts):
 @pytest.mark.parametrize("everything", [False, True])
 def test_each_suite_comes_with_its_builds(everything):
     for suite in table.suites(everything):
-        seen = set()
-        for step in table.steps([suite.name], everything):
-            assert seen >= set(step.after.split())
-            seen.add(step.name)
-        assert suite.name in seen
+        steps = table.steps([suite.name], everything)
+        needed = {suite.name, *(name for step in steps for name in step.after.split())}
+        assert {step.name for step in steps} == needed
 
 
 def test_each_program_of_rust_tests_is_in_a_suite():

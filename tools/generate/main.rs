@@ -2,7 +2,7 @@
 //!
 //! - `include/cluster_gossip.h`, from `src/ffi`
 //! - the declarations, constants and enumerations of the bindings, from `src/ffi`
-//! - the code of the protobuf messages, from `proto/`
+//! - the code of the protobuf messages, from `proto/`, with the feature `proto`
 //! - the settings with types for the bindings, and the pages of `docs/` on settings and statuses,
 //!   from the tables in the source
 //!
@@ -14,6 +14,7 @@ mod csharp;
 mod enums;
 mod go;
 mod header;
+#[cfg(feature = "proto")]
 mod proto;
 mod python;
 mod settings;
@@ -41,7 +42,7 @@ fn columns(line: &str) -> usize {
 /// Path and text of each file.
 fn files() -> Vec<(&'static str, String)> {
     let api = Api::parse();
-    let mut files = vec![
+    let files = vec![
         ("include/cluster_gossip.h", header::header()),
         ("bindings/cpp/cluster_gossip/functions.h", cpp::functions(&api)),
         ("bindings/cpp/cluster_gossip/enums.hpp", cpp::enums(&api)),
@@ -57,7 +58,8 @@ fn files() -> Vec<(&'static str, String)> {
         ("docs/configuration.md", tables::configuration()),
         ("docs/status.md", tables::statuses()),
     ];
-    files.extend(proto::files());
+    #[cfg(feature = "proto")]
+    let files = [files, proto::files()].concat();
     files
 }
 

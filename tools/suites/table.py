@@ -10,22 +10,26 @@ from .counts import cargo, closing_line, mypy, pytest
 from .schedule import Step
 
 PYTHON = "build/venv/bin/python"
-# The simulator's tests need optimisation. All others build much faster without.
-UNOPTIMISED = (
-    "cargo test --locked --no-fail-fast --workspace"
-    " --exclude gossip-simulate --exclude cluster-gossip-capi"
-)
 PROGRAMS = "--lib --bins --test api --test repo --test command"
 OPTIMISED = "cargo test --locked --release --test protocol"
 BINDGEN = "cargo test --locked --manifest-path tests/bindgen/Cargo.toml --target-dir build/bindgen"
 
 
+def unoptimised(everything: bool) -> str:
+    """Only the simulator's tests need optimisation. All others build much faster without."""
+    packages = "--workspace --exclude gossip-simulate --exclude cluster-gossip-capi"
+    features = " --features gossip-generate/proto" if everything else ""
+    return f"cargo test --locked --no-fail-fast {packages}{features}"
+
+
 def builds(everything: bool) -> list[Step]:
-    """Those that the waiting suites need come first, so that these wait while others compute."""
+    """Those of cargo come first, because most other steps follow them."""
+    debug = unoptimised(everything)
     csharp = "tests hosting demo peer guest standard" + (" mono" if everything else "")
     return [
         Step("setup", f"tools/setup.sh {'test-all' if everything else 'test'}"),
-        Step("build", "make build", holds="release"),
+        Step("build", "make build", computes=True, holds="release"),
+        Step("build-rust", f"{debug} {PROGRAMS} --no-run", computes=True, holds="debug"),
         Step("build-csharp", f"bindings/csharp/build.sh {csharp}", "setup", computes=True),
         Step("build-go", "bindings/go/test.sh -run '^$'", "setup build", computes=True),
         Step("build-c", "tests/c/run.sh plain build", "setup build", computes=True),
@@ -36,7 +40,6 @@ def builds(everything: bool) -> list[Step]:
             computes=True,
             holds="release",
         ),
-        Step("build-rust", f"{UNOPTIMISED} {PROGRAMS} --no-run", computes=True, holds="debug"),
         Step("build-protocol", f"{OPTIMISED} --no-run", "build", computes=True, holds="release"),
         Step("build-valgrind", "tests/c/run.sh valgrind build", "setup build", computes=True),
         Step("build-asan", "tests/c/run.sh asan build", "setup build", computes=True),
@@ -47,6 +50,7 @@ def builds(everything: bool) -> list[Step]:
 
 def suites(everything: bool) -> list[Step]:
     """Long ones come first, so that no long one runs alone at the end."""
+    debug = unoptimised(everything)
     ignored = "--include-ignored" if everything else ""
     marks = "" if everything else "-m 'not slow'"
 
@@ -61,7 +65,7 @@ def suites(everything: bool) -> list[Step]:
         Step("go", "bindings/go/test.sh", "build-go", closing_line),
         Step(
             "rust",
-            f"{UNOPTIMISED} {PROGRAMS} -- --test-threads 4 {ignored}",
+            f"{debug} {PROGRAMS} -- --test-threads 4 {ignored}",
             "setup build-rust",
             cargo,
             holds="debug",
@@ -78,7 +82,7 @@ def suites(everything: bool) -> list[Step]:
         Step("mutants-apply", "tools/mutants.py --check", "setup", closing_line),
         Step("lint", "tools/lint.sh", "setup build", closing_line, computes=True, holds="debug"),
         Step("protocol", f"{OPTIMISED} -- {ignored}", "build-protocol", cargo, computes=True),
-        Step("rust-docs", f"{UNOPTIMISED} --doc", "build-rust", cargo, True, holds="debug"),
+        Step("rust-docs", f"{debug} --doc", "build-rust", cargo, True, holds="debug"),
         Step(
             "python-types",
             f"cd bindings/python && ../../{PYTHON} -m mypy --strict --cache-dir ../../build/mypy",
@@ -107,4 +111,6 @@ def steps(names: list[str], everything: bool) -> list[Step]:
     for step in reversed(table):
         if step.name in wanted:
             wanted.update(step.after.split())
-    return [step for step in table if step.name in wanted]
+    chosen = [step for step in table if step.name in wanted]
+    # The steps in cargo's folder `debug` run in a row. If they came last, they would end alone.
+    return sorted(chosen, key=lambda step: step.holds != "debug")
