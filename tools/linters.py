@@ -10,8 +10,10 @@ from __future__ import annotations
 import itertools
 import json
 import os
+import re
 import subprocess
 import sys
+import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from xml.sax.saxutils import quoteattr
@@ -31,6 +33,7 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
     <RestoreSources>.</RestoreSources>
   </PropertyGroup>
   <ItemGroup>
+    <EditorConfigFiles Include="others.globalconfig" />
 {sources}
   </ItemGroup>
 </Project>
@@ -101,10 +104,27 @@ def dotnet_format(files: list[Path]) -> bool:
     sources = {*Path("bindings/csharp/ClusterGossip").rglob("*.cs")}
     sources.update(neighbour for file in files for neighbour in file.parent.glob("*.cs"))
     items = [f"    <Compile Include={quoteattr(str(ROOT / file))} />" for file in sorted(sources)]
-    project = Path("build/linters/linters.csproj")
-    project.parent.mkdir(parents=True, exist_ok=True)
-    project.write_text(PROJECT.format(sources="\n".join(items)), encoding="utf-8")
-    return run("tools/dotnet.sh", "format", project, "--verify-no-changes", "--include", *files)
+    with tempfile.TemporaryDirectory(prefix="linters-", dir="build") as folder:
+        project = Path(folder, "linters.csproj")
+        project.write_text(PROJECT.format(sources="\n".join(items)), encoding="utf-8")
+        # The analyzers skip generated code, which saves most of their time.
+        others = [f"[{ROOT / file}]\ngenerated_code = true\n" for file in sources - set(files)]
+        Path(folder, "others.globalconfig").write_text("is_global = true\n" + "".join(others))
+        # With a higher severity, it skips most analyzers that only the project makes warnings.
+        options = ("--verify-no-changes", "--severity", "hidden", "--include", *map(str, files))
+        done = subprocess.run(
+            ("tools/dotnet.sh", "format", project, *options),
+            env={**os.environ, "DOTNET_CLI_UI_LANGUAGE": "en"},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
+    # Status 2 stands for findings of any severity.
+    has_run = done.returncode in (0, 2)
+    findings = re.findall(r"^.*: (?:warning|error) \w+: .*\n", done.stdout, re.MULTILINE)
+    print("".join(findings) if has_run else done.stdout, end="")
+    return has_run and not findings
 
 
 LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [

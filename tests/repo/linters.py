@@ -22,6 +22,7 @@ CASES = [
     ("clang_tidy", "a.hpp", C % "&x", C % "nullptr"),
     ("dotnet_format", "a.cs", CS % "new int[1]", CS % "new int[0]"),
     ("dotnet_format", "a.cs", CS % "new int[1]", CS % "new  int[1]"),
+    ("dotnet_format", "a.cs", CS % "new int[1]", CS % 'new int[int.Parse("1")]'),
 ]
 
 
