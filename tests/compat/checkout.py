@@ -39,7 +39,7 @@ ROOT = chosen("CHECKOUT", REPOSITORY)
 TODAY = Checkout(
     ROOT,
     chosen("LIBRARY", ROOT / "target/release/libcluster_gossip.so.1"),
-    chosen("COMMAND", ROOT / "target/release/cluster-gossip"),
+    chosen("COMMAND", ROOT / "target/debug/cluster-gossip"),
 )
 
 
@@ -104,3 +104,10 @@ def build(commit):
         run("cp", made / "cluster-gossip", folder / "copy")
         (folder / "copy").rename(built.command)
     return built
+
+
+if __name__ == "__main__":
+    # A step of its own in tools/test.py, so that the builds do not count against a time limit.
+    for each in RELEASES:
+        if in_history(each.name):
+            build(each.name)

@@ -39,6 +39,11 @@ BREAKS = {
         (HEADER, "} gossip_node;", "int x; } gossip_node;"),
     ),
     "C++ name": ("hold cpp]", "node::forget(", (NODE_HPP, "void forget(", "void drop(")),
+    "C++ default": (
+        "hold cpp]",
+        "if_changed defaults to false",
+        ("bindings/cpp/cluster_gossip/state.hpp", "if_changed = false;", "if_changed = true;"),
+    ),
     "C++ ambiguous call": ("hold cpp]", "node::kill()", CPP_OVERLOAD),
     "Python parameter": ("hold python]", "Node.forget takes member", PYTHON_NAME),
     "Python tuple": (

@@ -114,9 +114,13 @@ def scope(prefix, members):
     for each in functions:
         if each.exception_specification_kind == cindex.ExceptionSpecificationKind.BASIC_NOEXCEPT:
             yield f"{prefix}{each.spelling} is noexcept"
+        parameters = [child for child in each.get_children() if child.kind == Is.PARM_DECL]
+        for at, parameter in enumerate(parameters):
+            yield from value_of(f"{prefix}{each.spelling}, parameter {at},", parameter)
     fields = [each for each in members if each.kind == Is.FIELD_DECL]
     for at, each in enumerate(fields):
         yield f"{prefix}{each.spelling} is field {at}: {each.type.spelling}"
+        yield from value_of(prefix + each.spelling, each)
     for each in members:
         name = prefix + each.displayname
         if each.kind in CLASSES and each.is_definition():
@@ -130,9 +134,19 @@ def scope(prefix, members):
             yield f"using {name} = {each.underlying_typedef_type.spelling}"
         elif each.kind == Is.VAR_DECL:
             yield f"variable {name}: {each.type.spelling}"
+            yield from value_of(name, each)
         elif each.kind == Is.ENUM_DECL:
             values = [v for v in each.get_children() if v.kind == Is.ENUM_CONSTANT_DECL]
             yield from (f"{name}::{value.spelling} = {value.enum_value}" for value in values)
+
+
+def value_of(name, declaration):
+    """Yields the default of a parameter or field, or the value of a constant, if there is one."""
+    words = [token.spelling for token in declaration.get_tokens()]
+    for at, word in enumerate(words):
+        if word in ("=", "{"):
+            yield f"{name} defaults to {''.join(words[at:]).removeprefix('=')}"
+            return
 
 
 def forms(function):
