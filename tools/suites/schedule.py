@@ -37,6 +37,8 @@ class Step:
     computes: bool = False
     # Steps that name the same thing do not overlap, such as those that lock one folder of cargo.
     holds: str = ""
+    # The suite mostly compiles, so it has no time limit either.
+    compiles: bool = False
 
 
 @dataclass(frozen=True)
@@ -76,7 +78,7 @@ class Running:
         seconds, used = time.monotonic() - self.start, processor_seconds()
         if (status := self.process.poll()) is not None:
             failure = f"exit status {status}" if status else ""
-        elif self.step.count and seconds > limit:
+        elif self.step.count and not self.step.compiles and seconds > limit:
             self.end()
             failure = f"did not end within {limit:.0f} s"
         else:

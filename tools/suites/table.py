@@ -44,6 +44,7 @@ def builds(everything: bool) -> list[Step]:
         Step("build-valgrind", "tests/c/run.sh valgrind build", "setup build", computes=True),
         Step("build-asan", "tests/c/run.sh asan build", "setup build", computes=True),
         Step("build-fuzz", "tools/fuzz.sh build", "setup", computes=True),
+        Step("build-releases", f"{PYTHON} tests/compat/checkout.py", "setup", computes=True),
         Step("build-bindgen", f"{BINDGEN} --no-run", "setup", computes=True),
     ]
 
@@ -52,6 +53,7 @@ def suites(everything: bool) -> list[Step]:
     """Long ones come first, so that no long one runs alone at the end."""
     debug = unoptimised(everything)
     ignored = "--include-ignored" if everything else ""
+    releases = "build-releases" if everything else ""
     marks = "" if everything else "-m 'not slow'"
 
     def python(name: str, arguments: str, after: str = "build-hosts", holds: str = "") -> Step:
@@ -73,14 +75,22 @@ def suites(everything: bool) -> list[Step]:
         python("scenario", "tests/hosts/test_scenario.py"),
         python("mixed", "tests/hosts/test_mixed.py tests/hosts/test_sealed.py"),
         python("situations", "tests/hosts/test_situations.py"),
-        python("compat", "tests/compat", "build build-csharp build-go build-rust"),
+        python("compat", "tests/compat", f"build build-csharp build-go build-rust {releases}"),
         python("readme", "tests/hosts/test_readme.py"),
         python("demo", "tests/hosts/test_demo.py", holds="release"),
         python("exports", "tests/repo/exports.py", "setup build"),
         python("monitoring", "tests/repo/monitoring.py", "setup build"),
         python("tools", "tests/repo/linters.py tests/repo/runner.py", "setup build"),
         Step("mutants-apply", "tools/mutants.py --check", "setup", closing_line),
-        Step("lint", "tools/lint.sh", "setup build", closing_line, computes=True, holds="debug"),
+        Step(
+            "lint",
+            "tools/lint.sh",
+            "setup build",
+            closing_line,
+            computes=True,
+            holds="debug",
+            compiles=True,
+        ),
         Step("protocol", f"{OPTIMISED} -- {ignored}", "build-protocol", cargo, computes=True),
         Step("rust-docs", f"{debug} --doc", "build-rust", cargo, True, holds="debug"),
         Step(

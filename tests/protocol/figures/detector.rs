@@ -11,7 +11,7 @@ use crate::helpers::until_dead;
 
 #[test]
 #[ignore = "slow"]
-fn idle_member_sends_less_than_100_bytes_a_second() {
+fn idle_member_sends_less_than_96_bytes_a_second() {
     figures::check(9, |seed, figures| {
         let mut world = at_rest(seed, Network::default(), 10);
         world.run(20 * SECOND);
