@@ -26,7 +26,7 @@ WAITS: List[Callable[[Node, Any], object]] = [
 
 @pytest.mark.parametrize("wait", WAITS)
 def test_timeouts_follow_one_rule(node: Node, wait: Callable[[Node, Any], object]) -> None:
-    for wrong in (float("nan"), float("-inf"), 10**400):
+    for wrong in (float("nan"), float("inf"), float("-inf"), 10**400):
         with pytest.raises(ValueError, match="finite"):
             wait(node, wrong)
     for other in ("1", True, [1]):

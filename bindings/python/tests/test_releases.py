@@ -1,14 +1,12 @@
 """Calls that programs of earlier releases make."""
 
-import asyncio
-import math
 import warnings
 from datetime import timedelta
 from decimal import Decimal
 
 import cluster_gossip as cg
 import pytest
-from conftest import PATIENCE, until
+from conftest import until
 
 
 def test_get_with_none_reads_all_members(pair):
@@ -24,19 +22,6 @@ def test_get_with_none_reads_all_members(pair):
 def test_member_is_made_without_a_name():
     member = cg.Member("a", 1, "127.0.0.1:1", cg.MemberStatus.ALIVE, False, 0.0, None, {})
     assert (member.id, member.name) == ("a", "")
-
-
-def test_infinite_timeout_waits_until_the_member_is_there(node, open_node):
-    async def main():
-        waiting = asyncio.ensure_future(node.wait_for_members_async(2, math.inf))
-        await asyncio.sleep(0)
-        assert not waiting.done()
-        open_node(node)
-        await asyncio.wait_for(waiting, PATIENCE)
-
-    asyncio.run(main())
-    node.wait_for_members(2, math.inf)
-    assert len(node.members()) == 2
 
 
 def test_time_to_live_is_a_decimal(node):

@@ -32,10 +32,8 @@ def seconds(what: str, value: Seconds) -> float:
 
 
 def wait_seconds(timeout: Optional[Seconds]) -> Optional[float]:
-    """Returns a timeout in seconds, at least 0; None for None and infinity, which wait for ever."""
-    if timeout is None or timeout == math.inf:
-        return None
-    return max(0.0, seconds("a timeout", timeout))
+    """Returns a timeout in seconds, at least 0; None, which waits for ever, stays None."""
+    return None if timeout is None else max(0.0, seconds("a timeout", timeout))
 
 
 def deadline(timeout: Optional[Seconds]) -> Optional[float]:
