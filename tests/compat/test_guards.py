@@ -56,8 +56,8 @@ BREAKS = {
         "AssertionError",
         (
             "bindings/python/src/cluster_gossip/_settings.py",
-            "(seconds=value)",
-            "(seconds=value * 2)",
+            "(seconds=seconds)",
+            "(seconds=seconds * 2)",
         ),
     ),
     "Go signature": (
