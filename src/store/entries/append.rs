@@ -254,6 +254,22 @@ mod tests {
     }
 
     #[test]
+    fn find_looks_only_at_its_journals_and_the_next_one() {
+        let store = store();
+        for n in 0..500 {
+            store.append(NOW, &format!("j{n:03}"), SetRequest::bytes(b"v"), 1).unwrap();
+        }
+        for (prefix, count) in [("j250", 1), ("j25", 10), ("i", 0)] {
+            let looks = std::cell::Cell::new(0);
+            let found = store.hub.journals().find(prefix, |key| {
+                looks.set(looks.get() + 1);
+                key.starts_with(prefix)
+            });
+            assert_eq!((found.len(), looks.get()), (count, count + 1), "{prefix}");
+        }
+    }
+
+    #[test]
     fn slow_follower_sees_a_gap() {
         let store = store();
         append(&store, "a", 2);

@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Range;
-use std::ops::Bound::{Excluded, Included};
+use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
 
 use crate::collections::hash::HashMap;
@@ -77,7 +77,8 @@ pub struct Appended {
 struct OfLife {
     /// Everything up to this sequence number has arrived, so readers may see it.
     complete: u64,
-    journals: HashMap<Arc<str>, BTreeMap<u64, Entry>>,
+    /// Ordered, so that a follower finds its journals without a look at the others.
+    journals: BTreeMap<Arc<str>, BTreeMap<u64, Entry>>,
     /// Journals by the number of a new entry of which readers were not notified yet.
     news: BTreeMap<u64, Arc<str>>,
 }
@@ -96,6 +97,15 @@ impl OfLife {
     fn visible(&self, journal: &str, after: u64) -> Option<Range<'_, u64, Entry>> {
         let to = self.complete.max(after);
         Some(self.journals.get(journal)?.range((Excluded(after), Included(to))))
+    }
+
+    /// The journals with entries that readers see, from the key `first` on while `goes_on` holds.
+    fn list(&self, first: &str, goes_on: impl Fn(&str) -> bool) -> impl Iterator<Item = Appended> {
+        let journals = self.journals.range::<str, _>((Included(first), Unbounded));
+        journals.take_while(move |(journal, _)| goes_on(journal)).filter_map(|(journal, _)| {
+            let (_, entry) = self.visible(journal, 0)?.next()?;
+            Some(Appended { life: entry.head().life.clone(), journal: journal.clone(), before: 0 })
+        })
     }
 }
 
@@ -167,20 +177,20 @@ impl Journals {
 
     /// All journals with entries that readers see, of one life or of all.
     pub(in crate::store) fn list(&self, life: Option<LifeId>) -> Vec<Appended> {
+        let Some(life) = life else { return self.find("", |_| true) };
         let lives = self.lives.read();
-        let mut found = Vec::new();
-        for (_, of_life) in
-            lives.iter().filter(|(nonce, _)| life.is_none_or(|life| life == **nonce))
-        {
-            for journal in of_life.journals.keys() {
-                let first = of_life.visible(journal, 0).and_then(|mut entries| entries.next());
-                found.extend(first.map(|(_, entry)| Appended {
-                    life: entry.head().life.clone(),
-                    journal: journal.clone(),
-                    before: 0,
-                }));
-            }
-        }
+        lives.get(&life).into_iter().flat_map(|of_life| of_life.list("", |_| true)).collect()
+    }
+
+    /// Like [`Journals::list`] of all lives, from the key `first` on while `goes_on` holds.
+    pub(in crate::store) fn find(
+        &self,
+        first: &str,
+        goes_on: impl Fn(&str) -> bool,
+    ) -> Vec<Appended> {
+        let lives = self.lives.read();
+        let mut found: Vec<Appended> =
+            lives.values().flat_map(|of_life| of_life.list(first, &goes_on)).collect();
         found.sort_by(|a, b| (&a.life.id, &a.journal).cmp(&(&b.life.id, &b.journal)));
         found
     }

@@ -337,9 +337,12 @@ impl Hub {
                 is_there = queue.collect(ticket, wanted.into_iter());
             });
         }
-        for appended in registry.journals.list(None) {
-            if this.wants_appended(&appended, &registry.own_id) {
-                queue.offer_appended(ticket, &appended);
+        if this.filter.kinds & kind::APPENDED != 0 {
+            let first = this.filter.key.as_deref().unwrap_or_default();
+            for appended in registry.journals.find(first, |key| this.wants_key(key.as_bytes())) {
+                if this.wants_appended(&appended, &registry.own_id) {
+                    queue.offer_appended(ticket, &appended);
+                }
             }
         }
         let there = queue.finish(ticket, &registry.members, |view| {
