@@ -18,7 +18,6 @@ use crate::ffi::support::input::{
 };
 use crate::runtime::api::node::SetOptions;
 use crate::runtime::host::clock;
-use crate::wire::json;
 use crate::wire::value::{self, Plain};
 
 /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose
@@ -38,7 +37,8 @@ const TEXT_MAX: usize = 256 << 20;
 ///
 /// type_url ends at its NUL; NULL or "" stands for plain bytes. The value is any bytes; NULL with
 /// length 0 is empty. gossip_get of this node sees the entry at once, other members soon. Never
-/// waits for the network.
+/// waits for the network. A value of the type "application/json" must be JSON, as for
+/// gossip_set_plain; otherwise GOSSIP_ERR_INVALID_ARGUMENT.
 ///
 /// A failure changes nothing: GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY,
 /// GOSSIP_ERR_VALUE_TOO_LARGE, GOSSIP_ERR_LIMIT (errbuf has the limit and the size),
@@ -224,11 +224,7 @@ pub(super) fn plain(kind: i32, value: &[u8]) -> Result<Plain<'_>> {
             let text = std::str::from_utf8(value).map_err(|e| {
                 invalid(format!("the text is not UTF-8 at byte {}", e.valid_up_to()))
             })?;
-            if kind == GOSSIP_VALUE_TEXT {
-                return Ok(Plain::Text(text));
-            }
-            json::check(text)?;
-            Ok(Plain::Json(text))
+            Ok(if kind == GOSSIP_VALUE_TEXT { Plain::Text(text) } else { Plain::Json(text) })
         }
         GOSSIP_VALUE_BOOL => match value {
             [byte] => Ok(Plain::Bool(*byte != 0)),

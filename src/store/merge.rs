@@ -49,7 +49,7 @@ impl Merge {
     fn items(self, value: Plain<'_>) -> Vec<Item> {
         match self {
             Merge::Union => match value {
-                Plain::Json(text) => json::items(text),
+                Plain::Json(text) => json::items(text).into_iter().map(|i| i.normal).collect(),
                 Plain::Text(text) => vec![json::quoted(text)],
                 Plain::Int(number) => vec![number.to_string()],
                 Plain::Bool(value) => vec![value.to_string()],

@@ -11,6 +11,7 @@ pub mod frame;
 pub mod json;
 pub mod packet;
 pub mod proto;
+mod records;
 pub mod sealed;
 pub mod segment;
 pub mod value;

@@ -6,6 +6,8 @@
 //! wrap. `application/json` means a JSON text. Any other type URL means a message that hosts
 //! define.
 
+use crate::wire::records::{Content, records};
+
 /// Kind of a value, with its content if it is plain.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Plain<'a> {
@@ -76,6 +78,11 @@ pub mod type_url {
     pub const JSON: &str = "application/json";
 }
 
+/// The name of the type in a type URL. The part before the last slash is a place to look it up.
+pub(super) fn type_name(type_url: &str) -> &str {
+    type_url.rsplit('/').next().unwrap_or(type_url)
+}
+
 /// Reads a value. Total: a wrapper that does not decode is [`Plain::Message`].
 ///
 /// `BytesValue` is a message like any other, because the entry's bytes are not the bytes that it
@@ -90,9 +97,7 @@ pub fn read<'a>(type_url: &str, value: &'a [u8], deleted: bool) -> Plain<'a> {
     if type_url == type_url::JSON {
         return std::str::from_utf8(value).map_or(Plain::Message, Plain::Json);
     }
-    // The part before the last slash does not name the type, only a place to look it up.
-    let name = type_url.rsplit('/').next().unwrap_or(type_url);
-    let Some(wrapper) = name.strip_prefix("google.protobuf.") else {
+    let Some(wrapper) = type_name(type_url).strip_prefix("google.protobuf.") else {
         return Plain::Message;
     };
     let plain = match wrapper {
@@ -166,9 +171,9 @@ fn put_varint(out: &mut Vec<u8>, mut n: u64) {
 
 fn text(value: &[u8]) -> Option<Plain<'_>> {
     let mut found = "";
-    for field in Fields(value) {
-        match field? {
-            (1, Field::Bytes(bytes)) => found = std::str::from_utf8(bytes).ok()?,
+    for field in records(value) {
+        match field.ok()? {
+            (1, Content::Bytes(bytes)) => found = std::str::from_utf8(bytes).ok()?,
             (1, _) => return None,
             _ => {}
         }
@@ -178,9 +183,9 @@ fn text(value: &[u8]) -> Option<Plain<'_>> {
 
 fn varint_field(value: &[u8]) -> Option<u64> {
     let mut found = 0;
-    for field in Fields(value) {
-        match field? {
-            (1, Field::Varint(n)) => found = n,
+    for field in records(value) {
+        match field.ok()? {
+            (1, Content::Varint(n)) => found = n,
             (1, _) => return None,
             _ => {}
         }
@@ -190,9 +195,9 @@ fn varint_field(value: &[u8]) -> Option<u64> {
 
 fn double(value: &[u8]) -> Option<Plain<'_>> {
     let mut found = 0.0;
-    for field in Fields(value) {
-        match field? {
-            (1, Field::Fixed64(bits)) => found = f64::from_bits(bits),
+    for field in records(value) {
+        match field.ok()? {
+            (1, Content::Fixed64(bits)) => found = f64::from_bits(bits),
             (1, _) => return None,
             _ => {}
         }
@@ -202,101 +207,14 @@ fn double(value: &[u8]) -> Option<Plain<'_>> {
 
 fn float(value: &[u8]) -> Option<Plain<'_>> {
     let mut found = 0.0;
-    for field in Fields(value) {
-        match field? {
-            (1, Field::Fixed32(bits)) => found = f32::from_bits(bits),
+    for field in records(value) {
+        match field.ok()? {
+            (1, Content::Fixed32(bits)) => found = f32::from_bits(bits),
             (1, _) => return None,
             _ => {}
         }
     }
     Some(Plain::Double(f64::from(found)))
-}
-
-/// A field's content.
-enum Field<'a> {
-    Varint(u64),
-    Fixed64(u64),
-    Bytes(&'a [u8]),
-    Fixed32(u32),
-    Group,
-}
-
-/// The fields of a message, in order. Malformed bytes give one item `None`, and end the iteration.
-struct Fields<'a>(&'a [u8]);
-
-impl<'a> Iterator for Fields<'a> {
-    type Item = Option<(u32, Field<'a>)>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        if self.0.is_empty() {
-            return None;
-        }
-        let field = self.field(GROUPS_MAX).filter(|(_, field)| field.is_some());
-        if field.is_none() {
-            self.0 = &[];
-        }
-        Some(field.and_then(|(number, field)| Some((number, field?))))
-    }
-}
-
-/// Nested groups deeper than this are malformed, as in other decoders.
-const GROUPS_MAX: u32 = 100;
-
-impl<'a> Fields<'a> {
-    /// The next field; its content is `None` at the end of a group.
-    fn field(&mut self, groups: u32) -> Option<(u32, Option<Field<'a>>)> {
-        let key = u32::try_from(self.varint()?).ok()?;
-        let number = key >> 3;
-        if number == 0 {
-            return None;
-        }
-        let field = match key & 7 {
-            0 => Field::Varint(self.varint()?),
-            1 => Field::Fixed64(u64::from_le_bytes(*self.take(8)?.first_chunk()?)),
-            2 => {
-                let len = usize::try_from(self.varint()?).ok()?;
-                Field::Bytes(self.take(len)?)
-            }
-            3 => {
-                self.skip_group(number, groups.checked_sub(1)?)?;
-                Field::Group
-            }
-            4 => return Some((number, None)),
-            5 => Field::Fixed32(u32::from_le_bytes(*self.take(4)?.first_chunk()?)),
-            _ => return None,
-        };
-        Some((number, Some(field)))
-    }
-
-    fn skip_group(&mut self, number: u32, groups: u32) -> Option<()> {
-        loop {
-            if let (end, None) = self.field(groups)? {
-                return (end == number).then_some(());
-            }
-        }
-    }
-
-    fn take(&mut self, len: usize) -> Option<&'a [u8]> {
-        let (head, tail) = self.0.split_at_checked(len)?;
-        self.0 = tail;
-        Some(head)
-    }
-
-    fn varint(&mut self) -> Option<u64> {
-        let mut n = 0u64;
-        for i in 0..10 {
-            let byte = *self.take(1)?.first()?;
-            // The tenth byte holds the one bit that is left of 64.
-            if i == 9 && byte > 1 {
-                return None;
-            }
-            n |= u64::from(byte & 0x7f) << (7 * i);
-            if byte & 0x80 == 0 {
-                return Some(n);
-            }
-        }
-        None
-    }
 }
 
 #[cfg(test)]

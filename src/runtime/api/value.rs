@@ -4,7 +4,7 @@ use crate::collections::allocation;
 use crate::error::{Error, Result, Status, shown};
 use crate::store::entries::entry::EntryView;
 use crate::wire::json;
-use crate::wire::value::{Plain, encode, read};
+use crate::wire::value::{Plain, encode, read, type_url};
 
 /// Value of an entry. Programs in other languages read it as the same type.
 ///
@@ -82,11 +82,10 @@ impl Value {
         }
     }
 
-    /// Checks a value before it is written.
+    /// Checks that there is memory to encode the value.
     pub(in crate::runtime) fn check(&self) -> Result<()> {
         match self {
-            Value::Text(text) => allocation::check(text.len()),
-            Value::Json(text) => allocation::check(text.len()).and_then(|()| json::check(text)),
+            Value::Text(text) | Value::Json(text) => allocation::check(text.len()),
             _ => Ok(()),
         }
     }
@@ -132,6 +131,11 @@ impl Value {
     pub fn as_bytes(&self) -> Option<&[u8]> {
         if let Value::Bytes(bytes) = self { Some(bytes) } else { None }
     }
+}
+
+/// Checks a value before it is written: the programs of all members decode JSON when they read it.
+pub(in crate::runtime) fn check_encoded(type_url: &str, value: &[u8]) -> Result<()> {
+    if type_url == type_url::JSON { json::check(value) } else { Ok(()) }
 }
 
 /// The error of a conversion; names the value.

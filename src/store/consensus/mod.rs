@@ -8,17 +8,17 @@
 //! lock of the writer. Locks: the table of checks, then one check; under it those of members,
 //! shards and subscriptions, one at a time. No timer.
 
+mod equality;
+mod table;
 mod tally;
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-
-use xxhash_rust::xxh3::Xxh3;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use crate::error::shown;
-use crate::lock::{Mutex, RwLock};
+use crate::lock::Mutex;
 use crate::model::event::{agreement, kind};
 use crate::model::{LifeId, MemberStatus, NodeState};
 use crate::store::Store;
@@ -28,12 +28,13 @@ use crate::store::events::queue::{Note, Queue};
 use crate::store::members::MemberView;
 use crate::time::Time;
 use crate::wire::fields::{self, FieldPath};
+use equality::{Hashed, Print};
 use tally::{Row, Slot, Tally};
 
 /// The part of a value that must agree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// Type and bytes.
+    /// Type and bytes; of JSON, the value.
     Whole,
     /// A field of a protobuf message.
     Field(FieldPath),
@@ -68,10 +69,10 @@ impl Voters {
 }
 
 /// The agreement of all members on a value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 struct Agreed {
-    /// Hash of the value.
-    value: u128,
+    /// The value under each key.
+    value: Vec<Print>,
     /// Number of the agreement: each new one has a higher number.
     round: u64,
 }
@@ -102,21 +103,7 @@ pub struct Check {
 }
 
 /// All checks of a node.
-#[derive(Debug, Default)]
-pub(super) struct Checks {
-    /// Number of checks. While it is 0, a change costs one load.
-    count: AtomicUsize,
-    table: RwLock<Vec<Arc<Check>>>,
-}
-
-impl Checks {
-    /// The checks, to call them without the lock of the table.
-    fn all(&self) -> Vec<Arc<Check>> {
-        // A new check raises the number before it reads the entries, under locks that writers hold.
-        // So a writer whose entry it missed sees the new number.
-        if self.count.load(Ordering::Relaxed) == 0 { Vec::new() } else { self.table.read().clone() }
-    }
-}
+pub(super) type Checks = table::Table<Check>;
 
 impl Store {
     /// Adds a check, whose events carry `id`. With `is_topology` the members must also agree on the
@@ -129,6 +116,7 @@ impl Store {
         key: KeyPart,
         is_topology: bool,
     ) -> Arc<Check> {
+        let name = key.key.clone();
         let state = State {
             keys: vec![key],
             tally: Tally::default(),
@@ -144,22 +132,14 @@ impl Store {
             read: AtomicU64::new(0),
             state: Mutex::new(state),
         });
-        {
-            let mut table = self.checks.table.write();
-            table.push(check.clone());
-            self.checks.count.store(table.len(), Ordering::Relaxed);
-        }
+        self.checks.add(&check, &name);
         check.recount(self, now);
         check
     }
 
     /// Removes a check. Its subscriptions get a last event, so that readers look again.
     pub fn remove_check(&self, check: &Arc<Check>) {
-        {
-            let mut table = self.checks.table.write();
-            table.retain(|other| !Arc::ptr_eq(other, check));
-            self.checks.count.store(table.len(), Ordering::Relaxed);
-        }
+        self.checks.remove(check);
         // Under the lock, so that no change that is being counted reports an agreement afterwards.
         let mut state = check.state.lock();
         check.has_ended.store(true, Ordering::Release);
@@ -169,7 +149,7 @@ impl Store {
 
     /// Updates the checks after a change of an entry.
     pub(super) fn check_entry(&self, entry: &Entry, now: Time) {
-        for check in self.checks.all() {
+        for check in self.checks.of_key(entry.key_bytes()) {
             check.on_entry(self, entry, now);
         }
     }
@@ -200,7 +180,8 @@ impl Store {
 
 impl Check {
     /// Adds a key that must agree with the others.
-    pub fn add_key(&self, store: &Store, now: Time, key: KeyPart) {
+    pub fn add_key(self: &Arc<Self>, store: &Store, now: Time, key: KeyPart) {
+        store.checks.add_key(self, &key.key);
         self.state.lock().keys.push(key);
         self.recount(store, now);
     }
@@ -209,11 +190,11 @@ impl Check {
     /// the agreed value.
     pub fn agreement(&self, store: &Store, now: Time, after: u64) -> Option<(u64, EntryView)> {
         let state = self.state.lock();
-        let agreed = state.agreed.filter(|agreed| agreed.round > after)?;
+        let round = state.agreed.as_ref().map(|agreed| agreed.round).filter(|n| *n > after)?;
         let entry = state.tally.sample(store.own)?.clone();
         drop(state);
         let status = store.members.status(entry.head().life.nonce);
-        Some((agreed.round, EntryView { entry, status, read_at: now, gap: false }))
+        Some((round, EntryView { entry, status, read_at: now, gap: false }))
     }
 
     /// Notes that the host has received the agreement with this number. Noted then, not when it
@@ -256,7 +237,7 @@ impl Check {
         }
         let state = self.state.lock();
         let present = state.tally.len();
-        if state.agreed.is_some_and(|agreed| agreed.round <= after) {
+        if state.agreed.as_ref().is_some_and(|agreed| agreed.round <= after) {
             return format!("the {present} members still agree on the same value");
         }
         if present < self.voters.min.max(1) {
@@ -299,7 +280,7 @@ impl Check {
                 matches!(state.tally.get(life, at), Some(Slot::Asked(e)) if e.same(entry));
             if is_asked {
                 let slot = match part {
-                    Some(part) => Slot::Value(entry.clone(), hash_of("", part)),
+                    Some(part) => Slot::Value(entry.clone(), Hashed::whole("", part)),
                     None => Slot::Partless(entry.clone()),
                 };
                 state.tally.set(life, at, slot);
@@ -374,22 +355,24 @@ impl Check {
             self.report(store, kind::ASKED, 0, None);
         }
         let value = self.value(store, state);
-        if state.agreed.map(|agreed| agreed.value) == value {
-            return;
-        }
-        let code = match (state.agreed, value) {
+        let code = match (&mut state.agreed, &value) {
+            (None, None) => return,
+            (Some(agreed), Some(value)) if equality::common(&agreed.value, value).is_some() => {
+                // The same value, perhaps in another encoding.
+                return agreed.value.clone_from(value);
+            }
             (_, None) => agreement::LOST,
             (None, _) => agreement::REACHED,
             _ => agreement::CHANGED,
         };
         state.rounds += u64::from(value.is_some());
         state.agreed = value.map(|value| Agreed { value, round: state.rounds });
-        let entry = value.and_then(|_| state.tally.sample(store.own).cloned());
+        let entry = state.agreed.as_ref().and_then(|_| state.tally.sample(store.own).cloned());
         self.report(store, kind::CONSENSUS, code, entry);
     }
 
     /// The value on which all members agree at present.
-    fn value(&self, store: &Store, state: &mut State) -> Option<u128> {
+    fn value(&self, store: &Store, state: &mut State) -> Option<Vec<Print>> {
         let value = state.tally.agreed()?;
         if state.tally.len() < self.voters.min || !store.has_view() {
             return None;
@@ -400,7 +383,7 @@ impl Check {
             let seen =
                 known.unwrap_or_else(|| fields::hash_of_integer(store.members.digest().hash));
             state.topology = Some((version, seen));
-            return Some(value).filter(|value| *value == seen);
+            return value.first()?.is(seen).then_some(value);
         }
         Some(value)
     }
@@ -422,21 +405,13 @@ fn slot(store: &Store, state: &State, at: usize, life: LifeId, now: Time) -> Slo
         // Neither hashed nor asked again.
         return known.clone();
     }
-    let hash = match part {
-        Part::Whole => hash_of(entry.type_url(), entry.value()),
-        Part::Field(path) => match path.hash(entry.value()) {
-            Ok(hash) => hash,
-            Err(_) => return Slot::Partless(entry),
+    let hashed = match part {
+        Part::Whole => Hashed::whole(entry.type_url(), entry.value()),
+        Part::Field(path) => match Hashed::field(path, entry.type_url(), entry.value()) {
+            Some(hashed) => hashed,
+            None => return Slot::Partless(entry),
         },
         Part::Host => return Slot::Asked(entry),
     };
-    Slot::Value(entry, hash)
-}
-
-fn hash_of(type_url: &str, value: &[u8]) -> u128 {
-    let mut hasher = Xxh3::new();
-    hasher.update(type_url.as_bytes());
-    hasher.update(&[0]);
-    hasher.update(value);
-    hasher.digest128()
+    Slot::Value(entry, hashed)
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::collections::hash::HashMap;
 use crate::error::shown;
 use crate::model::LifeId;
+use crate::store::consensus::equality::{Hashed, Print, common};
 use crate::store::entries::entry::Entry;
 use crate::store::members::MemberView;
 
@@ -20,8 +21,8 @@ pub(super) enum Slot {
     Partless(Entry),
     /// An entry whose part the host must compute.
     Asked(Entry),
-    /// An entry, and the hash of the part that must agree.
-    Value(Entry, u128),
+    /// An entry, and the part that must agree.
+    Value(Entry, Hashed),
 }
 
 impl Slot {
@@ -44,14 +45,14 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// The value that the member has under all keys.
-    fn value(&self) -> Option<u128> {
-        let mut hashes = self.slots.iter().map(|slot| match slot {
-            Slot::Value(_, hash) => Some(*hash),
+    /// The value that the member has under each key, if it is the same under all.
+    fn value(&self) -> Option<Vec<Print>> {
+        let parts = self.slots.iter().map(|slot| match slot {
+            Slot::Value(_, part) => Some(part),
             _ => None,
         });
-        let first = hashes.next()??;
-        hashes.all(|hash| hash == Some(first)).then_some(first)
+        let is_shared = |part: &&Hashed| parts.clone().flatten().all(|other| part.equals(other));
+        parts.clone().map(|part| Some(part.filter(is_shared)?.print)).collect()
     }
 
     /// Why the member has no value; `None` if it has one.
@@ -73,8 +74,8 @@ impl Row {
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     rows: HashMap<LifeId, Row>,
-    /// Number of members with each value.
-    values: HashMap<u128, usize>,
+    /// Number of members with each value. One value may be there in several encodings.
+    values: HashMap<Vec<Print>, usize>,
     /// Number of members without a value.
     without: usize,
 }
@@ -86,10 +87,10 @@ impl Tally {
     }
 
     /// The value that all members have, if at least one counts.
-    pub(super) fn agreed(&self) -> Option<u128> {
+    pub(super) fn agreed(&self) -> Option<Vec<Print>> {
         let mut values = self.values.keys();
-        let first = values.next().copied()?;
-        (values.next().is_none() && self.without == 0).then_some(first)
+        let first = values.next().filter(|_| self.without == 0)?;
+        values.try_fold(first.clone(), |all, value| common(&all, value))
     }
 
     /// Adds or replaces a member.
@@ -148,14 +149,20 @@ impl Tally {
     /// The members that prevent agreement, and why. `own` is this node.
     pub(super) fn explain(&self, keys: &[&str], own: LifeId) -> String {
         let most = self.values.values().max().copied().unwrap_or(0);
-        let is_usual = |value: &u128| self.values.get(value) == Some(&most);
+        let is_usual = |value: &Vec<Print>| self.values.get(value) == Some(&most);
         let of_own = self.rows.get(&own).and_then(Row::value).filter(is_usual);
-        let usual = of_own.or_else(|| self.values.keys().copied().filter(is_usual).min());
+        let usual = of_own.or_else(|| self.values.keys().cloned().filter(is_usual).min());
+        let has_usual = |row: &Row| common(usual.as_ref()?, &row.value()?);
+        // Each of two encodings may equal the usual one, although they differ from each other.
+        let is_ambiguous = self.without == 0
+            && self.agreed().is_none()
+            && self.rows.values().all(|row| has_usual(row).is_some());
         let mut reasons: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for row in self.rows.values() {
             let has = match row.defect(keys) {
                 Some(defect) => defect,
                 None if row.value() == usual => continue,
+                None if has_usual(row).is_some() && !is_ambiguous => continue,
                 None => "another value".to_owned(),
             };
             reasons.entry(has).or_default().push(row.member.label());
@@ -175,14 +182,14 @@ impl Tally {
         all.join("; ")
     }
 
-    fn count(&mut self, value: Option<u128>) {
+    fn count(&mut self, value: Option<Vec<Print>>) {
         match value {
             Some(value) => *self.values.entry(value).or_default() += 1,
             None => self.without += 1,
         }
     }
 
-    fn uncount(&mut self, value: Option<u128>) {
+    fn uncount(&mut self, value: Option<Vec<Print>>) {
         let Some(value) = value else {
             self.without -= 1;
             return;

@@ -291,3 +291,42 @@ fn check_that_has_ended_reports_no_agreement() {
     let events = queue.take(9, Some(Duration::ZERO), &|| NOW).unwrap();
     assert_eq!(events.iter().map(|event| event.code).collect::<Vec<_>>(), [agreement::LOST]);
 }
+
+#[test]
+fn write_touches_no_check_of_another_key() {
+    let bench = Bench::new(&["a", "b"]);
+    let check = bench.check(&["k", "l", "k"], Voters::default());
+    let count = |key: &str| bench.store.checks.of_key(key.as_bytes()).len();
+    assert_eq!((count("k"), count("l"), count("other")), (1, 1, 0));
+    std::thread::scope(|scope| {
+        // A write that looked at the check would wait for this lock.
+        let locked = check.state.lock();
+        let (done, is_done) = std::sync::mpsc::channel();
+        let bench = &bench;
+        scope.spawn(move || {
+            bench.set("a", "other", 1, Some(1));
+            bench.set("b", "other", 1, Some(1));
+            done.send(())
+        });
+        let result = is_done.recv_timeout(Duration::from_secs(60));
+        drop(locked);
+        result.expect("the writes have waited for the check");
+    });
+    bench.store.remove_check(&check);
+    check.add_key(&bench.store, NOW, KeyPart { key: "m".into(), part: Part::Whole });
+    assert_eq!(Arc::strong_count(&check), 1, "no key keeps a check that has ended");
+}
+
+#[test]
+fn same_value_in_another_encoding_is_the_same_agreement() {
+    let bench = Bench::new(&["a"]);
+    let key = KeyPart { key: "k".into(), part: Part::Field(FieldPath::parse("1").unwrap()) };
+    let check = bench.store.add_check(NOW, 7, Voters::default(), key, false);
+    let rounds =
+        [&b"\x08\x01\x08\x02"[..], b"\x0a\x02\x01\x02", b"\x0a\x02\x02\x01"].map(|value| {
+            let request = SetRequest { type_url: "x/shop.Config", ..SetRequest::bytes(value) };
+            bench.store.set(NOW, "k", request).unwrap();
+            check.agreement(&bench.store, NOW, 0).map(|(round, _)| round)
+        });
+    assert_eq!(rounds, [Some(1), Some(1), Some(2)]);
+}

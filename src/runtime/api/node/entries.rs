@@ -6,7 +6,7 @@ use super::Node;
 use crate::error::Result;
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::query::Query;
-use crate::runtime::api::value::Value;
+use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::clock;
 use crate::store::SetRequest;
 use crate::store::merge::Merge;
@@ -79,6 +79,7 @@ impl Node {
         value: &[u8],
         options: SetOptions,
     ) -> Result<u64> {
+        check_encoded(type_url, value)?;
         let request =
             SetRequest { type_url, value, ttl: options.ttl, if_changed: options.if_changed };
         self.store()?.set(clock::now(), key, request)

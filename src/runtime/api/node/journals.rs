@@ -3,7 +3,7 @@
 use super::Node;
 use crate::error::Result;
 use crate::runtime::api::entry::Entry;
-use crate::runtime::api::value::Value;
+use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::clock;
 use crate::store::SetRequest;
 
@@ -45,6 +45,7 @@ impl Node {
         value: &[u8],
         keep: usize,
     ) -> Result<u64> {
+        check_encoded(type_url, value)?;
         let request = SetRequest { type_url, value, ttl: None, if_changed: false };
         self.store()?.append(clock::now(), key, request, keep)
     }

@@ -5,8 +5,12 @@ use crate::error::{Error, Result, Status};
 /// Maximum nesting of objects and lists. Parsers of all languages accept it.
 const DEPTH_MAX: usize = 100;
 
-/// Checks that a text is one JSON value. Fails with `InvalidArgument`.
-pub fn check(text: &str) -> Result<()> {
+/// Checks that the bytes are one JSON value in UTF-8. Fails with `InvalidArgument`.
+pub fn check(bytes: &[u8]) -> Result<()> {
+    let text = std::str::from_utf8(bytes).map_err(|error| {
+        let message = format!("the JSON text is not UTF-8 at byte {}", error.valid_up_to());
+        Error::new(Status::InvalidArgument, message)
+    })?;
     let wrong = |at| {
         let message =
             format!("the JSON text is wrong at byte {at}, or has over {DEPTH_MAX} levels");
@@ -16,100 +20,25 @@ pub fn check(text: &str) -> Result<()> {
 }
 
 /// The offset in bytes at which a text is no JSON.
-fn wrong_at(text: &str) -> Option<usize> {
+pub(super) fn wrong_at(text: &str) -> Option<usize> {
     let mut parser = Parser { text: text.as_bytes(), at: 0 };
     let is_whole = parser.value(DEPTH_MAX).is_some() && parser.skip_space() == text.len();
     (!is_whole).then_some(parser.at)
 }
 
-/// The items of a list, or any other value as a single item. Equal items have equal texts, however
-/// a host has written them. Empty if the text is no JSON.
-pub fn items(text: &str) -> Vec<String> {
-    let Some(text) = wrong_at(text).is_none().then(|| normal(text)) else { return Vec::new() };
-    let Some(list) = text.strip_prefix('[').and_then(|text| text.strip_suffix(']')) else {
-        return vec![text];
-    };
-    let mut items = Vec::new();
-    let (mut from, mut parser) = (0, Parser { text: list.as_bytes(), at: 0 });
-    while from < list.len() && parser.value(DEPTH_MAX).is_some() {
-        items.push(list[from..parser.at].to_owned());
-        parser.at += 1; // the comma
-        from = parser.at;
-    }
-    items
-}
-
-/// A text as a JSON string, in its shortest form.
-pub fn quoted(text: &str) -> String {
-    let mut out = String::from('"');
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => out.extend(['\\', c]),
-            '\0'..='\x1f' => out += &format!("\\u{:04x}", u32::from(c)),
-            _ => out.push(c),
-        }
-    }
-    out.push('"');
-    out
-}
-
-/// A valid JSON text without spaces, and with its strings in their shortest form.
-fn normal(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut parser = Parser { text: text.as_bytes(), at: 0 };
-    while parser.skip_space() < text.len() {
-        let from = parser.at;
-        if parser.peek() == b'"' && parser.string().is_some() {
-            out += &quoted(&unescaped(&text[from + 1..parser.at - 1]));
-        } else {
-            parser.at = from + 1;
-            out += &text[from..parser.at];
-        }
-    }
-    out
-}
-
-/// The content of a valid JSON string.
-fn unescaped(text: &str) -> String {
-    let mut units = Vec::with_capacity(text.len());
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        let c = match c {
-            '\\' => chars.next().unwrap_or(c),
-            _ => {
-                units.extend(c.encode_utf16(&mut [0; 2]).iter());
-                continue;
-            }
-        };
-        units.push(match c {
-            'b' => 8,
-            'f' => 12,
-            'n' => 10,
-            'r' => 13,
-            't' => 9,
-            'u' => {
-                let digits = chars.by_ref().take(4).filter_map(|digit| digit.to_digit(16));
-                digits.fold(0, |unit, digit| unit << 4 | digit as u16)
-            }
-            _ => c as u16,
-        });
-    }
-    String::from_utf16_lossy(&units)
-}
-
 /// The functions return `None` where the text is wrong, at `at`.
-struct Parser<'a> {
-    text: &'a [u8],
-    at: usize,
+pub(super) struct Parser<'a> {
+    pub text: &'a [u8],
+    pub at: usize,
 }
 
 impl Parser<'_> {
-    fn peek(&self) -> u8 {
+    pub(super) fn peek(&self) -> u8 {
         // No JSON text has a zero byte, so it stands for the end.
         self.text.get(self.at).copied().unwrap_or(0)
     }
 
-    fn skip_space(&mut self) -> usize {
+    pub(super) fn skip_space(&mut self) -> usize {
         while matches!(self.peek(), b' ' | b'\t' | b'\n' | b'\r') {
             self.at += 1;
         }
@@ -120,7 +49,7 @@ impl Parser<'_> {
         self.text[self.at..].starts_with(word).then(|| self.at += word.len())
     }
 
-    fn value(&mut self, depth: usize) -> Option<()> {
+    pub(super) fn value(&mut self, depth: usize) -> Option<()> {
         self.skip_space();
         match self.peek() {
             b'{' => self.items(b'}', depth),
@@ -251,16 +180,8 @@ mod tests {
             // serde_json also refuses numbers that no double holds.
             let is_number_out_of_range =
                 by_serde.as_ref().is_err_and(|e| e.to_string().contains("out of range"));
-            prop_assert_eq!(check(&text).is_ok(), by_serde.is_ok() || is_number_out_of_range);
+            prop_assert_eq!(check(text.as_bytes()).is_ok(), by_serde.is_ok() || is_number_out_of_range);
         }
-    }
-
-    #[test]
-    fn items_are_equal_however_they_are_written() {
-        let all = r#" [ "a<b", "\u0061\u003cb", {"x" : [1, "\ud83d\ude00"]}, 2.5 ] "#;
-        assert_eq!(items(all), ["\"a<b\"", "\"a<b\"", "{\"x\":[1,\"😀\"]}", "2.5"]);
-        assert_eq!((items("[]"), items("{}"), items("[")), (vec![], vec!["{}".into()], vec![]));
-        assert_eq!(quoted("a\"\\\n"), r#""a\"\\\u000a""#);
     }
 
     #[test]
