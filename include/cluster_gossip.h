@@ -385,6 +385,10 @@ gossip_status gossip_setting_get(gossip_node node, const char *name, gossip_byte
 // Reads the node's state: GOSSIP_STATE_*. GOSSIP_EVENT_NODE_STATE reports its changes.
 gossip_status gossip_state(gossip_node node, int32_t *out);
 
+// Reads whether the node is synced: 1 or 0. Unlike gossip_wait_synced, it also answers for a node
+// that has left or is banned.
+gossip_status gossip_is_synced(gossip_node node, int32_t *out);
+
 // Reads the node's own member record, as a list of one: id, address, tags. Free *out with
 // gossip_members_free.
 gossip_status gossip_self(gossip_node node, gossip_members **out);
@@ -572,7 +576,8 @@ gossip_status gossip_statistics_read(const void *heartbeat,
 //
 // type_url ends at its NUL; NULL or "" stands for plain bytes. The value is any bytes; NULL with
 // length 0 is empty. gossip_get of this node sees the entry at once, other members soon. Never
-// waits for the network.
+// waits for the network. A value of the type "application/json" must be JSON, as for
+// gossip_set_plain; otherwise GOSSIP_ERR_INVALID_ARGUMENT.
 //
 // A failure changes nothing: GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY,
 // GOSSIP_ERR_VALUE_TOO_LARGE, GOSSIP_ERR_LIMIT (errbuf has the limit and the size),
@@ -846,8 +851,9 @@ gossip_status gossip_journal_delete(gossip_node node,
 
 /* ---- merged values: one result for the values of all members under a key ---- */
 
-// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, integer or
-// boolean counts as a list of one item.
+// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, number or
+// boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order of
+// names does not count.
 #define GOSSIP_MERGE_UNION 1
 // Merges integers: the highest one.
 #define GOSSIP_MERGE_MAX 2
@@ -857,14 +863,16 @@ gossip_status gossip_journal_delete(gossip_node node,
 #define GOSSIP_MERGE_SUM 4
 // Merges integers: the number of members that have one.
 #define GOSSIP_MERGE_COUNT 5
-// Merges versions, as "1.12.3": the lowest one, which all members support. There is no result
-// until every present member has set a version.
+// Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which all
+// members support. There is no result until every present member has set a version. A warning
+// names a value that is no version.
 #define GOSSIP_MERGE_VERSION 6
 
 // Merges the values that all present members have under a key. `merge` is one of GOSSIP_MERGE_*.
 //
-// The result is an entry of this node. The list is empty if there is no result, because no member
-// has a value that can be merged so. Other values are ignored. Free *out with gossip_entries_free.
+// The result is an entry of this node. The list is empty if there is no result: the node is not
+// synced, or no member has a value that can be merged so. Other values are ignored. Free *out with
+// gossip_entries_free.
 //
 // GOSSIP_ERR_INVALID_KEY.
 gossip_status gossip_merge(gossip_node node,
@@ -876,8 +884,9 @@ gossip_status gossip_merge(gossip_node node,
 // Subscribes a queue to the result of gossip_merge: the present one, then each that differs from
 // the one before.
 //
-// Results come as GOSSIP_EVENT_MERGED, which carries `tag`. Values of members that depart fall
-// out. Each change costs a look-up, however many members there are.
+// Results come as GOSSIP_EVENT_MERGED, which carries `tag`. Its entry is deleted if there is no
+// result, as while the node is not synced. GOSSIP_EVENT_INITIAL_DONE follows the first one. Values
+// of members that depart fall out. Each change costs a look-up, however many members there are.
 //
 // GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_CLOSED (node or queue); errbuf
 // has the details.
@@ -1336,7 +1345,7 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 // Code of GOSSIP_EVENT_CONSENSUS: the members do not agree any more.
 #define GOSSIP_CONSENSUS_LOST 3
 
-// Watches whether all members agree on the value under a key: type and bytes, or a part of it.
+// Watches whether all members agree on the value under a key, or on a part of it.
 //
 // Alive and suspected members count, this node included; leaving and banned members do not. All
 // that count must have the entry. The result is what this node sees at one moment; another member
@@ -1344,10 +1353,10 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 // while nothing changes.
 //
 // - key: the key; NULL for the topology: all members see the same members as this node.
-// - field: NULL for the whole value. A path of field numbers, such as "1.3", for a field of a
-//   protobuf message: field 3 of the message in field 1. A missing field equals 0, false and an
-//   empty text; plain values have field 1. "?" if your program computes the part; see
-//   gossip_watch_asked.
+// - field: NULL for the whole value: type and bytes, but JSON compares by value. A path of field
+//   numbers, such as "1.3", for a field of a protobuf message: field 3 of the message in field 1.
+//   Plain values except JSON have field 1. Fields agree only if they are equal under every schema;
+//   see docs/agreement.md. "?" if your program computes the part; see gossip_watch_asked.
 // - members_min: there is no agreement between fewer members.
 // - tag: only members with this tag count, as "role=web"; NULL for all.
 //

@@ -155,8 +155,9 @@ var memberStatusNames = map[MemberStatus]string{
 
 // The values of Merge; a newer library may have others.
 const (
-	// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, integer
-	// or boolean counts as a list of one item.
+	// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, number
+	// or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
+	// of names does not count.
 	MergeUnion Merge = C.GOSSIP_MERGE_UNION
 	// Merges integers: the highest one.
 	MergeMax Merge = C.GOSSIP_MERGE_MAX
@@ -166,8 +167,9 @@ const (
 	MergeSum Merge = C.GOSSIP_MERGE_SUM
 	// Merges integers: the number of members that have one.
 	MergeCount Merge = C.GOSSIP_MERGE_COUNT
-	// Merges versions, as "1.12.3": the lowest one, which all members support. There is no result
-	// until every present member has set a version.
+	// Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which
+	// all members support. There is no result until every present member has set a version. A
+	// warning names a value that is no version.
 	MergeVersion Merge = C.GOSSIP_MERGE_VERSION
 )
 

@@ -10,7 +10,8 @@ import (
 )
 
 // Merged merges the values that all present members have under a key into one. It returns nil if
-// there is no result. [Node.MergedChanges] reports further results.
+// there is no result, as while the node is not synced. [Node.MergedChanges] reports further
+// results.
 func (n *Node) Merged(key string, merge Merge) (Value, error) {
 	defer runtime.KeepAlive(n)
 	entry, _, err := n.id.merged(key, merge)
@@ -19,6 +20,7 @@ func (n *Node) Merged(key string, merge Merge) (Value, error) {
 
 // MergedChanges subscribes to the merged value of a key: the present one, then each that differs
 // from the one before. The results are changes of KindMerged, whose Value is nil if there is none.
+// One change of KindInitialDone follows the first.
 func (n *Node) MergedChanges(key string, merge Merge) (*Subscription, error) {
 	defer runtime.KeepAlive(n)
 	return n.subscribe(func(queue queueID) error {
@@ -28,23 +30,30 @@ func (n *Node) MergedChanges(key string, merge Merge) (*Subscription, error) {
 
 // Fold merges the entries of all present members under a key by your own rule, which gets them by
 // member id. The sequence has the first result, then each that is not deeply equal to the one
-// before. It ends with an error of [Subscription.Take], for example when the context is done.
+// before. It has none while the node is not synced. It ends with an error of [Subscription.Take],
+// for example when the context is done.
 func Fold[T any](ctx context.Context, n *Node, key string,
 	rule func(map[string]Entry) T) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var last, none T
-		changes, err := n.Subscribe(Filter{Kinds: KindEntries | KindMembers, Key: key})
+		changes, err := n.Subscribe(Filter{Kinds: KindEntries | KindMembers | KindSynced, Key: key})
 		if err == nil {
 			defer changes.Close()
 		}
-		for first := true; err == nil; first = false {
-			var entries map[string]Entry
-			if entries, err = n.Get(key); err != nil {
+		for first := true; err == nil; {
+			var isSynced bool
+			if isSynced, err = n.id.isSynced(); err != nil {
 				break
 			}
-			if result := rule(entries); first || !reflect.DeepEqual(result, last) {
-				if last = result; !yield(result, nil) {
-					return
+			if isSynced {
+				var entries map[string]Entry
+				if entries, err = n.Get(key); err != nil {
+					break
+				}
+				if result := rule(entries); first || !reflect.DeepEqual(result, last) {
+					if first, last = false, result; !yield(result, nil) {
+						return
+					}
 				}
 			}
 			// Take ignores the context as long as changes wait.

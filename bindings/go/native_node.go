@@ -115,6 +115,12 @@ func (n nodeID) state() (NodeState, error) {
 	return NodeState(state), err
 }
 
+func (n nodeID) isSynced() (bool, error) {
+	var isSynced C.int32_t
+	err := check(Status(C.gossip_is_synced(n.c(), &isSynced)))
+	return isSynced != 0, err
+}
+
 func (n nodeID) membersThere(alive int) Status {
 	return Status(C.gossip_wait_for_members(n.c(), C.size_t(alive), 0))
 }

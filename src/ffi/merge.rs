@@ -16,8 +16,9 @@ use crate::runtime::host::clock;
 use crate::store::events::hub::Filter;
 use crate::store::merge::Merge;
 
-/// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, integer or
-/// boolean counts as a list of one item.
+/// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, number or
+/// boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order of
+/// names does not count.
 pub const GOSSIP_MERGE_UNION: i32 = 1;
 /// Merges integers: the highest one.
 pub const GOSSIP_MERGE_MAX: i32 = 2;
@@ -27,8 +28,9 @@ pub const GOSSIP_MERGE_MIN: i32 = 3;
 pub const GOSSIP_MERGE_SUM: i32 = 4;
 /// Merges integers: the number of members that have one.
 pub const GOSSIP_MERGE_COUNT: i32 = 5;
-/// Merges versions, as "1.12.3": the lowest one, which all members support. There is no result
-/// until every present member has set a version.
+/// Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which all
+/// members support. There is no result until every present member has set a version. A warning
+/// names a value that is no version.
 pub const GOSSIP_MERGE_VERSION: i32 = 6;
 
 fn merge(number: i32) -> Result<Merge> {
@@ -39,8 +41,9 @@ fn merge(number: i32) -> Result<Merge> {
 
 /// Merges the values that all present members have under a key. `merge` is one of GOSSIP_MERGE_*.
 ///
-/// The result is an entry of this node. The list is empty if there is no result, because no member
-/// has a value that can be merged so. Other values are ignored. Free *out with gossip_entries_free.
+/// The result is an entry of this node. The list is empty if there is no result: the node is not
+/// synced, or no member has a value that can be merged so. Other values are ignored. Free *out with
+/// gossip_entries_free.
 ///
 /// GOSSIP_ERR_INVALID_KEY.
 #[unsafe(no_mangle)]
@@ -65,8 +68,9 @@ pub unsafe extern "C" fn gossip_merge(
 /// Subscribes a queue to the result of gossip_merge: the present one, then each that differs from
 /// the one before.
 ///
-/// Results come as GOSSIP_EVENT_MERGED, which carries `tag`. Values of members that depart fall
-/// out. Each change costs a look-up, however many members there are.
+/// Results come as GOSSIP_EVENT_MERGED, which carries `tag`. Its entry is deleted if there is no
+/// result, as while the node is not synced. GOSSIP_EVENT_INITIAL_DONE follows the first one. Values
+/// of members that depart fall out. Each change costs a look-up, however many members there are.
 ///
 /// GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_CLOSED (node or queue); errbuf
 /// has the details.

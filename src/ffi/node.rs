@@ -186,6 +186,18 @@ pub unsafe extern "C" fn gossip_state(node: gossip_node, out: *mut i32) -> gossi
     })
 }
 
+/// Reads whether the node is synced: 1 or 0. Unlike gossip_wait_synced, it also answers for a node
+/// that has left or is banned.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_is_synced(node: gossip_node, out: *mut i32) -> gossip_status {
+    guard(|| {
+        // SAFETY: the caller passes NULL or a place for the result.
+        let place = unsafe { self::out(out) }?;
+        place.put(i32::from(handle::get::<NodeObject>(node.id)?.node.store()?.is_synced()));
+        Ok(())
+    })
+}
+
 /// Reads the node's own member record, as a list of one: id, address, tags. Free *out with
 /// gossip_members_free.
 #[unsafe(no_mangle)]

@@ -74,7 +74,7 @@ fn add(node: gossip_node, make: impl FnOnce(&NodeObject, u64) -> Result<Watch>) 
     }
 }
 
-/// Watches whether all members agree on the value under a key: type and bytes, or a part of it.
+/// Watches whether all members agree on the value under a key, or on a part of it.
 ///
 /// Alive and suspected members count, this node included; leaving and banned members do not. All
 /// that count must have the entry. The result is what this node sees at one moment; another member
@@ -82,10 +82,10 @@ fn add(node: gossip_node, make: impl FnOnce(&NodeObject, u64) -> Result<Watch>) 
 /// while nothing changes.
 ///
 /// - key: the key; NULL for the topology: all members see the same members as this node.
-/// - field: NULL for the whole value. A path of field numbers, such as "1.3", for a field of a
-///   protobuf message: field 3 of the message in field 1. A missing field equals 0, false and an
-///   empty text; plain values have field 1. "?" if your program computes the part; see
-///   gossip_watch_asked.
+/// - field: NULL for the whole value: type and bytes, but JSON compares by value. A path of field
+///   numbers, such as "1.3", for a field of a protobuf message: field 3 of the message in field 1.
+///   Plain values except JSON have field 1. Fields agree only if they are equal under every schema;
+///   see docs/agreement.md. "?" if your program computes the part; see gossip_watch_asked.
 /// - members_min: there is no agreement between fewer members.
 /// - tag: only members with this tag count, as "role=web"; NULL for all.
 ///

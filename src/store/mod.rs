@@ -21,7 +21,7 @@ pub mod statistics;
 pub use entries::writer::SetRequest;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::config::settings::Settings;
 use crate::error::Status;
@@ -38,10 +38,6 @@ use crate::store::members::contacts;
 use crate::store::merge::{Merge, Merged};
 use crate::time::Time;
 
-/// Address of the page that explains each warning.
-const TROUBLESHOOTING: &str =
-    concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/main/docs/troubleshooting.md");
-
 /// Notifications to the layer above. Called from any thread, partly under the store's locks: an
 /// implementation must be quick and must not call the store.
 pub trait Waker: Send + Sync {
@@ -55,7 +51,6 @@ pub trait Waker: Send + Sync {
 struct Progress {
     state: NodeState,
     why: String,
-    synced: bool,
     leave: Option<bool>,
 }
 
@@ -78,8 +73,6 @@ pub struct Store {
     /// The host's statistics.
     pub statistics: statistics::Statistics,
     settings: RwLock<Arc<Settings>>,
-    /// [`highest_level`] of the settings.
-    log_level: AtomicI32,
     progress: Mutex<Progress>,
     is_frozen: AtomicBool,
     waker: Arc<dyn Waker>,
@@ -100,9 +93,11 @@ impl Store {
         contacts: Arc<contacts::Contacts>,
     ) -> Store {
         let members = Arc::new(members::Members::default());
+        let hub = hub::Hub::new(node, life.id.as_str(), members.clone());
+        hub.set_log_level(settings.log_level);
         Store {
             own: life.nonce,
-            hub: hub::Hub::new(node, life.id.as_str(), members.clone()),
+            hub,
             checks: consensus::Checks::default(),
             members,
             contacts,
@@ -111,12 +106,10 @@ impl Store {
             writer: Mutex::new(writer::Writer::new(life)),
             appends: Mutex::default(),
             statistics: statistics::Statistics::default(),
-            log_level: AtomicI32::new(highest_level(&settings)),
             settings: RwLock::new(settings),
             progress: Mutex::new(Progress {
                 state: NodeState::Starting,
                 why: String::new(),
-                synced: false,
                 leave: None,
             }),
             is_frozen: AtomicBool::new(false),
@@ -148,18 +141,16 @@ impl Store {
         target: &'static str,
         text: &str,
     ) {
-        let text = format!("{text}. See {TROUBLESHOOTING}#{cause}");
-        let level = Some(level).filter(|level| self.logs(*level));
-        self.hub.line(Line { level, warning: Some(status), target, text: text.into() });
+        self.hub.warn(cause, Some(level).filter(|level| self.logs(*level)), status, target, text);
     }
 
     fn logs(&self, level: Level) -> bool {
-        level as i32 <= self.log_level.load(Ordering::Relaxed) && !self.is_frozen()
+        self.hub.logs(level) && !self.is_frozen()
     }
 
     /// Puts new settings in force.
     pub fn set_settings(&self, settings: Arc<Settings>) {
-        self.log_level.store(highest_level(&settings), Ordering::Relaxed);
+        self.hub.set_log_level(settings.log_level);
         *self.settings.write() = settings;
     }
 
@@ -232,13 +223,20 @@ impl Store {
     }
 
     /// How the values of all present members under `key` merge, as an entry of this node. `None` if
-    /// there is no result.
+    /// there is no result, as at a node that is not synced.
     pub fn merged(&self, now: Time, key: &str, merge: Merge) -> Option<EntryView> {
-        let mut merged = Merged::new(merge);
+        if !self.is_synced() {
+            return None;
+        }
+        let (mut merged, version) = (Merged::new(merge), self.members.version());
         for view in self.get(now, None, key, false) {
             merged.set(&view.entry.head().life.id, Some(&view.entry));
         }
+        self.hub.name_strays(&merged.take_strays());
         let outcome = Some(merged.result(self.members.present())?);
+        if self.members.version() != version && merged.lacks_one_of(&self.members) {
+            return None;
+        }
         let life = self.writer.lock().life.clone();
         let entry = queue::merging::entry_of(&life, key, 0, now, &outcome);
         Some(EntryView { entry, status: self.members.status(life.nonce), read_at: now, gap: false })
@@ -342,13 +340,21 @@ impl Store {
 
     /// Whether this node has once held the same state as a peer, or has no seeds.
     pub fn is_synced(&self) -> bool {
-        self.progress.lock().synced
+        self.hub.is_synced()
     }
 
     /// Notes that the node is synced; reports it the first time.
     pub fn set_synced(&self) {
-        if !std::mem::replace(&mut self.progress.lock().synced, true) {
+        if self.hub.set_synced(true) {
             self.hub.synced();
+            self.check_state();
+            self.waker.progress();
+        }
+    }
+
+    /// Notes that the node's view is no longer complete.
+    pub fn set_unsynced(&self) {
+        if self.hub.set_synced(false) {
             self.check_state();
             self.waker.progress();
         }
@@ -472,11 +478,6 @@ impl Store {
         self.hub.member(kind, view);
         self.waker.progress();
     }
-}
-
-/// Number of the least severe level that is logged; 0 if nothing is.
-fn highest_level(settings: &Settings) -> i32 {
-    settings.log_level.map_or(0, |level| level as i32)
 }
 
 /// Adds an entry if it is visible. [`Store::keep_present`] fills in the status later, without the

@@ -5,6 +5,7 @@ mod alone;
 mod ffi;
 mod former;
 mod hosts;
+mod merged;
 mod metrics;
 mod node;
 #[cfg(target_os = "linux")]

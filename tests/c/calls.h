@@ -44,6 +44,7 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_setting_get,                                                                          \
       OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_setting_get(it, "cluster", &out)))       \
     X(gossip_state, OUT_NUMBER(int32_t, gossip_state(it, &out)))                                   \
+    X(gossip_is_synced, OUT_NUMBER(int32_t, gossip_is_synced(it, &out)))                           \
     X(gossip_self, OUT_POINTER(gossip_members, gossip_members_free, gossip_self(it, &out)))        \
     X(gossip_wait_for_members, return gossip_wait_for_members(it, 1, 0))                           \
     X(gossip_wait_synced, return gossip_wait_synced(it, 0))                                        \

@@ -67,8 +67,9 @@ enum class value_kind : std::int32_t {
 
 /// How the values of all members under a key are merged.
 enum class merge : std::int32_t {
-    /// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text,
-    /// integer or boolean counts as a list of one item.
+    /// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, number
+    /// or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
+    /// of names does not count.
     set_union = GOSSIP_MERGE_UNION,
     /// Merges integers: the highest one.
     max = GOSSIP_MERGE_MAX,
@@ -78,8 +79,9 @@ enum class merge : std::int32_t {
     sum = GOSSIP_MERGE_SUM,
     /// Merges integers: the number of members that have one.
     count = GOSSIP_MERGE_COUNT,
-    /// Merges versions, as "1.12.3": the lowest one, which all members support. There is no result
-    /// until every present member has set a version.
+    /// Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which
+    /// all members support. There is no result until every present member has set a version. A
+    /// warning names a value that is no version.
     version = GOSSIP_MERGE_VERSION,
 };
 

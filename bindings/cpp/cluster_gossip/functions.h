@@ -30,6 +30,7 @@
     X(gossip_reconfigure) \
     X(gossip_setting_get) \
     X(gossip_state) \
+    X(gossip_is_synced) \
     X(gossip_self) \
     X(gossip_leave) \
     X(gossip_leave_nowait) \

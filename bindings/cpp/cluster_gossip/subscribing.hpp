@@ -69,7 +69,8 @@ public:
     }
     /// Merges the entries of all present members under a key by your own rule. Calls `function`
     /// with the first result of fold(const entries &), then with each that differs from the one
-    /// before. The result must not refer to the entries.
+    /// before. The result must not refer to the entries. There are no calls while the node is not
+    /// synced.
     ///
     /// Both run as the callback of try_subscribe does: declare them noexcept, or give `on_error`.
     template <class R, class F, class... H>
@@ -82,13 +83,16 @@ public:
                      std::is_nothrow_invocable_v<F &, const T &>) {
             is_listed = is_listed || change.kind() == event_kind::initial_done;
             if (!is_listed || change.kind() == event_kind::closed) return;
+            std::int32_t is_synced = 0;
+            if (gossip_is_synced(id, &is_synced) != GOSSIP_OK || is_synced == 0) return;
             gossip_entries *out = nullptr;
             if (gossip_get(id, nullptr, name.data(), name.size(), 0, &out) != GOSSIP_OK) return;
             T next = rule(entries(out));
             if (!last || !(*last == next)) report(std::as_const(last.emplace(std::move(next))));
         };
-        return try_subscribe(filter(event_kind::entries | event_kind::members).key(key).initial(),
-                             std::move(update), std::move(on_error)...);
+        const auto kinds = event_kind::entries | event_kind::members | event_kind::synced;
+        return try_subscribe(filter(kinds).key(key).initial(), std::move(update),
+                             std::move(on_error)...);
     }
     /// Subscribes a queue to the entries of a journal of all members: the existing ones, then an
     /// event_kind::initial_done, then new ones. Each comes once, in order, as

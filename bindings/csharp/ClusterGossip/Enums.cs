@@ -210,7 +210,8 @@ namespace ClusterGossip
     {
         /// <summary>
         /// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text,
-        /// integer or boolean counts as a list of one item.
+        /// number or boolean counts as a list of one item. Items compare by value: 1 equals 1.0,
+        /// and the order of names does not count.
         /// </summary>
         Union = 1,
 
@@ -229,8 +230,9 @@ namespace ClusterGossip
         Count = 5,
 
         /// <summary>
-        /// Merges versions, as "1.12.3": the lowest one, which all members support. There is no
-        /// result until every present member has set a version.
+        /// Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning,
+        /// which all members support. There is no result until every present member has set a
+        /// version. A warning names a value that is no version.
         /// </summary>
         Version = 6,
     }

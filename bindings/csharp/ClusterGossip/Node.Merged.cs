@@ -9,7 +9,8 @@ namespace ClusterGossip
     public sealed partial class Node
     {
         /// <summary>
-        /// Merges the values that all present members have under a key into one.
+        /// Merges the values that all present members have under a key into one. There is no result
+        /// while the node is not synced.
         /// </summary>
         /// <param name="key">The key.</param>
         /// <param name="merge">How to merge them.</param>
@@ -33,7 +34,7 @@ namespace ClusterGossip
         /// <summary>
         /// Follows the merged value of a key: the present one, then each that differs from the one
         /// before, as changes of kind <see cref="ChangeKind.Merged"/>. Their value is null if there
-        /// is no result.
+        /// is no result. One change of kind <see cref="ChangeKind.InitialDone"/> follows the first.
         /// </summary>
         /// <param name="key">The key.</param>
         /// <param name="merge">How to merge the values.</param>
@@ -54,7 +55,8 @@ namespace ClusterGossip
 
         /// <summary>
         /// Merges the entries of all present members under a key by your own rule. Both functions
-        /// run as the handlers of <see cref="Subscribe(ChangeFilter, Action{Change})"/> do.
+        /// run as the handlers of <see cref="Subscribe(ChangeFilter, Action{Change})"/> do, but not
+        /// while the node is not synced.
         /// </summary>
         /// <typeparam name="T">The result, compared by its <c>Equals</c>.</typeparam>
         /// <param name="key">The key.</param>
@@ -68,7 +70,7 @@ namespace ClusterGossip
             _ = handler ?? throw new ArgumentNullException(nameof(handler));
             ChangeFilter filter = new ChangeFilter
             {
-                Kinds = ChangeKind.Entries | ChangeKind.Members,
+                Kinds = ChangeKind.Entries | ChangeKind.Members | ChangeKind.Synced,
                 Key = key ?? throw new ArgumentNullException(nameof(key)),
                 Initial = true,
             };
@@ -77,7 +79,7 @@ namespace ClusterGossip
             return Subscribe(filter, change =>
             {
                 isListed |= change.Kind == ChangeKind.InitialDone;
-                if (!isListed)
+                if (!isListed || !HasCompleteView())
                 {
                     return;
                 }
@@ -97,6 +99,15 @@ namespace ClusterGossip
                     handler(last = result);
                 }
             });
+        }
+
+        // IsSynced is also false for a node that leaves or is banned, whose folds go on.
+        private unsafe bool HasCompleteView()
+        {
+            int isSynced = 0;
+            int status = Native.gossip_is_synced(handle.Id, &isSynced);
+            GC.KeepAlive(this);
+            return status == (int)GossipStatus.Ok && isSynced != 0;
         }
     }
 }

@@ -56,7 +56,7 @@ impl Agreement {
         Agreement { terms, compute: None, voters: Voters::default() }
     }
 
-    /// The value under `key`: type and bytes.
+    /// The value under `key`: type and bytes. JSON compares by value.
     pub fn on(key: impl Into<String>) -> Agreement {
         Agreement::of(vec![Term { key: key.into(), field: None }])
     }

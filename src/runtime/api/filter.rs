@@ -129,7 +129,7 @@ impl Filter {
     }
 
     /// Receives how the values of all present members under a key merge: the present result, then
-    /// each that differs from the one before.
+    /// each that differs from the one before. `Event::InitialDone` follows the first one.
     ///
     /// ```
     /// # use cluster_gossip::{Config, Event, Filter, Merge, Node};

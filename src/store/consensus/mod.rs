@@ -171,10 +171,8 @@ impl Store {
     /// Whether this node's view can show an agreement: it takes part, and its view is complete.
     /// Otherwise a node that has just started would agree with itself.
     fn has_view(&self) -> bool {
-        let progress = self.progress.lock();
-        let takes_part =
-            matches!(progress.state, NodeState::Starting | NodeState::Joined | NodeState::Alone);
-        takes_part && progress.synced
+        matches!(self.state(), NodeState::Starting | NodeState::Joined | NodeState::Alone)
+            && self.is_synced()
     }
 }
 

@@ -12,6 +12,7 @@ use crate::store::entries::entry::{EntryHead, Origin};
 use crate::store::entries::writer::SetRequest;
 use crate::store::events::hub::Filter;
 use crate::store::events::queue::Queue;
+use crate::store::merge::Merge;
 use crate::wire::value::{self, Plain};
 
 const NOW: Time = Time::from_micros(1 << 40);
@@ -242,6 +243,47 @@ fn node_without_a_complete_view_sees_no_agreement() {
     assert!(bench.agreed(&check).is_none());
     bench.store.set_state(NodeState::Joined, "");
     assert!(bench.agreed(&check).is_some());
+}
+
+#[test]
+fn node_that_is_no_longer_synced_withdraws_agreement_and_merged_result() {
+    let bench = Bench::new(&["a"]);
+    let (check, queue) = (bench.check(&["k"], Voters::default()), Queue::new(0));
+    let (key, merge) = (Some("k".into()), Some(Merge::Sum));
+    let filter = Filter { key, merge, initial: true, ..Filter::default() };
+    bench.store.subscribe(NOW, filter, &queue, 1, 0).unwrap();
+    let number = |view: EntryView| {
+        value::read(view.entry.type_url(), view.entry.value(), view.entry.head().deleted).as_int()
+    };
+    let answers = || {
+        let events = queue.take(9, Some(Duration::ZERO), &|| NOW).unwrap_or_default();
+        let reported = Vec::from_iter(events.into_iter().filter_map(|e| e.entry).map(number));
+        let merged = bench.store.merged(NOW, "k", Merge::Sum).and_then(number);
+        (reported, merged, bench.agreed(&check).map(|(_, value)| value))
+    };
+    bench.set("a", "k", 1, Some(1));
+    assert_eq!(answers(), (vec![Some(1)], Some(1), Some(1)));
+    bench.store.set_unsynced();
+    assert_eq!(answers(), (vec![None], None, None));
+    bench.set("a", "k", 2, Some(2));
+    assert_eq!(answers(), (vec![], None, None));
+    bench.store.set_synced();
+    assert_eq!(answers(), (vec![Some(2)], Some(2), Some(2)));
+}
+
+#[test]
+fn version_has_no_result_between_a_departure_and_its_event() {
+    let bench = Bench::new(&["a", "b", "c"]);
+    let queue = Queue::new(0);
+    let (key, merge) = (Some("k".into()), Some(Merge::Version));
+    let filter = Filter { key, merge, initial: true, ..Filter::default() };
+    bench.store.subscribe(NOW, filter, &queue, 1, 0).unwrap();
+    bench.set("a", "k", 1, Some(1));
+    bench.set("b", "k", 1, Some(1));
+    // Two values and two members, but "c" has none.
+    bench.member("b", MemberStatus::Dead, &[]);
+    let events = queue.take(9, Some(Duration::ZERO), &|| NOW).unwrap();
+    assert!(events[0].entry.as_ref().unwrap().entry.head().deleted);
 }
 
 #[test]

@@ -8,13 +8,13 @@
 //! entry, the entries. Callers may hold locks of the store. Nothing here logs, because a log line
 //! is an event itself.
 
-use std::sync::atomic::AtomicU32;
+use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
 use crate::collections::hash::{HashSet, HashState};
 use crate::error::Status;
 use crate::lock::{Mutex, RwLock};
-use crate::model::event::kind;
+use crate::model::event::{Level, kind};
 use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
@@ -22,8 +22,8 @@ use crate::store::events::lines::Line;
 use crate::store::events::queue::{End, Note, Queue, Subscriber, Subscriptions};
 pub use crate::store::events::registry::Filter;
 use crate::store::events::registry::{CHANGES, Registry, Sub, SubTable};
-use crate::store::events::trace;
 use crate::store::members::{MemberView, Members};
+use crate::store::merge::strays::Warner;
 use crate::time::Time;
 
 /// Receives the visible entries of one shard; see [`Hub::subscribe`].
@@ -55,6 +55,9 @@ impl Hub {
             ages: Arc::default(),
             hasher: HashState,
             wanted: AtomicU32::new(0),
+            is_synced: Arc::default(),
+            log_level: AtomicI32::new(0),
+            strays: Mutex::default(),
             table: RwLock::default(),
             backlog: Mutex::default(),
         };
@@ -175,6 +178,24 @@ impl Hub {
         self.registry.note(note, kind::NODE_STATE, |_| true);
     }
 
+    /// Whether the node is synced.
+    pub(in crate::store) fn is_synced(&self) -> bool {
+        self.registry.is_synced.load(Ordering::SeqCst)
+    }
+
+    /// Notes whether the node is synced, which gives or withdraws the results of merged values.
+    /// Returns whether that has changed.
+    pub(in crate::store) fn set_synced(&self, is_synced: bool) -> bool {
+        if self.registry.is_synced.swap(is_synced, Ordering::SeqCst) == is_synced {
+            return false;
+        }
+        let table = self.registry.table.read();
+        for sub in table.subs.iter().filter(|sub| sub.filter.merge.is_some()) {
+            sub.queue.offer_merged(sub.ticket);
+        }
+        true
+    }
+
     /// Offers `SYNCED`: the node has once held the same state as a peer, or has no seeds.
     pub fn synced(&self) {
         if !self.registry.wants(kind::SYNCED) {
@@ -227,21 +248,34 @@ impl Hub {
 
     /// Offers a warning or log line. If no subscription wants it, it waits for the first that does.
     pub fn line(&self, line: Line) {
-        let registry = &self.registry;
-        if let Some(level) = line.level {
-            trace::write(level, &registry.own_id, line.target, &line.text);
-        }
-        let table = registry.table.read();
-        let mut is_received = table.closed;
-        for sub in &table.subs {
-            if let Some(note) = line.event(sub.filter.kinds) {
-                sub.queue.offer_note(sub.ticket, &note);
-                is_received = true;
-            }
-        }
-        if !is_received {
-            registry.backlog.lock().keep(line);
-        }
+        self.registry.line(line);
+    }
+
+    /// See [`Store::warn`](crate::store::Store::warn).
+    pub(in crate::store) fn warn(
+        &self,
+        cause: &str,
+        level: Option<Level>,
+        status: Status,
+        target: &'static str,
+        text: &str,
+    ) {
+        self.registry.warn(cause, level, status, target, text);
+    }
+
+    /// Warns of values that are no versions.
+    pub(in crate::store) fn name_strays(&self, entries: &[Entry]) {
+        self.registry.name_strays(entries);
+    }
+
+    /// Sets the least severe level that is logged; `None`: nothing is.
+    pub(in crate::store) fn set_log_level(&self, level: Option<Level>) {
+        self.registry.log_level.store(level.map_or(0, |level| level as i32), Ordering::Relaxed);
+    }
+
+    /// Whether lines of this level are logged.
+    pub(in crate::store) fn logs(&self, level: Level) -> bool {
+        self.registry.logs(level)
     }
 
     /// Subscribes `queue` to the events of `filter`, which carry `sub` and `tag`. `sub` must be
@@ -278,6 +312,7 @@ impl Hub {
             positions: std::mem::take(&mut filter.positions),
             merge: filter.merge,
             key: filter.key.clone().unwrap_or_default().into(),
+            is_synced: registry.is_synced.clone(),
             own: registry.own_id.clone(),
             topology: (filter.kinds & kind::TOPOLOGY != 0)
                 .then(|| Arc::new(registry.members.topology())),

@@ -6,19 +6,22 @@
 use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, Ordering};
 
 use crate::collections::hash::{HashSet, HashState};
+use crate::error::Status;
 use crate::lock::{Mutex, RwLock};
-use crate::model::event::kind;
+use crate::model::event::{Level, kind};
 use crate::model::keys::is_visible_to;
 use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
-use crate::store::events::lines::Backlog;
+use crate::store::events::lines::{Backlog, Line};
 use crate::store::events::queue::{End, Note, Queue, Subscriptions, Ticket};
+use crate::store::events::trace;
 use crate::store::members::{MemberView, Members};
 use crate::store::merge::Merge;
+use crate::store::merge::strays::{Strays, Warner};
 use crate::time::Time;
 
 /// Kinds that a change of an entry may cause.
@@ -48,6 +51,10 @@ pub struct Filter {
     pub watch: Option<u64>,
 }
 
+/// Address of the page that explains each warning.
+const TROUBLESHOOTING: &str =
+    concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/main/docs/troubleshooting.md");
+
 /// The part of a hub that queues refer to.
 pub(super) struct Registry {
     pub(super) node: u64,
@@ -59,6 +66,12 @@ pub(super) struct Registry {
     pub(super) hasher: HashState,
     /// All kinds that any subscription wants.
     pub(super) wanted: AtomicU32,
+    /// Whether the node is synced. Merged values have no result otherwise.
+    pub(super) is_synced: Arc<AtomicBool>,
+    /// Number of the least severe level that is logged; 0 if nothing is.
+    pub(super) log_level: AtomicI32,
+    /// No other lock is taken under this one.
+    pub(super) strays: Mutex<Strays>,
     pub(super) table: RwLock<SubTable>,
     /// Locked after the table.
     pub(super) backlog: Mutex<Backlog>,
@@ -207,6 +220,39 @@ impl Registry {
         }
     }
 
+    pub(super) fn line(&self, line: Line) {
+        if let Some(level) = line.level {
+            trace::write(level, &self.own_id, line.target, &line.text);
+        }
+        let table = self.table.read();
+        let mut is_received = table.closed;
+        for sub in &table.subs {
+            if let Some(note) = line.event(sub.filter.kinds) {
+                sub.queue.offer_note(sub.ticket, &note);
+                is_received = true;
+            }
+        }
+        if !is_received {
+            self.backlog.lock().keep(line);
+        }
+    }
+
+    pub(super) fn warn(
+        &self,
+        cause: &str,
+        level: Option<Level>,
+        status: Status,
+        target: &'static str,
+        text: &str,
+    ) {
+        let text = format!("{text}. See {TROUBLESHOOTING}#{cause}").into();
+        self.line(Line { level, warning: Some(status), target, text });
+    }
+
+    pub(super) fn logs(&self, level: Level) -> bool {
+        level as i32 <= self.log_level.load(Ordering::Relaxed)
+    }
+
     /// Removes a subscription from the table.
     pub(super) fn remove(&self, sub: u64) -> Option<Sub> {
         let mut table = self.table.write();
@@ -214,6 +260,17 @@ impl Registry {
         let removed = table.subs.remove(at);
         self.note_wanted(&table);
         Some(removed)
+    }
+}
+
+impl Warner for Registry {
+    fn name_strays(&self, entries: &[Entry]) {
+        if entries.is_empty() {
+            return;
+        }
+        let Some(text) = self.strays.lock().warning(entries) else { return };
+        let level = Some(Level::Warn).filter(|level| self.logs(*level));
+        self.warn("merge", level, Status::WrongType, "store", &text);
     }
 }
 

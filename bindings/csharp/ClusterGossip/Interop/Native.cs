@@ -253,6 +253,10 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_state(ulong node, int* @out);
 
+        /// <summary>Reads whether the node is synced: 1 or 0.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_is_synced(ulong node, int* @out);
+
         /// <summary>
         /// Reads the node's own member record, as a list of one: id, address, tags.
         /// </summary>
@@ -886,8 +890,7 @@ namespace ClusterGossip.Interop
         internal static extern IntPtr gossip_event_topology(IntPtr @event);
 
         /// <summary>
-        /// Watches whether all members agree on the value under a key: type and bytes, or a part of
-        /// it.
+        /// Watches whether all members agree on the value under a key, or on a part of it.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_watch_consensus(

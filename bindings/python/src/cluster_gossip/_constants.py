@@ -185,8 +185,9 @@ class MemberStatus(OpenEnum):
 class Merge(OpenEnum):
     """How the values of all members under a key are merged."""
 
-    #: Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, integer
-    #: or boolean counts as a list of one item.
+    #: Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, number
+    #: or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
+    #: of names does not count.
     UNION = 1
     #: Merges integers: the highest one.
     MAX = 2
@@ -196,8 +197,9 @@ class Merge(OpenEnum):
     SUM = 4
     #: Merges integers: the number of members that have one.
     COUNT = 5
-    #: Merges versions, as "1.12.3": the lowest one, which all members support. There is no result
-    #: until every present member has set a version.
+    #: Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which
+    #: all members support. There is no result until every present member has set a version. A
+    #: warning names a value that is no version.
     VERSION = 6
 
 

@@ -73,6 +73,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_setting_get": (c_int32, (c_uint64, c_char_p, POINTER(c_void_p))),
     # Reads the node's state: GOSSIP_STATE_*.
     "gossip_state": (c_int32, (c_uint64, POINTER(c_int32))),
+    # Reads whether the node is synced: 1 or 0.
+    "gossip_is_synced": (c_int32, (c_uint64, POINTER(c_int32))),
     # Reads the node's own member record, as a list of one: id, address, tags.
     "gossip_self": (c_int32, (c_uint64, POINTER(c_void_p))),
     # Leaves the cluster: announces the departure and waits for acknowledgements.
@@ -445,7 +447,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_event_member": (c_void_p, (c_void_p,)),
     # The present members; NULL unless the kind is GOSSIP_EVENT_TOPOLOGY.
     "gossip_event_topology": (c_void_p, (c_void_p,)),
-    # Watches whether all members agree on the value under a key: type and bytes, or a part of it.
+    # Watches whether all members agree on the value under a key, or on a part of it.
     "gossip_watch_consensus": (
         c_int32,
         (

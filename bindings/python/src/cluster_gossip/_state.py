@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import operator
-from ctypes import byref, c_uint64, c_void_p
+from ctypes import byref, c_int32, c_uint64, c_void_p
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional, TypeVar, Union, overload
 
@@ -177,7 +177,8 @@ class State(Subscribing):
     def merged(self, key: Key, merge: Merge) -> ReadValue:
         """Merges the values that all present members have under a key into one.
 
-        Returns None if there is no result. :meth:`merged_changes` reports further results.
+        Returns None if there is no result, as while the node is not synced. :meth:`merged_changes`
+        reports further results.
         """
         encoded, library, out = key_bytes(key), self._library, c_void_p()
         try:
@@ -195,7 +196,8 @@ class State(Subscribing):
     def merged_changes(self, key: Key, merge: Merge) -> Changes:
         """Iterates over the merged value of a key: the present one, then each that differs.
 
-        The results are changes of kind ``MERGED``; their value is None if there is no result.
+        The results are changes of kind ``MERGED``; their value is None if there is no result. One
+        change of kind ``INITIAL_DONE`` follows the first.
         """
         return Changes(self, self._merger(key, merge))
 
@@ -209,7 +211,8 @@ class State(Subscribing):
         """Merges the entries of all present members under a key by your own rule.
 
         ``fold`` gets the entries by member id. ``callback`` gets its first result, then each that
-        differs from the one before. Both run as the callbacks of :meth:`on_change` do.
+        differs from the one before. Both run as the callbacks of :meth:`on_change` do, but not
+        while the node is not synced.
         """
         for function in (fold, callback):
             if not callable(function) or inspect.iscoroutinefunction(function):
@@ -219,7 +222,9 @@ class State(Subscribing):
         def update(change: Change) -> None:
             nonlocal is_listed, last
             is_listed = is_listed or change.kind == Kind.INITIAL_DONE
-            if not is_listed:
+            is_synced = c_int32()
+            self._library.gossip_is_synced(self._id, byref(is_synced))
+            if not is_listed or not is_synced.value:
                 return
             try:
                 entries = self.get(key)
@@ -230,7 +235,8 @@ class State(Subscribing):
                 last = result
                 callback(result)
 
-        return self.on_change(update, kinds=Kind.ENTRIES | Kind.MEMBERS, key=key, initial=True)
+        kinds = Kind.ENTRIES | Kind.MEMBERS | Kind.SYNCED
+        return self.on_change(update, kinds=kinds, key=key, initial=True)
 
     # ---- journals
 

@@ -125,8 +125,9 @@ impl Node {
         Ok(self.entry(member, key)?.and_then(|entry| entry.value()))
     }
 
-    /// How the values of all present members under a key merge; `None` if there is no result.
-    /// [`Filter::merged`](crate::Filter::merged) reports further results.
+    /// How the values of all present members under a key merge; `None` if there is no result,
+    /// as while the node is not synced. [`Filter::merged`](crate::Filter::merged) reports further
+    /// results.
     ///
     /// # Errors
     /// As [`Node::get`].

@@ -58,7 +58,8 @@ impl Node {
     }
 
     /// Merges the entries of all present members under `key` by your own rule. Calls `callback`
-    /// with the first result of `fold`, then with each that differs from the one before.
+    /// with the first result of `fold`, then with each that differs from the one before. There
+    /// are no calls while the node is not synced.
     ///
     /// Both functions run as the callback of [`Node::on_change`] does.
     ///
@@ -81,13 +82,14 @@ impl Node {
         mut fold: impl FnMut(&[Entry]) -> T + Send + 'static,
         mut callback: impl FnMut(&T) + Send + 'static,
     ) -> Result<Subscription> {
-        let filter = Filter::new(EventKinds::ENTRIES | EventKinds::MEMBERS).key(key).initial();
+        let kinds = EventKinds::ENTRIES | EventKinds::MEMBERS | EventKinds::SYNCED;
+        let filter = Filter::new(kinds).key(key).initial();
         // Not a clone of the node, which would keep it open.
         let (store, key) = (self.shared().store.clone(), key.to_owned());
         let (mut is_listed, mut last) = (false, None);
         self.on_change(filter, move |event| {
             is_listed |= matches!(event, Event::InitialDone);
-            if !is_listed || matches!(event, Event::Closed { .. }) {
+            if !is_listed || !store.is_synced() || matches!(event, Event::Closed { .. }) {
                 return;
             }
             let found = store.get(clock::now(), None, &key, false);

@@ -3,10 +3,12 @@
 //! Such a subscription receives the changes of entries and members, but keeps no mark for them. It
 //! notes them, and has one mark while its result may have changed.
 
+use std::sync::atomic::Ordering;
+
 use crate::model::event::kind;
 use crate::store::entries::entry::Entry;
 use crate::store::events::queue::mark::MarkKind;
-use crate::store::events::queue::merging::Unmerged;
+use crate::store::events::queue::merging::{Source, Unmerged};
 use crate::store::events::queue::subscription::{Lists, Pending};
 use crate::store::members::MemberView;
 
@@ -47,6 +49,12 @@ impl Pending {
         let subscriber = &self.subscriber;
         let view = self.merged.as_mut()?;
         view.marked = false;
-        Some(view.take_changes(&subscriber.members, &subscriber.own, &subscriber.key))
+        Some(view.take_changes(Source {
+            members: subscriber.members.clone(),
+            is_synced: subscriber.is_synced.load(Ordering::SeqCst),
+            warner: subscriber.owner.clone(),
+            own: subscriber.own.clone(),
+            key: subscriber.key.clone(),
+        }))
     }
 }

@@ -3,12 +3,13 @@
 //! The thread that takes an event merges what has changed, without the queue's lock: large lists
 //! take long, and writers must not wait for that.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use crate::lock::Mutex;
 use crate::model::{Life, LifeId, LifeRef, MemberId, MemberStatus};
 use crate::store::entries::entry::{Entry, EntryHead, EntryView, Origin, TypeUrl};
 use crate::store::members::Members;
+use crate::store::merge::strays::Warner;
 use crate::store::merge::{Merge, Merged, Values};
 use crate::time::Time;
 
@@ -25,7 +26,8 @@ pub(super) struct MergedView {
 
 impl MergedView {
     pub(super) fn new(merge: Merge) -> MergedView {
-        let merging = Merging { merged: Merged::new(merge), delivered: None, count: 0 };
+        let merging =
+            Merging { merged: Merged::new(merge), delivered: None, union: None, count: 0 };
         MergedView {
             values: Values::default(),
             marked: false,
@@ -33,28 +35,34 @@ impl MergedView {
         }
     }
 
-    /// What has changed since the last call.
-    pub(super) fn take_changes(
-        &mut self,
-        members: &Arc<Members>,
-        own: &str,
-        key: &str,
-    ) -> Unmerged {
+    /// What has changed since the last call. A node that is not synced has no result, so its
+    /// changes wait.
+    pub(super) fn take_changes(&mut self, source: Source) -> Unmerged {
         Unmerged {
-            changes: self.values.take_changes(),
+            changes: if source.is_synced { self.values.take_changes() } else { Vec::new() },
             merging: self.merging.clone(),
-            members: members.clone(),
-            present: members.present(),
-            own: own.into(),
-            key: key.into(),
+            present: source.members.present(),
+            source,
         }
     }
+}
+
+/// The node and the key whose values are merged.
+pub(super) struct Source {
+    pub members: Arc<Members>,
+    pub is_synced: bool,
+    pub warner: Weak<dyn Warner>,
+    /// The node's own member id.
+    pub own: Box<str>,
+    pub key: Box<str>,
 }
 
 /// The merged values, and what was delivered of them. Only the thread that takes events locks it.
 struct Merging {
     merged: Merged,
     delivered: Option<Outcome>,
+    /// [`Merged::hash_of_union`] of the delivered result.
+    union: Option<u128>,
     /// Number of delivered results.
     count: u64,
 }
@@ -63,11 +71,9 @@ struct Merging {
 pub(super) struct Unmerged {
     changes: Vec<(MemberId, Option<Entry>)>,
     merging: Arc<Mutex<Merging>>,
-    members: Arc<Members>,
     /// Number of present members.
     present: usize,
-    own: Box<str>,
-    key: Box<str>,
+    source: Source,
 }
 
 /// A result as an entry of the member at which it was merged.
@@ -106,18 +112,31 @@ impl Unmerged {
         for (member, entry) in &self.changes {
             merging.merged.set(member, entry.as_ref());
         }
-        let outcome = merging.merged.result(self.present);
-        if merging.delivered.as_ref() == Some(&outcome) {
+        let Source { members, is_synced, warner, own, key } = &self.source;
+        let strays = merging.merged.take_strays();
+        if let Some(warner) = warner.upgrade() {
+            warner.name_strays(&strays);
+        }
+        let mut outcome = if *is_synced { merging.merged.result(self.present) } else { None };
+        let is_new = |outcome: &Outcome| merging.delivered.as_ref() != Some(outcome);
+        if outcome.is_some() && is_new(&outcome) && merging.merged.lacks_one_of(members) {
+            outcome = None;
+        }
+        if !is_new(&outcome) {
+            return None;
+        }
+        let union = outcome.as_ref().and_then(|_| merging.merged.hash_of_union());
+        if std::mem::replace(&mut merging.union, union) == union && union.is_some() {
             return None;
         }
         // An observer is no member.
-        let me = self.members.by_id(&self.own).map(|member| member.life.clone());
+        let me = members.by_id(own).map(|member| member.life.clone());
         let me = me.or_else(|| {
-            let id = MemberId::new(&self.own)?;
+            let id = MemberId::new(own)?;
             Some(LifeRef::new(Life { id, generation: 0, nonce: LifeId::NONE }))
         })?;
         merging.count += 1;
-        let entry = entry_of(&me, &self.key, merging.count, now, &outcome);
+        let entry = entry_of(&me, key, merging.count, now, &outcome);
         merging.delivered = Some(outcome);
         Some(EntryView { entry, status: MemberStatus::Left, read_at: now, gap: false })
     }

@@ -345,6 +345,11 @@ impl Queue {
         self.offer(ticket, |pending, lists| pending.synced(lists));
     }
 
+    /// Notes that the merged result of a subscription may have changed.
+    pub(super) fn offer_merged(&self, ticket: Ticket) {
+        self.offer(ticket, |pending, lists| pending.mark_merged(lists));
+    }
+
     /// Adds initial entries to a subscription that is being set up. Returns whether it is still
     /// there: a host may end it, its queue or its node meanwhile.
     pub(super) fn collect<'a>(

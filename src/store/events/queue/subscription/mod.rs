@@ -15,6 +15,7 @@ mod initial;
 mod members;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 
 use hashbrown::HashTable;
@@ -34,6 +35,7 @@ use crate::store::events::queue::merging::MergedView;
 use crate::store::members::topology::Topology;
 use crate::store::members::{MemberView, Members};
 use crate::store::merge::Merge;
+use crate::store::merge::strays::Warner;
 use crate::time::Time;
 
 /// Maximum number of removed lives with waiting marks. If more members come and go while the host
@@ -83,7 +85,7 @@ pub(in crate::store::events) struct End {
 }
 
 /// The owner of subscriptions, as queues see it.
-pub(in crate::store::events) trait Subscriptions: Send + Sync {
+pub(in crate::store::events) trait Subscriptions: Warner {
     /// Removes the subscription `sub`, because its queue was closed.
     fn forget(&self, sub: u64);
 }
@@ -112,6 +114,8 @@ pub(in crate::store::events) struct Subscriber {
     pub merge: Option<Merge>,
     /// The key that is merged.
     pub key: Box<str>,
+    /// Whether the node is synced.
+    pub is_synced: Arc<AtomicBool>,
     /// The node's own member id.
     pub own: Box<str>,
     /// The topology that the host knows. `None` if it wants no events of it.

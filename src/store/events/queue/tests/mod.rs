@@ -705,6 +705,10 @@ fn a_subscription_with_initial_is_told_once_what_exists() {
 
 struct NoOwner;
 
+impl crate::store::merge::strays::Warner for NoOwner {
+    fn name_strays(&self, _: &[Entry]) {}
+}
+
 impl Subscriptions for NoOwner {
     fn forget(&self, _sub: u64) {}
 }
@@ -724,6 +728,7 @@ fn members_that_change_while_the_table_is_read() {
         positions: Default::default(),
         merge: None,
         key: "".into(),
+        is_synced: Arc::default(),
         own: OWN.into(),
         topology: None,
         owner: Weak::<NoOwner>::new(),

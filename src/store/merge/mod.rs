@@ -6,15 +6,23 @@
 //! [`Values`] notes what changes, which takes no longer for large values, because writers wait for
 //! it. [`Merged`] reads and counts the values when a host takes the result.
 
+pub(super) mod strays;
+mod version;
+
 use std::collections::BTreeMap;
+
+use xxhash_rust::xxh3::Xxh3;
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::model::{LifeRef, MemberId};
 use crate::store::entries::entry::Entry;
+use crate::store::members::Members;
 use crate::wire::json;
 use crate::wire::value::{Plain, encode, read};
+use version::Version;
 
-/// How the values of all members under one key become one value.
+/// How the values of all members under one key become one value. There is no result while the node
+/// is not [synced](crate::Node::wait_synced).
 ///
 /// ```
 /// # use cluster_gossip::{Config, Merge, Node};
@@ -26,7 +34,8 @@ use crate::wire::value::{Plain, encode, read};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Merge {
-    /// Every distinct item of the members' JSON lists. Another value counts as a list of one item.
+    /// Every distinct item of the members' JSON lists, compared by value. Another value counts as a
+    /// list of one item.
     Union,
     /// The highest integer.
     Max,
@@ -36,7 +45,7 @@ pub enum Merge {
     Sum,
     /// Number of members that have an integer.
     Count,
-    /// The lowest version, once every present member has one.
+    /// The lowest version by Semantic Versioning, once every present member has one.
     Version,
 }
 
@@ -48,43 +57,44 @@ impl Merge {
     /// What a value contributes.
     fn items(self, value: Plain<'_>) -> Vec<Item> {
         match self {
-            Merge::Union => match value {
-                Plain::Json(text) => json::items(text).into_iter().map(|i| i.normal).collect(),
-                Plain::Text(text) => vec![json::quoted(text)],
-                Plain::Int(number) => vec![number.to_string()],
-                Plain::Bool(value) => vec![value.to_string()],
-                _ => Vec::new(),
+            Merge::Union => {
+                let items = match value {
+                    Plain::Json(text) => json::items(text),
+                    _ => as_json(value).map_or_else(Vec::new, |text| json::items(&text)),
+                };
+                items.into_iter().map(Item::Json).collect()
             }
-            .into_iter()
-            .map(Item::Text)
-            .collect(),
-            Merge::Version => match value {
-                Plain::Text(text) => version(text).into_iter().collect(),
-                _ => version(&value.as_int().map_or(String::new(), |n| n.to_string()))
-                    .into_iter()
-                    .collect(),
-            },
+            Merge::Version => {
+                let version = match value {
+                    Plain::Text(text) => Version::parse(text),
+                    _ => value.as_int().and_then(|number| Version::parse(&number.to_string())),
+                };
+                version.map(Item::Version).into_iter().collect()
+            }
             _ => value.as_int().map(Item::Number).into_iter().collect(),
         }
     }
 }
 
-/// A version: numbers between dots, perhaps after a `v`. Trailing zeros do not count.
-fn version(text: &str) -> Option<Item> {
-    let numbers = text.strip_prefix('v').unwrap_or(text).split('.').map(str::parse);
-    let mut numbers = numbers.collect::<Result<Vec<u64>, _>>().ok()?;
-    while numbers.last() == Some(&0) {
-        numbers.pop();
+/// A text, boolean or number as JSON, which has no infinity and no NaN.
+fn as_json(value: Plain<'_>) -> Option<String> {
+    match (value, value.as_int()) {
+        (Plain::Text(text), _) => Some(json::quoted(text)),
+        (Plain::Bool(value), _) => Some(value.to_string()),
+        (Plain::Int(number), _) => Some(number.to_string()),
+        // With all digits, because the shortest form of a large one is another integer.
+        (Plain::Double(_), Some(number)) => Some(format!("{number}.0")),
+        (Plain::Double(number), None) if number.is_finite() => Some(format!("{number:?}")),
+        _ => None,
     }
-    Some(Item::Version(numbers, text.to_owned()))
 }
 
 /// A part of a member's value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Item {
     Number(i64),
-    Text(String),
-    Version(Vec<u64>, String),
+    Json(json::Item),
+    Version(Version),
 }
 
 /// What one member has under the key.
@@ -157,13 +167,15 @@ pub struct Merged {
     /// All items, with the number of members that have them.
     items: BTreeMap<Item, usize>,
     sum: i128,
+    /// Entries that are no versions, since the last [`Merged::take_strays`].
+    strays: Vec<Entry>,
 }
 
 impl Merged {
     /// Nothing yet.
     pub fn new(merge: Merge) -> Merged {
         let (values, items) = Default::default();
-        Merged { merge, values, items, sum: 0 }
+        Merged { merge, values, items, sum: 0, strays: Vec::new() }
     }
 
     /// Replaces what a member contributes; `None`: nothing.
@@ -172,6 +184,9 @@ impl Merged {
             self.merge.items(read(entry.type_url(), entry.value(), entry.head().deleted))
         };
         let new = entry.map_or_else(Vec::new, value);
+        if self.merge == Merge::Version && new.is_empty() {
+            self.strays.extend(entry.cloned());
+        }
         let old = self.values.remove(member).unwrap_or_default();
         // Mostly a few items of a list change.
         let is_same = |(a, b): &(&Item, &Item)| a == b;
@@ -183,6 +198,39 @@ impl Merged {
         if !new.is_empty() {
             self.values.insert(member.clone(), new);
         }
+    }
+
+    /// The entries that were set since the last call and are no versions, if versions are merged.
+    pub fn take_strays(&mut self) -> Vec<Entry> {
+        std::mem::take(&mut self.strays)
+    }
+
+    /// Whether the result needs a value of each present member, and one is missing. The counts that
+    /// [`Merged::result`] compares also match if a member has just gone whose value still counts.
+    pub fn lacks_one_of(&self, members: &Members) -> bool {
+        self.merge == Merge::Version
+            && members.list(false).iter().any(|member| !self.values.contains_key(&member.life.id))
+    }
+
+    /// A hash of a union that is the same however its numbers are spelled.
+    pub fn hash_of_union(&self) -> Option<u128> {
+        (self.merge == Merge::Union).then(|| {
+            let mut hasher = Xxh3::new();
+            for item in self.distinct() {
+                hasher.update(item.normal.as_bytes());
+                hasher.update(b",");
+            }
+            hasher.digest128()
+        })
+    }
+
+    /// The items of a union: of each value the first spelling.
+    fn distinct(&self) -> impl Iterator<Item = &json::Item> {
+        let mut last = None;
+        self.items.keys().filter_map(move |item| match item {
+            Item::Json(item) if last.replace(&item.normal) != Some(&item.normal) => Some(item),
+            _ => None,
+        })
     }
 
     fn add(&mut self, items: &[Item]) {
@@ -225,16 +273,13 @@ impl Merged {
             })),
             Merge::Count => Some(encode(Plain::Int(self.values.len() as i64))),
             Merge::Union => {
-                let texts = self.items.keys().filter_map(|item| match item {
-                    Item::Text(text) => Some(text.as_str()),
-                    _ => None,
-                });
+                let texts = self.distinct().map(json::Item::text);
                 let list = format!("[{}]", texts.collect::<Vec<_>>().join(","));
                 Some(encode(Plain::Json(&list)))
             }
             Merge::Version => match self.items.first_key_value() {
-                Some((Item::Version(_, text), _)) if self.values.len() >= present => {
-                    Some(encode(Plain::Text(text)))
+                Some((Item::Version(version), _)) if self.values.len() >= present => {
+                    Some(encode(Plain::Text(&version.text)))
                 }
                 _ => None,
             },
@@ -307,6 +352,23 @@ mod tests {
     }
 
     #[test]
+    fn union_has_each_value_once_whoever_has_which_spelling() {
+        let lists = [
+            Plain::Json(r#"[{"b":1.0,"a":"\u00e9"}, 2.0, 9007199254740993]"#),
+            Plain::Json(r#"[{"a":"é","b":1}, 9007199254740992, 5e-1]"#),
+            Plain::Double(0.5),
+            Plain::Int(2),
+        ];
+        let expected = r#"[0.5,2,9007199254740992,9007199254740993,{"a":"é","b":1}]"#;
+        assert_eq!(merge(Merge::Union, &lists), expected);
+        assert_eq!(merge(Merge::Union, &[lists[3], lists[2], lists[1], lists[0]]), expected);
+        let floats = [3.0, 1e-7, f64::NAN, f64::INFINITY].map(Plain::Double);
+        assert_eq!(merge(Merge::Union, &floats), "[1e-7,3.0]");
+        let large = [Plain::Double((1u64 << 60) as f64), Plain::Int(1 << 60)];
+        assert_eq!(merge(Merge::Union, &large), "[1152921504606846976]");
+    }
+
+    #[test]
     fn departed_and_replaced_values_fall_out() {
         let (mut values, mut merged) = (Values::default(), Merged::new(Merge::Max));
         let mut shown = |values: &mut Values, present| shown(values, &mut merged, present);
@@ -328,6 +390,7 @@ mod tests {
         values.remove(&b.head().life);
         assert_eq!(shown(&mut values, 1), "none");
     }
+
     #[test]
     fn lists_are_counted_by_their_differences() {
         let (mut values, mut merged) = (Values::default(), Merged::new(Merge::Union));
