@@ -37,6 +37,8 @@ namespace ClusterGossip
         // Keeps the watch from being collected, which would end its changes.
         private readonly object? watchOwner;
 
+        // Who uses the inbox.
+        private const int Nobody = 0, Reader = 1, Disposer = 2;
         private int reading;
         private volatile bool ended;
         private volatile bool nodeHasFailed;
@@ -200,7 +202,7 @@ namespace ClusterGossip
             ended = true;
             QueueWaiter.Release(queue);
             queue.Dispose();
-            if (Interlocked.Exchange(ref reading, 1) == 0)
+            if (Interlocked.CompareExchange(ref reading, Disposer, Nobody) == Nobody)
             {
                 Leave();
             }
@@ -343,7 +345,13 @@ namespace ClusterGossip
 
         private void Enter()
         {
-            if (Interlocked.Exchange(ref reading, 1) != 0)
+            int holder;
+            // Dispose is no second reader, and is done in a moment.
+            while ((holder = Interlocked.CompareExchange(ref reading, Reader, Nobody)) == Disposer)
+            {
+                Thread.Yield();
+            }
+            if (holder != Nobody)
             {
                 throw Errors.Make(GossipStatus.Busy,
                     "another thread or task is reading these changes");
@@ -360,7 +368,7 @@ namespace ClusterGossip
             {
                 Drop();
             }
-            Interlocked.Exchange(ref reading, 0);
+            Interlocked.Exchange(ref reading, Nobody);
         }
     }
 }

@@ -255,6 +255,23 @@ namespace ClusterGossip.Tests
             }
         }
 
+        public void DisposeIsNoSecondReader()
+        {
+            Changes changes = Open().Changes();
+            Task reading = Task.Run(() =>
+            {
+                for (int take = 0; take < 100_000; take++)
+                {
+                    changes.Take(TimeSpan.Zero);
+                }
+            });
+            while (!reading.IsCompleted)
+            {
+                changes.Dispose();
+            }
+            reading.Wait();
+        }
+
         // ---- awaiting
 
         public async Task AwaitChanges()
