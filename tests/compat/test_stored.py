@@ -5,7 +5,7 @@ import json
 import pytest
 
 import stored
-from checkout import PATIENCE_SECONDS
+from checkout import PATIENCE_SECONDS, until
 from listers.reports import in_force
 from wire import Packet, varint
 
@@ -57,7 +57,7 @@ def test_plain_packets_get_in_and_have_same_digest(expected):
     request = Packet.read(bytes.fromhex(expected["plain packet"]))
     with stored.node(id="server", topology_members=0) as node, stored.own_socket() as own:
         watermark = node.set("key", "value")
-        node.describe()  # waits for the engine
+        until("the engine has the entry", lambda: f"held to {watermark}" in node.describe())
         challenge = Packet.read(exchange(own, node, request.encode()))
         assert (challenge.cluster, challenge.target) == (request.cluster, request.sender)
         welcome = Packet.read(exchange(own, node, request.with_token(challenge).encode()))

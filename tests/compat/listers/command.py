@@ -79,6 +79,7 @@ class Script:
         self.a = self.node("a", **self.sealed)
         self.b = self.node("b", seeds=[self.a.address], **self.sealed)
         self.a.wait_for_members(2, PATIENCE_SECONDS)
+        self.b.wait_for_members(2, PATIENCE_SECONDS)
         for key, value in VALUES.items():
             self.a.set(key, value)
         self.b.set_and_wait("text", "y", ["a"], PATIENCE_SECONDS)
