@@ -1018,12 +1018,26 @@ void gossip_topology_free(gossip_topology *topology);
 
 // Flag of a subscription: begin with everything that exists, as events of joined members (banned
 // ones too) and changed entries, followed by GOSSIP_EVENT_INITIAL_DONE. No change is lost or
-// repeated.
+// repeated. Entries of a member that is not present come only if it returns.
 #define GOSSIP_SUB_INITIAL 0x1u
 // Flag of a subscription: leave out the node's own entries and membership.
 #define GOSSIP_SUB_NO_SELF 0x2u
 // Flag of a subscription: the key is a prefix.
 #define GOSSIP_SUB_PREFIX 0x4u
+// Flag of a subscription: a view, whose events of entries add up to what gossip_get returns.
+//
+// An entry also goes when its owner dies, leaves, is banned or restarts, and comes back with the
+// owner. Implies GOSSIP_SUB_INITIAL, GOSSIP_EVENT_ENTRY_CHANGED and GOSSIP_EVENT_ENTRY_DELETED.
+// The code of these events is GOSSIP_VIEW_*.
+#define GOSSIP_SUB_VIEW 0x8u
+// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
+#define GOSSIP_VIEW_ADDED 1
+// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry replaces the one of the same member id
+// and key.
+#define GOSSIP_VIEW_CHANGED 2
+// Code of GOSSIP_EVENT_ENTRY_DELETED in a view: the entry is gone. The event has the last one that
+// was delivered, with its value.
+#define GOSSIP_VIEW_REMOVED 3
 
 // Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf
 // says which of them is wrong. For calls without an errbuf, after they have failed.
@@ -1068,8 +1082,9 @@ gossip_status gossip_subscribe(gossip_node node,
 // each event carries `tag`.
 //
 // The queue holds at most one event for each entry and four for each member, so it never outgrows
-// the state, and no latest value is lost. Each subscription costs time at every set that it wants,
-// also if nobody takes its events: end those that you do not read any more.
+// the state, and no latest value is lost. Of keys that came and went unread, and that the node has
+// forgotten, it keeps 1,024. Each subscription costs time at every set that it wants, also if
+// nobody takes its events: end those that you do not read any more.
 //
 // GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_CLOSED (node or queue).
 gossip_status gossip_subscribe_queue(gossip_node node,
@@ -1306,7 +1321,7 @@ uint64_t gossip_event_sub(const gossip_event *event);
 uint64_t gossip_event_conflated(const gossip_event *event);
 
 // The code, for the kinds of event that have one: see GOSSIP_EVENT_NODE_STATE, _WARNING, _LOG,
-// _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED. Otherwise 0.
+// _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED, and GOSSIP_SUB_VIEW. Otherwise 0.
 int32_t gossip_event_code(const gossip_event *event);
 
 // The event in words, for GOSSIP_EVENT_NODE_STATE, _WARNING, _LOG, _TOPOLOGY, _ENTRY_REFUSED,

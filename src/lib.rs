@@ -99,7 +99,8 @@ pub use model::event::Level;
 pub use model::{Ban, BanOptions, Cause, Holders, MemberStatus, NodeState, SealMode};
 pub use runtime::api::{
     Agreement, ChangeStream, Changes, Consensus, Entry, Event, EventKinds, Filter, Member, Metrics,
-    Node, Query, SetOptions, Subscription, Topology, Value, cluster_name, new_key,
+    Node, Query, SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name,
+    new_key,
 };
 pub use runtime::api::{EntryView, Format, MemberView, kind};
 pub use store::merge::Merge;

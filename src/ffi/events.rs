@@ -275,7 +275,7 @@ pub unsafe extern "C" fn gossip_event_conflated(event: *const gossip_event) -> u
 }
 
 /// The code, for the kinds of event that have one: see GOSSIP_EVENT_NODE_STATE, _WARNING, _LOG,
-/// _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED. Otherwise 0.
+/// _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED, and GOSSIP_SUB_VIEW. Otherwise 0.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_event_code(event: *const gossip_event) -> i32 {
     // SAFETY: as in gossip_event_kind.

@@ -23,12 +23,27 @@ use crate::store::events::hub::Filter;
 
 /// Flag of a subscription: begin with everything that exists, as events of joined members (banned
 /// ones too) and changed entries, followed by GOSSIP_EVENT_INITIAL_DONE. No change is lost or
-/// repeated.
+/// repeated. Entries of a member that is not present come only if it returns.
 pub const GOSSIP_SUB_INITIAL: u32 = 1u32;
 /// Flag of a subscription: leave out the node's own entries and membership.
 pub const GOSSIP_SUB_NO_SELF: u32 = 2u32;
 /// Flag of a subscription: the key is a prefix.
 pub const GOSSIP_SUB_PREFIX: u32 = 4u32;
+/// Flag of a subscription: a view, whose events of entries add up to what gossip_get returns.
+///
+/// An entry also goes when its owner dies, leaves, is banned or restarts, and comes back with the
+/// owner. Implies GOSSIP_SUB_INITIAL, GOSSIP_EVENT_ENTRY_CHANGED and GOSSIP_EVENT_ENTRY_DELETED.
+/// The code of these events is GOSSIP_VIEW_*.
+pub const GOSSIP_SUB_VIEW: u32 = 8u32;
+
+/// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
+pub const GOSSIP_VIEW_ADDED: i32 = 1;
+/// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry replaces the one of the same member id
+/// and key.
+pub const GOSSIP_VIEW_CHANGED: i32 = 2;
+/// Code of GOSSIP_EVENT_ENTRY_DELETED in a view: the entry is gone. The event has the last one that
+/// was delivered, with its value.
+pub const GOSSIP_VIEW_REMOVED: i32 = 3;
 
 /// The id of a subscription that is being made; given up unless [`NewSub::keep`] is called.
 struct NewSub(Option<u64>);
@@ -86,7 +101,8 @@ unsafe fn filter(
     if kinds == 0 {
         return Err(invalid("no kind of event is requested"));
     }
-    let flags = self::flags(flags, GOSSIP_SUB_INITIAL | GOSSIP_SUB_NO_SELF | GOSSIP_SUB_PREFIX)?;
+    let known = GOSSIP_SUB_INITIAL | GOSSIP_SUB_NO_SELF | GOSSIP_SUB_PREFIX | GOSSIP_SUB_VIEW;
+    let flags = self::flags(flags, known)?;
     let prefix = flags & GOSSIP_SUB_PREFIX != 0;
     // SAFETY: as promised by the caller.
     let (member, key) = unsafe {
@@ -100,6 +116,7 @@ unsafe fn filter(
         prefix,
         initial: flags & GOSSIP_SUB_INITIAL != 0,
         no_self: flags & GOSSIP_SUB_NO_SELF != 0,
+        view: flags & GOSSIP_SUB_VIEW != 0,
         positions: Default::default(),
         merge: None,
         watch: None,
@@ -236,8 +253,9 @@ impl Drop for HostCallback {
 /// each event carries `tag`.
 ///
 /// The queue holds at most one event for each entry and four for each member, so it never outgrows
-/// the state, and no latest value is lost. Each subscription costs time at every set that it wants,
-/// also if nobody takes its events: end those that you do not read any more.
+/// the state, and no latest value is lost. Of keys that came and went unread, and that the node has
+/// forgotten, it keeps 1,024. Each subscription costs time at every set that it wants, also if
+/// nobody takes its events: end those that you do not read any more.
 ///
 /// GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_CLOSED (node or queue).
 #[unsafe(no_mangle)]

@@ -50,6 +50,14 @@ pub mod agreement {
     pub const LOST: i32 = 3;
 }
 
+/// Codes of the events of entries in a view.
+pub mod view_change {
+    #![allow(missing_docs)] // as above
+    pub const ADDED: i32 = 1;
+    pub const CHANGED: i32 = 2;
+    pub const REMOVED: i32 = 3;
+}
+
 /// Levels of log lines, as in the C header.
 ///
 /// ```

@@ -38,6 +38,10 @@ use crate::store::members::contacts;
 use crate::store::merge::{Merge, Merged};
 use crate::time::Time;
 
+/// Number of initial entries that are checked under one hold of the members' lock, which bounds how
+/// long the engine waits for it.
+const INITIAL_PIECE: usize = 1024;
+
 /// Notifications to the layer above. Called from any thread, partly under the store's locks: an
 /// implementation must be quick and must not call the store.
 pub trait Waker: Send + Sync {
@@ -174,8 +178,7 @@ impl Store {
     }
 
     /// Fills in the statuses, and without `departed` drops entries of members that are not present.
-    /// Always drops entries of removed members, which leave the shards a little later. No shard may
-    /// be locked while the members are, because `subscribe` locks them the other way round.
+    /// Always drops entries of removed members, which leave the shards a little later.
     fn keep_present(&self, found: &mut Vec<EntryView>, departed: bool) {
         self.members.with_status(|status| {
             found.retain_mut(|view| {
@@ -196,7 +199,7 @@ impl Store {
     }
 
     /// Like [`Store::get`], for every key that begins with `prefix`, ordered by member id and key.
-    /// Includes reserved keys only if `prefix` begins like them. Walks all entries.
+    /// Includes reserved keys only if `prefix` begins like them.
     pub fn get_prefix(
         &self,
         now: Time,
@@ -205,14 +208,11 @@ impl Store {
         departed: bool,
     ) -> Vec<EntryView> {
         let mut found = Vec::new();
-        self.shards.each_shard(|shard| {
-            for entry in shard {
-                if entry.key().starts_with(prefix)
-                    && keys::is_visible_to(entry.key().as_bytes(), Some(prefix.as_bytes()))
-                    && member.is_none_or(|id| entry.head().life.id.as_str() == id)
-                {
-                    push_view(&mut found, entry, now);
-                }
+        self.shards.each_of_prefix(prefix, |entry| {
+            if keys::is_visible_to(entry.key_bytes(), Some(prefix.as_bytes()))
+                && member.is_none_or(|id| entry.head().life.id.as_str() == id)
+            {
+                push_view(&mut found, entry, now);
             }
         });
         self.keep_present(&mut found, departed);
@@ -259,16 +259,21 @@ impl Store {
         sub: u64,
         tag: u64,
     ) -> Result<(), hub::SubscribeError> {
+        let (key, is_prefix) = (filter.key.clone(), filter.prefix);
         self.hub.subscribe(filter, queue, sub, tag, &mut |offer| {
-            let mut visible = Vec::new();
-            self.shards.each_shard(|shard| {
-                visible.clear();
+            let mut found = Vec::new();
+            let add = |entry: &Entry| found.extend(entry.is_visible(now).then(|| entry.clone()));
+            match &key {
+                Some(key) if !is_prefix => self.shards.each_of_key(key, add),
+                prefix => self.shards.each_of_prefix(prefix.as_deref().unwrap_or(""), add),
+            }
+            for entries in found.chunks(INITIAL_PIECE) {
+                let mut kept = entries.to_vec();
                 self.members.with_status(|status| {
-                    let is_kept = |e: &&Entry| status(e.head().life.nonce).is_some();
-                    visible.extend(shard.filter(|e| e.is_visible(now)).filter(is_kept).cloned());
+                    kept.retain(|entry| status(entry.head().life.nonce).is_some());
                 });
-                offer(&visible);
-            });
+                offer(&kept);
+            }
         })
     }
 
@@ -418,9 +423,18 @@ impl Store {
     pub fn apply(&self, entry: &Entry, now: Time) -> Option<Entry> {
         let old = self.place(entry);
         if entry.is_visible(now) || old.as_ref().is_some_and(|old| old.is_visible(now)) {
-            self.notify_changed(entry, now);
+            self.notify_written(entry, old.as_ref(), now);
         }
         old
+    }
+
+    /// Notifies subscriptions and consensus checks of the version that has replaced `old`.
+    fn notify_written(&self, entry: &Entry, old: Option<&Entry>, now: Time) {
+        if old.is_some_and(|old| !old.head().deleted) {
+            return self.notify_changed(entry, now);
+        }
+        self.hub.entry_added(entry, now);
+        self.check_entry(entry, now);
     }
 
     /// Notifies subscriptions and consensus checks of an entry that was set or deleted.
@@ -432,6 +446,9 @@ impl Store {
     /// Notifies subscriptions and consensus checks of an entry whose time to live is over.
     pub fn notify_expired(&self, entry: &Entry, now: Time) {
         self.hub.entry_expired(entry, now);
+        if self.entry(entry.key(), entry.head().life.nonce).is_none() {
+            self.hub.entry_forgotten(entry);
+        }
         self.check_entry(entry, now);
     }
 
@@ -445,14 +462,14 @@ impl Store {
         }
     }
 
-    /// Removes an entry if it is still this version; notifies nobody. Used for tombstones, and for
-    /// all entries of a removed member.
+    /// Removes an entry if it is still this version; causes no event except in views. Used for
+    /// tombstones, and for all entries of a removed member.
     pub fn forget(&self, entry: &Entry) -> bool {
         let taken = self.shards.take(entry.key(), entry.head().life.nonce, entry.seq());
         if taken.is_some() && entry.key_bytes().starts_with(keys::JOURNAL_PREFIX.as_bytes()) {
             self.hub.journals().forget(entry);
         }
-        taken.is_some()
+        taken.inspect(|entry| self.hub.entry_forgotten(entry)).is_some()
     }
 
     /// Adds or replaces a life in the table of members. `view` shows `claim`.

@@ -12,4 +12,5 @@ mod node;
 mod process;
 mod released;
 mod sealed;
+mod views;
 mod waits;

@@ -32,7 +32,8 @@ use crate::store::events::Event as Raw;
 pub enum Event {
     /// A member set an entry.
     EntryChanged(Entry),
-    /// A member deleted an entry, or its time to live is over. The entry has no value.
+    /// A member deleted an entry, or its time to live is over. The entry has no value, except in
+    /// a [view](crate::Filter::view).
     EntryDeleted(Entry),
     /// A member has appended an entry to a journal. Comes once for each entry, in order.
     Appended(Entry),

@@ -105,6 +105,7 @@ pub struct Filter {
 pub struct Rest {
     positions: BTreeMap<String, u64>,
     merge: Option<Merge>,
+    view: bool,
 }
 
 impl Filter {
@@ -183,6 +184,16 @@ impl Filter {
         self
     }
 
+    /// Makes the events of entries add up to what [`Node::get`](crate::Node::get) returns: an entry
+    /// also goes when its owner dies, leaves, is banned or restarts, and comes back with the owner.
+    ///
+    /// Implies [`Filter::initial()`], and both changed and deleted entries. A deleted entry has the
+    /// last value that was delivered. [`View`](crate::View) is built on it.
+    pub fn view(mut self) -> Filter {
+        self.rest.view = true;
+        self
+    }
+
     /// Leaves out events about this node's own entries and membership.
     pub fn no_self(mut self) -> Filter {
         self.no_self = true;
@@ -191,8 +202,9 @@ impl Filter {
 
     pub(in crate::runtime) fn into_raw(self) -> hub::Filter {
         let Filter { what: kinds, member, key, prefix, initial, no_self, rest } = self;
-        let Rest { positions, merge } = rest;
-        hub::Filter { kinds, member, key, prefix, initial, no_self, positions, merge, watch: None }
+        let Rest { positions, merge, view } = rest;
+        let watch = None;
+        hub::Filter { kinds, member, key, prefix, initial, no_self, view, positions, merge, watch }
     }
 }
 

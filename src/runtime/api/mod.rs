@@ -27,6 +27,7 @@ pub(crate) mod report;
 pub(in crate::runtime) mod subscription;
 pub(in crate::runtime) mod topology;
 pub(in crate::runtime) mod value;
+mod view;
 pub(crate) mod watch;
 
 pub use change_stream::{ChangeStream, Changes};
@@ -44,3 +45,4 @@ pub use report::Metrics;
 pub use subscription::Subscription;
 pub use topology::Topology;
 pub use value::Value;
+pub use view::{View, ViewChange};

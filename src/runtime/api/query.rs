@@ -27,7 +27,7 @@ impl<'a> Query<'a> {
         Query { key, is_prefix: false, member: None, departed: false }
     }
 
-    /// Entries under all keys that begin with `prefix`. Reads all entries of this node.
+    /// Entries under all keys that begin with `prefix`.
     ///
     /// Keys of the library begin with `cluster:`. They are returned only for a prefix that begins
     /// so.

@@ -9,5 +9,6 @@ mod append;
 pub mod entry;
 pub(in crate::store) mod interner;
 pub mod journals;
+mod prefixes;
 pub(in crate::store) mod shards;
 pub mod writer;

@@ -10,6 +10,7 @@ use crate::collections::hash::{HashMap, HashState};
 use crate::lock::RwLock;
 use crate::model::LifeId;
 use crate::store::entries::entry::Entry;
+use crate::store::entries::prefixes::{Keys, Prefixes};
 
 /// Number of shards, a power of two. At 100,000 keys a shard holds about 800, so a walk under its
 /// lock is short.
@@ -51,6 +52,14 @@ impl Owners {
         }
     }
 
+    /// The entry of any owner.
+    fn any(&self) -> Option<&Entry> {
+        match self {
+            Owners::One(e) => Some(e),
+            Owners::Many(many) => many.entries.values().next(),
+        }
+    }
+
     fn put(&mut self, entry: Entry) -> Option<Entry> {
         match self {
             Owners::One(e) if e.head().life.nonce == entry.head().life.nonce => {
@@ -75,19 +84,32 @@ type Shard = RwLock<HashTable<Owners>>;
 pub(crate) struct Shards {
     hasher: HashState,
     shards: Box<[Shard]>,
+    prefixes: Prefixes,
 }
 
 impl Default for Shards {
     fn default() -> Shards {
-        Shards { hasher: HashState, shards: (0..SHARDS).map(|_| RwLock::default()).collect() }
+        let shards = (0..SHARDS).map(|_| RwLock::default()).collect();
+        Shards { hasher: HashState, shards, prefixes: Prefixes::default() }
     }
 }
 
 impl Shards {
     fn place(&self, key: &[u8]) -> (u64, &Shard) {
         let hash = self.hasher.hash_one(key);
+        (hash, self.shard(hash))
+    }
+
+    fn shard(&self, hash: u64) -> &Shard {
         // The table uses the highest and the lowest bits; the middle ones choose the shard.
-        (hash, &self.shards[(hash >> 24) as usize % SHARDS])
+        &self.shards[(hash >> 24) as usize % SHARDS]
+    }
+
+    /// Calls `f` with each key that has this hash. Returns whether there was one.
+    fn each_of_hash(&self, hash: u64, f: impl FnMut(&Owners)) -> bool {
+        let shard = self.shard(hash).read();
+        let rows = shard.iter_hash(hash).filter(|row| self.hasher.hash_one(row.key()) == hash);
+        rows.map(f).count() > 0
     }
 
     /// The entry that the life `nonce` has under `key`, tombstones included.
@@ -106,20 +128,21 @@ impl Shards {
         }
     }
 
-    /// Every entry, shard by shard: calls `f` once for each shard, under that shard's read lock.
-    pub(crate) fn each_shard(&self, mut f: impl FnMut(&mut dyn Iterator<Item = &Entry>)) {
-        for shard in &self.shards {
-            let shard = shard.read();
-            if shard.is_empty() {
-                continue;
-            }
-            f(&mut shard.iter().flat_map(|row| -> Box<dyn Iterator<Item = &Entry>> {
-                match row {
-                    Owners::One(e) => Box::new(std::iter::once(e)),
-                    Owners::Many(many) => Box::new(many.entries.values()),
-                }
-            }));
+    /// Every entry under a key that begins with `prefix`, tombstones included, in no order.
+    pub(crate) fn each_of_prefix(&self, prefix: &str, mut f: impl FnMut(&Entry)) {
+        let prefix = prefix.as_bytes();
+        if prefix.is_empty() {
+            let each = |shard: &Shard| shard.read().iter().for_each(|row| row.each(&mut f));
+            return self.shards.iter().for_each(each);
         }
+        let mut visit = |row: &Owners| {
+            if row.key().starts_with(prefix) {
+                row.each(&mut f);
+            }
+        };
+        let candidates = self.prefixes.candidates(self, prefix).into_iter();
+        let missing = candidates.filter(|hash| !self.each_of_hash(*hash, &mut visit)).count();
+        self.prefixes.clean(self, prefix, missing);
     }
 
     /// Stores an entry; returns the entry of the same life and key that it replaces.
@@ -134,6 +157,7 @@ impl Shards {
             Slot::Occupied(mut slot) => slot.get_mut().put(entry),
             Slot::Vacant(slot) => {
                 slot.insert(Owners::One(entry));
+                self.prefixes.note(hash);
                 None
             }
         }
@@ -171,5 +195,101 @@ impl Shards {
             shard.shrink_to_fit(|row| self.hasher.hash_one(row.key()));
         }
         taken
+    }
+}
+
+impl Keys for Shards {
+    fn find(&self, hash: u64, found: &mut Vec<(u64, Entry)>) {
+        self.each_of_hash(hash, |row| found.extend(row.any().map(|entry| (hash, entry.clone()))));
+    }
+
+    fn all(&self) -> Vec<(u64, Entry)> {
+        let mut all = Vec::new();
+        for shard in &self.shards {
+            let shard = shard.read();
+            let entries = shard.iter().filter_map(Owners::any);
+            all.extend(entries.map(|e| (self.hasher.hash_one(e.key_bytes()), e.clone())));
+        }
+        all
+    }
+
+    fn count(&self) -> usize {
+        self.shards.iter().map(|shard| shard.read().len()).sum()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::store::events::queue::tests::{entry, life};
+    use crate::time::Time;
+
+    fn put(shards: &Shards, key: &str) {
+        shards.put(entry(&life("m", 1), key, 1, Some(""), Time::NEVER));
+    }
+
+    fn read(shards: &Shards, prefix: &str) -> Vec<String> {
+        let mut keys = Vec::new();
+        shards.each_of_prefix(prefix, |entry| keys.push(entry.key().to_owned()));
+        keys.sort();
+        keys
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(16))]
+        #[test]
+        fn prefix_read_after_any_changes_returns_each_key_once(
+            steps in prop::collection::vec((any::<bool>(), 0..3000i32, 1..1500usize, "[0-9]{0,3}"), 12)
+        ) {
+            let (shards, mut model) = (Shards::default(), BTreeSet::new());
+            for (is_put, from, count, prefix) in steps {
+                for key in (from..).take(count).map(|n: i32| n.to_string()) {
+                    if is_put {
+                        put(&shards, &key);
+                        model.insert(key);
+                    } else {
+                        shards.take(&key, life("m", 1).nonce, 1);
+                        model.remove(&key);
+                    }
+                }
+                let keys = model.iter().filter(|key| key.starts_with(&prefix)).cloned();
+                prop_assert_eq!(read(&shards, &prefix), keys.collect::<Vec<_>>());
+            }
+        }
+    }
+
+    #[test]
+    fn prefix_read_looks_at_few_keys_and_its_index_is_small() {
+        const KEYS: usize = 20_000;
+        let shards = Shards::default();
+        for n in 0..KEYS {
+            put(&shards, &format!("a long key that the index must not copy/{n}/"));
+            if n % 500 == 0 {
+                read(&shards, "a");
+            }
+        }
+        let one = "a long key that the index must not copy/777/";
+        assert_eq!(read(&shards, one), [one]);
+        assert!(shards.prefixes.candidates(&shards, one.as_bytes()).len() < 200);
+        assert!(shards.prefixes.bytes() < 24 * KEYS, "{}", shards.prefixes.bytes());
+    }
+
+    #[test]
+    fn index_forgets_keys_that_came_and_went() {
+        let shards = Shards::default();
+        for n in 0..50_000 {
+            put(&shards, &format!("session{n}"));
+            // Half of the time nobody reads.
+            if n % 10 == 0 && n < 25_000 {
+                read(&shards, "other");
+            }
+            shards.take(&format!("session{}", n - 100), life("m", 1).nonce, 1);
+            assert!(n % 1000 != 0 || shards.prefixes.bytes() < 50_000);
+        }
+        assert_eq!(read(&shards, "session").len(), 100);
     }
 }

@@ -274,7 +274,7 @@ impl Store {
         };
         let entry = Entry::new(head, key, version.value);
         self.place(&entry);
-        self.notify_changed(&entry, now);
+        self.notify_written(&entry, old, now);
         if key.starts_with(JOURNAL_PREFIX) {
             self.show_journals(&writer.life, u64::MAX);
         }

@@ -19,14 +19,15 @@ use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
 use crate::store::events::lines::Line;
-use crate::store::events::queue::{End, Note, Queue, Subscriber, Subscriptions};
-pub use crate::store::events::registry::Filter;
-use crate::store::events::registry::{CHANGES, Registry, Sub, SubTable};
+use crate::store::events::queue::{Change, End, Note, Queue, Subscriber, Subscriptions};
+use crate::store::events::registry::Registry;
+pub use crate::store::events::table::Filter;
+use crate::store::events::table::{CHANGES, Sub};
 use crate::store::members::{MemberView, Members};
 use crate::store::merge::strays::Warner;
 use crate::time::Time;
 
-/// Receives the visible entries of one shard; see [`Hub::subscribe`].
+/// Receives some of the visible entries; see [`Hub::subscribe`].
 pub type Offer<'a> = &'a mut dyn FnMut(&[Entry]);
 
 /// Why a subscription could not be made.
@@ -80,20 +81,32 @@ impl Hub {
         if !registry.wants(kind::APPENDED) {
             return;
         }
-        let table = registry.table.read();
-        for sub in table.subs.iter().filter(|sub| sub.wants_appended(appended, &registry.own_id)) {
-            sub.queue.offer_appended(sub.ticket, appended);
-        }
+        let (member, key) = (appended.life.id.as_str(), appended.journal.as_bytes());
+        registry.table.read().each_of_key(member, key, |sub| {
+            if sub.wants_appended(appended, &registry.own_id) {
+                sub.queue.offer_appended(sub.ticket, appended);
+            }
+        });
     }
 
     /// Offers an entry that was set or deleted: its newest version, a tombstone if it was deleted.
     pub fn entry_changed(&self, entry: &Entry, now: Time) {
-        self.registry.entry(entry, false, now);
+        self.registry.entry(entry, Change::Written, now);
+    }
+
+    /// Offers an entry whose key its owner did not have before.
+    pub fn entry_added(&self, entry: &Entry, now: Time) {
+        self.registry.entry(entry, Change::Added, now);
+    }
+
+    /// Notes that the store keeps nothing of this version any more, not even a tombstone.
+    pub fn entry_forgotten(&self, entry: &Entry) {
+        self.registry.entry(entry, Change::Forgotten, Time::NEVER);
     }
 
     /// Offers an entry whose time to live is over: readers no longer see this version.
     pub fn entry_expired(&self, entry: &Entry, now: Time) {
-        self.registry.entry(entry, true, now);
+        self.registry.entry(entry, Change::Expired, now);
     }
 
     /// Offers the entries of a member whose ban was lifted to the subscriptions that never received
@@ -108,26 +121,30 @@ impl Hub {
         let registry = &self.registry;
         // Nobody could read its journals during the ban.
         registry.journals.list(Some(nonce)).iter().for_each(|appended| self.appended(appended));
-        if !registry.table.read().subs.iter().any(|sub| sub.owed.contains(&nonce)) {
+        if !registry.table.read().iter().any(|sub| sub.owed.contains(&nonce)) {
             return;
         }
         for entry in unchanged {
-            let table = registry.table.read();
-            for sub in table
-                .subs
-                .iter()
-                .filter(|sub| sub.owed.contains(&nonce) && sub.wants_entry(entry, &registry.own_id))
-            {
-                sub.queue.offer_entry(sub.ticket, entry, registry.hash_entry(entry), false, now);
-            }
+            let (member, key) = (entry.head().life.id.as_str(), entry.key_bytes());
+            registry.table.read().each_of_key(member, key, |sub| {
+                if sub.owed.contains(&nonce) && sub.wants_entry(entry, &registry.own_id) {
+                    let hash = registry.hash_entry(entry);
+                    sub.queue.offer_entry(sub.ticket, entry, hash, Change::Written, now);
+                }
+            });
         }
         self.settle_owed(nonce);
     }
 
     /// Notes that no subscription is owed entries of a life any more.
     fn settle_owed(&self, nonce: LifeId) {
-        if self.registry.table.read().subs.iter().any(|sub| sub.owed.contains(&nonce)) {
-            self.registry.table.write().subs.iter_mut().for_each(|sub| _ = sub.owed.remove(&nonce));
+        let table = &self.registry.table;
+        let is_owed = |sub: &&Sub| sub.owed.contains(&nonce);
+        let owed: Vec<u64> = table.read().iter().filter(is_owed).map(|sub| sub.id).collect();
+        for sub in owed {
+            if let Some(owed) = table.write().owed_mut(sub) {
+                owed.remove(&nonce);
+            }
         }
     }
 
@@ -161,7 +178,7 @@ impl Hub {
         }
         let table = registry.table.read();
         let mut hash = None;
-        for sub in &table.subs {
+        for sub in table.iter() {
             if sub.filter.kinds & (kind::ENTRIES | kind::MEMBERS) != 0
                 && sub.wants_member(view.life.id.as_str(), &registry.own_id)
             {
@@ -190,7 +207,7 @@ impl Hub {
             return false;
         }
         let table = self.registry.table.read();
-        for sub in table.subs.iter().filter(|sub| sub.filter.merge.is_some()) {
+        for sub in table.iter().filter(|sub| sub.filter.merge.is_some()) {
             sub.queue.offer_merged(sub.ticket);
         }
         true
@@ -202,7 +219,7 @@ impl Hub {
             return;
         }
         let table = self.registry.table.read();
-        for sub in table.subs.iter().filter(|sub| sub.filter.kinds & kind::SYNCED != 0) {
+        for sub in table.iter().filter(|sub| sub.filter.kinds & kind::SYNCED != 0) {
             sub.queue.offer_synced(sub.ticket);
         }
     }
@@ -225,24 +242,23 @@ impl Hub {
 
     /// Offers an event of a watch to the subscriptions that name it.
     pub(in crate::store) fn watch(&self, watch: u64, note: &Note) {
-        self.registry.note(|| note.clone(), note.kind, |sub| sub.filter.watch == Some(watch));
+        let table = self.registry.table.read();
+        let subs = table.of_watch(watch).filter(|sub| sub.filter.kinds & note.kind != 0);
+        subs.for_each(|sub| sub.queue.offer_note(sub.ticket, note));
     }
 
     /// Whether a subscription delivers events of this kind of a watch to `queue`.
     pub(in crate::store) fn delivers(&self, watch: u64, kind: u32, queue: &Arc<Queue>) -> bool {
-        self.registry.table.read().subs.iter().any(|sub| {
-            sub.filter.watch == Some(watch)
-                && sub.filter.kinds & kind != 0
-                && Arc::ptr_eq(&sub.queue, queue)
-        })
+        let is_it = |sub: &Sub| sub.filter.kinds & kind != 0 && Arc::ptr_eq(&sub.queue, queue);
+        self.registry.table.read().of_watch(watch).any(is_it)
     }
 
     /// Ends the subscriptions of a watch: waiting events can still be taken, then `CLOSED`.
     pub(in crate::store) fn end_watch(&self, watch: u64) {
         let end = End { status: Status::Closed, text: "the watch has ended".into() };
         let mut table = self.registry.table.write();
-        let subs = table.subs.iter_mut().filter(|sub| sub.filter.watch == Some(watch));
-        subs.for_each(|sub| sub.end_without_lines(&end));
+        let subs: Vec<u64> = table.of_watch(watch).map(|sub| sub.id).collect();
+        subs.into_iter().for_each(|sub| table.end_without_lines(sub, &end));
         self.registry.note_wanted(&table);
     }
 
@@ -284,8 +300,7 @@ impl Hub {
     /// With `filter.initial`, present and banned members come first (if the mask has
     /// `MEMBER_JOINED`), then the existing entries (if it has `ENTRY_CHANGED`), then
     /// `INITIAL_DONE`. A change meanwhile is delivered once, with them or after them. `initial`
-    /// must call its argument once for each shard, with the visible entries; the rest of the call
-    /// is quick.
+    /// must pass the visible entries to its argument, in pieces; the rest of the call is quick.
     pub fn subscribe(
         &self,
         mut filter: Filter,
@@ -300,12 +315,16 @@ impl Hub {
         if filter.merge.is_some() {
             filter.kinds = CHANGES | kind::MEMBERS;
         }
+        if filter.view {
+            (filter.kinds, filter.initial) = (filter.kinds | CHANGES, true);
+        }
         let subscriber = Subscriber {
             tag,
             node: registry.node,
             sub,
             kinds: filter.kinds,
             initial: filter.initial,
+            view: filter.view,
             members: registry.members.clone(),
             journals: registry.journals.clone(),
             ages: registry.ages.clone(),
@@ -324,16 +343,15 @@ impl Hub {
                 return Err(SubscribeError::HubClosed);
             }
             let ticket = queue.register(subscriber).ok_or(SubscribeError::QueueClosed)?;
-            table.subs.push(Sub {
+            table.insert(Sub {
                 id: sub,
                 filter: filter.clone(),
                 queue: queue.clone(),
                 ticket,
                 owed: HashSet::default(),
             });
-            let SubTable { subs, over, .. } = &mut *table;
-            if let (Some(end), Some(sub)) = (over, subs.last_mut()) {
-                sub.end_without_lines(end);
+            if let Some(end) = table.over.clone() {
+                table.end_without_lines(sub, &end);
             }
             registry.note_wanted(&table);
             let mut backlog = registry.backlog.lock();
@@ -366,7 +384,8 @@ impl Hub {
                     entries.iter().filter(|entry| this.wants_entry(entry, &registry.own_id));
                 // Before the queue's lock is taken, because an offer holds the table's lock while
                 // it waits for the queue's.
-                let wanted = wanted.filter(|entry| !registry.hides(this.id, entry));
+                let wanted =
+                    wanted.filter(|entry| this.filter.view || !registry.hides(this.id, entry));
                 let wanted: Vec<_> =
                     wanted.map(|entry| (entry, registry.hash_entry(entry))).collect();
                 is_there = queue.collect(ticket, wanted.into_iter());
@@ -400,7 +419,15 @@ impl Hub {
 
     /// Number of subscriptions, with queues and with callbacks.
     pub fn count(&self) -> usize {
-        self.registry.table.read().subs.len()
+        self.registry.table.read().len()
+    }
+
+    /// The subscriptions that a change of an entry visits.
+    #[cfg(test)]
+    pub(in crate::store) fn candidates(&self, member: &str, key: &str) -> Vec<u64> {
+        let mut subs = Vec::new();
+        self.registry.table.read().each_of_key(member, key.as_bytes(), |sub| subs.push(sub.id));
+        subs
     }
 
     /// Ends the subscriptions of a node that has left or failed: waiting events can still be taken,
@@ -411,7 +438,8 @@ impl Hub {
         let mut table = self.registry.table.write();
         if table.over.is_none() {
             let end = End { status, text: text.into() };
-            table.subs.iter_mut().for_each(|sub| sub.end_without_lines(&end));
+            let subs: Vec<u64> = table.iter().map(|sub| sub.id).collect();
+            subs.into_iter().for_each(|sub| table.end_without_lines(sub, &end));
             table.over = Some(end);
             self.registry.note_wanted(&table);
         }
@@ -426,7 +454,7 @@ impl Hub {
         }
         self.registry.note_wanted(&table);
         let end = End { status: Status::Closed, text: "the node was closed".into() };
-        for sub in &table.subs {
+        for sub in table.iter() {
             sub.queue.end(sub.ticket, &end);
         }
     }

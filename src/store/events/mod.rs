@@ -7,6 +7,7 @@ pub mod hub;
 pub mod lines;
 pub mod queue;
 mod registry;
+mod table;
 mod trace;
 
 use std::sync::Arc;
@@ -40,7 +41,8 @@ pub struct Event {
     pub conflated: u64,
     /// `NODE_STATE`: the state. `WARNING`, `CLOSED`: a status. `LOG`: the level. `TOPOLOGY`: the
     /// number of present members. `CONSENSUS`: one of
-    /// [`agreement`](crate::model::event::agreement).
+    /// [`agreement`](crate::model::event::agreement). Entries of a view: one of
+    /// [`view_change`](crate::model::event::view_change).
     pub code: i32,
     /// `NODE_STATE`, `WARNING`, `LOG`, `ENTRY_REFUSED`, `CLOSED`: the event in words. `TOPOLOGY`:
     /// the hash in hex.

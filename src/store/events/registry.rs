@@ -1,55 +1,26 @@
-//! The table of a node's subscriptions, and which changes each of them wants.
+//! The part of a hub that its queues share: the subscriptions, and what they read from.
 //!
-//! [`crate::store::events::hub`] offers the changes. Queues refer to the table, so that a closed
+//! [`crate::store::events::hub`] offers the changes. Queues refer to the registry, so that a closed
 //! queue removes its subscriptions.
 
-use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, Ordering};
 
-use crate::collections::hash::{HashSet, HashState};
+use crate::collections::hash::HashState;
 use crate::error::Status;
 use crate::lock::{Mutex, RwLock};
-use crate::model::event::{Level, kind};
-use crate::model::keys::is_visible_to;
+use crate::model::event::Level;
 use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
-use crate::store::entries::journals::{Appended, Journals};
+use crate::store::entries::journals::Journals;
 use crate::store::events::lines::{Backlog, Line};
-use crate::store::events::queue::{End, Note, Queue, Subscriptions, Ticket};
+use crate::store::events::queue::{Change, Note, Subscriptions};
+use crate::store::events::table::{CHANGES, Sub, SubTable};
 use crate::store::events::trace;
 use crate::store::members::{MemberView, Members};
-use crate::store::merge::Merge;
 use crate::store::merge::strays::{Strays, Warner};
 use crate::time::Time;
-
-/// Kinds that a change of an entry may cause.
-pub(super) const CHANGES: u32 = kind::ENTRY_CHANGED | kind::ENTRY_DELETED;
-
-/// The events that a subscription wants.
-#[derive(Clone, Debug, Default)]
-pub struct Filter {
-    /// Mask of event kinds, [`kind`]; other bits are ignored.
-    pub kinds: u32,
-    /// Only the entries and changes of the member with this id.
-    pub member: Option<String>,
-    /// Only entries under this key, or with `prefix` under keys that begin with it. Does not affect
-    /// events of members.
-    pub key: Option<String>,
-    /// `key` is a prefix.
-    pub prefix: bool,
-    /// Begin with everything that exists, followed by `INITIAL_DONE`.
-    pub initial: bool,
-    /// Leave out the node's own entries and membership.
-    pub no_self: bool,
-    /// Positions by member id, behind which events of journals begin.
-    pub positions: BTreeMap<String, u64>,
-    /// Report how the values of all members under `key` merge, and no other event.
-    pub merge: Option<Merge>,
-    /// Only the events of the watch with this number: a consensus check or a delivery.
-    pub watch: Option<u64>,
-}
 
 /// Address of the page that explains each warning.
 const TROUBLESHOOTING: &str =
@@ -77,63 +48,6 @@ pub(super) struct Registry {
     pub(super) backlog: Mutex<Backlog>,
 }
 
-#[derive(Default)]
-pub(super) struct SubTable {
-    pub(super) subs: Vec<Sub>,
-    pub(super) closed: bool,
-    /// The node has left or failed, so that only lines come any more.
-    pub(super) over: Option<End>,
-}
-
-pub(super) struct Sub {
-    pub(super) id: u64,
-    pub(super) filter: Filter,
-    pub(super) queue: Arc<Queue>,
-    pub(super) ticket: Ticket,
-    /// Lives that were banned while their entries were read for this subscription. Their entries
-    /// are delivered when the ban is lifted.
-    pub(super) owed: HashSet<LifeId>,
-}
-
-impl Sub {
-    pub(super) fn wants_member(&self, id: &str, own_id: &str) -> bool {
-        self.filter.member.as_ref().is_none_or(|wanted| wanted == id)
-            && !(self.filter.no_self && id == own_id)
-    }
-
-    pub(super) fn wants_key(&self, key: &[u8]) -> bool {
-        match &self.filter.key {
-            None => true,
-            Some(prefix) if self.filter.prefix => key.starts_with(prefix.as_bytes()),
-            Some(wanted) => key == wanted.as_bytes(),
-        }
-    }
-
-    /// Ends the subscription unless it wants lines, which come until the node is closed.
-    pub(super) fn end_without_lines(&mut self, end: &End) {
-        if self.filter.kinds & (kind::WARNING | kind::LOG) == 0 {
-            self.queue.end(self.ticket, end);
-            // It stays in the table, so that the host can end it before the last event was taken.
-            self.filter.kinds = 0;
-        }
-    }
-
-    pub(super) fn wants_entry(&self, entry: &Entry, own_id: &str) -> bool {
-        let key = entry.key_with_nul();
-        let key = &key[..key.len() - 1];
-        self.filter.kinds & CHANGES != 0
-            && self.wants_key(key)
-            && is_visible_to(key, self.filter.key.as_ref().map(|k| k.as_bytes()))
-            && self.wants_member(entry.head().life.id.as_str(), own_id)
-    }
-
-    pub(super) fn wants_appended(&self, appended: &Appended, own_id: &str) -> bool {
-        self.filter.kinds & kind::APPENDED != 0
-            && self.wants_key(appended.journal.as_bytes())
-            && self.wants_member(appended.life.id.as_str(), own_id)
-    }
-}
-
 impl Registry {
     pub(super) fn wants(&self, kinds: u32) -> bool {
         // A new subscription sets its kinds here before it reads the existing entries, under the
@@ -155,29 +69,26 @@ impl Registry {
     }
 
     pub(super) fn note_wanted(&self, table: &SubTable) {
-        let all = if table.closed {
-            0
-        } else {
-            table.subs.iter().fold(0, |all, sub| all | sub.filter.kinds)
-        };
-        self.wanted.store(all, Ordering::Relaxed);
+        self.wanted.store(table.wanted(), Ordering::Relaxed);
     }
 
-    pub(super) fn entry(&self, entry: &Entry, expired: bool, now: Time) {
+    pub(super) fn entry(&self, entry: &Entry, change: Change, now: Time) {
         if !self.wants(CHANGES) {
             return;
         }
-        let table = self.table.read();
-        if table.subs.is_empty() || self.members.is_banned(entry.head().life.nonce) {
-            return;
-        }
-        let mut hash = None;
-        for sub in &table.subs {
-            if sub.wants_entry(entry, &self.own_id) {
+        let life = &entry.head().life;
+        let (mut hash, mut is_banned) = (None, None);
+        self.table.read().each_of_key(life.id.as_str(), entry.key_bytes(), |sub| {
+            // A view hides a banned member's entries itself.
+            let is_heard = sub.filter.view || change == Change::Forgotten;
+            if sub.wants_entry(entry, &self.own_id)
+                && (is_heard
+                    || !*is_banned.get_or_insert_with(|| self.members.is_banned(life.nonce)))
+            {
                 let hash = *hash.get_or_insert_with(|| self.hash_entry(entry));
-                sub.queue.offer_entry(sub.ticket, entry, hash, expired, now);
+                sub.queue.offer_entry(sub.ticket, entry, hash, change, now);
             }
-        }
+        });
     }
 
     /// Whether an initial entry of the subscription `sub` is hidden because its member is banned.
@@ -186,18 +97,17 @@ impl Registry {
         if !self.members.is_banned(nonce) {
             return false;
         }
-        let is_owed = |s: &Sub| s.id == sub && s.owed.contains(&nonce);
-        if self.table.read().subs.iter().any(is_owed) {
+        if self.table.read().get(sub).is_some_and(|sub| sub.owed.contains(&nonce)) {
             return true; // noted with an earlier entry; `unbanned` delivers all of them
         }
-        if let Some(sub) = self.table.write().subs.iter_mut().find(|s| s.id == sub) {
-            sub.owed.insert(nonce);
+        if let Some(owed) = self.table.write().owed_mut(sub) {
+            owed.insert(nonce);
         }
         // Lifting a ban changes the table of members first and then reads `owed`, so one of the two
         // sees the other.
         let hides = self.members.is_banned(nonce);
-        if !hides && let Some(sub) = self.table.write().subs.iter_mut().find(|s| s.id == sub) {
-            sub.owed.remove(&nonce);
+        if !hides && let Some(owed) = self.table.write().owed_mut(sub) {
+            owed.remove(&nonce);
         }
         hides
     }
@@ -213,7 +123,7 @@ impl Registry {
         }
         let table = self.table.read();
         let mut subs =
-            table.subs.iter().filter(|sub| sub.filter.kinds & kind != 0 && wants(sub)).peekable();
+            table.iter().filter(|sub| sub.filter.kinds & kind != 0 && wants(sub)).peekable();
         if subs.peek().is_some() {
             let note = note();
             subs.for_each(|sub| sub.queue.offer_note(sub.ticket, &note));
@@ -226,7 +136,7 @@ impl Registry {
         }
         let table = self.table.read();
         let mut is_received = table.closed;
-        for sub in &table.subs {
+        for sub in table.iter() {
             if let Some(note) = line.event(sub.filter.kinds) {
                 sub.queue.offer_note(sub.ticket, &note);
                 is_received = true;
@@ -256,8 +166,7 @@ impl Registry {
     /// Removes a subscription from the table.
     pub(super) fn remove(&self, sub: u64) -> Option<Sub> {
         let mut table = self.table.write();
-        let at = table.subs.iter().position(|s| s.id == sub)?;
-        let removed = table.subs.remove(at);
+        let removed = table.remove(sub)?;
         self.note_wanted(&table);
         Some(removed)
     }

@@ -76,7 +76,7 @@ namespace ClusterGossip.Interop
         /// <summary>
         /// Flag of a subscription: begin with everything that exists, as events of joined members
         /// (banned ones too) and changed entries, followed by GOSSIP_EVENT_INITIAL_DONE. No change
-        /// is lost or repeated.
+        /// is lost or repeated. Entries of a member that is not present come only if it returns.
         /// </summary>
         internal const uint SubInitial = 0x1;
 
@@ -87,6 +87,29 @@ namespace ClusterGossip.Interop
 
         /// <summary>Flag of a subscription: the key is a prefix.</summary>
         internal const uint SubPrefix = 0x4;
+
+        /// <summary>
+        /// Flag of a subscription: a view, whose events of entries add up to what gossip_get
+        /// returns.
+        /// </summary>
+        internal const uint SubView = 0x8;
+
+        /// <summary>
+        /// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
+        /// </summary>
+        internal const int ViewAdded = 1;
+
+        /// <summary>
+        /// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry replaces the one of the same
+        /// member id and key.
+        /// </summary>
+        internal const int ViewChanged = 2;
+
+        /// <summary>
+        /// Code of GOSSIP_EVENT_ENTRY_DELETED in a view: the entry is gone. The event has the last
+        /// one that was delivered, with its value.
+        /// </summary>
+        internal const int ViewRemoved = 3;
 
         /// <summary>Members hold the entry of a gossip_watch_held, or never will.</summary>
         internal const uint EventHeld = 0x1000000;
@@ -858,7 +881,7 @@ namespace ClusterGossip.Interop
 
         /// <summary>
         /// The code, for the kinds of event that have one: see GOSSIP_EVENT_NODE_STATE, _WARNING,
-        /// _LOG, _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED.
+        /// _LOG, _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED, and GOSSIP_SUB_VIEW.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_event_code(IntPtr @event);

@@ -114,12 +114,22 @@ VALUE_MESSAGE = 6
 VALUE_JSON = 7
 #: Flag of a subscription: begin with everything that exists, as events of joined members (banned
 #: ones too) and changed entries, followed by GOSSIP_EVENT_INITIAL_DONE. No change is lost or
-#: repeated.
+#: repeated. Entries of a member that is not present come only if it returns.
 SUB_INITIAL = 0x1
 #: Flag of a subscription: leave out the node's own entries and membership.
 SUB_NO_SELF = 0x2
 #: Flag of a subscription: the key is a prefix.
 SUB_PREFIX = 0x4
+#: Flag of a subscription: a view, whose events of entries add up to what gossip_get returns.
+SUB_VIEW = 0x8
+#: Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
+VIEW_ADDED = 1
+#: Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry replaces the one of the same member id
+#: and key.
+VIEW_CHANGED = 2
+#: Code of GOSSIP_EVENT_ENTRY_DELETED in a view: the entry is gone. The event has the last one that
+#: was delivered, with its value.
+VIEW_REMOVED = 3
 #: Members hold the entry of a gossip_watch_held, or never will.
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.

@@ -433,7 +433,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # taken in time become one event with the latest value.
     "gossip_event_conflated": (c_uint64, (c_void_p,)),
     # The code, for the kinds of event that have one: see GOSSIP_EVENT_NODE_STATE, _WARNING, _LOG,
-    # _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED.
+    # _TOPOLOGY, _CONSENSUS, _HELD and _CLOSED, and GOSSIP_SUB_VIEW.
     "gossip_event_code": (c_int32, (c_void_p,)),
     # The event in words, for GOSSIP_EVENT_NODE_STATE, _WARNING, _LOG, _TOPOLOGY, _ENTRY_REFUSED,
     # _HELD and _CLOSED; otherwise empty.

@@ -45,14 +45,17 @@ impl Node {
         filter: impl Into<Filter>,
         mut callback: impl FnMut(Event) + Send + 'static,
     ) -> Result<Subscription> {
+        self.on_raw(filter.into(), move |raw| Event::new(raw).into_iter().for_each(&mut callback))
+    }
+
+    pub(in crate::runtime) fn on_raw(
+        &self,
+        filter: Filter,
+        call: impl FnMut(&RawEvent) + Send + 'static,
+    ) -> Result<Subscription> {
         let subscription = next_subscription();
-        let call = move |raw: &RawEvent| {
-            if let Some(event) = Event::new(raw) {
-                callback(event);
-            }
-        };
         let subscribed =
-            self.subscribe_raw_callback(filter.into().into_raw(), subscription, Box::new(call));
+            self.subscribe_raw_callback(filter.into_raw(), subscription, Box::new(call));
         subscribed.map_err(|(error, _)| error)?;
         Ok(Subscription::new(self.shared().clone(), subscription))
     }

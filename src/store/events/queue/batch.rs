@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use crate::model::MemberStatus;
-use crate::model::event::kind;
+use crate::model::event::{kind, view_change};
 use crate::store::entries::entry::{Entry, EntryHead, EntryView, TypeUrl};
 use crate::store::entries::journals;
 use crate::store::events::queue::mark::MarkKind;
@@ -116,6 +116,7 @@ impl Batch {
                 view.entry = journals::shown(&view.entry);
             }
             if event.kind == kind::ENTRY_DELETED
+                && event.code != view_change::REMOVED
                 && let Some(view) = &mut event.entry
                 && !view.entry.head().deleted
             {
@@ -160,6 +161,13 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
             }
             let status = MemberStatus::Left;
             event.entry = Some(EntryView { entry, status, read_at: now, gap: false });
+        }
+        MarkKind::Row(named) => {
+            if let Some((kind, code, entry)) = pending.take_row(&named, now) {
+                let status = MemberStatus::Left;
+                (event.kind, event.code) = (kind, code);
+                event.entry = Some(EntryView { entry, status, read_at: now, gap: false });
+            }
         }
         MarkKind::Member(member) => {
             event.kind = member.kind;

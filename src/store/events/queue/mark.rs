@@ -26,6 +26,8 @@ pub(super) enum MarkKind {
     Free(u16),
     /// The newest version of an entry, with flags of [`flag`].
     Entry(Entry, u8),
+    /// A row of a view that differs from what the host has; the entry names it.
+    Row(Entry),
     /// The newest view of a member.
     Member(Box<MemberMark>),
     /// A journal with entries that were not delivered yet.
@@ -54,6 +56,10 @@ pub(super) mod flag {
     pub(crate) const UNCONFIRMED: u8 = 2;
     /// The end of the entry's time to live was offered.
     pub(crate) const EXPIRED: u8 = 4;
+    /// The key came while the host was behind, so no event has told the host of it.
+    pub(crate) const UNTOLD: u8 = 8;
+    /// The key is untold, and the store has forgotten it.
+    pub(crate) const BYGONE: u8 = 16;
 }
 
 /// The newest view of a member, with the kind of event that it will become.

@@ -17,10 +17,11 @@ mod mark;
 mod member_mark;
 mod merged;
 pub(in crate::store) mod merging;
+mod rows;
 mod state;
 mod subscription;
 #[cfg(test)]
-mod tests;
+pub(in crate::store) mod tests;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +36,7 @@ pub(in crate::store) use crate::store::events::queue::mark::Note;
 pub use crate::store::events::queue::state::Signal;
 use crate::store::events::queue::state::{State, Wake};
 pub(super) use crate::store::events::queue::subscription::{
-    End, Subscriber, Subscriptions, Ticket,
+    Change, End, Subscriber, Subscriptions, Ticket,
 };
 use crate::store::events::queue::subscription::{Lists, Pending};
 use crate::store::members::{MemberView, Members};
@@ -313,16 +314,16 @@ impl Queue {
         true
     }
 
-    /// Offers a changed entry, or with `expired` one whose time to live is over.
+    /// Offers a change of an entry.
     pub(super) fn offer_entry(
         &self,
         ticket: Ticket,
         entry: &Entry,
         hash: u32,
-        expired: bool,
+        change: Change,
         now: Time,
     ) {
-        self.offer(ticket, |pending, lists| pending.entry(lists, entry, hash, expired, now));
+        self.offer(ticket, |pending, lists| pending.entry(lists, entry, hash, change, now));
     }
 
     /// Offers new entries of a journal.
@@ -380,8 +381,7 @@ impl Queue {
         hash: impl Fn(&MemberView) -> Option<u32>,
     ) -> bool {
         self.offer(ticket, |pending, _| pending.begin_listing());
-        // Not under the queue's lock, because readers of the table and callers of `collect` may
-        // hold a shard's lock.
+        // Not under the queue's lock, because a large table takes long to list.
         let listed = members.list(true);
         self.offer(ticket, |pending, lists| pending.finish(lists, listed, hash)).is_some()
     }

@@ -40,7 +40,12 @@ pub fn pack_events(events: &[Event]) -> Option<Vec<u8>> {
             ..Record::default()
         };
         if let Some(view) = &event.entry {
-            record.entry(view, event.kind == kind::ENTRY_DELETED);
+            // A removal from a view has the last value.
+            let is_in_view = event.kind & kind::ENTRIES != 0 && event.code != 0;
+            record.entry(view, event.kind == kind::ENTRY_DELETED && !is_in_view);
+            if is_in_view {
+                record.code = event.code;
+            }
         } else if let Some(view) = &event.member {
             if event.kind & kind::MEMBERS != 0 {
                 record.member(view, event.taken_at);

@@ -11,31 +11,52 @@ use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::store::entries::entry::Entry;
 use crate::store::events::queue::mark::{MarkKind, flag};
-use crate::store::events::queue::subscription::{Lists, Pending, is_unnoticed_expiry};
+use crate::store::events::queue::subscription::{Change, Lists, Pending, is_unnoticed_expiry};
 use crate::time::Time;
 
 impl Pending {
-    fn wants_entry(&self, visible: bool) -> bool {
+    pub(super) fn wants_entry(&self, visible: bool) -> bool {
         self.subscriber.kinds & if visible { kind::ENTRY_CHANGED } else { kind::ENTRY_DELETED } != 0
     }
 
-    /// Offers a changed entry, or with `expired` one whose time to live is over.
+    /// Offers a change of an entry.
     pub(in crate::store::events::queue) fn entry(
         &mut self,
         lists: &mut Lists<'_>,
         entry: &Entry,
         hash: u32,
-        expired: bool,
+        change: Change,
         now: Time,
     ) {
-        if self.merged.is_some() {
-            return self.merge_entry(lists, entry, !expired && entry.is_visible(now));
+        let visible = matches!(change, Change::Added | Change::Written) && entry.is_visible(now);
+        if self.view.is_some() {
+            return self.view_entry(lists, entry, visible);
         }
+        if self.withhold(entry, hash, visible) {
+            return;
+        }
+        if change == Change::Forgotten {
+            self.forgotten(lists, entry, hash);
+        } else if self.merged.is_some() {
+            self.merge_entry(lists, entry, visible);
+        } else {
+            self.mark_entry(lists, entry, hash, change, visible);
+        }
+    }
+
+    fn mark_entry(
+        &mut self,
+        lists: &mut Lists<'_>,
+        entry: &Entry,
+        hash: u32,
+        change: Change,
+        visible: bool,
+    ) {
+        let expired = change == Change::Expired;
         if self.ended.is_some() || self.delivered.has(entry, hash, expired) {
             return;
         }
         let initializing = self.is_initializing();
-        let visible = !expired && entry.is_visible(now);
         let wanted = self.wants_entry(visible);
         let mut flags = if expired { flag::EXPIRED } else { 0 };
         let Some(at) = self.find_entry(lists.slab, hash, entry) else {
@@ -44,14 +65,20 @@ impl Pending {
             if initializing {
                 flags |= flag::FRESH;
             }
+            let is_untold = self.take_untold(entry, hash) || change == Change::Added;
+            if is_untold {
+                flags |= flag::UNTOLD;
+            }
             if wanted || initializing {
                 self.push_indexed(lists, hash, 1, MarkKind::Entry(entry.clone(), flags));
+            } else if is_untold && visible {
+                self.note_untold(entry, hash);
             }
             return;
         };
         let mark = lists.slab.get_mut(at);
         let MarkKind::Entry(held, held_flags) = &mut mark.what else { return };
-        let fresh = *held_flags & flag::FRESH;
+        let (fresh, untold) = (*held_flags & flag::FRESH, *held_flags & flag::UNTOLD);
         match entry.version().cmp(&held.version()) {
             Ordering::Less => return,
             Ordering::Equal => {
@@ -61,7 +88,10 @@ impl Pending {
                 }
                 *held_flags |= flag::EXPIRED;
             }
-            Ordering::Greater => mark.what = MarkKind::Entry(entry.clone(), flags | fresh),
+            Ordering::Greater => {
+                self.bygone -= usize::from(*held_flags & flag::BYGONE != 0);
+                mark.what = MarkKind::Entry(entry.clone(), flags | fresh | untold);
+            }
         }
         mark.count += 1;
         if !initializing && (!wanted || fresh != 0 && !visible) {

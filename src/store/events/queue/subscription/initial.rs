@@ -29,6 +29,9 @@ impl Pending {
         if !self.is_initializing() {
             return;
         }
+        if self.view.is_some() {
+            return self.view_entry(lists, entry, true);
+        }
         if self.merged.is_some() {
             return self.merge_entry(lists, entry, true);
         }
@@ -41,6 +44,7 @@ impl Pending {
                 if let MarkKind::Entry(held, flags) = &mut lists.slab.get_mut(at).what
                     && entry.version() > held.version()
                 {
+                    self.bygone -= usize::from(*flags & flag::BYGONE != 0);
                     (*held, *flags) = (entry.clone(), flag::FRESH | flag::UNCONFIRMED);
                 }
             }
@@ -57,6 +61,8 @@ impl Pending {
         hash: impl Fn(&MemberView) -> Option<u32>,
     ) {
         self.mark_merged(lists);
+        self.finish_view();
+        self.withhold_absent(lists, &listed);
         let Some(aside) = self.aside.take() else { return };
         if self.merged.is_none()
             && let Some(initial) = &mut self.initial

@@ -21,6 +21,16 @@ impl Pending {
         if self.merged.is_some() {
             return self.merge_status(lists, event, view);
         }
+        // A member comes before its entries, and is removed after them.
+        if event == kind::MEMBER_REMOVED {
+            self.view_member(lists, &view.life.id);
+        }
+        self.mark_member(lists, event, view, hash);
+        self.view_member(lists, &view.life.id);
+        self.release(lists, event, view);
+    }
+
+    fn mark_member(&mut self, lists: &mut Lists<'_>, event: u32, view: &MemberView, hash: u32) {
         if self.ended.is_some() && !self.is_initializing() {
             return;
         }

@@ -8,11 +8,15 @@
 //!
 //! This file appends and removes marks, and has the events that are about neither entry nor member.
 //! `entries.rs` and `members.rs` merge changes, `initial.rs` lists what exists. `delivered.rs`
-//! prevents repeats.
+//! prevents repeats, `bygone.rs` bounds the marks of keys that are gone, and `view.rs` has the
+//! rules of views. `withheld.rs` keeps the initial entries of absent members back.
 
+pub(super) mod bygone;
 mod entries;
 mod initial;
 mod members;
+mod view;
+mod withheld;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicBool;
@@ -23,7 +27,7 @@ use hashbrown::HashTable;
 use crate::collections::hash::HashMap;
 use crate::error::Status;
 use crate::lock::Mutex;
-use crate::model::{Histogram, LifeId};
+use crate::model::{Histogram, LifeId, LifeRef, MemberId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Journals;
 use crate::store::events::queue::delivered::{
@@ -32,6 +36,7 @@ use crate::store::events::queue::delivered::{
 use crate::store::events::queue::kept::Followed;
 use crate::store::events::queue::mark::{LATEST, MarkKind, MarkList, NIL, Note, Slab, flag};
 use crate::store::events::queue::merging::MergedView;
+use crate::store::events::queue::rows::Owners;
 use crate::store::members::topology::Topology;
 use crate::store::members::{MemberView, Members};
 use crate::store::merge::Merge;
@@ -42,6 +47,25 @@ use crate::time::Time;
 /// takes nothing, their marks are dropped, so that they do not pile up. The host then never
 /// receives the entries of these members.
 pub(super) const GONE_LIVES: usize = 1024;
+
+/// What has happened to an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::store::events) enum Change {
+    /// It was set, and its owner did not have the key.
+    Added,
+    /// It was set or deleted.
+    Written,
+    /// Its time to live is over.
+    Expired,
+    /// The store keeps nothing of it any more.
+    Forgotten,
+}
+
+/// The entries of a life that was not present when the subscription began, by key.
+struct Withheld {
+    life: LifeRef,
+    entries: HashMap<Box<str>, (Entry, u32)>,
+}
 
 /// The queue's marks, and the order of the marks that can be taken.
 pub(super) struct Lists<'a> {
@@ -102,6 +126,8 @@ pub(in crate::store::events) struct Subscriber {
     pub kinds: u32,
     /// Begin with everything that exists.
     pub initial: bool,
+    /// The events of entries add up to what `get` returns.
+    pub view: bool,
     /// The table that statuses are read from.
     pub members: Arc<Members>,
     /// The journals that appended entries are read from.
@@ -153,6 +179,14 @@ pub(super) struct Pending {
     pub(super) followed: Followed,
     /// Merged values, if the subscription reports them.
     pub(super) merged: Option<Box<MergedView>>,
+    /// The rows, if the subscription is a view.
+    view: Option<Box<Owners>>,
+    /// Initial entries that wait for the return of their owner.
+    withheld: HashMap<MemberId, Withheld>,
+    /// Untold keys without a mark, because only deletions are wanted.
+    untold: HashTable<(u32, Entry)>,
+    /// Number of marks with [`flag::BYGONE`].
+    bygone: usize,
 }
 
 /// Whether the time to live of a waiting entry is over, but its expiry is still to be offered.
@@ -166,6 +200,7 @@ impl Pending {
     pub(super) fn new(ticket: Ticket, subscriber: Subscriber, max_lines: usize) -> Pending {
         let initial = subscriber.initial;
         let merged = subscriber.merge.map(|merge| Box::new(MergedView::new(merge)));
+        let view = subscriber.view.then(Box::default);
         Pending {
             ticket,
             subscriber,
@@ -184,6 +219,10 @@ impl Pending {
             departures: 0,
             followed: Followed::default(),
             merged,
+            view,
+            withheld: HashMap::default(),
+            untold: HashTable::new(),
+            bygone: 0,
         }
     }
 
@@ -250,6 +289,9 @@ impl Pending {
         let hash = slab.get(at).hash;
         let taken = slab.remove(at);
         self.live -= 1;
+        if let MarkKind::Entry(_, flags) = taken.0 {
+            self.bygone -= usize::from(flags & flag::BYGONE != 0);
+        }
         match &taken.0 {
             MarkKind::Entry(..) | MarkKind::Member(_) => {
                 if let Ok(place) = self.index.find_entry(widen(hash), |p| p.at == at) {
@@ -263,6 +305,7 @@ impl Pending {
             },
             MarkKind::Synced => self.synced = NIL,
             MarkKind::Free(_)
+            | MarkKind::Row(_)
             | MarkKind::Appended(_)
             | MarkKind::Merged
             | MarkKind::InitialDone
@@ -284,11 +327,12 @@ impl Pending {
         }
     }
 
-    /// Forgets removed lives once no mark waits.
+    /// Forgets removed lives and untold keys once no mark waits.
     pub(super) fn after_remove(&mut self) {
         if self.live == 0 {
             self.gone = GoneLives::default();
             self.departures = 0;
+            self.untold = HashTable::new();
         }
     }
 
@@ -370,5 +414,12 @@ impl Pending {
             + self.lines.capacity() * size_of::<u32>()
             + self.delivered.bytes()
             + self.gone.bytes()
+            + self.untold.allocation_size()
+            + self
+                .view
+                .iter()
+                .flat_map(|v| v.values())
+                .map(|o| o.rows.allocation_size())
+                .sum::<usize>()
     }
 }

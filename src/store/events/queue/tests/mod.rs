@@ -2,6 +2,7 @@
 
 mod model;
 mod stress;
+mod view;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
@@ -20,7 +21,7 @@ use crate::store::events::queue::member_mark::{Step, step};
 use crate::store::events::queue::subscription::GONE_LIVES;
 use crate::store::events::queue::*;
 
-pub(super) fn life(id: &str, generation: u64) -> LifeRef {
+pub(in crate::store) fn life(id: &str, generation: u64) -> LifeRef {
     LifeRef::new(Life {
         id: MemberId::new(id).unwrap(),
         generation,
@@ -32,7 +33,7 @@ pub(super) fn at(ms: u64) -> Time {
     Time::from_micros(ms * 1000)
 }
 
-pub(super) fn entry(
+pub(in crate::store) fn entry(
     life: &LifeRef,
     key: &str,
     seq: u64,
@@ -717,6 +718,7 @@ impl Subscriptions for NoOwner {
 fn members_that_change_while_the_table_is_read() {
     let b = Bench::new();
     let subscriber = Subscriber {
+        view: false,
         tag: 10,
         node: 7,
         sub: 1,

@@ -75,8 +75,10 @@ struct Host {
     /// Present members by the kinds of their events alone.
     here: BTreeSet<String>,
     removed: BTreeSet<LifeId>,
-    /// Members that were not present when the host subscribed: their entries come without them.
+    /// Members that were not present when the host subscribed: they may return without joining.
     absent: BTreeSet<String>,
+    /// Their lives, and whether these have returned since.
+    withheld: BTreeMap<LifeId, bool>,
     done: bool,
     closed: bool,
     /// The copy that a host would build if it took each change at once.
@@ -214,6 +216,10 @@ impl World {
     fn tell_member(&mut self, id: usize, event: u32, status: MemberStatus) {
         let view = view(&self.lives[id], status);
         self.bench.members.put(view.clone());
+        let hosts = self.hosts.values_mut();
+        for has_returned in hosts.filter_map(|host| host.withheld.get_mut(&view.life.nonce)) {
+            *has_returned |= status.is_present();
+        }
         self.late.push_back(Late::Member(event, view));
     }
 
@@ -276,6 +282,7 @@ impl World {
             here: BTreeSet::new(),
             removed: BTreeSet::new(),
             absent: BTreeSet::new(),
+            withheld: BTreeMap::new(),
             done: !filter.initial,
             closed: false,
             plain: BTreeMap::new(),
@@ -318,7 +325,11 @@ impl World {
             self.bench.members.list(false).iter().map(|v| v.life.id.as_str().to_owned()).collect();
         let absent =
             IDS.iter().map(|id| (*id).to_owned()).filter(|id| !present.contains(id)).collect();
-        self.hosts.get_mut(&sub).unwrap().absent = absent;
+        let host = self.hosts.get_mut(&sub).unwrap();
+        host.absent = absent;
+        let listed = self.bench.members.list(true).into_iter();
+        let gone = listed.filter(|view| filter.initial && !view.status.is_present());
+        host.withheld = gone.map(|view| (view.life.nonce, false)).collect();
     }
 
     /// Runs a step while the hub sets up a subscription.
@@ -395,12 +406,17 @@ impl World {
             .filter(|id| self.here[*id])
             .map(|id| (IDS[id].to_owned(), self.lives[id].nonce))
             .collect();
+        // It may have gone again before its return was offered.
+        let is_withheld = |life: &LifeId| {
+            host.withheld.contains_key(life) && !self.bench.members.status(*life).is_present()
+        };
+        assert!(host.told.keys().all(|(life, _)| host.withheld.get(life) != Some(&false)));
         let mut should = BTreeMap::new();
         for ((id, key), e) in &self.entries {
             let at = (IDS[*id].to_owned(), KEYS[*key].to_owned());
             let version = (self.lives[*id].nonce, e.seq());
             let known = host.filter.initial || host.plain.get(&at) == Some(&version);
-            if e.is_visible(self.now) && host.wants_entry(e) && known {
+            if e.is_visible(self.now) && host.wants_entry(e) && known && !is_withheld(&version.0) {
                 should.insert(at, version);
             }
         }
@@ -410,6 +426,7 @@ impl World {
             let whole = what & kind::MEMBERS == kind::MEMBERS;
             let mut has = host.entries.clone();
             has.retain(|(id, _), (nonce, _)| whole || present.get(id) == Some(nonce));
+            has.retain(|_, (nonce, _)| !is_withheld(nonce));
             assert_eq!(has, should, "{host:?}");
         } else if what & kind::ENTRY_CHANGED != 0 {
             for ((_, key), (nonce, seq)) in &should {
@@ -592,9 +609,7 @@ fn filters() -> impl Strategy<Value = Filter> {
             prefix,
             initial,
             no_self,
-            positions: Default::default(),
-            merge: None,
-            watch: None,
+            ..Filter::default()
         })
 }
 
