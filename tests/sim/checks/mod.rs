@@ -4,6 +4,7 @@
 pub mod aftermath;
 pub mod agreement;
 pub mod bans;
+pub mod events;
 pub mod journals;
 pub mod membership;
 pub mod merged;
@@ -20,6 +21,7 @@ use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
+use cluster_gossip::model::event::kind;
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
@@ -27,6 +29,7 @@ use cluster_gossip::time::Time;
 
 use crate::world::{self, SimNode, World};
 pub use bans::takes_part;
+use events::Viewer;
 pub use oracle::Oracle;
 pub use seals::Seals;
 pub use subscriber::Subscriber;
@@ -65,6 +68,11 @@ pub fn order(world: &mut World) -> Result<(), String> {
         }
         node.subscriber.taken().map_err(|e| format!("{e} (at {})", node.id))?;
         bounded(entries, keys.len(), "events of entries", &node.id)?;
+        if world.events & kind::ENTRY_CHANGED != 0 {
+            let viewer =
+                node.subscriber.viewer.get_or_insert_with(|| Viewer::new(&node.store, now));
+            viewer.check(&node.store, now).map_err(|e| format!("{e} (at {})", node.id))?;
+        }
         agreement::consensus(node, now)?;
     }
     match world.violations.first() {

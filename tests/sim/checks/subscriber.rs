@@ -10,6 +10,7 @@ use cluster_gossip::store::events::Event;
 use cluster_gossip::time::Time;
 
 use super::Oracle;
+use super::events::Viewer;
 
 /// Generation, nonce, sequence number.
 pub type Version = (u64, LifeId, u64);
@@ -66,6 +67,8 @@ pub struct Subscriber {
     /// Changes of members since the caller last took them.
     pub changes: Vec<Change>,
     pub events: u64,
+    /// The same host's view, from its first take on.
+    pub viewer: Option<Viewer>,
     /// State of the current take. `hidden` has an error text for each banned member with an entry
     /// event. `merged` has the members with conflated changes, because their entry events may
     /// belong before or after the ban.

@@ -637,3 +637,18 @@ fn outdated_merged_view_is_found() {
     fails(view.check(&world), "merged: ");
     assert_eq!(view.take(&world).and_then(|()| view.check(&world)), Ok(()));
 }
+
+#[test]
+fn events_that_do_not_add_up_to_get_are_reported() {
+    use cluster_gossip::model::event::view_change::{ADDED, REMOVED};
+
+    let store = at_rest(1, Network::default(), 1).nodes[0].store.clone();
+    let ghost = entry(&life("gone", 9), "k", 1, Some(b"v"));
+    let told = |kind, code| Event { code, ..event(kind, Some(ghost.clone()), None) };
+    let mut table = super::events::Table::default();
+    table.add(&told(kind::ENTRY_CHANGED, ADDED)).expect("it is new");
+    fails(table.equals(&store, START), "events");
+    fails(table.add(&told(kind::ENTRY_CHANGED, ADDED)), "events");
+    table.add(&told(kind::ENTRY_DELETED, REMOVED)).expect("it was there");
+    table.equals(&store, START).expect("both are empty");
+}

@@ -294,8 +294,8 @@ impl World {
     }
 
     /// Replaces the subscription of a node's host, and returns whether it did. Does nothing while
-    /// the node keeps state of departed members: a new subscription delivers their entries, but not
-    /// that they had joined.
+    /// the node keeps state of departed members: a new subscription would deliver their return, but
+    /// not that they had joined.
     pub fn subscribe_anew(&mut self, node: usize) -> bool {
         let at = &self.nodes[node];
         let whole = at.store.members.list(true).iter().all(|m| takes_part(m.status));
