@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all test-dotnet build check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
-	bench-apart plots sim-large soak sim-soak sim-coverage mutants
+	bench-apart bench-costs plots sim-large soak sim-soak sim-coverage mutants
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -57,6 +57,7 @@ bench: ## Sets the machine up, builds, and runs the benchmarks; their figures ar
 	benches/run.py $(BENCH)
 ifndef BENCH
 	cargo bench --locked --bench abi -- --json $(CURDIR)/build/bench/abi.json
+	@$(MAKE) --no-print-directory bench-costs
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 python3 bindings/python/bench.py --json build/bench/python.json
 	bindings/go/repo-go run -C bindings/go ./bench --json $(CURDIR)/build/bench/go.json
 	bindings/go/repo-go build -C bindings/go/protoactor -o $(CURDIR)/build/protoactor/ ./bench ./example
@@ -65,6 +66,11 @@ ifndef BENCH
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 \
 		tools/dotnet.sh build/csharp/bench.exe --json build/bench/csharp.json
 endif
+
+bench-costs: build ## Measures calls beside unrelated state of two sizes (LIBRARY=FOLDER: with the library there).
+	@mkdir -p build/bench
+	$(CC) -std=c11 -D_GNU_SOURCE -O2 -Iinclude benches/costs.c -o build/bench/costs -Ltarget/release -lcluster_gossip
+	LD_LIBRARY_PATH=$(or $(LIBRARY),target/release) build/bench/costs
 
 bench-apart: ## Compares with Proto.Actor and zenoh, with one process for each member (MEMBERS=20).
 	@tools/setup.sh bench
