@@ -283,3 +283,19 @@ var consensusChangeNames = map[ConsensusChange]string{
 	ConsensusChanged: "changed",
 	ConsensusLost:    "lost",
 }
+
+// The values of ViewChange; a newer library may have others.
+const (
+	// The entry is new, or its owner is back.
+	ViewAdded ViewChange = C.GOSSIP_VIEW_ADDED
+	// The entry replaces the one of the same member id and key.
+	ViewChanged ViewChange = C.GOSSIP_VIEW_CHANGED
+	// The entry is gone. The event has the last one that was delivered, with its value.
+	ViewRemoved ViewChange = C.GOSSIP_VIEW_REMOVED
+)
+
+var viewChangeNames = map[ViewChange]string{
+	ViewAdded:   "added",
+	ViewChanged: "changed",
+	ViewRemoved: "removed",
+}

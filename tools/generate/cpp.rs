@@ -6,13 +6,14 @@ use super::enums::{self, Enum};
 use super::{NOTICE, wrap};
 
 /// The enumerations with their names in C++.
-const ENUMS: [(&str, &Enum); 6] = [
+const ENUMS: [(&str, &Enum); 7] = [
     ("node_state", &enums::NODE_STATE),
     ("member_status", &enums::MEMBER_STATUS),
     ("value_kind", &enums::VALUE_KIND),
     ("merge", &enums::MERGE),
     ("event_kind", &enums::KIND),
     ("consensus_change", &enums::CONSENSUS_CHANGE),
+    ("view_change", &enums::VIEW_CHANGE),
 ];
 
 /// Names that are keywords of C++, and their replacements.

@@ -70,12 +70,19 @@ pub const CONSENSUS_CHANGE: Enum = Enum {
     is_mask: false,
     zero: None,
 };
+pub const VIEW_CHANGE: Enum = Enum {
+    name: "ViewChange",
+    doc: "What has happened to an entry of a view.",
+    prefixes: &["GOSSIP_VIEW_"],
+    is_mask: false,
+    zero: None,
+};
 
 /// Events that only the bindings themselves get: for waits, and to compute parts of values.
 const INTERNAL: [&str; 2] = ["GOSSIP_EVENT_HELD", "GOSSIP_EVENT_ASKED"];
 
 /// All enumerations.
-pub const ALL: [&Enum; 8] = [
+pub const ALL: [&Enum; 9] = [
     &STATUS,
     &NODE_STATE,
     &MEMBER_STATUS,
@@ -84,6 +91,7 @@ pub const ALL: [&Enum; 8] = [
     &LOG_LEVEL,
     &KIND,
     &CONSENSUS_CHANGE,
+    &VIEW_CHANGE,
 ];
 
 /// A member of an enumeration.
@@ -126,7 +134,13 @@ pub fn pascal(name: &str) -> String {
 
 /// Removes a lead that repeats the enumeration's name, such as "Level of a log line: ".
 fn without_lead(doc: &str) -> String {
-    let leads = ["Level of a log line: ", "Kind of value: ", "Code of GOSSIP_EVENT_CONSENSUS: "];
+    let leads = [
+        "Level of a log line: ",
+        "Kind of value: ",
+        "Code of GOSSIP_EVENT_CONSENSUS: ",
+        "Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: ",
+        "Code of GOSSIP_EVENT_ENTRY_DELETED in a view: ",
+    ];
     let Some(rest) = leads.iter().find_map(|lead| doc.strip_prefix(lead)) else {
         return doc.to_string();
     };

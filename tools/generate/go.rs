@@ -9,13 +9,14 @@ use super::wrap;
 /// that returns a member's name as text.
 type Row = (&'static str, &'static str, &'static Enum, fn(&Member) -> String);
 
-const ENUMS: [Row; 6] = [
+const ENUMS: [Row; 7] = [
     ("Status", "Err", &enums::STATUS, |member| member.constant.name.clone()),
     ("NodeState", "State", &enums::NODE_STATE, |member| member.name.to_lowercase()),
     ("MemberStatus", "Member", &enums::MEMBER_STATUS, |member| member.name.to_lowercase()),
     ("Merge", "Merge", &enums::MERGE, |member| member.name.to_lowercase()),
     ("Kind", "Kind", &enums::KIND, |member| enums::pascal(member.name)),
     ("ConsensusChange", "Consensus", &enums::CONSENSUS_CHANGE, |member| member.name.to_lowercase()),
+    ("ViewChange", "View", &enums::VIEW_CHANGE, |member| member.name.to_lowercase()),
 ];
 
 /// Names that differ from the rule: not exported, or an initialism.

@@ -5,12 +5,13 @@ use super::enums::{self, Enum};
 use super::{NOTICE, WIDTH, wrap};
 
 /// The enumerations that a Python program sees; all other constants stay numbers.
-const ENUMS: [&Enum; 5] = [
+const ENUMS: [&Enum; 6] = [
     &enums::NODE_STATE,
     &enums::MEMBER_STATUS,
     &enums::MERGE,
     &enums::KIND,
     &enums::CONSENSUS_CHANGE,
+    &enums::VIEW_CHANGE,
 ];
 
 /// What `_ffi.py` takes from ctypes.

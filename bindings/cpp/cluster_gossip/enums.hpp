@@ -155,6 +155,16 @@ enum class consensus_change : std::int32_t {
     lost = GOSSIP_CONSENSUS_LOST,
 };
 
+/// What has happened to an entry of a view.
+enum class view_change : std::int32_t {
+    /// The entry is new, or its owner is back.
+    added = GOSSIP_VIEW_ADDED,
+    /// The entry replaces the one of the same member id and key.
+    changed = GOSSIP_VIEW_CHANGED,
+    /// The entry is gone. The event has the last one that was delivered, with its value.
+    removed = GOSSIP_VIEW_REMOVED,
+};
+
 }  // namespace CLUSTER_GOSSIP_FORM
 }  // namespace cluster_gossip
 

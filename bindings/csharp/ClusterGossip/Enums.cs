@@ -382,4 +382,19 @@ namespace ClusterGossip
         /// <summary>The members do not agree any more.</summary>
         Lost = 3,
     }
+
+    /// <summary>What has happened to an entry of a view.</summary>
+    public enum ViewChange
+    {
+        /// <summary>The entry is new, or its owner is back.</summary>
+        Added = 1,
+
+        /// <summary>The entry replaces the one of the same member id and key.</summary>
+        Changed = 2,
+
+        /// <summary>
+        /// The entry is gone. The event has the last one that was delivered, with its value.
+        /// </summary>
+        Removed = 3,
+    }
 }

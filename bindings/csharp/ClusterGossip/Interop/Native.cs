@@ -94,23 +94,6 @@ namespace ClusterGossip.Interop
         /// </summary>
         internal const uint SubView = 0x8;
 
-        /// <summary>
-        /// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
-        /// </summary>
-        internal const int ViewAdded = 1;
-
-        /// <summary>
-        /// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry replaces the one of the same
-        /// member id and key.
-        /// </summary>
-        internal const int ViewChanged = 2;
-
-        /// <summary>
-        /// Code of GOSSIP_EVENT_ENTRY_DELETED in a view: the entry is gone. The event has the last
-        /// one that was delivered, with its value.
-        /// </summary>
-        internal const int ViewRemoved = 3;
-
         /// <summary>Members hold the entry of a gossip_watch_held, or never will.</summary>
         internal const uint EventHeld = 0x1000000;
 

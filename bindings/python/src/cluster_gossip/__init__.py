@@ -19,7 +19,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, List, Type
 
 from . import errors
-from ._constants import ConsensusChange, Kind, MemberStatus, Merge, NodeState
+from ._constants import ConsensusChange, Kind, MemberStatus, Merge, NodeState, ViewChange
 from ._dispatch import Subscription
 from ._feeds import AsyncChanges, Changes
 from ._loader import LibraryError, load, version
@@ -28,6 +28,7 @@ from ._node import Node
 from ._options import LiveSettings, Settings
 from ._records import Any, Ban, Change, Entry, Member, ReadValue, Topology, Value
 from ._settings import Setting, SettingValue, settings
+from ._views import View
 from ._watch import Consensus, Holders
 from .errors import GossipError
 
@@ -89,6 +90,8 @@ __all__ = [
     "Subscription",
     "Topology",
     "Value",
+    "View",
+    "ViewChange",
     "errors",
     "load",
     "new_key",

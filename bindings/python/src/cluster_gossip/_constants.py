@@ -122,14 +122,6 @@ SUB_NO_SELF = 0x2
 SUB_PREFIX = 0x4
 #: Flag of a subscription: a view, whose events of entries add up to what gossip_get returns.
 SUB_VIEW = 0x8
-#: Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
-VIEW_ADDED = 1
-#: Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry replaces the one of the same member id
-#: and key.
-VIEW_CHANGED = 2
-#: Code of GOSSIP_EVENT_ENTRY_DELETED in a view: the entry is gone. The event has the last one that
-#: was delivered, with its value.
-VIEW_REMOVED = 3
 #: Members hold the entry of a gossip_watch_held, or never will.
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.
@@ -283,3 +275,14 @@ class ConsensusChange(OpenEnum):
     CHANGED = 2
     #: The members do not agree any more.
     LOST = 3
+
+
+class ViewChange(OpenEnum):
+    """What has happened to an entry of a view."""
+
+    #: The entry is new, or its owner is back.
+    ADDED = 1
+    #: The entry replaces the one of the same member id and key.
+    CHANGED = 2
+    #: The entry is gone. The event has the last one that was delivered, with its value.
+    REMOVED = 3

@@ -43,7 +43,8 @@ def _report(text: str, *arguments: object) -> None:
             pass
 
 
-def _check_callback(callback: object) -> None:
+def check_callback(callback: object) -> None:
+    """Raises TypeError unless this is a plain function."""
     if not callable(callback):
         raise TypeError(f"a callback is a function, not {type(callback).__name__}")
     if inspect.iscoroutinefunction(callback) or inspect.iscoroutinefunction(
@@ -139,7 +140,7 @@ class Dispatcher:
         self, node: int, callback: Callback, subscribe: Subscribe, source: object
     ) -> Subscription:
         """Subscribes a callback to changes of a node. Keeps their source from being collected."""
-        _check_callback(callback)
+        check_callback(callback)
         subscription = Subscription(self, node, next(self._tags), callback, source)
         # Registered first, because events may come before subscribe returns.
         self._subscriptions[subscription.tag] = subscription

@@ -64,6 +64,11 @@ class Members(State):
         """
         self._wait(_constants.WAIT_SYNCED, 0, timeout)
 
+    @property
+    def is_synced(self) -> bool:
+        """True if the node is synced and can take part: :meth:`wait_synced` would succeed now."""
+        return self._look(_constants.WAIT_SYNCED, 0, 0) == _constants.OK
+
     async def wait_for_members_async(self, alive: int, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_for_members`, for asyncio."""
         await self._wait_async(_constants.WAIT_MEMBERS, _member_count(alive), timeout)

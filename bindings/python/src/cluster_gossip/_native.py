@@ -152,8 +152,7 @@ class Queue(Unique):
         member: Optional[str],
         key: Optional[Key],
         prefix: Optional[Key],
-        initial: bool,
-        no_self: bool,
+        flags: int,
         out: c_uint64,
         after: Optional[Mapping[str, int]] = None,
     ) -> None:
@@ -163,9 +162,6 @@ class Queue(Unique):
         """
         if key is not None and prefix is not None:
             raise ValueError("either a key or a prefix, not both")
-        flags = (_constants.SUB_INITIAL if initial else 0) | (
-            _constants.SUB_NO_SELF if no_self else 0
-        )
         wanted: Optional[bytes] = None
         if key is not None:
             wanted = key_bytes(key)

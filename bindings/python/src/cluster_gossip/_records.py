@@ -12,7 +12,7 @@ from typing import Any as AnyType
 from typing import Dict, List, NamedTuple, Optional, Tuple, Type, TypeVar, Union
 
 from . import _constants, errors
-from ._constants import ConsensusChange, Kind, MemberStatus, NodeState
+from ._constants import ConsensusChange, Kind, MemberStatus, NodeState, ViewChange
 
 
 class Any(NamedTuple):
@@ -26,7 +26,8 @@ class Any(NamedTuple):
 Value = Union[
     bytes, bytearray, memoryview, str, bool, int, float, Any, Dict[str, AnyType], List[AnyType]
 ]
-#: Types of value in entries and changes. None for a deleted entry and for changes without an entry.
+#: Types of value in entries and changes. None for changes without an entry, and outside of views
+#: for a deleted entry.
 ReadValue = Union[
     bytes, str, bool, int, float, Any, Dict[str, AnyType], List[AnyType], None
 ]
@@ -200,6 +201,11 @@ class Change(NamedTuple):
         return _as_type(self.key, self.value, wanted)
 
     @property
+    def view(self) -> Optional[ViewChange]:
+        """What happened to the entry, in a view's changes of entries; otherwise None."""
+        return ViewChange(self.code) if self.code and self.kind & _OF_VIEW else None
+
+    @property
     def state(self) -> Optional[NodeState]:
         """The node's new state, in changes of kind ``NODE_STATE``; otherwise None."""
         return NodeState(self.code) if self.kind & Kind.NODE_STATE else None
@@ -227,6 +233,7 @@ _KINDS: Dict[int, Kind] = {int(kind): kind for kind in Kind}
 _STATUSES: Dict[int, MemberStatus] = {int(status): status for status in MemberStatus}
 _MEMBERS = int(Kind.MEMBERS)
 _WITH_ENTRY = Kind.ENTRY_CHANGED | Kind.ENTRY_DELETED | Kind.APPENDED | Kind.MERGED | Kind.CONSENSUS
+_OF_VIEW = Kind.ENTRY_CHANGED | Kind.ENTRY_DELETED
 _TOPOLOGY_KINDS = (int(Kind.MEMBER_JOINED), int(Kind.MEMBER_LEFT), int(Kind.MEMBER_BANNED))
 
 

@@ -1,4 +1,4 @@
-"""The methods of a node for entries, merged values and journals."""
+"""The methods of a node for entries, views, merged values and journals."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import inspect
 import operator
 from ctypes import byref, c_int32, c_uint64, c_void_p
 from typing import Any as AnyType
-from typing import Callable, Dict, List, Mapping, Optional, TypeVar, Union, overload
+from typing import Callable, Dict, List, Mapping, Optional, Tuple, TypeVar, Union, overload
 
 from . import _constants, _encoding, _records, errors
-from ._constants import Kind, Merge
-from ._dispatch import Subscription
+from ._constants import SUB_INITIAL, Kind, Merge
+from ._dispatch import Callback, Subscription
 from ._feeds import AsyncChanges, Changes
 from ._native import ErrBuf, Key, argument_error, copy_bytes, key_bytes
 from ._open_node import COUNT_MAX, ERRBUF_LEN
@@ -18,6 +18,7 @@ from ._records import Change, Entry, ReadValue, Value
 from ._settings import c_text
 from ._subscriptions import Subscribing
 from ._times import Seconds, ttl_in_ms
+from ._views import KeyView, PrefixView, View
 
 # Stands for an argument that was not given.
 _ABSENT: AnyType = object()
@@ -172,6 +173,38 @@ class State(Subscribing):
             library.gossip_entries_free(out)
         return _records.entries(packed)
 
+    # ---- views
+
+    def view(
+        self,
+        key: Key,
+        *,
+        added: Optional[Callback] = None,
+        changed: Optional[Callback] = None,
+        removed: Optional[Callback] = None,
+    ) -> View[str]:
+        """Returns the entries of all present members under a key as a mapping that stays current.
+
+        Its keys are member ids. The callbacks get a :class:`Change`, as that of :meth:`on_change`:
+
+        - ``added``: each entry that exists, then each that comes or whose owner returns.
+        - ``changed``: the new version of an entry.
+        - ``removed``: the last delivered version of an entry that was deleted or has expired, or
+          whose owner has died, left, restarted or was banned.
+        """
+        return KeyView(self, key)._start(added, changed, removed)
+
+    def view_prefix(
+        self,
+        prefix: Key,
+        *,
+        added: Optional[Callback] = None,
+        changed: Optional[Callback] = None,
+        removed: Optional[Callback] = None,
+    ) -> View[Tuple[str, str]]:
+        """Like :meth:`view`, for the result of :meth:`entries`. Its keys are ``(member, key)``."""
+        return PrefixView(self, prefix)._start(added, changed, removed)
+
     # ---- merged values
 
     def merged(self, key: Key, merge: Merge) -> ReadValue:
@@ -308,12 +341,12 @@ class State(Subscribing):
           handled. Keep it to continue after a restart, also at another node.
         - ``member``: only the journal of the member with this id; None for those of all members.
         """
-        subscribe = self._subscriber(Kind.APPENDED, key, None, member, True, False, after)
+        subscribe = self._subscriber(Kind.APPENDED, key, None, member, SUB_INITIAL, after)
         return Changes(self, subscribe)
 
     def follow_async(
         self, key: Key, after: Optional[Mapping[str, int]] = None, *, member: Optional[str] = None
     ) -> AsyncChanges:
         """Like :meth:`follow`, but returns an iterator for asyncio."""
-        subscribe = self._subscriber(Kind.APPENDED, key, None, member, True, False, after)
+        subscribe = self._subscriber(Kind.APPENDED, key, None, member, SUB_INITIAL, after)
         return AsyncChanges(self, subscribe)

@@ -24,6 +24,14 @@ _LEVELS = {
 }
 
 
+def _flags(initial: bool, no_self: bool, view: bool) -> int:
+    return (
+        (_constants.SUB_INITIAL if initial else 0)
+        | (_constants.SUB_NO_SELF if no_self else 0)
+        | (_constants.SUB_VIEW if view else 0)
+    )
+
+
 class Subscribing(OpenNode):
     """Base class of :class:`Node`."""
 
@@ -37,6 +45,7 @@ class Subscribing(OpenNode):
         member: Optional[str] = None,
         initial: bool = False,
         no_self: bool = False,
+        view: bool = False,
     ) -> Subscription:
         """Calls a callback for each :class:`Change`, until the subscription or the node ends.
 
@@ -47,6 +56,8 @@ class Subscribing(OpenNode):
         - ``initial``: begin with everything that exists, followed by a change of kind
           ``INITIAL_DONE``. No change is lost or repeated.
         - ``no_self``: leave out this node's own entries and membership.
+        - ``view``: the changes of entries add up to what :meth:`get` returns, because an entry also
+          goes and returns with its owner. ``change.view`` says what happened. Implies ``initial``.
 
         The callbacks of all nodes in the process run one at a time, on one thread of the binding.
         They may call any method, also to end their subscription or to close the node. The logger
@@ -57,7 +68,7 @@ class Subscribing(OpenNode):
         A slow callback delays the other callbacks. Meanwhile, several changes of one key become one
         change with the latest value and their number.
         """
-        subscribe = self._subscriber(kinds, key, prefix, member, initial, no_self)
+        subscribe = self._subscriber(kinds, key, prefix, member, _flags(initial, no_self, view))
         return dispatcher().subscribe(self._id, callback, subscribe, self)
 
     def _subscriber(
@@ -66,8 +77,7 @@ class Subscribing(OpenNode):
         key: Optional[Key],
         prefix: Optional[Key],
         member: Optional[str],
-        initial: bool,
-        no_self: bool,
+        flags: int,
         after: Optional[Mapping[str, int]] = None,
     ) -> Subscribe:
         """Returns a function that subscribes a queue to these changes."""
@@ -78,8 +88,7 @@ class Subscribing(OpenNode):
             member,
             key,
             prefix,
-            initial,
-            no_self,
+            flags,
             out,
             after,
         )
@@ -97,9 +106,11 @@ class Subscribing(OpenNode):
         member: Optional[str] = None,
         initial: bool = False,
         no_self: bool = False,
+        view: bool = False,
     ) -> Changes:
         """Subscribes an iterator to changes. The parameters are those of :meth:`on_change`."""
-        return Changes(self, self._subscriber(kinds, key, prefix, member, initial, no_self))
+        subscribe = self._subscriber(kinds, key, prefix, member, _flags(initial, no_self, view))
+        return Changes(self, subscribe)
 
     def changes_async(
         self,
@@ -110,9 +121,11 @@ class Subscribing(OpenNode):
         member: Optional[str] = None,
         initial: bool = False,
         no_self: bool = False,
+        view: bool = False,
     ) -> AsyncChanges:
         """Like :meth:`changes`, but returns an iterator for asyncio."""
-        return AsyncChanges(self, self._subscriber(kinds, key, prefix, member, initial, no_self))
+        subscribe = self._subscriber(kinds, key, prefix, member, _flags(initial, no_self, view))
+        return AsyncChanges(self, subscribe)
 
     def log_to(self, logger: Optional[logging.Logger] = None) -> Subscription:
         """Passes this node's log lines and warnings to a logger (default: ``cluster_gossip``).

@@ -1,0 +1,146 @@
+"""Views: the entries under a key or prefix as a mapping that stays current."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from types import TracebackType
+from typing import TYPE_CHECKING, ItemsView, Iterator, KeysView, Mapping, Tuple, TypeVar, ValuesView
+
+from . import errors
+from ._constants import ViewChange
+from ._dispatch import Callback, Subscription, check_callback
+from ._native import Key, Unique, key_bytes
+from ._records import Change, Entry
+
+if TYPE_CHECKING:
+    from ._state import State
+
+K = TypeVar("K")
+_RESERVED = "cluster:"
+
+
+class View(Unique, Mapping[K, Entry]):
+    """A read-only mapping of entries that stays current. Made by :meth:`Node.view`.
+
+    It keeps no copy. Each access reads the node, so it may be ahead of the callbacks. A loop over
+    the view, its ``keys()``, ``values()`` or ``items()`` works on the entries of one moment.
+
+    An entry may go between two accesses. So use ``view.get(member)`` and not ``in`` with ``[]``,
+    and :meth:`copy` and not ``dict(view)``, which looks up each key again.
+
+    Its callbacks end with :meth:`close`, with a ``with`` block, or when the node is closed.
+    """
+
+    def __init__(self, node: State, key: Key) -> None:
+        self._node = node
+        self._key = key_bytes(key)
+        self._subscription: Subscription | None = None
+
+    def _start(
+        self, added: Callback | None, changed: Callback | None, removed: Callback | None
+    ) -> View[K]:
+        given = {ViewChange.ADDED: added, ViewChange.CHANGED: changed, ViewChange.REMOVED: removed}
+        callbacks = {step: callback for step, callback in given.items() if callback is not None}
+        for callback in callbacks.values():
+            check_callback(callback)
+
+        def call(change: Change) -> object:
+            step = change.view
+            return callbacks[step](change) if step in callbacks else None
+
+        if callbacks:
+            self._subscription = self._subscribe(call)
+        else:
+            # A key that is not valid must fail here, and not at some later access.
+            self.copy()
+        return self
+
+    @abstractmethod
+    def _subscribe(self, callback: Callback) -> Subscription: ...
+
+    @abstractmethod
+    def _find(self, name: object) -> Entry | None: ...
+
+    @abstractmethod
+    def copy(self) -> dict[K, Entry]:
+        """Returns the entries of this moment."""
+
+    def __getitem__(self, name: K) -> Entry:
+        try:
+            found = self._find(name)
+        except (ValueError, errors.InvalidArgumentError, errors.InvalidKeyError):
+            # No entry can have this id or key.
+            found = None
+        if found is None:
+            raise KeyError(name)
+        return found
+
+    def __iter__(self) -> Iterator[K]:
+        return iter(self.copy())
+
+    def __len__(self) -> int:
+        return len(self.copy())
+
+    def keys(self) -> KeysView[K]:
+        """Returns the keys of this moment."""
+        return self.copy().keys()
+
+    def values(self) -> ValuesView[Entry]:
+        """Returns the entries of this moment."""
+        return self.copy().values()
+
+    def items(self) -> ItemsView[K, Entry]:
+        """Returns the keys and entries of this moment."""
+        return self.copy().items()
+
+    def __repr__(self) -> str:
+        return f"<cluster_gossip.View of {self._key.decode()!r}>"
+
+    def close(self, wait: bool = True) -> None:
+        """Ends the callbacks, like :meth:`Subscription.unsubscribe`. The mapping stays readable."""
+        if self._subscription is not None:
+            self._subscription.unsubscribe(wait)
+
+    def __enter__(self) -> View[K]:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        self.close()
+
+
+class KeyView(View[str]):
+    """The entries under one key, by member id."""
+
+    def _subscribe(self, callback: Callback) -> Subscription:
+        return self._node.on_change(callback, key=self._key, view=True)
+
+    def _find(self, name: object) -> Entry | None:
+        return self._node.get(name, self._key) if isinstance(name, str) else None
+
+    def copy(self) -> dict[str, Entry]:
+        return self._node.get(self._key)
+
+
+class PrefixView(View[Tuple[str, str]]):
+    """The entries whose keys begin with a prefix, by member id and key."""
+
+    def _subscribe(self, callback: Callback) -> Subscription:
+        return self._node.on_change(callback, prefix=self._key, view=True)
+
+    def _find(self, name: object) -> Entry | None:
+        member, key = name if isinstance(name, tuple) and len(name) == 2 else (None, None)
+        if not isinstance(member, str) or not isinstance(key, str):
+            return None
+        prefix = self._key.decode()
+        # A prefix has reserved keys only if it is reserved itself.
+        if not key.startswith(prefix) or key.startswith(_RESERVED) != prefix.startswith(_RESERVED):
+            return None
+        return self._node.get(member, key)
+
+    def copy(self) -> dict[tuple[str, str], Entry]:
+        return {(entry.member, entry.key): entry for entry in self._node.entries(self._key)}
