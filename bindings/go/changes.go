@@ -46,6 +46,9 @@ type Filter struct {
 	// After has the positions at which journals continue, by member id: the Seq of the last entry
 	// that you have handled.
 	After map[string]uint64
+	// View makes the changes of entries add up to what [Node.Get] returns, because an entry also
+	// goes and returns with its owner. [Change.View] says what happened. It implies Initial.
+	View bool
 }
 
 // Subscription delivers changes of a node in batches. Make one with [Node.Subscribe]. It ends with
@@ -104,6 +107,9 @@ func (n *Node) Subscribe(filter Filter) (*Subscription, error) {
 	}
 	if filter.NoSelf {
 		flags |= flagNoSelf
+	}
+	if filter.View {
+		flags |= flagView
 	}
 	var member, key *string
 	if filter.Member != "" {

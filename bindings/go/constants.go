@@ -76,6 +76,17 @@ func (c ConsensusChange) String() string {
 	return fmt.Sprintf("ConsensusChange(%d)", int32(c))
 }
 
+// ViewChange is what has happened to an entry of a view.
+type ViewChange int32
+
+// String returns the change in a word, as "added".
+func (c ViewChange) String() string {
+	if name, known := viewChangeNames[c]; known {
+		return name
+	}
+	return fmt.Sprintf("ViewChange(%d)", int32(c))
+}
+
 // The library's kinds of value and levels of log lines. They are not exported, because Go programs
 // use the types of [Value] and the levels of slog.
 const (

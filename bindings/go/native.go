@@ -23,6 +23,7 @@ const (
 	flagInitial   = C.GOSSIP_SUB_INITIAL
 	flagNoSelf    = C.GOSSIP_SUB_NO_SELF
 	flagSubPrefix = C.GOSSIP_SUB_PREFIX
+	flagView      = C.GOSSIP_SUB_VIEW
 
 	formatProtobuf   = C.GOSSIP_FORMAT_PROTOBUF
 	formatJSON       = C.GOSSIP_FORMAT_JSON

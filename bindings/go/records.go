@@ -15,7 +15,7 @@ type Entry struct {
 	// Member is the id of the owner, the member that writes the entry.
 	Member string
 	Key    string
-	// Value is nil if the entry was deleted.
+	// Value is nil if the entry was deleted, except in the changes of a view.
 	Value Value
 	// TypeURL is empty for Bytes.
 	TypeURL string
@@ -83,6 +83,14 @@ func (c *Change) State() NodeState {
 		return 0
 	}
 	return NodeState(c.Code)
+}
+
+// View returns what happened to the entry in a view's changes of entries, otherwise 0.
+func (c *Change) View() ViewChange {
+	if c.Kind != KindEntryChanged && c.Kind != KindEntryDeleted {
+		return 0
+	}
+	return ViewChange(c.Code)
 }
 
 // Offsets in bytes of the fields of a packed record; docs/events.md has the format.

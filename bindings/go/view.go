@@ -1,0 +1,160 @@
+//go:build cgo
+
+package clustergossip
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"runtime"
+	"strings"
+)
+
+// ViewHandlers are the functions that a [View] calls. Each may be nil. They run one at a time on a
+// goroutine of the view, and may call anything.
+type ViewHandlers struct {
+	// Added gets each entry that exists, then each that comes or whose owner returns.
+	Added func(Change)
+	// Changed gets the new version of an entry. A slow handler gets only the latest one.
+	Changed func(Change)
+	// Removed gets the last delivered version of an entry that was deleted or has expired, or whose
+	// owner has died, left, restarted or was banned.
+	Removed func(Change)
+}
+
+// MemberKey names an entry in the view of a prefix.
+type MemberKey struct {
+	Member string
+	Key    string
+}
+
+// View is a read-only map of entries that stays current. Make one with [Node.View] or
+// [Node.ViewPrefix].
+//
+// It keeps no copy. Each call reads the node, so it may be ahead of the handlers.
+type View[K comparable] struct {
+	read func() ([]Entry, error)
+	find func(K) (Entry, bool, error)
+	name func(*Entry) K
+	stop context.CancelFunc
+	done chan struct{}
+}
+
+// View returns the entries of all present members under a key, by member id. Close the view if it
+// has handlers.
+func (n *Node) View(key string, handlers ViewHandlers) (*View[string], error) {
+	view := &View[string]{
+		read: func() ([]Entry, error) {
+			defer runtime.KeepAlive(n)
+			return n.id.get(nil, key, 0)
+		},
+		find: func(member string) (Entry, bool, error) { return n.GetFrom(member, key) },
+		name: func(entry *Entry) string { return entry.Member },
+	}
+	return view.start(n, Filter{Key: key, View: true}, handlers)
+}
+
+// ViewPrefix is like [Node.View], for the entries that [Node.Entries] returns.
+func (n *Node) ViewPrefix(prefix string, handlers ViewHandlers) (*View[MemberKey], error) {
+	const reserved = "cluster:"
+	view := &View[MemberKey]{
+		read: func() ([]Entry, error) { return n.Entries(prefix) },
+		find: func(name MemberKey) (Entry, bool, error) {
+			// A prefix has reserved keys only if it is reserved itself.
+			if !strings.HasPrefix(name.Key, prefix) ||
+				strings.HasPrefix(name.Key, reserved) != strings.HasPrefix(prefix, reserved) {
+				return Entry{}, false, nil
+			}
+			return n.GetFrom(name.Member, name.Key)
+		},
+		name: func(entry *Entry) MemberKey { return MemberKey{entry.Member, entry.Key} },
+	}
+	return view.start(n, Filter{Prefix: prefix, View: true}, handlers)
+}
+
+func (v *View[K]) start(n *Node, filter Filter, handlers ViewHandlers) (*View[K], error) {
+	// A filter would take an empty key for all keys; a read refuses it.
+	if _, err := v.read(); err != nil {
+		return nil, err
+	}
+	v.done = make(chan struct{})
+	if handlers.Added == nil && handlers.Changed == nil && handlers.Removed == nil {
+		v.stop = func() {}
+		close(v.done)
+		return v, nil
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	changes, err := n.Changes(ctx, filter)
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	v.stop = stop
+	byStep := map[ViewChange]func(Change){
+		ViewAdded: handlers.Added, ViewChanged: handlers.Changed, ViewRemoved: handlers.Removed,
+	}
+	go func() {
+		defer close(v.done)
+		for change := range changes {
+			if handler := byStep[change.View()]; handler != nil && ctx.Err() == nil {
+				handler(change)
+			}
+		}
+	}()
+	return v, nil
+}
+
+// Get returns one entry, and whether the view has it.
+func (v *View[K]) Get(name K) (Entry, bool, error) {
+	entry, found, err := v.find(name)
+	if errors.Is(err, ErrInvalidArgument) || errors.Is(err, ErrInvalidKey) {
+		// No entry can have this id or key.
+		return Entry{}, false, nil
+	}
+	return entry, found, err
+}
+
+// Len returns the number of entries.
+func (v *View[K]) Len() (int, error) {
+	entries, err := v.read()
+	return len(entries), err
+}
+
+// Snapshot returns the entries of this moment.
+func (v *View[K]) Snapshot() (map[K]Entry, error) {
+	entries, err := v.read()
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[K]Entry, len(entries))
+	for i := range entries {
+		all[v.name(&entries[i])] = entries[i]
+	}
+	return all, nil
+}
+
+// All iterates over the entries of the moment at which the loop begins. There are none if the node
+// cannot be read, for example because it is closed; [View.Snapshot] returns that error.
+func (v *View[K]) All() iter.Seq2[K, Entry] {
+	return func(yield func(K, Entry) bool) {
+		entries, _ := v.read()
+		for i := range entries {
+			if !yield(v.name(&entries[i]), entries[i]) {
+				return
+			}
+		}
+	}
+}
+
+// Close ends the calls of the handlers. It does not wait for one that runs or is just beginning, so
+// a handler may call it; [View.Done] waits. The entries stay readable. Close always returns nil.
+func (v *View[K]) Close() error {
+	v.stop()
+	return nil
+}
+
+// Done returns a channel that is closed when no handler runs or will run: after [View.Close], or
+// after the last change of a node that has left, has failed or is closed.
+func (v *View[K]) Done() <-chan struct{} {
+	return v.done
+}
