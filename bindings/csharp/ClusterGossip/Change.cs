@@ -51,8 +51,8 @@ namespace ClusterGossip
         public string Key { get; }
 
         /// <summary>
-        /// The kind of the value; none for a deleted entry and for changes that are not about an
-        /// entry.
+        /// The kind of the value; none for changes that are not about an entry, and outside of
+        /// views for a deleted entry.
         /// </summary>
         public ValueKind ValueKind => stored.Kind;
 
@@ -142,6 +142,14 @@ namespace ClusterGossip
         /// </summary>
         public ConsensusChange? Consensus =>
             Kind == ChangeKind.Consensus ? (ConsensusChange?)Code : null;
+
+        /// <summary>
+        /// What has happened to the entry in a view's changes of entries; otherwise null.
+        /// </summary>
+        public ViewChange? View =>
+            Code != 0 && (Kind == ChangeKind.EntryChanged || Kind == ChangeKind.EntryDeleted)
+                ? (ViewChange?)Code
+                : null;
 
         /// <summary>Level of a log line; none for other kinds.</summary>
         public GossipLogLevel Level =>

@@ -45,6 +45,13 @@ namespace ClusterGossip
         public bool NoSelf { get; set; }
 
         /// <summary>
+        /// Make the changes of entries add up to what <see cref="Node.Get(string, bool)"/> returns:
+        /// an entry also goes and returns with its owner. <see cref="Change.View"/> says what
+        /// happened. Implies <see cref="Initial"/>.
+        /// </summary>
+        public bool View { get; set; }
+
+        /// <summary>
         /// Any object that names a group. Synchronous handlers with equal groups share one thread:
         /// they run one at a time, and must not wait for each other.
         /// </summary>
@@ -99,7 +106,7 @@ namespace ClusterGossip
                 throw new ArgumentException("either a key or a prefix, not both");
             }
             uint flags = (Initial ? Constants.SubInitial : 0) | (NoSelf ? Constants.SubNoSelf : 0)
-                | (Prefix != null ? Constants.SubPrefix : 0);
+                | (Prefix != null ? Constants.SubPrefix : 0) | (View ? Constants.SubView : 0);
             Scratch scratch = Scratch.Current;
             int length = 0;
             string? name = Key ?? Prefix;

@@ -1,0 +1,120 @@
+using System;
+using System.Collections;
+using System.Collections.Generic;
+using System.Diagnostics.CodeAnalysis;
+using System.Threading.Tasks;
+
+namespace ClusterGossip
+{
+    /// <summary>
+    /// A read-only dictionary of entries that stays current. Made by <see cref="Node.View"/> and
+    /// <see cref="Node.ViewPrefix"/>. Dispose of it to end its handlers.
+    /// </summary>
+    /// <remarks>
+    /// It keeps no copy. Each access reads the node, so it may be ahead of the handlers. An
+    /// enumeration works on the entries of one moment. An entry may go between two accesses, so
+    /// prefer <see cref="TryGetValue"/> to <see cref="ContainsKey"/> and the indexer.
+    /// </remarks>
+    /// <typeparam name="TKey">The member's id; for a prefix, the id and the key.</typeparam>
+    /// <typeparam name="TValue">The entry, or its value as a type.</typeparam>
+    [SuppressMessage("Naming", "CA1710", Justification = "View is the name in all bindings.")]
+    public sealed class GossipView<TKey, TValue> : IReadOnlyDictionary<TKey, TValue>,
+#if NET
+        IAsyncDisposable,
+#endif
+        IDisposable
+        where TKey : notnull
+    {
+        private readonly Func<IEnumerable<Entry>> read;
+        private readonly Func<TKey, Entry?> find;
+        private readonly Func<Entry, TKey> name;
+        private readonly Converter convert;
+
+        internal GossipView(Func<IEnumerable<Entry>> read, Func<TKey, Entry?> find,
+            Func<Entry, TKey> name, Converter convert)
+        {
+            this.read = read;
+            this.find = find;
+            this.name = name;
+            this.convert = convert;
+        }
+
+        internal delegate bool Converter(Entry entry, [MaybeNullWhen(false)] out TValue value);
+
+        /// <summary>The subscription of the handlers; null if the view has none.</summary>
+        public Subscription? Subscription { get; internal set; }
+
+        /// <inheritdoc/>
+        public int Count => Snapshot().Count;
+
+        /// <summary>The keys of this moment.</summary>
+        public IEnumerable<TKey> Keys => Snapshot().Keys;
+
+        /// <summary>The values of this moment.</summary>
+        public IEnumerable<TValue> Values => Snapshot().Values;
+
+        /// <inheritdoc/>
+        public TValue this[TKey key] => TryGetValue(key, out var value)
+            ? value
+            : throw new KeyNotFoundException("the view has no entry of " + key);
+
+        /// <summary>Reads the entries of this moment.</summary>
+        /// <returns>A copy, which does not change.</returns>
+        public IReadOnlyDictionary<TKey, TValue> Snapshot()
+        {
+            Dictionary<TKey, TValue> found = new Dictionary<TKey, TValue>();
+            foreach (Entry entry in read())
+            {
+                if (convert(entry, out var value))
+                {
+                    found[name(entry)] = value;
+                }
+            }
+            return found;
+        }
+
+        /// <inheritdoc/>
+        public bool ContainsKey(TKey key) => TryGetValue(key, out _);
+
+        /// <inheritdoc/>
+#pragma warning disable CS8767 // The interface of .NET Standard lacks the attribute.
+        public bool TryGetValue(TKey key, [MaybeNullWhen(false)] out TValue value)
+#pragma warning restore CS8767
+        {
+            value = default!;
+            Entry? entry;
+            try
+            {
+                entry = find(key);
+            }
+            catch (Exception error) when (IsInvalidName(error))
+            {
+                return false;
+            }
+            return entry != null && convert(entry, out value);
+        }
+
+        /// <inheritdoc/>
+        public IEnumerator<KeyValuePair<TKey, TValue>> GetEnumerator() =>
+            Snapshot().GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+        /// <summary>
+        /// Ends the handlers, like <see cref="Subscription.Dispose"/>. The entries stay readable.
+        /// </summary>
+        public void Dispose() => Subscription?.Dispose();
+
+#if NET
+        /// <summary>Like <see cref="Dispose"/>, without blocking the caller's thread.</summary>
+        /// <returns>A task that ends when no handler runs any more.</returns>
+        public ValueTask DisposeAsync() => Subscription?.DisposeAsync() ?? default;
+#endif
+
+        /// <summary>Whether a read has failed because no entry can have that id or key.</summary>
+        private static bool IsInvalidName(Exception error) => error is GossipException gossip
+            ? gossip.Status == GossipStatus.InvalidArgument
+                || gossip.Status == GossipStatus.InvalidKey
+            : error is ArgumentException && !(error is ArgumentNullException);
+    }
+}

@@ -1,0 +1,138 @@
+using System;
+using System.Diagnostics.CodeAnalysis;
+
+namespace ClusterGossip
+{
+    /// <content>Views.</content>
+    public sealed partial class Node
+    {
+        /// <summary>
+        /// Makes a dictionary of the entries of all present members under a key, by member id,
+        /// which stays current.
+        /// </summary>
+        /// <remarks>
+        /// The handlers run one at a time, as that of
+        /// <see cref="Subscribe(ChangeFilter, Action{Change})"/> does. For an asynchronous handler,
+        /// subscribe with <see cref="ChangeFilter.View"/>.
+        /// </remarks>
+        /// <param name="key">The key.</param>
+        /// <param name="added">
+        /// Gets each entry that exists, then each that comes or whose owner returns.
+        /// </param>
+        /// <param name="changed">Gets the new version of an entry.</param>
+        /// <param name="removed">
+        /// Gets the last delivered version of an entry that was deleted or has expired, or whose
+        /// owner has died, left, restarted or was banned.
+        /// </param>
+        /// <returns>The view. Dispose of it to end the calls.</returns>
+        /// <exception cref="GossipKeyException">The key is not valid.</exception>
+        public GossipView<string, Entry> View(string key, Action<Change>? added = null,
+            Action<Change>? changed = null, Action<Change>? removed = null) =>
+            KeyView<Entry>(key, AsEntry, ViewHandler(added, changed, removed));
+
+        /// <summary>
+        /// Like <see cref="View"/>, with the values as a type. The dictionary leaves out values
+        /// that cannot be read as the type. The handlers get those too.
+        /// </summary>
+        /// <typeparam name="T">The type, as for <see cref="Entry.As{T}"/>.</typeparam>
+        /// <inheritdoc cref="View"/>
+        /// <exception cref="NotSupportedException">The type is not registered.</exception>
+        public GossipView<string, T> View<T>(string key, Action<Change>? added = null,
+            Action<Change>? changed = null, Action<Change>? removed = null)
+        {
+            Codecs.CheckCanRead(typeof(T));
+            return KeyView<T>(key, AsValue, ViewHandler(added, changed, removed));
+        }
+
+        /// <summary>
+        /// Like <see cref="View"/>, for the entries that <see cref="Entries"/> returns, by member
+        /// id and key.
+        /// </summary>
+        /// <param name="prefix">The prefix; empty for all keys except reserved ones.</param>
+        /// <param name="added">Gets each entry that exists, then each that comes.</param>
+        /// <param name="changed">Gets the new version of an entry.</param>
+        /// <param name="removed">Gets the last delivered version of an entry that goes.</param>
+        /// <returns>The view. Dispose of it to end the calls.</returns>
+        public GossipView<(string Member, string Key), Entry> ViewPrefix(string prefix,
+            Action<Change>? added = null, Action<Change>? changed = null,
+            Action<Change>? removed = null) =>
+            PrefixView<Entry>(prefix, AsEntry, ViewHandler(added, changed, removed));
+
+        /// <summary>
+        /// Like <see cref="ViewPrefix"/>, with the values as a type, as in <see cref="View{T}"/>.
+        /// </summary>
+        /// <typeparam name="T">The type, as for <see cref="Entry.As{T}"/>.</typeparam>
+        /// <inheritdoc cref="ViewPrefix"/>
+        /// <exception cref="NotSupportedException">The type is not registered.</exception>
+        public GossipView<(string Member, string Key), T> ViewPrefix<T>(string prefix,
+            Action<Change>? added = null, Action<Change>? changed = null,
+            Action<Change>? removed = null)
+        {
+            Codecs.CheckCanRead(typeof(T));
+            return PrefixView<T>(prefix, AsValue, ViewHandler(added, changed, removed));
+        }
+
+        private static bool AsEntry(Entry entry, out Entry value)
+        {
+            value = entry;
+            return true;
+        }
+
+        private static bool AsValue<T>(Entry entry, [MaybeNullWhen(false)] out T value) =>
+            entry.TryAs(out value);
+
+        private static bool IsReserved(string key) =>
+            key.StartsWith("cluster:", StringComparison.Ordinal);
+
+        private static Action<Change>? ViewHandler(Action<Change>? added, Action<Change>? changed,
+            Action<Change>? removed)
+        {
+            if (added == null && changed == null && removed == null)
+            {
+                return null;
+            }
+            return change => (change.View switch
+            {
+                ViewChange.Added => added,
+                ViewChange.Changed => changed,
+                ViewChange.Removed => removed,
+                _ => null,
+            })?.Invoke(change);
+        }
+
+        private GossipView<string, T> KeyView<T>(string key,
+            GossipView<string, T>.Converter convert, Action<Change>? handler)
+        {
+            // A filter would take null for all keys; a read refuses it.
+            _ = Read(null, key, 0);
+            return new GossipView<string, T>(() => Read(null, key, 0), member => Get(member, key),
+                entry => entry.Member, convert)
+            {
+                Subscription = handler == null
+                    ? null
+                    : Subscribe(new ChangeFilter { Key = key, View = true }, handler),
+            };
+        }
+
+        private GossipView<(string Member, string Key), T> PrefixView<T>(string prefix,
+            GossipView<(string Member, string Key), T>.Converter convert, Action<Change>? handler)
+        {
+            // A prefix has reserved keys only if it is reserved itself.
+            Entry? Find((string Member, string Key) name) =>
+                name.Key != null && name.Key.StartsWith(prefix, StringComparison.Ordinal)
+                    && IsReserved(name.Key) == IsReserved(prefix)
+                    ? Get(name.Member, name.Key)
+                    : null;
+
+            // A prefix that is not valid must fail here, and not at some later access.
+            _ = Entries(prefix);
+            return new GossipView<(string Member, string Key), T>(() => Entries(prefix), Find,
+                entry => (entry.Member, entry.Key), convert)
+            {
+                Subscription = handler == null
+                    ? null
+                    : Subscribe(new ChangeFilter { Prefix = prefix, View = true }, handler),
+            };
+        }
+    }
+}
