@@ -748,6 +748,46 @@ TEST(fold_reports_each_new_result) {
     CHECK(UNTIL(digits == 10));
 }
 
+TEST(view_is_current_at_once_and_has_only_what_it_lists) {
+    OPEN(node, "me");
+    CHECK(node.try_set("port:a", 1) && node.try_set("other", 2) && node.try_ban("somebody"));
+    const auto one = node.try_view("port:a");
+    const auto ports = node.try_view_prefix("port:");
+    CHECK(one && ports);
+    CHECK((*one->try_find("me"))->integer() == 1);
+    CHECK(!*one->try_find("nobody") && !*one->try_find("") && !*one->try_find("m\0e"sv));
+    CHECK(node.try_set("port:b", 3));
+    CHECK_EQ(ports->try_snapshot()->size(), 2);
+    CHECK(*ports->try_find("me", "port:b") && !*ports->try_find("me", "other"));
+    CHECK(!*node.try_view_prefix("")->try_find("me", "cluster:banned"));
+    CHECK(*node.try_view_prefix("cluster:")->try_find("me", "cluster:banned"));
+    CHECK(node.try_erase("port:a"));
+    CHECK(one->try_snapshot()->empty());
+    CHECK_STATUS(node.try_view("").status(), GOSSIP_ERR_INVALID_KEY);
+    CHECK(node.try_close());
+    CHECK_STATUS(one->try_find("me").status(), GOSSIP_ERR_CLOSED);
+}
+
+TEST(view_handlers_follow_entry_and_owner) {
+    std::atomic<std::int64_t> added{0}, changed{0}, removed{0};
+    const auto store = [](std::atomic<std::int64_t> &to) {
+        return [&to](const cg::event &event) { to = event.entry()->integer().value_or(-1); };
+    };
+    OPEN(reader, "reader");
+    OPEN(owner, "owner", *reader.try_address());
+    CHECK(owner.try_set("port", 1));
+    CHECK(UNTIL(!reader.try_get("port")->empty()));
+    auto view = reader.try_view("port", {store(added), store(changed), store(removed)});
+    CHECK(view);
+    CHECK(UNTIL(added == 1));
+    CHECK(owner.try_set("port", 2));
+    CHECK(UNTIL(changed == 2));
+    CHECK(owner.try_close());
+    CHECK(UNTIL(removed == 2));
+    CHECK(added == 1 && view->try_snapshot()->empty());
+    CHECK(view->try_unsubscribe());
+}
+
 // Has what cluster_gossip/protobuf.hpp uses of a generated message.
 struct order {
     struct description {
@@ -858,6 +898,20 @@ TEST(throwing_forms_throw_the_same_errors) {
     CHECK_STATUS(seen, GOSSIP_ERR_CLOSED);
 }
 
+TEST(an_exception_in_a_view_goes_to_its_handler) {
+    std::atomic<int> told{0};
+    OPEN(node, "throwing");
+    node.set("port:a", 1);
+    cg::view_handlers handlers;
+    handlers.added = [](const cg::event &) { throw 1; };
+    handlers.on_error = [&](const std::exception_ptr &) { ++told; };
+    const auto view = node.view_prefix("port:", handlers);
+    node.erase("port:a");
+    node.set("port:b", 2);
+    node.set("port:c", 3);
+    CHECK(UNTIL(told >= 2));
+}
+
 TEST(an_exception_in_a_callback_goes_to_its_handler) {
     std::atomic<int> calls{0}, told{0};
     std::string text;
@@ -921,9 +975,12 @@ int main() {
     RUN(json_is_read_as_its_text);
     RUN(merged_value_is_reported_with_each_change);
     RUN(fold_reports_each_new_result);
+    RUN(view_is_current_at_once_and_has_only_what_it_lists);
+    RUN(view_handlers_follow_entry_and_owner);
     RUN(messages_are_read_as_their_type);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(throwing_forms_throw_the_same_errors);
+    RUN(an_exception_in_a_view_goes_to_its_handler);
     RUN(an_exception_in_a_callback_goes_to_its_handler);
 #endif
     return check_end();

@@ -18,6 +18,7 @@ static_assert(std::ranges::input_range<cg::events>);
 int main() {
     auto node = cg::node::try_open({{"cluster", "strict"}});
     if (!node || !node->try_set("k", VALUE)) return 1;
+    if (!node->try_view("k") || !node->try_view_prefix("k")) return 1;
     auto seen = node->try_subscribe(cg::filter(), [](const cg::event &) noexcept {});
     return seen && node->try_heartbeats() && node->try_set_statistic("n", 1) ? 0 : 1;
 }

@@ -221,6 +221,7 @@ public:
     std::uint64_t conflated() const noexcept { return gossip_event_conflated(raw_); }
     /// The code, for the kinds of event that have one; otherwise 0.
     ///
+    /// - entry_changed and entry_deleted of a view: a view_change
     /// - node_state: a node_state
     /// - warning: a status
     /// - log: GOSSIP_LOG_*
@@ -228,6 +229,12 @@ public:
     /// - consensus: a consensus_change
     /// - closed: GOSSIP_ERR_LEFT, GOSSIP_ERR_FAILED or GOSSIP_ERR_CLOSED
     std::int32_t code() const noexcept { return gossip_event_code(raw_); }
+    /// What has happened to the entry, in a view's events of entries; otherwise empty.
+    std::optional<view_change> view() const noexcept {
+        if (code() == 0 || !contains(event_kind::entry_changed | event_kind::entry_deleted, kind()))
+            return std::nullopt;
+        return static_cast<view_change>(code());
+    }
     /// The event in words, for node_state, warning, log, entry_refused and closed. For topology 16
     /// hex digits, the same at every member that sees the same members. Otherwise empty.
     std::string_view text() const noexcept { return detail::text(gossip_event_text, raw_); }

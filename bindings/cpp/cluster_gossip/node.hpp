@@ -10,6 +10,7 @@
 #include "cluster_gossip/heartbeat.hpp"
 #include "cluster_gossip/state.hpp"
 #include "cluster_gossip/subscribing.hpp"
+#include "cluster_gossip/view.hpp"
 #include "cluster_gossip/watch.hpp"
 
 namespace cluster_gossip {
@@ -19,7 +20,8 @@ inline namespace CLUSTER_GOSSIP_FORM {
 ///
 ///     auto node = cluster_gossip::node::open({{"cluster", "shop"}});
 ///     node.set("price:apple", 3);
-class node : public keeping<node>, public subscribing<node>, public watching<node> {
+class node : public keeping<node>, public subscribing<node>, public viewing<node>,
+             public watching<node> {
 public:
     using name_and_value = std::pair<std::string_view, std::string_view>;
 

@@ -33,6 +33,9 @@ public:
     filter &initial(bool wanted = true) noexcept { return flag(GOSSIP_SUB_INITIAL, wanted); }
     /// Leaves out the node's own entries and membership.
     filter &no_self(bool wanted = true) noexcept { return flag(GOSSIP_SUB_NO_SELF, wanted); }
+    /// Makes the events of entries add up to what node::get returns: an entry also goes and returns
+    /// with its owner. event::view says what happened. Implies initial().
+    filter &view(bool wanted = true) noexcept { return flag(GOSSIP_SUB_VIEW, wanted); }
 
 private:
     template <class N>

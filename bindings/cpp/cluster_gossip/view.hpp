@@ -1,0 +1,184 @@
+// Cluster Gossip for C++17: views, the entries under a key or prefix as a table that stays current.
+// Programs include cluster_gossip.hpp, not this file.
+#ifndef CLUSTER_GOSSIP_VIEW_HPP
+#define CLUSTER_GOSSIP_VIEW_HPP
+
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "cluster_gossip/subscription.hpp"
+
+namespace cluster_gossip {
+inline namespace CLUSTER_GOSSIP_FORM {
+
+/// The callbacks of a view. Each may be empty. They run as that of node::try_subscribe does, and
+/// their events always have an entry.
+struct view_handlers {
+    /// Gets each entry that exists, then each that comes or whose owner returns.
+    std::function<void(const event &)> added = nullptr;
+    /// Gets the new version of an entry.
+    std::function<void(const event &)> changed = nullptr;
+    /// Gets the last delivered version of an entry that was deleted or has expired, or whose owner
+    /// has died, left, restarted or was banned.
+    std::function<void(const event &)> removed = nullptr;
+    /// Gets their exceptions. Without it, an exception ends the program, as in a noexcept function.
+    std::function<void(std::exception_ptr)> on_error = nullptr;
+};
+
+template <class N>
+class viewing;
+
+/// What key_view and prefix_view have in common. A view keeps no copy: each call reads the node, so
+/// it may be ahead of the callbacks. These end with the view, as those of a subscription do.
+class basic_view {
+public:
+    /// Reads the entries of this moment, for a loop or their number.
+    result<entries> try_snapshot() const { return read(nullptr, key_, flags_); }
+    /// Ends the callbacks, like subscription::try_unsubscribe. The entries stay readable.
+    result<void> try_unsubscribe() {
+        return subscription_ ? subscription_->try_unsubscribe() : detail::outcome(GOSSIP_OK);
+    }
+    /// Ends the callbacks, like subscription::try_unsubscribe_nowait.
+    result<void> try_unsubscribe_nowait() {
+        return subscription_ ? subscription_->try_unsubscribe_nowait() : detail::outcome(GOSSIP_OK);
+    }
+
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    entries snapshot() const { return try_snapshot().value(); }
+    void unsubscribe() { try_unsubscribe().value(); }
+    void unsubscribe_nowait() { try_unsubscribe_nowait().value(); }
+#endif
+
+protected:
+    basic_view(gossip_node owner, std::string_view key, std::uint32_t flags)
+        : node_(owner), key_(key), flags_(flags) {}
+
+    std::string_view key() const noexcept { return key_; }
+
+    result<maybe_entry> read_one(std::string_view id, std::string_view name) const {
+        const auto text = detail::without_nul(id, "the member's id");
+        if (!text) return maybe_entry(entries());
+        auto found = read(text->c_str(), name, 0);
+        if (found) return maybe_entry(std::move(*found));
+        // No entry can have this id or key.
+        const auto status = found.status();
+        if (status == GOSSIP_ERR_INVALID_ARGUMENT || status == GOSSIP_ERR_INVALID_KEY)
+            return maybe_entry(entries());
+        return found.error();
+    }
+
+private:
+    template <class N>
+    friend class viewing;
+
+    result<entries> read(const char *id, std::string_view name, std::uint32_t flags) const {
+        gossip_entries *out = nullptr;
+        const auto status = gossip_get(node_, id, detail::data(name), name.size(), flags, &out);
+        if (status == GOSSIP_OK) return entries(out);
+        return detail::argument_error(status, GOSSIP_EVENTS_ENTRIES, id, detail::data(name),
+                                      name.size(), flags != 0 ? GOSSIP_SUB_PREFIX : 0);
+    }
+
+    gossip_node node_;
+    std::string key_;
+    std::uint32_t flags_;
+    std::optional<subscription> subscription_;
+};
+
+/// The entries of all present members under a key. Made by node::view.
+class key_view : public basic_view {
+public:
+    /// Reads the entry of the member with this id.
+    result<maybe_entry> try_find(std::string_view id) const { return read_one(id, key()); }
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    maybe_entry find(std::string_view id) const { return try_find(id).value(); }
+#endif
+
+private:
+    template <class N>
+    friend class viewing;
+    key_view(gossip_node owner, std::string_view name) : basic_view(owner, name, 0) {}
+};
+
+/// The entries of all present members whose keys begin with a prefix. Made by node::view_prefix.
+class prefix_view : public basic_view {
+public:
+    /// Reads the entry of the member with this id under a whole key.
+    result<maybe_entry> try_find(std::string_view id, std::string_view name) const {
+        // A prefix has reserved keys only if it is reserved itself.
+        if (!begins(name, key()) || begins(name, "cluster:") != begins(key(), "cluster:"))
+            return maybe_entry(entries());
+        return read_one(id, name);
+    }
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    maybe_entry find(std::string_view id, std::string_view name) const {
+        return try_find(id, name).value();
+    }
+#endif
+
+private:
+    template <class N>
+    friend class viewing;
+    prefix_view(gossip_node owner, std::string_view prefix)
+        : basic_view(owner, prefix, GOSSIP_GET_PREFIX) {}
+
+    static bool begins(std::string_view text, std::string_view with) {
+        return text.substr(0, with.size()) == with;
+    }
+};
+
+/// Methods of node that make views. N is node.
+template <class N>
+class viewing {
+public:
+    /// Makes a table of the entries of all present members under a key, which stays current.
+    result<key_view> try_view(std::string_view key, view_handlers handlers = {}) {
+        return start(key_view(owner().raw(), key), filter::exact, std::move(handlers));
+    }
+    /// Like try_view, for the entries that try_get_prefix reads.
+    result<prefix_view> try_view_prefix(std::string_view prefix, view_handlers handlers = {}) {
+        return start(prefix_view(owner().raw(), prefix), filter::prefix, std::move(handlers));
+    }
+
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    key_view view(std::string_view key, view_handlers handlers = {}) {
+        return try_view(key, std::move(handlers)).value();
+    }
+    prefix_view view_prefix(std::string_view prefix, view_handlers handlers = {}) {
+        return try_view_prefix(prefix, std::move(handlers)).value();
+    }
+#endif
+
+private:
+    template <class V>
+    result<V> start(V made, filter::match how, view_handlers handlers) {
+        if (!handlers.added && !handlers.changed && !handlers.removed) {
+            // A key that is not valid must fail here, and not at some later read.
+            if (const auto found = made.try_snapshot(); !found) return found.error();
+            return made;
+        }
+        auto report = [on_error = std::move(handlers.on_error)](const std::exception_ptr &thrown) {
+            if (!on_error) std::terminate();
+            on_error(thrown);
+        };
+        auto call = [to = std::move(handlers)](const event &change) {
+            const auto step = change.view();
+            if (step == view_change::added && to.added) to.added(change);
+            if (step == view_change::changed && to.changed) to.changed(change);
+            if (step == view_change::removed && to.removed) to.removed(change);
+        };
+        auto subscribed = owner().try_subscribe(filter().key(made.key_, how).view(),
+                                                std::move(call), std::move(report));
+        if (!subscribed) return subscribed.error();
+        made.subscription_ = std::move(*subscribed);
+        return made;
+    }
+
+    N &owner() noexcept { return *static_cast<N *>(this); }
+};
+
+}  // namespace CLUSTER_GOSSIP_FORM
+}  // namespace cluster_gossip
+
+#endif
