@@ -78,7 +78,7 @@ pub fn get(options: &Options, out: &mut Output, selection: &Selection) -> Outcom
     if entries.is_empty() { Err(Failure::NotFound("no such entry".into())) } else { Ok(()) }
 }
 
-/// Prints entries and then each change.
+/// Prints entries and then each change. An entry goes and returns with its owner.
 pub fn watch(
     options: &Options,
     out: &mut Output,
@@ -91,7 +91,7 @@ pub fn watch(
         None => EventKinds::ENTRIES | EventKinds::MEMBERS | EventKinds::WARNING,
         Some(_) => EventKinds::ENTRIES | EventKinds::WARNING,
     };
-    let mut filter = Filter::new(kinds).initial();
+    let mut filter = Filter::new(kinds).view();
     filter = match &selection.key {
         Some(key) if selection.prefix => filter.prefix(key),
         Some(key) => filter.key(key),
@@ -131,10 +131,17 @@ pub fn line(is_json: bool, event: &Event) -> Option<String> {
         _ => return None,
     };
     if let Some(entry) = event.entry() {
+        // A view has the last value of a deleted entry, but scripts know a deletion by its lack.
+        let is_deleted = matches!(event, Event::EntryDeleted(_));
         return Some(if is_json {
-            json!({ "event": word, "entry": entry_json(entry) }).to_string()
+            let mut entry = entry_json(entry);
+            if is_deleted {
+                entry["value"].take();
+            }
+            json!({ "event": word, "entry": entry }).to_string()
         } else {
-            let value = entry.value().map_or_else(String::new, |value| show(Some(&value)));
+            let value = entry.value().filter(|_| !is_deleted);
+            let value = value.map_or_else(String::new, |value| show(Some(&value)));
             let (member, key) = (escape(entry.member()), escape(entry.key()));
             format!("{member} {word} {key} {value}").trim_end().to_owned()
         });

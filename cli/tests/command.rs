@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Config, MemberStatus, Node, SealMode, new_key};
+use cluster_gossip::{Config, MemberStatus, Node, Query, SealMode, new_key};
 use serde_json::Value;
 
 /// Timeout of every wait.
@@ -116,6 +116,27 @@ fn watch_prints_changes_as_they_come() {
     a.set("k", "second").unwrap();
     assert_eq!(lines.next().unwrap().unwrap(), "a set k second");
     assert!(child.0.wait().unwrap().success());
+}
+
+#[test]
+fn watch_deletes_an_entry_when_its_owner_goes() {
+    let ([a, b], seed) = cluster(&Config::new().cluster("cli-watch-owner"));
+    b.set("k", "address").unwrap();
+    until("the entry arrives", || !a.get(Query::key("k")).unwrap().is_empty());
+    let watch = |format: &[&str]| {
+        let args = [&["-a", &seed, "watch", "k"], format].concat();
+        let mut child = Running(command(&args).stdout(Stdio::piped()).spawn().unwrap());
+        let lines = BufReader::new(child.0.stdout.take().unwrap()).lines();
+        (child, lines.map(Result::unwrap))
+    };
+    let ((_text, mut text), (_json, mut json)) = (watch(&[]), watch(&["--json"]));
+    assert_eq!(text.next().unwrap(), "b set k address");
+    assert!(json.next().unwrap().contains("address"));
+    drop(b);
+    assert_eq!(text.next().unwrap(), "b deleted k");
+    let gone: Value = serde_json::from_str(&json.next().unwrap()).unwrap();
+    assert_eq!(gone["event"], "deleted");
+    assert_eq!((&gone["entry"]["member"], &gone["entry"]["value"]), (&"b".into(), &Value::Null));
 }
 
 #[test]
