@@ -51,9 +51,9 @@ namespace ClusterGossip.Tests
         public void JsonKeepsFloatingPointNumbersAndTakesTypedDictionaries()
         {
             Node node = Open();
-            List<object> numbers = new List<object> { 1.0, -0.0, 1e30, 2L, 0.5f };
+            List<object> numbers = new List<object> { 1.0, -0.0, 1e30, 2L, 0.1f, 3f };
             node.SetJson("key", numbers);
-            Check.Equal(new object[] { 1.0, -0.0, 1e30, 2L, 0.5 },
+            Check.Equal(new object[] { 1.0, -0.0, 1e30, 2L, 0.1, 3.0 },
                 ((List<object>)node.GetOwn("key").Value).ToArray());
             node.SetJson("key", new Dictionary<string, int> { { "a", 1 } });
             Check.Equal(1L, ((Dictionary<string, object>)node.GetOwn("key").Value)["a"]);
@@ -78,6 +78,26 @@ namespace ClusterGossip.Tests
                 Check.Equal(2, next());
                 nodes[1].Dispose();
                 Check.Equal(1, next());
+            }
+        }
+
+        public void FoldWaitsUntilTheNodeIsSynced()
+        {
+            Node old = Open();
+            Node late = Open(Open(new NodeSettings { ["cluster"] = "another" }));
+            old.Set("name", "a");
+            late.Set("name", "b");
+            BlockingCollection<int> calls = new BlockingCollection<int>();
+            Func<int> next = () => calls.TryTake(out int result, 60000) ? result : -1;
+            using (late.OnFold("name", entries => entries.Count, calls.Add))
+            // Handlers run in order, so the fold has had its turn when this one is called.
+            using (late.Subscribe(
+                new ChangeFilter { Kinds = ChangeKind.Entries, Key = "none", Initial = true },
+                change => calls.Add(0)))
+            {
+                Check.Equal(0, next());
+                late.Reconfigure("seeds", old.Address);
+                Check.Equal(2, next());
             }
         }
 

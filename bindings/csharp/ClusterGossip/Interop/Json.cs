@@ -118,7 +118,9 @@ namespace ClusterGossip.Interop
                 double number = Convert.ToDouble(value, CultureInfo.InvariantCulture);
                 if (!double.IsNaN(number) && !double.IsInfinity(number))
                 {
-                    string digits = number.ToString("R", CultureInfo.InvariantCulture);
+                    // In its own type, because 0.1f as a double has the digits 0.10000000149...
+                    string digits =
+                        ((IFormattable)value).ToString("R", CultureInfo.InvariantCulture);
                     // Without a point, readers would take it for an integer.
                     bool isWhole = digits.IndexOf('.') < 0 && digits.IndexOf('E') < 0;
                     return isWhole ? digits + ".0" : digits;
