@@ -105,7 +105,8 @@ protoactor() {
         echo "the messages do not match proto/: copy $from/messages" >&2
         exit 1
     }
-    assembly "$out" "$name" "${net[@]}" "-r:$out/ClusterGossip.dll" "-r:$google" -langversion:9.0
+    assembly "$out" "$name" "${net[@]}" "-r:$out/ClusterGossip.dll" "-r:$google" -langversion:9.0 \
+        bindings/csharp/ClusterGossip.Protobuf/StableBytes.cs
     assembly "$out" ClusterGossip.Protobuf "${net[@]}" "-r:$out/ClusterGossip.dll" "-r:$google"
     program "$out" "$name.Tests" \
         "$tests-protoactor $tests/Runner.cs $tests/Fixture.cs $tests/Children.cs" "${net[@]}" \

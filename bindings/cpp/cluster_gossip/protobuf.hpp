@@ -5,22 +5,52 @@
 //     node.set("order", pack(order));
 //     for (const auto &[member, order] : get_state<shop::Order>(node, "order")) ...
 //
-// Works with the classes that protoc generates, and includes no header of protobuf itself.
+// Works with the classes that protoc generates, and compiles without protobuf too.
 #ifndef CLUSTER_GOSSIP_PROTOBUF_HPP
 #define CLUSTER_GOSSIP_PROTOBUF_HPP
 
 #include <map>
 #include <string>
+#include <type_traits>
 
 #include "cluster_gossip.hpp"
+
+#if __has_include(<google/protobuf/message_lite.h>)
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/message_lite.h>
+#endif
 
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
 
-/// Encodes a message as a value for node::set and node::append.
+namespace detail {
+
+template <class M>
+std::string serialize(const M &content) {
+#if __has_include(<google/protobuf/message_lite.h>)
+    if constexpr (std::is_base_of_v<google::protobuf::MessageLite, M>) {
+        std::string data;
+        {
+            // The text is complete when the streams have ended.
+            google::protobuf::io::StringOutputStream sink(&data);
+            google::protobuf::io::CodedOutputStream out(&sink);
+            out.SetSerializationDeterministic(true);
+            if (!content.SerializeToCodedStream(&out)) return {};  // as SerializeAsString does
+        }
+        return data;
+    }
+#endif
+    return content.SerializeAsString();
+}
+
+}  // namespace detail
+
+/// Encodes a message as a value for node::set and node::append. Maps are sorted, so that equal
+/// messages have equal bytes within one program.
 template <class M>
 message pack(const M &content) {
-    const std::string data = content.SerializeAsString();
+    const std::string data = detail::serialize(content);
     return {"type.googleapis.com/" + std::string(M::descriptor()->full_name()),
             bytes(data.begin(), data.end())};
 }

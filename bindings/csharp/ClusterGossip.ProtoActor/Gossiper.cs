@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Collections.Immutable;
 using System.Threading.Tasks;
 using ClusterGossip;
+using ClusterGossip.Protobuf;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 
@@ -34,10 +35,13 @@ namespace Proto.Cluster.Gossip
             {
                 throw new ArgumentNullException(nameof(value));
             }
-            Any any = value as Any ?? Any.Pack(value);
+            Message message = value is Any any
+                ? new Message(any.TypeUrl, any.Value.ToByteArray())
+                : new Message("type.googleapis.com/" + value.Descriptor.FullName,
+                    StableBytes.Of(value));
             try
             {
-                node.Set(key, new Message(any.TypeUrl, any.Value.ToByteArray()));
+                node.Set(key, message);
             }
             catch (Exception error) when (Values.HasLeft(error))
             {

@@ -100,7 +100,8 @@ namespace ClusterGossip.Protobuf
             {
                 throw new ArgumentNullException(nameof(message));
             }
-            return new Message(TypeUrlPrefix + message.Descriptor.FullName, message.ToByteArray());
+            string typeUrl = TypeUrlPrefix + message.Descriptor.FullName;
+            return new Message(typeUrl, StableBytes.Of(message));
         }
 
         /// <summary>
@@ -112,7 +113,7 @@ namespace ClusterGossip.Protobuf
             where T : class, IMessage<T>, new()
         {
             string typeUrl = TypeUrlPrefix + new T().Descriptor.FullName;
-            MessageTypes.Register<T>(typeUrl, message => message.ToByteArray(), bytes =>
+            MessageTypes.Register<T>(typeUrl, message => StableBytes.Of(message), bytes =>
             {
                 try
                 {

@@ -20,6 +20,20 @@ namespace ClusterGossip.Tests
             Check.Equal(0, node.GetMessages<Duration>("key").Count);
         }
 
+        public void MapsAreSortedIfTheLibraryCan()
+        {
+            Struct one = new Struct(), other = new Struct();
+            one.Fields["a"] = other.Fields["b"] = Value.ForBool(true);
+            one.Fields["b"] = other.Fields["a"] = Value.ForBool(true);
+            Node node = Open();
+            var first = node.Set("key", one);
+            Check.Equal(one, node.GetMessages<Struct>("key")[node.Id]);
+            bool isSame = node.Set("key", other, ifChanged: true) == first;
+            Check.Equal(
+                typeof(Google.Protobuf.CodedOutputStream).GetProperty("Deterministic") != null,
+                isSame);
+        }
+
         public void RegisteredWrapperIsReadInBothForms()
         {
             ProtobufExtensions.Register<StringValue>();

@@ -75,7 +75,8 @@ func (g *Gossiper) SetStateRequest(key string, value proto.Message) error {
 // SetMapState sets one item of the node's own map under a key, a cluster.GossipMap, and logs an
 // error.
 func (g *Gossiper) SetMapState(key, mapKey string, value proto.Message) {
-	item, err := anypb.New(value)
+	item := new(anypb.Any)
+	err := anypb.MarshalFrom(item, value, proto.MarshalOptions{Deterministic: true})
 	if err == nil {
 		err = g.change(key, func(items map[string]*anypb.Any) { items[mapKey] = item })
 	}

@@ -14,6 +14,9 @@ const PREFIX: &str = "type.googleapis.com/";
 
 impl Value {
     /// Encodes a message, for [`Node::set`] and [`Node::append`]. Needs the feature `messages`.
+    ///
+    /// Equal messages with a `HashMap` may get different bytes, and then give no consensus. Let
+    /// `prost` generate `BTreeMap` instead.
     pub fn message<M: Message + Name>(message: &M) -> Value {
         let type_url = format!("{PREFIX}{}", M::full_name());
         Value::Message { type_url, bytes: message.encode_to_vec() }
