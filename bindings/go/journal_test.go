@@ -1,6 +1,7 @@
 package clustergossip_test
 
 import (
+	"context"
 	"reflect"
 	"slices"
 	"strings"
@@ -133,5 +134,29 @@ func TestFoldReportsEachNewResult(t *testing.T) {
 	}
 	if !slices.Equal(results, []int{1, 2, 1, 0}) {
 		t.Errorf("results: %v", results)
+	}
+}
+
+func TestFoldWaitsUntilTheNodeIsSynced(t *testing.T) {
+	old, stranger := open(t, nil), open(t, cg.Config{"cluster": "another"})
+	name, err := old.Setting("cluster")
+	must(t, err)
+	late := open(t, cg.Config{"cluster": name, "seeds": stranger.Address()})
+	set(t, old, "name", cg.Text("a"))
+	set(t, late, "name", cg.Text("b"))
+	count := func(entries map[string]cg.Entry) int { return len(entries) }
+	over, cancel := context.WithCancel(patient(t))
+	cancel()
+	for result, err := range cg.Fold(over, late, "name", count) {
+		if err == nil {
+			t.Errorf("the result %d of a node that is not synced", result)
+		}
+	}
+	must(t, late.Reconfigure(cg.Config{"seeds": old.Address()}))
+	for result, err := range cg.Fold(patient(t), late, "name", count) {
+		if result != 2 || err != nil {
+			t.Errorf("the first result is %d, %v", result, err)
+		}
+		break
 	}
 }

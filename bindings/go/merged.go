@@ -41,15 +41,11 @@ func Fold[T any](ctx context.Context, n *Node, key string,
 			defer changes.Close()
 		}
 		for first := true; err == nil; {
-			var isSynced bool
-			if isSynced, err = n.id.isSynced(); err != nil {
+			var entries map[string]Entry
+			if entries, err = n.getIfSynced(key); err != nil {
 				break
 			}
-			if isSynced {
-				var entries map[string]Entry
-				if entries, err = n.Get(key); err != nil {
-					break
-				}
+			if entries != nil {
 				if result := rule(entries); first || !reflect.DeepEqual(result, last) {
 					if first, last = false, result; !yield(result, nil) {
 						return
@@ -63,4 +59,21 @@ func Fold[T any](ctx context.Context, n *Node, key string,
 		}
 		yield(none, err)
 	}
+}
+
+// getIfSynced is Get, but returns a nil map exactly if the node is not synced.
+func (n *Node) getIfSynced(key string) (map[string]Entry, error) {
+	defer runtime.KeepAlive(n)
+	if isSynced, err := n.id.isSynced(); !isSynced {
+		return nil, err
+	}
+	entries, err := n.Get(key)
+	if err != nil {
+		return nil, err
+	}
+	// The node may have lost its view while the entries were read.
+	if isSynced, err := n.id.isSynced(); !isSynced {
+		return nil, err
+	}
+	return entries, nil
 }

@@ -748,6 +748,24 @@ TEST(fold_reports_each_new_result) {
     CHECK(UNTIL(digits == 10));
 }
 
+TEST(fold_waits_until_the_node_is_synced) {
+    const auto stranger = cg::node::try_open({{"cluster", "another"}, {"bind", "127.0.0.1:0"}});
+    CHECK(stranger);
+    OPEN(old, "old");
+    OPEN(late, "late", *stranger->try_address());
+    CHECK(old.try_set("name", "a") && late.try_set("name", "b"));
+    std::atomic<std::size_t> digits{0};  // one for each call
+    const auto note = [&](std::size_t digit) noexcept { digits = digits * 10 + digit; };
+    const auto fold =
+        late.try_on_fold("name", [](const cg::entries &all) noexcept { return all.size(); }, note);
+    // Callbacks run in order, so the fold has had its turn when this one is called.
+    const auto behind = late.try_subscribe(cg::filter(cg::event_kind::entries).key("no").initial(),
+                                           [&](const cg::event &) noexcept { note(9); });
+    CHECK(fold && behind && UNTIL(digits == 9));
+    CHECK(late.try_reconfigure("seeds", *old.try_address()));
+    CHECK(UNTIL(digits == 92));
+}
+
 TEST(view_is_current_at_once_and_has_only_what_it_lists) {
     OPEN(node, "me");
     CHECK(node.try_set("port:a", 1) && node.try_set("other", 2) && node.try_ban("somebody"));
@@ -975,6 +993,7 @@ int main() {
     RUN(json_is_read_as_its_text);
     RUN(merged_value_is_reported_with_each_change);
     RUN(fold_reports_each_new_result);
+    RUN(fold_waits_until_the_node_is_synced);
     RUN(view_is_current_at_once_and_has_only_what_it_lists);
     RUN(view_handlers_follow_entry_and_owner);
     RUN(messages_are_read_as_their_type);

@@ -83,11 +83,17 @@ public:
                      std::is_nothrow_invocable_v<F &, const T &>) {
             is_listed = is_listed || change.kind() == event_kind::initial_done;
             if (!is_listed || change.kind() == event_kind::closed) return;
-            std::int32_t is_synced = 0;
-            if (gossip_is_synced(id, &is_synced) != GOSSIP_OK || is_synced == 0) return;
+            const auto is_synced = [&] {
+                std::int32_t answer = 0;
+                return gossip_is_synced(id, &answer) == GOSSIP_OK && answer != 0;
+            };
+            if (!is_synced()) return;
             gossip_entries *out = nullptr;
             if (gossip_get(id, nullptr, name.data(), name.size(), 0, &out) != GOSSIP_OK) return;
-            T next = rule(entries(out));
+            const entries found(out);
+            // The node may have lost its view while the entries were read.
+            if (!is_synced()) return;
+            T next = rule(found);
             if (!last || !(*last == next)) report(std::as_const(last.emplace(std::move(next))));
         };
         const auto kinds = event_kind::entries | event_kind::members | event_kind::synced;

@@ -92,6 +92,11 @@ namespace ClusterGossip
                 {
                     return;
                 }
+                // The node may have lost its view while the entries were read.
+                if (!HasCompleteView())
+                {
+                    return;
+                }
                 T result = fold(entries);
                 if (!hasResult || !EqualityComparer<T>.Default.Equals(last, result))
                 {

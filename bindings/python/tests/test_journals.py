@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import re
+from pathlib import Path
 from typing import Any, ClassVar, List, Tuple
 
 import pytest
@@ -151,3 +153,41 @@ def test_fold_reports_each_new_result(pair):
     until("both count", lambda: results == [1, 2])
     second.close()
     until("the departed member falls out", lambda: results == [1, 2, 1])
+
+
+def test_fold_waits_until_the_node_is_synced(open_node: Open) -> None:
+    old, late = open_node(), open_node(open_node(cluster="another"))
+    old.set("name", "a")
+    late.set("name", "b")
+    calls: List[int] = []
+    late.on_fold("name", len, calls.append)
+    # Callbacks run in order, so the fold has had its turn when this one is called.
+    late.on_change(lambda _: calls.append(0), kinds=Kind.ENTRIES, key="none", initial=True)
+    assert until("the second callback", lambda: calls) == [0]
+    late.reconfigure(seeds=[old.address])
+    until("the first result", lambda: calls == [0, 2])
+
+
+def test_any_with_the_type_of_json_must_be_json(node: Node) -> None:
+    for write in (node.set, node.append):
+        with pytest.raises(cg.InvalidArgumentError, match="JSON text is wrong at byte 1"):
+            write("key", cg.Any("application/json", b"{"))
+
+
+def test_examples_of_the_page_on_merged_values_print_results(node: Node) -> None:
+    page = Path(__file__).parents[3] / "docs" / "merged-values.md"
+    merges, fold = re.findall(r"^```python\n(.*?)^```", page.read_text("utf-8"), re.M | re.S)
+    printed: List[object] = []
+
+    def note(*words: object) -> None:
+        printed.append(words[-1])
+        if printed == [7, 7]:
+            node.set("free", 8)
+        elif len(printed) == 3:
+            raise InterruptedError  # the example has no end
+
+    with pytest.raises(InterruptedError):
+        exec(merges, {"node": node, "print": note})
+    assert printed == [7, 7, 8]
+    exec(fold, {"node": node, "print": note})
+    until("the fold", lambda: printed == [7, 7, 8, "Ada"])

@@ -255,13 +255,14 @@ class State(Subscribing):
         def update(change: Change) -> None:
             nonlocal is_listed, last
             is_listed = is_listed or change.kind == Kind.INITIAL_DONE
-            is_synced = c_int32()
-            self._library.gossip_is_synced(self._id, byref(is_synced))
-            if not is_listed or not is_synced.value:
+            if not is_listed or not self._is_synced():
                 return
             try:
                 entries = self.get(key)
             except errors.ClosedError:
+                return
+            # The node may have lost its view while the entries were read.
+            if not self._is_synced():
                 return
             result = fold(entries)
             if last is _ABSENT or result != last:
@@ -270,6 +271,11 @@ class State(Subscribing):
 
         kinds = Kind.ENTRIES | Kind.MEMBERS | Kind.SYNCED
         return self.on_change(update, kinds=kinds, key=key, initial=True)
+
+    def _is_synced(self) -> bool:
+        out = c_int32()
+        self._library.gossip_is_synced(self._id, byref(out))
+        return out.value != 0
 
     # ---- journals
 

@@ -96,6 +96,10 @@ impl Node {
                 return;
             }
             let found = store.get(clock::now(), None, &key, false);
+            // The node may have lost its view while the entries were read.
+            if !store.is_synced() {
+                return;
+            }
             let result = fold(&found.into_iter().map(Entry::new).collect::<Vec<_>>());
             if last.as_ref() != Some(&result) {
                 callback(last.insert(result));
