@@ -151,7 +151,7 @@ impl Tally {
         let most = self.values.values().max().copied().unwrap_or(0);
         let is_usual = |value: &Vec<Print>| self.values.get(value) == Some(&most);
         let of_own = self.rows.get(&own).and_then(Row::value).filter(is_usual);
-        let usual = of_own.or_else(|| self.values.keys().cloned().filter(is_usual).min());
+        let usual = of_own.or_else(|| self.values.keys().filter(|v| is_usual(v)).min().cloned());
         let has_usual = |row: &Row| common(usual.as_ref()?, &row.value()?);
         // Each of two encodings may equal the usual one, although they differ from each other.
         let is_ambiguous = self.without == 0
