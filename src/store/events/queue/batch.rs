@@ -49,6 +49,10 @@ impl Batch {
         {
             let journal = journal.clone();
             pending.take_appended(&mut lists, at, &journal, now)
+        } else if !pending.dead
+            && let member @ Some(_) = pending.take_removal(&mut lists, at)
+        {
+            Event { kind: kind::MEMBER_REMOVED, member, ..no_event(&pending.subscriber, now) }
         } else {
             let (what, count) = pending.remove(&mut lists, at);
             if pending.dead {

@@ -31,14 +31,18 @@
 //! order, such as `RESTARTED` after `DEAD`, takes the place of those between. A change of a former
 //! life never alters a mark of a later one.
 //!
+//! A life that was removed and is back has not restarted. Its mark is `RESTARTED` only while it
+//! waits, and is taken as `REMOVED` and `JOINED`.
+//!
 //! Where `RESTARTED` is not wanted, `JOINED` stands for it. After an unread `DEAD` or `LEFT`
 //! nothing does, because the host still takes the member for present. A kind that is not wanted
 //! changes no mark's kind: it only updates the view, if it is of the same life.
 
-use crate::model::LifeId;
 use crate::model::event::kind;
+use crate::model::{LifeId, MemberStatus};
 use crate::store::events::queue::mark::{MarkKind, MemberMarks, MemberNews};
 use crate::store::events::queue::subscription::{Lists, Pending};
+use crate::store::members::MemberView;
 
 /// What a change does to the last mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,6 +126,24 @@ impl Pending {
         } else if same_life {
             self.change_member(lists, at, None, news.view, false);
         }
+    }
+
+    /// Takes the removal out of the mark of a life that is back, and leaves its arrival there.
+    /// `None` if the mark is to be taken as a whole.
+    pub(super) fn take_removal(&self, lists: &mut Lists<'_>, at: u32) -> Option<MemberView> {
+        let mark = lists.slab.get_mut(at);
+        let MarkKind::Member(member) = &mut mark.what else { return None };
+        let is_back = member.again && member.kind == kind::MEMBER_RESTARTED;
+        if !is_back || !self.wants(kind::MEMBER_REMOVED) {
+            return None;
+        }
+        let removed = MemberView { status: MemberStatus::Dead, ..member.view.clone() };
+        if !self.wants(kind::MEMBER_JOINED) {
+            (member.kind, member.view) = (kind::MEMBER_REMOVED, removed);
+            return None;
+        }
+        (member.kind, mark.count) = (kind::MEMBER_JOINED, mark.count.saturating_sub(1));
+        Some(removed)
     }
 
     fn wants(&self, kind: u32) -> bool {

@@ -496,6 +496,10 @@ fn the_table_of_member_news() {
                         (to_end("restarted"), Step::End(kind::MEMBER_RESTARTED))
                     }
                     ("restarted", _) => (in_place("restarted"), Step::Keep),
+                    ("removed", "joined" | "restarted") if same_life => {
+                        let events = ["removed m.1", "joined m.1", &entry].map(str::to_owned);
+                        (events.to_vec(), Step::Become(kind::MEMBER_RESTARTED))
+                    }
                     ("removed", "joined" | "restarted") => {
                         (in_place("restarted"), Step::Become(kind::MEMBER_RESTARTED))
                     }
@@ -621,7 +625,7 @@ fn returning_life_is_reported_with_its_entries() {
     b.member(kind::MEMBER_JOINED, &m, MemberStatus::Alive);
     b.set(&m, "k", 1);
     b.set(&life("n", 1), "k", 1);
-    assert_eq!(b.take(), ["restarted m.1 x2", "changed m/k@1", "changed n/k@1"]);
+    assert_eq!(b.take(), ["removed m.1", "joined m.1", "changed m/k@1", "changed n/k@1"]);
     // A former life may join again only after the later one was removed, so it is the present one.
     b.member(kind::MEMBER_REMOVED, &life("m", 2), MemberStatus::Dead);
     b.member(kind::MEMBER_JOINED, &m, MemberStatus::Alive);
@@ -701,7 +705,7 @@ fn a_subscription_with_initial_is_told_once_what_exists() {
     b.delete(&m, "late", 11);
     b.member(kind::MEMBER_REMOVED, &life("slow", 1), MemberStatus::Dead);
     b.member(kind::MEMBER_JOINED, &life("slow", 1), MemberStatus::Alive);
-    assert_eq!(b.take(), ["deleted m/late@11", "restarted slow.1 x2"]);
+    assert_eq!(b.take(), ["deleted m/late@11", "removed slow.1", "joined slow.1"]);
 }
 
 struct NoOwner;
@@ -813,7 +817,7 @@ fn entries_of_returned_life_are_not_repeated_for_later_one() {
             b.set(&later, "k", 1);
             assert_eq!(b.take(), ["restarted m.2 x3", "changed m/k@1"]);
         } else {
-            assert_eq!(b.take(), ["restarted m.1 x2", "changed m/k@1"]);
+            assert_eq!(b.take(), ["removed m.1", "joined m.1", "changed m/k@1"]);
         }
     }
 }
