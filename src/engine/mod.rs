@@ -258,7 +258,7 @@ impl Engine {
                 Effect::StatusChanged(life) => self.detector.on_status_changed(cx, life),
                 Effect::Returned => self.detector.on_returned(cx),
                 Effect::RingChanged => {
-                    self.topology.on_changed(cx);
+                    self.topology.on_ring_changed(cx);
                     self.deliveries.on_members_changed(cx);
                     if self.isolation.ends(cx) {
                         self.bans.forget_own(cx);

@@ -28,22 +28,37 @@ const PUBLISH_SPREAD: Duration = Duration::from_millis(10);
 #[derive(Debug, Default)]
 pub(crate) struct Topology {
     reported: Option<TopologyDigest>,
+    /// Its version. Members that change and change back have the same digest, but hosts may have
+    /// read those in between.
+    version: u64,
+    /// The version at the last change.
+    latest: u64,
 }
 
 impl Topology {
+    /// Follows a change of the ring. That of a banned member leaves the topology as it is, and must
+    /// not delay its event.
+    pub(crate) fn on_ring_changed(&mut self, cx: &mut Context) {
+        let version = cx.store.members.version();
+        if std::mem::replace(&mut self.latest, version) != version {
+            self.on_changed(cx);
+        }
+    }
+
     /// Waits until membership has settled again, after a change of it or of the settings.
     pub(crate) fn on_changed(&self, cx: &mut Context) {
         cx.timers.set(Timer::TopologySettled, cx.now + SETTLE_TIME);
         cx.timers.stop(Timer::TopologyPublish);
     }
 
-    /// Reports the topology if it differs from the last one, and plans to publish it.
+    /// Reports the topology if it has changed since the last time, and plans to publish it.
     pub(crate) fn on_settled(&mut self, cx: &mut Context) {
         if !cx.is_active() {
             return;
         }
-        let topology = cx.store.members.digest();
-        if self.reported.replace(topology) != Some(topology) {
+        let (topology, version) = (cx.store.members.digest(), cx.store.members.version());
+        self.reported = Some(topology);
+        if std::mem::replace(&mut self.version, version) != version {
             cx.store.hub.topology();
         }
         let spread = u32::try_from(topology.members)

@@ -14,8 +14,6 @@ pub struct TopologyDigest {
     pub members: usize,
     /// Hash of their ids: the same at every node that sees the same members.
     pub hash: u64,
-    /// Sum of their nonces, so that a restart changes the set.
-    lives: u64,
 }
 
 /// The present members at one time.
@@ -56,7 +54,6 @@ fn digest(table: &Table) -> TopologyDigest {
         TopologyDigest {
             members: sum.members + 1,
             hash: sum.hash.wrapping_add(id_hash(life.id.as_str())),
-            lives: sum.lives.wrapping_add(life.nonce.0),
         }
     })
 }
