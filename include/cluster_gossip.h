@@ -435,6 +435,10 @@ gossip_status gossip_wait_for_members(gossip_node node, size_t alive, int32_t ti
 
 // Waits until this node's view is complete: it has once equalled the view of a peer, or the node
 // has no seeds. GOSSIP_EVENT_SYNCED reports the same. Fails like gossip_wait_for_members.
+//
+// An observer that has lost its server waits for the next one.
+//
+// An observer that has lost its server waits for the next one.
 gossip_status gossip_wait_synced(gossip_node node, int32_t timeout_ms);
 
 // Explains why a wait has failed: what is missing, and what the seeds answer.
@@ -1201,7 +1205,7 @@ gossip_status gossip_queue_free(gossip_queue queue);
 // Its former process may have been present or not. If it had died or left, subscriptions without
 // this kind get GOSSIP_EVENT_MEMBER_JOINED.
 #define GOSSIP_EVENT_MEMBER_RESTARTED 0x200u
-// A member's tags or address have changed.
+// A member's tags, name, address, seal mode or keys have changed.
 #define GOSSIP_EVENT_MEMBER_UPDATED 0x400u
 // A member was banned. No events of its entries come until the ban is lifted.
 #define GOSSIP_EVENT_MEMBER_BANNED 0x800u
@@ -1217,6 +1221,8 @@ gossip_status gossip_queue_free(gossip_queue queue);
 // Code: GOSSIP_STATE_*.
 #define GOSSIP_EVENT_NODE_STATE 0x10000u
 // This node's view is complete: it has once equalled the view of a peer, or the node has no seeds.
+//
+// Comes again after the view was lost, as by an observer without a server.
 #define GOSSIP_EVENT_SYNCED 0x20000u
 // Agreement was reached, has changed its value or was lost.
 //
@@ -1227,7 +1233,7 @@ gossip_status gossip_queue_free(gossip_queue queue);
 //
 // Code: the number of members, this node included. Text: 16 hex digits, the same at every member
 // that sees the same members. gossip_event_topology has the members. If you read late, you get one
-// event with the latest ones.
+// event with the latest ones. Members that change and change back give an event too.
 #define GOSSIP_EVENT_TOPOLOGY 0x80000u
 // Something is wrong that would otherwise go unnoticed; the text says what. Rate-limited.
 //

@@ -202,7 +202,7 @@ const (
 	KindMemberLeft Kind = C.GOSSIP_EVENT_MEMBER_LEFT
 	// A member has restarted: same id, new generation.
 	KindMemberRestarted Kind = C.GOSSIP_EVENT_MEMBER_RESTARTED
-	// A member's tags or address have changed.
+	// A member's tags, name, address, seal mode or keys have changed.
 	KindMemberUpdated Kind = C.GOSSIP_EVENT_MEMBER_UPDATED
 	// A member was banned. No events of its entries come until the ban is lifted.
 	KindMemberBanned Kind = C.GOSSIP_EVENT_MEMBER_BANNED

@@ -234,7 +234,7 @@ impl Context {
             return;
         }
         let mut body = Vec::new();
-        for life in lives {
+        for life in &self.with_successors(lives) {
             let is_observer = self.members.is_observer(*life);
             let claim = self.members.claim(*life).filter(|_| !is_observer);
             let Some(claim) = claim else { continue };
@@ -249,6 +249,18 @@ impl Context {
         if !body.is_empty() {
             self.send_encoded(to, kind::MEMBERS, &body);
         }
+    }
+
+    /// Puts the present life of an id before each one that it has replaced. The receiver would
+    /// otherwise take the member for dead until it learns of the restart.
+    fn with_successors(&self, lives: &[LifeId]) -> Vec<LifeId> {
+        let successor = |life: LifeId| {
+            let claim = &self.members.departed.get(life)?.claim;
+            let (later, _) = self.store.members.find(claim.life.id.as_str())?;
+            let is_present = self.members.get(later)?.is_present();
+            (claim.cause == Cause::Replaced && is_present).then_some(later)
+        };
+        lives.iter().flat_map(|life| successor(*life).into_iter().chain([*life])).collect()
     }
 
     /// Requests the records of lives.

@@ -35,7 +35,7 @@ pub const GOSSIP_EVENT_MEMBER_LEFT: u32 = 0x100u32;
 /// Its former process may have been present or not. If it had died or left, subscriptions without
 /// this kind get GOSSIP_EVENT_MEMBER_JOINED.
 pub const GOSSIP_EVENT_MEMBER_RESTARTED: u32 = 0x200u32;
-/// A member's tags or address have changed.
+/// A member's tags, name, address, seal mode or keys have changed.
 pub const GOSSIP_EVENT_MEMBER_UPDATED: u32 = 0x400u32;
 /// A member was banned. No events of its entries come until the ban is lifted.
 pub const GOSSIP_EVENT_MEMBER_BANNED: u32 = 0x800u32;
@@ -51,6 +51,8 @@ pub const GOSSIP_EVENT_MEMBER_REMOVED: u32 = 0x2000u32;
 /// Code: GOSSIP_STATE_*.
 pub const GOSSIP_EVENT_NODE_STATE: u32 = 0x10000u32;
 /// This node's view is complete: it has once equalled the view of a peer, or the node has no seeds.
+///
+/// Comes again after the view was lost, as by an observer without a server.
 pub const GOSSIP_EVENT_SYNCED: u32 = 0x20000u32;
 /// Agreement was reached, has changed its value or was lost.
 ///
@@ -61,7 +63,7 @@ pub const GOSSIP_EVENT_CONSENSUS: u32 = 0x40000u32;
 ///
 /// Code: the number of members, this node included. Text: 16 hex digits, the same at every member
 /// that sees the same members. gossip_event_topology has the members. If you read late, you get one
-/// event with the latest ones.
+/// event with the latest ones. Members that change and change back give an event too.
 pub const GOSSIP_EVENT_TOPOLOGY: u32 = 0x80000u32;
 /// Something is wrong that would otherwise go unnoticed; the text says what. Rate-limited.
 ///

@@ -233,7 +233,8 @@ impl Store {
             merged.set(&view.entry.head().life.id, Some(&view.entry));
         }
         self.hub.name_strays(&merged.take_strays());
-        let outcome = Some(merged.result(self.members.present())?);
+        // Members may go right after the node has lost its view.
+        let outcome = Some(merged.result(self.members.present()).filter(|_| self.is_synced())?);
         if self.members.version() != version && merged.lacks_one_of(&self.members) {
             return None;
         }
@@ -343,12 +344,13 @@ impl Store {
         self.waker.progress();
     }
 
-    /// Whether this node has once held the same state as a peer, or has no seeds.
+    /// Whether this node has held the same state as a peer since it began or lost its view, or has
+    /// no seeds.
     pub fn is_synced(&self) -> bool {
         self.hub.is_synced()
     }
 
-    /// Notes that the node is synced; reports it the first time.
+    /// Notes that the node is synced, and reports it if it was not.
     pub fn set_synced(&self) {
         if self.hub.set_synced(true) {
             self.hub.synced();
@@ -359,7 +361,7 @@ impl Store {
 
     /// Notes that the node's view is no longer complete.
     pub fn set_unsynced(&self) {
-        if self.hub.set_synced(false) {
+        if !self.is_frozen() && self.hub.set_synced(false) {
             self.check_state();
             self.waker.progress();
         }
@@ -422,6 +424,10 @@ impl Store {
     /// expired entries before it applies anything at the same time.
     pub fn apply(&self, entry: &Entry, now: Time) -> Option<Entry> {
         let old = self.place(entry);
+        if let Some(wrong) = old.as_ref().filter(|old| old.seq() >= entry.seq()) {
+            // A correction. Views would take it for a late version.
+            self.hub.entry_forgotten(wrong);
+        }
         if entry.is_visible(now) || old.as_ref().is_some_and(|old| old.is_visible(now)) {
             self.notify_written(entry, old.as_ref(), now);
         }
@@ -474,17 +480,26 @@ impl Store {
 
     /// Adds or replaces a life in the table of members. `view` shows `claim`.
     pub fn put_member(&self, view: &members::MemberView, claim: &ClaimRef, now: Time) {
-        if self.is_frozen() {
-            return;
-        }
-        self.members.put_shared(view, claim);
-        self.check_member(claim.nonce, now);
+        self.change_members(&[], &[(view.clone(), claim.clone())], now);
     }
 
     /// Removes a life from the table of members.
     pub fn remove_member(&self, life: LifeId, now: Time) {
-        self.members.remove(life);
-        self.check_member(life, now);
+        self.change_members(&[life], &[], now);
+    }
+
+    /// Removes lives from the table of members, and adds or replaces others. Readers and consensus
+    /// checks see all of it or nothing. [`Store::member_changed`] must follow for each member id.
+    pub fn change_members(
+        &self,
+        removed: &[LifeId],
+        shown: &[(members::MemberView, ClaimRef)],
+        now: Time,
+    ) {
+        if !self.is_frozen() {
+            let lives = removed.iter().copied().chain(shown.iter().map(|(_, claim)| claim.nonce));
+            self.check_members(lives, now, || self.members.change(removed, shown));
+        }
     }
 
     /// Notifies subscriptions of a change of a member, which `members` has already.

@@ -105,7 +105,7 @@ enum class event_kind : std::uint32_t {
     member_left = GOSSIP_EVENT_MEMBER_LEFT,
     /// A member has restarted: same id, new generation.
     member_restarted = GOSSIP_EVENT_MEMBER_RESTARTED,
-    /// A member's tags or address have changed.
+    /// A member's tags, name, address, seal mode or keys have changed.
     member_updated = GOSSIP_EVENT_MEMBER_UPDATED,
     /// A member was banned. No events of its entries come until the ban is lifted.
     member_banned = GOSSIP_EVENT_MEMBER_BANNED,

@@ -298,7 +298,7 @@ namespace ClusterGossip
         /// <summary>A member has restarted: same id, new generation.</summary>
         MemberRestarted = 0x200,
 
-        /// <summary>A member's tags or address have changed.</summary>
+        /// <summary>A member's tags, name, address, seal mode or keys have changed.</summary>
         MemberUpdated = 0x400,
 
         /// <summary>

@@ -99,6 +99,14 @@ impl Unproven {
         self.addresses(life).next().is_some()
     }
 
+    /// Whether a record of this member id waits that has a higher generation.
+    pub(crate) fn has_later_life(&self, id: &str, generation: u64) -> bool {
+        let waiting = self.waiting.values().map(|w| (w.record.id.as_str(), w.record.generation));
+        let lives = self.candidates.values().map(|candidate| &candidate.claim.life);
+        let mut all = waiting.chain(lives.map(|life| (life.id.as_str(), life.generation)));
+        all.any(|(other, later)| later > generation && other == id)
+    }
+
     pub(crate) fn addresses(&self, life: LifeId) -> impl Iterator<Item = SocketAddr> + '_ {
         let lowest = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
         let places = self.waiting.range((life, lowest)..).map(|(place, _)| *place);

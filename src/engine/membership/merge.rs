@@ -183,7 +183,7 @@ fn merge_known(
     let (rank, known, address, cause) =
         (claim_rank(record.incarnation, record.status), claim.rank(), claim.address, claim.cause);
     if rank > known {
-        if should_verify(cx, &record) {
+        if awaits_later_life(cx, &record) || should_verify(cx, &record) {
             return MergeOutcome::Deferred;
         }
         // Neither a third party nor a delayed packet can redirect this node.
@@ -202,6 +202,13 @@ fn merge_known(
         return MergeOutcome::Applied;
     }
     MergeOutcome::Stale
+}
+
+/// Whether a record ends a replaced life whose successor waits for its proof. The member would be
+/// missing until then.
+fn awaits_later_life(cx: &Context, record: &Record) -> bool {
+    (record.status, record.cause) == (MemberStatus::Dead, Cause::Replaced)
+        && cx.members.unproven.has_later_life(&record.id, record.generation)
 }
 
 /// Whether a record with this status changes a member's address. An accusation comes from others,
@@ -317,7 +324,9 @@ pub(crate) fn merge_new_life(
         }
         return MergeOutcome::Stale;
     }
-    if known.is_none() && !removal::make_room(cx) {
+    // Only the server can show that the members which take the room of an observer are gone.
+    let is_server = cx.members.following.as_ref().is_some_and(|f| f.server == claim.nonce);
+    if known.is_none() && !removal::make_room(cx) && !is_server {
         cx.counters.members_refused += 1;
         let max = cx.settings.max_members;
         cx.warn("max_members", Status::Limit, || {
@@ -408,11 +417,7 @@ fn event_of(old: &Claim, new: &Claim) -> Option<u32> {
     Some(match (old.status, new.status) {
         (Suspect | Dead | Banned | Left, Alive) => kind::MEMBER_ALIVE,
         (a, b) if a == b => {
-            let is_same = old.address == new.address
-                && old.life.generation == new.life.generation
-                && old.tags == new.tags
-                && old.name == new.name;
-            return (!is_same).then_some(kind::MEMBER_UPDATED);
+            return (old.contact != new.contact).then_some(kind::MEMBER_UPDATED);
         }
         (_, Suspect) => kind::MEMBER_SUSPECTED,
         (_, Dead) => kind::MEMBER_DEAD,

@@ -16,16 +16,11 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     }
     let was_present =
         former.and_then(|former| cx.members.get(former)).is_some_and(|m| m.is_present());
-    let event = match former.is_some_and(|former| removal::supersede(cx, former)) {
-        true if was_present => kind::MEMBER_RESTARTED,
-        true => kind::MEMBER_RETURNED,
-        false => kind::MEMBER_JOINED,
-    };
     cx.log(Level::Info, || format!("member {} joined at {address}", claim.label()));
     warn_if_unreachable(cx, &claim);
     // A departed member with the same address is gone for good.
     if cx.members.vacated.may_contain(address) {
-        removal::end_grace(cx, |m| m.claim.address == address);
+        removal::end_grace(cx, |m| m.claim.address == address && Some(m.claim.nonce) != former);
     }
     cx.members.insert(claim);
     proofs::learn_route(cx, life, address);
@@ -35,6 +30,11 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     {
         member.log.get_or_alloc().quarantine_up_to(known);
     }
+    let event = match former.is_some_and(|former| removal::supersede(cx, former, Some(life))) {
+        true if was_present => kind::MEMBER_RESTARTED,
+        true => kind::MEMBER_RETURNED,
+        false => kind::MEMBER_JOINED,
+    };
     update::report(cx, life, event);
     if matches!(cx.store.state(), NodeState::Starting | NodeState::Alone) {
         cx.effects.push(Effect::FirstPeer);

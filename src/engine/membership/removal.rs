@@ -44,10 +44,12 @@ pub(crate) fn later_life(cx: &Context, claim: &Claim) -> Option<LifeId> {
     latest_life(cx, id).filter(is_later).or_else(|| cx.members.departed.latest(id).filter(is_later))
 }
 
-/// Ends a life because a later one of its id has joined. Returns whether its state was here.
-pub(crate) fn supersede(cx: &mut Context, life: LifeId) -> bool {
+/// Ends a life because a later one of its id has joined. Returns whether its state was here. Hosts
+/// see `later` in its place in the same step, so that the member is never missing.
+pub(crate) fn supersede(cx: &mut Context, life: LifeId, later: Option<LifeId>) -> bool {
     update::bequeath_bans(cx, life);
-    let Some(mut member) = remove(cx, life) else { return false };
+    let Some(mut member) = take(cx, life) else { return false };
+    update::show_together(cx, &[life], later.as_slice());
     forget_at_peers(cx, &[life]);
     let known = pieces::clear(cx, &mut member);
     cx.effects.push(Effect::BansChanged);
@@ -62,7 +64,7 @@ pub(crate) fn supersede(cx: &mut Context, life: LifeId) -> bool {
 /// the former life too.
 pub(crate) fn end_former_life(cx: &mut Context, life: LifeId) {
     let view = cx.members.get(life).map(|m| m.claim.view(None, false));
-    if supersede(cx, life)
+    if supersede(cx, life, None)
         && let Some(mut view) = view
     {
         // It stays the latest life that hosts have seen, so a newcomer must exceed its generation.
@@ -74,8 +76,8 @@ pub(crate) fn end_former_life(cx: &mut Context, life: LifeId) {
     }
 }
 
-/// Removes a member whose id was false. It returns at once under its own, so nothing remembers it
-/// as departed.
+/// Removes a member that stands in the way of the right one: its id was false, or the server of
+/// this observer has another life of the id. Nothing remembers it as departed.
 pub(crate) fn discard(cx: &mut Context, life: LifeId) {
     let view = cx.members.get(life).map(|m| m.claim.view(None, false));
     let Some(mut member) = remove(cx, life) else { return };
@@ -91,9 +93,13 @@ pub(crate) fn discard(cx: &mut Context, life: LifeId) {
 /// Removes a member from the table, the store and every index. Its entries stay with the returned
 /// value.
 fn remove(cx: &mut Context, life: LifeId) -> Option<Member> {
+    take(cx, life).inspect(|_| cx.store.remove_member(life, cx.now))
+}
+
+/// Like [`remove`], but the caller changes the store.
+fn take(cx: &mut Context, life: LifeId) -> Option<Member> {
     let member = cx.members.remove(life)?;
     update::refresh(cx, life);
-    cx.store.remove_member(life, cx.now);
     cx.effects.push(Effect::StatusChanged(life));
     cx.effects.push(Effect::Removed(member.claim.life.id.clone()));
     Some(member)
@@ -233,10 +239,15 @@ pub(crate) fn forget_everybody(cx: &mut Context) -> Vec<SocketAddr> {
     let mut others: Vec<LifeId> = cx.members.others().map(|(life, _)| life).collect();
     others.sort_unstable();
     forget_at_peers(cx, &others);
+    if cx.members.peer_count() > 0 {
+        // Otherwise this node would agree with itself, and be the only holder that it waits for.
+        cx.store.set_unsynced();
+    }
+    update::show_together(cx, &others, &[]);
     let mut addresses = Vec::new();
     for life in others {
         let Some(view) = cx.members.view(life) else { continue };
-        let Some(mut member) = remove(cx, life) else { continue };
+        let Some(mut member) = take(cx, life) else { continue };
         pieces::clear(cx, &mut member);
         if view.status.is_present() {
             addresses.push(view.address);

@@ -32,6 +32,12 @@ pub(crate) fn show(cx: &Context, life: LifeId) -> Option<MemberView> {
     Some(view)
 }
 
+/// Removes lives from the table that hosts read, and shows others, in one step.
+pub(crate) fn show_together(cx: &Context, removed: &[LifeId], shown: &[LifeId]) {
+    let row = |life: &LifeId| Some((cx.members.view(*life)?, cx.members.get(*life)?.claim.clone()));
+    cx.store.change_members(removed, &shown.iter().filter_map(row).collect::<Vec<_>>(), cx.now);
+}
+
 /// Updates the indexes after a change of a claim.
 pub(crate) fn refresh(cx: &mut Context, life: LifeId) {
     if cx.members.refresh(life) {

@@ -62,7 +62,7 @@ pub enum Event {
     MemberLeft(Member),
     /// A member was started anew: same id, higher generation.
     MemberRestarted(Member),
-    /// Tags or address of a member have changed.
+    /// Tags, name, address, seal mode or keys of a member have changed.
     MemberUpdated(Member),
     /// A member was banned. No events about its entries come until the ban is lifted.
     MemberBanned(Member),
@@ -78,7 +78,8 @@ pub enum Event {
         /// Reason, for people; may be empty.
         reason: Arc<str>,
     },
-    /// This node has once held the same state as a peer, or has no seeds.
+    /// This node has once held the same state as a peer, or has no seeds. Comes again after the
+    /// view was lost, as by an observer without a server.
     Synced,
     /// The set of present members has changed, and has been stable for a second.
     #[non_exhaustive]

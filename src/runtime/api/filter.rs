@@ -40,7 +40,7 @@ kinds! {
     MEMBER_DEAD: "A member was declared dead.";
     MEMBER_LEFT: "A member has left.";
     MEMBER_RESTARTED: "A member was started anew.";
-    MEMBER_UPDATED: "Tags or address of a member have changed.";
+    MEMBER_UPDATED: "Tags, name, address, seal mode or keys of a member have changed.";
     MEMBER_BANNED: "A member was banned.";
     MEMBER_UNBANNED: "The ban of a member was lifted.";
     MEMBER_REMOVED: "The state of a departed member was dropped.";

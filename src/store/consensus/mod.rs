@@ -154,11 +154,23 @@ impl Store {
         }
     }
 
-    /// Updates the checks after a change of a member.
-    pub(super) fn check_member(&self, life: LifeId, now: Time) {
-        for check in self.checks.all() {
-            check.on_member(self, life, now);
-        }
+    /// Makes a change of the members with these lives, and updates the checks. All checks are
+    /// locked meanwhile, so that none answers or decides with a part of the change.
+    pub(super) fn check_members(
+        &self,
+        lives: impl Iterator<Item = LifeId> + Clone,
+        now: Time,
+        change: impl FnOnce(),
+    ) {
+        self.checks.with_all(|checks| {
+            let states: Vec<_> = checks.iter().map(|check| check.state.lock()).collect();
+            change();
+            for (check, mut state) in checks.iter().zip(states) {
+                let asks = |asks, life| check.count_life(self, &mut state, life, now) || asks;
+                let asks = lives.clone().fold(false, asks);
+                check.decide(self, &mut state, asks);
+            }
+        });
     }
 
     /// Updates the checks after a change of this node's state.
@@ -171,8 +183,10 @@ impl Store {
     /// Whether this node's view can show an agreement: it takes part, and its view is complete.
     /// Otherwise a node that has just started would agree with itself.
     fn has_view(&self) -> bool {
+        // The table has the ban of this node before its state has.
         matches!(self.state(), NodeState::Starting | NodeState::Joined | NodeState::Alone)
             && self.is_synced()
+            && !self.members.is_banned(self.own)
     }
 }
 
@@ -331,16 +345,13 @@ impl Check {
         }
     }
 
-    fn on_member(&self, store: &Store, life: LifeId, now: Time) {
-        let mut state = self.state.lock();
-        let asks = match store.members.get(life) {
-            Some(member) => self.count(store, &mut state, member, now),
-            None => {
-                state.tally.remove(life);
-                false
-            }
+    /// Like [`Check::count`], for a life that may be removed.
+    fn count_life(&self, store: &Store, state: &mut State, life: LifeId, now: Time) -> bool {
+        let Some(member) = store.members.get(life) else {
+            state.tally.remove(life);
+            return false;
         };
-        self.decide(store, &mut state, asks);
+        self.count(store, state, member, now)
     }
 
     /// Compares the present agreement with the last one, and reports a difference. `asks`: reports

@@ -65,6 +65,11 @@ impl<C> Table<C> {
         if self.is_empty() { Vec::new() } else { self.lists.read().all.clone() }
     }
 
+    /// Calls `read` with all checks. None is added or removed meanwhile.
+    pub(super) fn with_all(&self, read: impl FnOnce(&[Arc<C>])) {
+        read(&self.lists.read().all);
+    }
+
     /// The checks under a key.
     pub(super) fn of_key(&self, key: &[u8]) -> Vec<Arc<C>> {
         if self.is_empty() {

@@ -206,11 +206,24 @@ impl Hub {
         if self.registry.is_synced.swap(is_synced, Ordering::SeqCst) == is_synced {
             return false;
         }
+        self.offer_merged();
+        true
+    }
+
+    /// Makes the offers of `change` one step for merged values: they give no result of a part.
+    pub fn in_one_step(&self, change: impl FnOnce()) {
+        let is_changing = &self.registry.members.is_changing;
+        is_changing.store(true, Ordering::SeqCst);
+        change();
+        is_changing.store(false, Ordering::SeqCst);
+        self.offer_merged();
+    }
+
+    fn offer_merged(&self) {
         let table = self.registry.table.read();
         for sub in table.iter().filter(|sub| sub.filter.merge.is_some()) {
             sub.queue.offer_merged(sub.ticket);
         }
-        true
     }
 
     /// Offers `SYNCED`: the node has once held the same state as a peer, or has no seeds.

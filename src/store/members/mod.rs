@@ -9,6 +9,7 @@ pub mod topology;
 
 use std::net::SocketAddr;
 use std::ops::Deref;
+use std::sync::atomic::AtomicBool;
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::collections::life_map::HasLife;
@@ -77,6 +78,8 @@ impl HasId for ClaimRef {
 #[derive(Debug, Default)]
 pub struct Members {
     table: RwLock<Table>,
+    /// A change is being offered to subscriptions in several parts.
+    pub(in crate::store) is_changing: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -141,20 +144,24 @@ impl Table {
     }
 }
 
+fn row_of(view: &MemberView) -> ClaimRef {
+    ClaimRef::new(Claim { status: view.status, ..Claim::first(view.contact.clone(), view.since) })
+}
+
 impl Members {
     /// Adds or replaces a life.
     pub fn put(&self, view: MemberView) {
-        let row = Claim { status: view.status, ..Claim::first(view.contact.clone(), view.since) };
-        self.table.write().put(&view, ClaimRef::new(row));
+        self.table.write().put(&view, row_of(&view));
     }
 
-    /// Like [`Members::put`], and keeps the claim that `view` shows instead of a copy.
-    pub fn put_shared(&self, view: &MemberView, claim: &ClaimRef) {
-        // A ban changes the status that hosts see.
-        if view.status == claim.status {
-            self.table.write().put(view, claim.clone());
-        } else {
-            self.put(view.clone());
+    /// Removes lives, and adds or replaces others, in one step for all readers. Keeps the claim
+    /// that each view shows instead of a copy.
+    pub fn change(&self, removed: &[LifeId], shown: &[(MemberView, ClaimRef)]) {
+        let mut table = self.table.write();
+        removed.iter().for_each(|life| drop(table.remove(*life)));
+        for (view, claim) in shown {
+            // A ban changes the status that hosts see.
+            table.put(view, if view.status == claim.status { claim.clone() } else { row_of(view) });
         }
     }
 

@@ -122,7 +122,11 @@ impl Values {
     pub fn set(&mut self, entry: &Entry, is_visible: bool, is_present: bool) {
         let (life, version) = (&entry.head().life, (entry.seq(), !is_visible));
         // An initial entry may be older than a change that has come meanwhile.
-        let is_older = |part: &Part| (part.life.rank(), part.version) > (life.rank(), version);
+        let is_older = |part: &Part| match part.life.nonce == life.nonce {
+            // Entries adopt a raised generation one after the other.
+            true => part.version > version,
+            false => part.life.rank() > life.rank(),
+        };
         if !self.parts.get(&life.id).is_some_and(is_older) {
             let entry = is_visible.then(|| entry.clone());
             let part = Part { life: life.clone(), version, entry, is_present };

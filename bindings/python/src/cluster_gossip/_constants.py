@@ -226,7 +226,7 @@ class Kind(IntFlag):
     MEMBER_LEFT = 0x100
     #: A member has restarted: same id, new generation.
     MEMBER_RESTARTED = 0x200
-    #: A member's tags or address have changed.
+    #: A member's tags, name, address, seal mode or keys have changed.
     MEMBER_UPDATED = 0x400
     #: A member was banned. No events of its entries come until the ban is lifted.
     MEMBER_BANNED = 0x800

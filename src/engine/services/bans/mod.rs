@@ -385,9 +385,27 @@ impl Bans {
         let mut changed: Vec<String> = ended.chain(started).cloned().collect();
         changed.sort();
         cx.members.banned = self.in_force.keys().cloned().collect();
-        for id in changed {
-            self.apply(cx, &id, before.get(&id));
+        self.apply_all(cx, &changed, &before);
+    }
+
+    /// Applies the bans that have started or ended, in one step for hosts. Their order is unknown,
+    /// so the members in between may never have been present together.
+    fn apply_all(&mut self, cx: &mut Context, ids: &[String], before: &HashMap<String, Hidden>) {
+        let lives: Vec<LifeId> = ids.iter().filter_map(|id| latest_life(cx, id)).collect();
+        if lives.is_empty() {
+            return;
         }
+        if lives.contains(&cx.me()) {
+            let is_banned = self.in_force.contains_key(cx.members.local().claim.life.id.as_str());
+            if is_banned && is_bannable(cx.store.state()) {
+                cx.store.refuse_writes(Some(Status::Banned));
+            }
+            local::drain_all(cx);
+        }
+        cx.store.clone().hub.in_one_step(|| {
+            update::show_together(cx, &[], &lives);
+            ids.iter().for_each(|id| self.apply(cx, id, before.get(id)));
+        });
     }
 
     /// Applies a ban that has started, or has ended if `before` is given: the entries that hosts
@@ -395,12 +413,6 @@ impl Bans {
     fn apply(&mut self, cx: &mut Context, id: &str, before: Option<&Hidden>) {
         let Some(life) = latest_life(cx, id) else { return };
         let is_banned = before.is_none();
-        if life == cx.me() {
-            if is_banned && is_bannable(cx.store.state()) {
-                cx.store.refuse_writes(Some(Status::Banned));
-            }
-            local::drain_all(cx);
-        }
         if is_banned {
             let shown = cx.members.get(life).into_iter().flat_map(|m| m.log.shown());
             let seen: Arc<[Entry]> =
@@ -414,7 +426,7 @@ impl Bans {
             let member = label.as_deref().unwrap_or(id);
             format!("member {member} is {}", if is_banned { "banned" } else { "no longer banned" })
         });
-        if let Some(view) = update::show(cx, life) {
+        if let Some(view) = cx.members.view(life) {
             // A banned member is not present, though it keeps its place on the ring.
             cx.effects.push(Effect::RingChanged);
             let event = if is_banned { kind::MEMBER_BANNED } else { kind::MEMBER_UNBANNED };

@@ -49,6 +49,9 @@ impl Pending {
         let subscriber = &self.subscriber;
         let view = self.merged.as_mut()?;
         view.marked = false;
+        if subscriber.members.is_changing.load(Ordering::SeqCst) {
+            return None; // the end of the change leaves a new mark
+        }
         Some(view.take_changes(Source {
             members: subscriber.members.clone(),
             is_synced: subscriber.is_synced.load(Ordering::SeqCst),
