@@ -15,7 +15,7 @@ use crate::engine::services::seeds::send_join;
 use crate::engine::sync::Touched;
 use crate::engine::timers::Timer;
 use crate::error::Status;
-use crate::model::{LifeId, NodeState};
+use crate::model::LifeId;
 use crate::store::members::MemberView;
 use crate::wire::frame::{Challenge, Frame, Observe, Record};
 
@@ -93,7 +93,7 @@ impl Engine {
     fn handle_answer(&mut self, from: Target, records: &[Record], touched: &mut Touched) {
         if self.observing.on_answer(&mut self.cx, from, records) {
             self.follow(from.nonce, records, touched);
-            self.cx.set_state(NodeState::Joined, "a member serves this observer");
+            self.observing.on_served(&mut self.cx);
         }
     }
 

@@ -296,6 +296,7 @@ impl Engine {
             Frame::Busy(other) => self.sync.on_busy(cx, life, other),
             Frame::TransferBegin(owner, to) => self.sync.on_transfer_begin(cx, life, owner, to),
             Frame::Buckets(buckets) => self.sync.on_buckets(cx, life, &buckets),
+            Frame::Refused(refused) => self.sync.on_refused(cx, &refused),
             Frame::Content(query) => self.sync.on_content(cx, life, query),
             Frame::ContentRows(rows) => self.sync.on_content_rows(cx, life, rows),
             Frame::Compressed(_)

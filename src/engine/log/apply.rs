@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::engine::log::limits::Limits;
 use crate::engine::log::pieces::PIECE;
 use crate::engine::log::{Applied, Destination, Log};
+use crate::model::LifeId;
 use crate::model::keys::is_reserved;
 use crate::store::Store;
 use crate::store::entries::entry::{ENTRY_OVERHEAD, Entry, EntryHead, Origin};
@@ -47,19 +48,22 @@ impl Log {
             // reset shows what is left.
             let is_outdated = self.held.has(wire.seq)
                 || !head.reset && wire.seq <= self.floor && self.held.watermark < self.floor;
-            if is_repair && self.stubs.contains(&wire.seq) {
+            if is_repair && self.stubs.key(wire.seq).is_some() {
                 self.remove(wire.seq);
             }
-            if corrects {
-                self.remove_different(&wire, store);
-            }
-            if is_newer {
-                self.remove_false_version(&wire, head.floor, to);
-            }
+            let different = corrects.then(|| self.remove_different(&wire)).flatten();
+            let unwritten = is_newer.then(|| self.remove_false_version(&wire, head.floor, to));
+            let wrong = [different, unwritten.flatten()];
             if is_outdated && (!corrects || self.items.contains_key(&wire.seq)) {
                 done.known += 1;
             } else {
-                self.apply_entry(&wire, to, &mut done);
+                self.apply_entry(&wire, &wrong, to, &mut done);
+            }
+            // Only now, so that readers find the key at all times if it has a right version.
+            for wrong in wrong.iter().flatten() {
+                if store.entry(wrong.key(), to.life.nonce).is_some_and(|there| there.same(wrong)) {
+                    withdraw(wrong, store, now);
+                }
             }
         }
         if head.floor > self.floor {
@@ -126,27 +130,52 @@ impl Log {
             }
             if let Some(tombstone) = self.remove(seq) {
                 to.store.forget(&tombstone);
+                self.insert_stub(seq, tombstone.key());
             }
-            self.insert_stub(seq);
         }
     }
 
-    /// Removes the entry of this number if it differs from the owner's.
-    fn remove_different(&mut self, wire: &WireEntry<'_>, store: &Store) {
-        if let Some(wrong) = self.entry(wire.seq).filter(|entry| !is_same(wire, entry)).cloned() {
-            self.remove(wire.seq);
-            store.forget(&wrong);
+    /// Removes the entry of this number from the log if it differs from the owner's.
+    fn remove_different(&mut self, wire: &WireEntry<'_>) -> Option<Entry> {
+        self.entry(wire.seq).filter(|entry| !is_same(wire, entry))?;
+        self.remove(wire.seq)
+    }
+
+    /// Removes a version of a key from the log that the owner has never written: its number is
+    /// higher than that of the latest version up to `floor`.
+    fn remove_false_version(
+        &mut self,
+        wire: &WireEntry<'_>,
+        floor: u64,
+        to: &Destination<'_>,
+    ) -> Option<Entry> {
+        let known = self.version(wire.key, to).map(|known| known.seq());
+        let latest = known.max(self.stubs.seq(wire.key));
+        self.remove(latest.filter(|seq| *seq > wire.seq && *seq <= floor)?)
+    }
+
+    /// Drops the version of a key that one with the number `seq` has replaced, although that one
+    /// has not arrived.
+    pub(in crate::engine) fn drop_before(
+        &mut self,
+        (key, seq): (&str, u64),
+        owner: LifeId,
+        store: &Store,
+        now: Time,
+    ) {
+        let is_outdated = |old: &Entry| old.seq() < seq && !self.held.has(seq);
+        // Without a tombstone an even older value could return.
+        let old = store.entry(key, owner).filter(|old| !old.head().deleted);
+        if let Some(old) = old.filter(is_outdated) {
+            self.drop_outdated(&old, store, now);
         }
     }
 
-    /// Removes a version of a key that the owner has never written: its number is higher than that
-    /// of the latest version up to `floor`.
-    fn remove_false_version(&mut self, wire: &WireEntry<'_>, floor: u64, to: &Destination<'_>) {
-        let is_false = |known: &Entry| known.seq() > wire.seq && known.seq() <= floor;
-        if let Some(wrong) = self.version(wire.key, to).filter(is_false) {
-            self.remove(wrong.seq());
-            to.store.forget(&wrong);
-        }
+    /// Drops a version whose successor is not kept here. Readers get no value rather than a wrong
+    /// one.
+    fn drop_outdated(&mut self, old: &Entry, store: &Store, now: Time) {
+        self.remove(old.seq());
+        withdraw(old, store, now);
     }
 
     /// The latest version of a key here, tombstones and hidden entries included.
@@ -154,14 +183,25 @@ impl Log {
         to.store.entry(key, to.life.nonce).or_else(|| self.hidden(key))
     }
 
-    fn apply_entry(&mut self, wire: &WireEntry<'_>, to: &Destination<'_>, done: &mut Applied) {
+    /// Applies one entry. `wrong`: entries that the store still has, but the log has given up.
+    fn apply_entry(
+        &mut self,
+        wire: &WireEntry<'_>,
+        wrong: &[Option<Entry>],
+        to: &Destination<'_>,
+        done: &mut Applied,
+    ) {
         let Destination { store, now, .. } = *to;
-        let old = self.version(wire.key, to);
-        if self.items.contains_key(&wire.seq)
-            || old.as_ref().is_some_and(|old| old.seq() >= wire.seq)
-        {
+        let is_right = |old: &Entry| !wrong.iter().flatten().any(|wrong| wrong.same(old));
+        let old = self.version(wire.key, to).filter(is_right);
+        let stub = self.stubs.seq(wire.key);
+        let latest = old.as_ref().map(Entry::seq).max(stub);
+        if self.items.contains_key(&wire.seq) || latest >= Some(wire.seq) {
             done.known += 1;
             return;
+        }
+        if let Some(stub) = stub {
+            self.remove(stub);
         }
         let is_full = self.is_full(wire, old.as_ref(), to.limits);
         let reason =
@@ -171,14 +211,10 @@ impl Log {
             if is_full {
                 self.note_lack();
             }
-            // The old value is outdated. Readers get no value rather than a wrong one.
             if let Some(old) = old {
-                self.remove(old.seq());
-                if store.forget(&old) && old.is_visible(now) {
-                    store.notify_expired(&old, now);
-                }
+                self.drop_outdated(&old, store, now);
             }
-            self.insert_stub(wire.seq);
+            self.insert_stub(wire.seq, wire.key);
             done.refused.push((wire.key.to_owned(), reason));
             return;
         }
@@ -224,6 +260,13 @@ impl Log {
             (shown.0 + hidden.0, shown.1 + hidden.1)
         };
         to.limits.refusal(wire, (keys, bytes), reserved)
+    }
+}
+
+/// Removes an entry from the store, and notifies the readers that have seen it.
+fn withdraw(entry: &Entry, store: &Store, now: Time) {
+    if store.forget(entry) && entry.is_visible(now) {
+        store.notify_expired(entry, now);
     }
 }
 

@@ -15,6 +15,7 @@ mod pieces;
 mod quarantine;
 mod reset;
 pub(in crate::engine) mod serve;
+mod stubs;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,7 @@ use partial::PartialValue;
 use pieces::Relabel;
 use quarantine::Quarantine;
 use reset::{Doubts, Reset};
+use stubs::Stubs;
 
 /// Destination of the entries of a segment.
 #[derive(Clone, Copy)]
@@ -91,7 +93,7 @@ pub(super) struct Log {
     tombstones: BTreeSet<u64>,
     /// Entries with a time to live, by its end.
     expiries: BTreeSet<(Time, u64)>,
-    stubs: BTreeSet<u64>,
+    stubs: Stubs,
     /// Entries or tombstones were dropped for lack of memory, and their owner has not sent all of
     /// them again since.
     lacks_entries: bool,
@@ -123,7 +125,7 @@ impl Empty for Log {
             memory: 0,
             tombstones: BTreeSet::new(),
             expiries: BTreeSet::new(),
-            stubs: BTreeSet::new(),
+            stubs: Stubs::new(),
             lacks_entries: false,
             serve_after: 0,
             stated: 0,
@@ -275,7 +277,7 @@ impl Log {
     fn remove(&mut self, seq: u64) -> Option<Entry> {
         self.doubts.seqs.remove(&seq);
         let Item::Entry(entry) = self.items.remove(&seq)? else {
-            self.stubs.remove(&seq);
+            self.stubs.remove(seq);
             return None;
         };
         if let Some(quarantine) = &mut self.quarantine {
@@ -295,12 +297,16 @@ impl Log {
         Some(entry)
     }
 
-    fn insert_stub(&mut self, seq: u64) {
+    /// Numbers and keys of the latest versions that are not kept here.
+    pub(super) fn refused(&self) -> impl Iterator<Item = (u64, &str)> {
+        self.stubs.iter()
+    }
+
+    fn insert_stub(&mut self, seq: u64, key: &str) {
         self.items.insert(seq, Item::Stub);
-        self.stubs.insert(seq);
-        if self.stubs.len() > STUBS_MAX
-            && let Some(lowest) = self.stubs.first().copied()
-        {
+        self.stubs.insert(seq, key);
+        let lowest = self.stubs.iter().next().map(|(seq, _)| seq);
+        if let Some(lowest) = lowest.filter(|_| self.stubs.len() > STUBS_MAX) {
             self.remove(lowest);
             self.serve_after = self.serve_after.max(lowest);
             if let Some(reset) = &mut self.reset {

@@ -142,7 +142,8 @@ impl Log {
                 self.held.add(from, to);
             }
             if reset.is_repair {
-                let is_beyond = self.stubs.last().is_some_and(|seq| *seq > reset.pos);
+                let is_beyond =
+                    self.stubs.iter().next_back().is_some_and(|(seq, _)| seq > reset.pos);
                 self.lacks_entries &= reset.lacks_entries || is_beyond;
                 if !reset.has_forgotten && self.serve_after <= reset.pos {
                     self.serve_after = 0;

@@ -27,6 +27,9 @@ pub(crate) struct Receiver<'a> {
     pub part: (u64, u64),
     /// Values that exceed the room are sent in parts.
     pub cuts: bool,
+    /// Stubs are sent as deletes. An observer has no other source and passes nothing on, so it
+    /// would keep the former values, and never be synced.
+    pub is_observer: bool,
 }
 
 /// What is sent to a member next.
@@ -98,7 +101,7 @@ impl Log {
         room: usize,
         now: Time,
     ) -> Option<Piece> {
-        let Receiver { held: theirs, reset, after, part, cuts } = receiver;
+        let Receiver { held: theirs, reset, after, part, .. } = receiver;
         let is_reset =
             (theirs.watermark < self.floor || reset.is_some()) && self.held.watermark >= self.floor;
         let reset_floor = if is_reset { self.floor } else { 0 };
@@ -118,7 +121,7 @@ impl Log {
             if is_reset {
                 builder.set_end(self.end());
             }
-            match self.fill(&mut builder, (from, to), room, cuts, now) {
+            match self.fill(&mut builder, (from, to), room, &receiver, now) {
                 Filled::Up(to) => {
                     let (kind, body) = (kind::SEGMENT, builder.finish(to));
                     let (first, part_end, is_whole) = (from + 1, 0, true);
@@ -179,28 +182,28 @@ impl Log {
         builder: &mut SegmentBuilder,
         (from, to): (u64, u64),
         room: usize,
-        cuts: bool,
+        receiver: &Receiver<'_>,
         now: Time,
     ) -> Filled {
         for (&seq, item) in self.items.range((Excluded(from), Included(to))) {
             if self.doubts.seqs.contains(&seq) {
                 continue;
             }
-            // While there is no memory to encode an entry, it is as if it was not kept here.
-            let kept = match item {
-                Item::Entry(entry) => Some(entry).filter(|entry| {
-                    allocation::check(ENCODING_COPIES * entry.value().len()).is_ok()
-                }),
-                _ => None,
+            let wire = match item {
+                // While there is no memory to encode an entry, it is as if it was not kept here.
+                Item::Entry(entry) => allocation::check(ENCODING_COPIES * entry.value().len())
+                    .ok()
+                    .map(|()| wire_entry(entry, now)),
+                Item::Stub if receiver.is_observer => self.stubs.key(seq).map(|k| delete(seq, k)),
+                Item::Stub => None,
             };
-            let Some(entry) = kept else {
+            let Some(wire) = wire else {
                 return if seq - 1 > from { Filled::Up(seq - 1) } else { Filled::StubFirst(seq) };
             };
-            let wire = wire_entry(entry, now);
             if builder.len() + wire.size_bound() > room {
                 if !builder.is_empty() {
                     return Filled::Up(seq - 1);
-                } else if cuts {
+                } else if receiver.cuts && matches!(item, Item::Entry(_)) {
                     return Filled::TooLarge(seq);
                 }
             }
@@ -262,6 +265,10 @@ fn wire_entry(entry: &Entry, now: Time) -> WireEntry<'_> {
         age_ms: now.millis_since(head.written()),
         ttl_ms: (head.expires != Time::NEVER).then(|| head.expires.millis_since(now)),
     }
+}
+
+fn delete(seq: u64, key: &str) -> WireEntry<'_> {
+    WireEntry { seq, deleted: true, key, type_url: "", value: &[], age_ms: 0, ttl_ms: None }
 }
 
 fn hash(owner: LifeId, entry: &Entry) -> u128 {

@@ -18,7 +18,7 @@ use crate::store::entries::writer::SetRequest;
 use crate::wire::segment::{Segment, SegmentBuilder, WireEntry};
 
 fn to_send(held: &Held, reset: Option<u64>, after: u64) -> serve::Receiver<'_> {
-    serve::Receiver { held, reset, after, part: (0, 0), cuts: false }
+    serve::Receiver { held, reset, after, part: (0, 0), cuts: false, is_observer: false }
 }
 
 struct NoWaker;
@@ -340,6 +340,22 @@ fn entry_over_limits_becomes_stub() {
     assert_eq!(receiver.store.entry("big", OWNER).unwrap().value(), [2; 5]);
 }
 
+#[test]
+fn late_version_before_a_refused_one_is_not_shown() {
+    let mut receiver = Receiver { store: store(), log: Log::default() };
+    let limits = Limits { value: 10, ..LIMITS };
+    for (seq, value) in [(2, &[1; 20][..]), (1, b"old")] {
+        let mut builder = SegmentBuilder::new(OWNER, 0, seq - 1, false);
+        let (deleted, key, type_url, age_ms, ttl_ms) = (false, "k", "", 0, None);
+        builder.push(&WireEntry { seq, deleted, key, type_url, value, age_ms, ttl_ms });
+        let body = builder.finish(seq);
+        let to = destination(&receiver.store, &limits, at(0));
+        receiver.log.apply(&Segment::decode(&body).unwrap(), &to);
+    }
+    assert_eq!(receiver.log.held().watermark, 2);
+    assert!(receiver.store.entry("k", OWNER).is_none());
+}
+
 /// Two keys, of which the receiver has refused the second one for lack of memory.
 fn short_of_memory() -> (Owner, Receiver) {
     let mut owner = Owner::new();
@@ -425,7 +441,7 @@ fn dropped_tombstones_return_with_repair() {
 fn stubs_are_bounded() {
     let mut log = Log::default();
     for seq in 1..=10_000 {
-        log.insert_stub(seq);
+        log.insert_stub(seq, &seq.to_string());
     }
     assert_eq!(log.stubs.len(), STUBS_MAX);
     assert_eq!(log.items.values().count(), STUBS_MAX);

@@ -3,6 +3,7 @@
 use crate::collections::hash::HashMap;
 use crate::model::LifeId;
 use crate::time::Time;
+use crate::wire::frame::DigestRow;
 
 /// What an observer knows of its server.
 #[derive(Debug, Default)]
@@ -14,4 +15,6 @@ pub(in crate::engine) struct Following {
     pub is_handed_on: bool,
     /// Lives about which the server knows less than this node, and since when.
     pub doubts: HashMap<LifeId, Time>,
+    /// While this node is not synced: rows that it must reach to have what the server once had.
+    pub goal: Option<Vec<DigestRow>>,
 }

@@ -3,7 +3,7 @@
 //! An observer takes part in no decision. It believes the member that serves it, and sends no
 //! record to anybody. A record of a higher rank counts at once. One of a lower rank may be a late
 //! packet, or the observer has a new server on the other side of a partition. It counts if the
-//! server states it for a while.
+//! server states it for a while. The same holds for a table that lacks a member.
 
 use std::time::Duration;
 
@@ -12,35 +12,61 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::{pieces, removal};
 use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
-use crate::wire::frame::Record;
+use crate::wire::frame::{DigestRow, Record};
 
 /// Time after which a record of a lower rank counts. Longer than any packet is under way.
 const DOUBT_TIME: Duration = Duration::from_secs(5);
+
+/// Time after which a member that the server does not list is dead. Shorter than [`DOUBT_TIME`],
+/// because the next record of the member takes such a death back.
+const ABSENT_TIME: Duration = Duration::from_secs(1);
 
 /// The member that serves this observer; 0 if there is none, or if this node is a member.
 pub(in crate::engine) fn server(cx: &Context) -> LifeId {
     cx.members.following.as_ref().map_or(LifeId::NONE, |following| following.server)
 }
 
+/// Sets the server; 0 for none. This node is not synced until it has caught up with the new one.
+pub(in crate::engine) fn set_server(cx: &mut Context, server: LifeId) {
+    let Some(following) = cx.members.following.as_mut().filter(|f| f.server != server) else {
+        return;
+    };
+    (following.server, following.goal) = (server, None);
+    following.doubts.clear();
+    cx.store.set_unsynced();
+}
+
 /// Adopts a record that the server has sent.
 pub(in crate::engine) fn follow(cx: &mut Context, record: &Record) -> MergeOutcome {
     let (life, server) = (record.nonce, server(cx));
     let rank = claim_rank(record.incarnation, record.status);
-    let known = cx.members.claim(life).map(Claim::rank);
-    let is_older = known.is_some_and(|known| rank < known) && !is_revived(cx, record);
-    if life == cx.me() || is_older && !has_lasted(cx, life) {
+    let known = cx.members.claim(life);
+    // The server may not know yet that a member has left, but that is final.
+    let is_settled = |known: &Claim| {
+        known.rank() == rank || known.status == MemberStatus::Left && known.rank() > rank
+    };
+    if life == cx.me() || known.is_some_and(is_settled) {
+        agree(cx, life);
+        return MergeOutcome::Stale;
+    }
+    let is_older = known.is_some_and(|known| rank < known.rank() && !is_back(cx, known, record));
+    // The server itself runs, whatever other servers have stated.
+    let is_running = life == server && !cx.members.get(life).is_some_and(|m| m.is_present());
+    let is_doubtful = (is_older || later_life(cx, record).is_some()) && !is_running;
+    if is_doubtful && !has_lasted(cx, life, DOUBT_TIME) {
         return MergeOutcome::Stale;
     }
     agree(cx, life);
-    if known == Some(rank) {
-        return MergeOutcome::Stale;
-    }
     if cx.members.contains(life) {
         merge::replace(cx, server, record);
         return MergeOutcome::Applied;
     }
     if record.status.is_present() && pieces::is_clearing(cx, life) {
         return MergeOutcome::Deferred;
+    }
+    while let Some(later) = later_life(cx, record) {
+        removal::discard(cx, later);
+        removal::forget(cx, later);
     }
     let outcome = merge::merge_new_life(cx, server, record, ClaimSource::Direct);
     if cx.members.contains(life) {
@@ -49,24 +75,45 @@ pub(in crate::engine) fn follow(cx: &mut Context, record: &Record) -> MergeOutco
     outcome
 }
 
-/// Whether the server has revived a member after its death; see [`super::revival`].
-fn is_revived(cx: &Context, record: &Record) -> bool {
-    cx.members.claim(record.nonce).is_some_and(|known| {
-        (known.status, record.status) == (MemberStatus::Dead, MemberStatus::Alive)
-            && known.incarnation == record.incarnation
-            && record.age_ms < cx.now.millis_since(known.since)
-    })
+/// A life that keeps the present one of a record out. If all members are replaced, nobody raises a
+/// generation above those that only this node remembers.
+fn later_life(cx: &Context, record: &Record) -> Option<LifeId> {
+    if !record.status.is_present() || cx.members.contains(record.nonce) {
+        return None;
+    }
+    removal::later_life(cx, &Claim::from_record(record, &cx.store.contacts, cx.now)?)
 }
 
-/// Handles a member that the server does not know. If that lasts, the member counts as dead.
+/// Whether a dead member is back without a refutation: the server has revived it (see
+/// [`super::revival`]), or its death was only [`on_absent`].
+fn is_back(cx: &Context, known: &Claim, record: &Record) -> bool {
+    let is_revived = record.status == MemberStatus::Alive
+        && known.incarnation == record.incarnation
+        && record.age_ms < cx.now.millis_since(known.since);
+    known.status == MemberStatus::Dead && (is_revived || known.accuser == LifeId::NONE)
+}
+
+/// Handles a member that the server does not list. If that lasts, the member counts as dead.
 pub(in crate::engine) fn on_absent(cx: &mut Context, life: LifeId) {
     let Some(known) = cx.members.get(life).map(|m| m.claim.to_record(cx.now)) else { return };
-    if has_lasted(cx, life) {
+    if has_lasted(cx, life, ABSENT_TIME) {
         agree(cx, life);
         let (status, cause, accuser) = (MemberStatus::Dead, Cause::None, LifeId::NONE);
         let record = Record { status, cause, accuser, age_ms: 0, ..known };
         merge::replace(cx, server(cx), &record);
     }
+}
+
+/// The lives in doubt, ascending. Their records show whether the server still knows less, or knows
+/// why a member is absent.
+pub(in crate::engine) fn doubted(cx: &mut Context) -> Vec<LifeId> {
+    let now = cx.now;
+    let Some(following) = &mut cx.members.following else { return Vec::new() };
+    // The server does not answer for a life that it has forgotten.
+    following.doubts.retain(|_, since| *since + DOUBT_TIME * 2 > now);
+    let mut lives: Vec<LifeId> = following.doubts.keys().copied().collect();
+    lives.sort_unstable();
+    lives
 }
 
 /// Notes that the server knows as much about a life as this node.
@@ -76,16 +123,54 @@ pub(in crate::engine) fn agree(cx: &mut Context, life: LifeId) {
     }
 }
 
-/// Notes that the server knows the same as this node.
+/// Notes that the server has the same digest as this node. That does not cover suspicions.
 pub(in crate::engine) fn agree_on_all(cx: &mut Context) {
-    if let Some(following) = &mut cx.members.following {
-        following.doubts.clear();
+    for life in doubted(cx) {
+        if cx.members.claim(life).is_none_or(|claim| claim.status != MemberStatus::Suspect) {
+            agree(cx, life);
+        }
     }
 }
 
-/// Whether the server has known less about a life than this node for [`DOUBT_TIME`].
-fn has_lasted(cx: &mut Context, life: LifeId) -> bool {
+/// Handles a reply of the server whose digest differs. `whole`: its rows, if they explain all of
+/// the difference.
+///
+/// While members write all the time, the digests are never equal. So this node is synced as well
+/// when it has everything that the server had at an earlier reply.
+pub(in crate::engine) fn on_reply(cx: &mut Context, whole: Option<&[DigestRow]>) {
+    let Some(goal) = cx.members.following.as_mut().map(|f| f.goal.take()) else { return };
+    if goal.as_ref().is_some_and(|rows| rows.iter().all(|row| has_reached(cx, row))) {
+        cx.store.set_synced();
+    }
+    if let Some(following) = cx.members.following.as_mut().filter(|_| !cx.store.is_synced()) {
+        following.goal = goal.or_else(|| whole.map(<[DigestRow]>::to_vec));
+    }
+}
+
+/// Whether this node knows and holds what a row states, or something newer.
+fn has_reached(cx: &Context, row: &DigestRow) -> bool {
+    let rank = claim_rank(row.incarnation, row.status);
+    match cx.members.get(row.nonce).filter(|member| member.is_present()) {
+        Some(m) if row.status.is_present() => {
+            m.claim.rank() >= rank && m.log.held().covers(&row.held)
+        }
+        // Unless it has come back since.
+        Some(m) => m.claim.rank() > rank && !is_doubted(cx, row.nonce),
+        None if row.status.is_present() => {
+            cx.members.claim(row.nonce).is_some_and(|claim| claim.rank() > rank)
+                && !is_doubted(cx, row.nonce)
+        }
+        None => true,
+    }
+}
+
+fn is_doubted(cx: &Context, life: LifeId) -> bool {
+    cx.members.following.as_ref().is_some_and(|following| following.doubts.contains_key(&life))
+}
+
+/// Whether the server has known less about a life than this node for `time`.
+fn has_lasted(cx: &mut Context, life: LifeId, time: Duration) -> bool {
     let now = cx.now;
     let Some(following) = &mut cx.members.following else { return false };
-    *following.doubts.entry(life).or_insert(now) + DOUBT_TIME <= now
+    *following.doubts.entry(life).or_insert(now) + time <= now
 }

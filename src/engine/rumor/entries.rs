@@ -192,7 +192,14 @@ impl EntryRumors {
         } else {
             log.segment_for(
                 me,
-                Receiver { held: &sent, reset: None, after: self.sent, part: (0, 0), cuts: false },
+                Receiver {
+                    held: &sent,
+                    reset: None,
+                    after: self.sent,
+                    part: (0, 0),
+                    cuts: false,
+                    is_observer: false,
+                },
                 room,
                 cx.now,
             )

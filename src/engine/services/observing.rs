@@ -4,10 +4,12 @@
 //! 2. It answers one of them. That member sends its own record and serves the observer, or sends
 //!    the record of another member, to which the observer turns.
 //! 3. The observer compares with its server each second. If the server is gone or does not answer,
-//!    it turns to random members and to its seeds.
+//!    it turns to random members and to its seeds. It is not synced until it has caught up again.
+//! 4. If the server holds entries and does not send them, the observer turns to their owner.
 
 use std::time::Duration;
 
+use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
@@ -44,8 +46,16 @@ const SILENT_MIN: Duration = Duration::from_secs(1);
 const HOPS_MAX: u32 = 4;
 const HOPS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time without a server after which the state is outdated.
-const OUTDATED_AFTER: Duration = Duration::from_secs(5);
+/// Time without a server after which the host is notified. Another member usually takes over within
+/// a few round trips.
+const OUTDATED_AFTER: Duration = Duration::from_secs(2);
+
+/// Time without progress after which the server cannot send the entries of an owner. Longer than
+/// the pause between its repeats.
+const WITHHELD_AFTER: Duration = Duration::from_secs(5);
+
+/// How far the entries of an owner have arrived: the watermark, and the position of a reset.
+type Arrived = (u64, Option<u64>);
 
 /// The search for a server.
 #[derive(Debug, Default)]
@@ -56,8 +66,12 @@ pub(crate) struct Observing {
     hops: (u32, Time),
     /// Interval until the next comparison or try.
     pause: Duration,
-    /// When the last server was lost.
-    lost: Time,
+    /// When the last server was lost; `None` while there is one, and before the first.
+    lost: Option<Time>,
+    /// Owners of which the server holds more than this node, and since when nothing has arrived.
+    lacking: HashMap<LifeId, (Arrived, Time)>,
+    /// The member to which this node has turned although it has a server.
+    wanted: LifeId,
 }
 
 impl Observing {
@@ -65,7 +79,8 @@ impl Observing {
     pub(crate) fn expects(&mut self, cx: &Context, from: LifeId) -> bool {
         let server = follow::server(cx);
         let is_free = self.expected.is_none_or(|(life, until)| life == from || until <= cx.now);
-        let is_expected = is_free && (server == LifeId::NONE || server == from);
+        let is_expected =
+            is_free && (server == LifeId::NONE || [server, self.wanted].contains(&from));
         if is_expected {
             self.expected = Some((from, cx.now + ACCEPT_TIMEOUT));
         }
@@ -101,11 +116,21 @@ impl Observing {
             }
             return false;
         }
-        following.server = from.nonce;
-        self.pause = INTERVAL_MIN;
+        follow::set_server(cx, from.nonce);
+        (self.pause, self.wanted) = (INTERVAL_MIN, LifeId::NONE);
+        self.lacking.clear();
         cx.outbox.routes.learn(first.address, from.address, cx.members.len());
         cx.timers.set(Timer::Observe, cx.now + self.pause);
         true
+    }
+
+    /// Reports that a member serves this node, unless the record in its answer has shown that it is
+    /// gone.
+    pub(crate) fn on_served(&mut self, cx: &mut Context) {
+        if follow::server(cx) != LifeId::NONE {
+            self.lost = None;
+            cx.set_state(NodeState::Joined, "a member serves this observer");
+        }
     }
 
     /// Compares with the server, or looks for another one.
@@ -120,11 +145,48 @@ impl Observing {
         let Some(member) = cx.members.get(server).filter(is_fit) else {
             return self.seek(cx, joining);
         };
-        let is_waiting = member.peer.contact().request.is_some();
+        // If late answers arrive, the path is longer than the interval of repeats.
+        let contact = member.peer.contact();
+        let is_waiting = contact.request.as_ref().is_some_and(|sent| sent.sent >= contact.heard);
+        let to = member.claim.target();
+        let doubted = follow::doubted(cx);
+        cx.request_records(to, &doubted);
         sync.request(cx, server);
+        self.turn_to_owner(cx, sync);
         self.pause = (self.pause * 2).min(INTERVAL);
         let pause = if is_waiting { REPEAT_INTERVAL.min(self.pause) } else { self.pause };
         cx.timers.set(Timer::Observe, cx.now + pause);
+    }
+
+    /// Turns to the owner of entries that the server holds and does not send. It may have refused
+    /// more of them than it can name, or be of a version that names none.
+    fn turn_to_owner(&mut self, cx: &mut Context, sync: &Sync) {
+        let (now, server) = (cx.now, follow::server(cx));
+        let before = std::mem::take(&mut self.lacking);
+        // Entries may wait behind those of a long transfer.
+        let Some(member) = cx.members.get(server).filter(|_| !sync.is_receiving(cx)) else {
+            return;
+        };
+        let stated = &member.peer.recent().committed;
+        for owner in stated.owners().into_iter().filter(|owner| *owner != server) {
+            let Some(log) = cx.members.get(owner).filter(|m| m.is_present()).map(|m| &m.log) else {
+                continue;
+            };
+            let arrived = (log.held().watermark, log.reset_pos());
+            if Some(arrived.0) < stated.watermark(owner) {
+                let same = before.get(&owner).filter(|(known, _)| *known == arrived);
+                self.lacking.insert(owner, same.copied().unwrap_or((arrived, now)));
+            }
+        }
+        let longest = self.lacking.iter_mut().min_by_key(|(owner, (_, since))| (*since, **owner));
+        if let Some((owner, (_, since))) =
+            longest.filter(|(_, (_, at))| *at + WITHHELD_AFTER <= now)
+            && let Some(to) = cx.members.target(*owner)
+            && let Some(following) = &mut cx.members.following
+        {
+            (self.wanted, *since, following.is_handed_on) = (*owner, now, true);
+            send_join(cx, to.address);
+        }
     }
 
     /// Compares with the server at once, if there is one.
@@ -145,9 +207,10 @@ impl Observing {
 
     fn leave_server(&mut self, cx: &mut Context) {
         let Some(following) = &mut cx.members.following else { return };
-        let former = std::mem::take(&mut following.server);
+        let former = following.server;
         following.is_handed_on = true;
-        (self.lost, self.pause) = (cx.now, INTERVAL_MIN);
+        follow::set_server(cx, LifeId::NONE);
+        (self.lost, self.pause) = (self.lost.or(Some(cx.now)), INTERVAL_MIN);
         let claim = cx.members.claim(former);
         let name = claim.map_or_else(String::new, |claim| claim.label());
         cx.log(Level::Info, || format!("member {name} serves this observer no more"));
@@ -157,8 +220,14 @@ impl Observing {
         if follow::server(cx) != LifeId::NONE {
             self.leave_server(cx);
         }
-        if self.lost + OUTDATED_AFTER <= cx.now && cx.store.state() == NodeState::Joined {
+        let outdated = self.lost.map_or(Time::NEVER, |lost| lost + OUTDATED_AFTER);
+        if outdated <= cx.now && cx.is_active() {
             cx.set_state(NodeState::Starting, "no member serves this observer");
+            cx.warn("unserved", Status::Timeout, || {
+                "no member serves this observer, so its members and entries are outdated; it goes \
+                 on to try its seeds and the members that it knows"
+                    .to_owned()
+            });
         }
         let is_fit =
             |m: &Member| m.claim.status == MemberStatus::Alive && m.peer.contact().unanswered == 0;
@@ -168,6 +237,7 @@ impl Observing {
         }
         joining.seeds.retry_all(cx);
         self.pause = (self.pause * 2).clamp(INTERVAL_MIN, cx.settings.join_retry_max);
-        cx.timers.set(Timer::Observe, cx.now + self.pause);
+        let next = cx.now + self.pause;
+        cx.timers.set(Timer::Observe, if outdated > cx.now { next.min(outdated) } else { next });
     }
 }

@@ -277,7 +277,8 @@ impl Seeds {
 
     /// Sets the state to alone if the node has no seed except itself.
     fn check_alone(&self, cx: &mut Context) {
-        if cx.store.state() == NodeState::Starting && self.are_self() {
+        // An observer is no cluster by itself.
+        if cx.store.state() == NodeState::Starting && self.are_self() && !cx.members.observes() {
             cx.set_state(NodeState::Alone, "there is no seed but this node itself");
             cx.store.set_synced();
         }

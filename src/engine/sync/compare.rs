@@ -144,7 +144,8 @@ impl Plan {
             .iter()
             .filter(|life| (lo..=hi).contains(*life) && !listed.contains(*life));
         // Records only: when the peer has a record, it requests the entries.
-        let mut records: Vec<LifeId> = absent.copied().take(ABSENT_MAX).collect();
+        let max = if cx.members.observes() { usize::MAX } else { ABSENT_MAX };
+        let mut records: Vec<LifeId> = absent.copied().take(max).collect();
         records.sort_unstable();
         self.send_records.extend(records);
     }

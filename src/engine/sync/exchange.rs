@@ -7,7 +7,8 @@
 //!    requester puts these rows in place of its own in its digest. If the result equals the peer's
 //!    digest, nothing else differs.
 //! 3. Otherwise the requester sends its own rows, and the peer does the same.
-//! 4. If the digests still differ, [`super::ranges`] finds the difference.
+//! 4. If the digests still differ, [`super::ranges`] finds the difference. An observer goes there
+//!    in place of step 3.
 //!
 //! A node that does not know what a peer holds requests a statement. It never sends entries on a
 //! guess.
@@ -21,7 +22,7 @@ use crate::engine::members::peer::Request;
 use crate::engine::membership::follow;
 use crate::engine::outbox::Target;
 use crate::engine::sync::compare::Plan;
-use crate::engine::sync::{Sync, ranges};
+use crate::engine::sync::{Sync, ranges, refused};
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
 use crate::model::event::Level;
@@ -205,6 +206,7 @@ impl Sync {
         let is_comparison = statement.digest.is_some() || statement.range.is_some();
         let is_outdated = cx.members.is_remote(sender)
             || cx.load.is_high(cx.now) && !cx.members.is_observer(sender);
+        plan.send.iter().for_each(|owner| refused::notify(cx, sender, *owner));
         if is_comparison && is_outdated && cx.settings.rumors {
             offer(cx, to, &plan.send);
         } else {
@@ -278,6 +280,16 @@ impl Sync {
             }
             // It has the missing entries and records by now, and compares by itself.
             Purpose::Reply if is_of_observer => {}
+            // The server ignores rows of members that it does not know. Only its own table shows
+            // that it lacks them.
+            Purpose::Reply if cx.members.observes() => {
+                follow::on_reply(cx, found.is_explained.then_some(&statement.rows));
+                let requested = self.request_entries(cx, sender, lacking);
+                cx.send_rows(to, Purpose::Inform, cx.members.digest_rows(&requested));
+                if !found.is_explained {
+                    ranges::request_table(cx, sender);
+                }
+            }
             Purpose::Reply if !found.is_explained && found.is_first_reply => {
                 // The second request: this node's rows of the same lives, and its own recent
                 // changes.

@@ -5,7 +5,7 @@
 //! ([`send`]). What each peer holds is part of the table of members. The room may call those below
 //! it, the logs included.
 //! Frames: `STATEMENT`, `SEGMENT`, `PART`, `TRANSFER_BEGIN`, `BUSY`, `BUCKETS`, `CONTENT`,
-//! `CONTENT_ROWS`.
+//! `CONTENT_ROWS`, `REFUSED`.
 //! Timers: `Exchange`, `Bootstrap`, `Gap`, `Content`, `Repair`.
 
 mod apply;
@@ -15,6 +15,7 @@ mod exchange;
 mod gaps;
 mod hash_budget;
 mod ranges;
+mod refused;
 mod repair;
 mod requests;
 mod send;
@@ -24,12 +25,13 @@ use std::net::SocketAddr;
 use crate::engine::context::Context;
 use crate::model::LifeId;
 use crate::wire::frame::{
-    Buckets, ContentQuery, ContentRows, DigestRow, Frame, Part, Purpose, Statement,
+    Buckets, ContentQuery, ContentRows, DigestRow, Frame, Part, Purpose, Refused, Statement,
 };
 use crate::wire::segment::Segment;
 use content::Contents;
 use exchange::Exchange;
 use gaps::Gaps;
+use refused::Refusals;
 use requests::Requests;
 pub use send::largest_read;
 use send::{STREAM_TIMEOUT, Uploads};
@@ -42,6 +44,7 @@ pub(in crate::engine) struct Sync {
     gaps: Gaps,
     uploads: Uploads,
     contents: Contents,
+    refusals: Refusals,
 }
 
 /// Lives that a packet was about. The sender gets their rows in one answer.
@@ -64,6 +67,7 @@ impl Sync {
             gaps: Gaps::default(),
             uploads: Uploads::default(),
             contents: Contents::new(cx),
+            refusals: Refusals::default(),
         }
     }
 
@@ -127,6 +131,16 @@ impl Sync {
     /// Extends the time of entries that a peer is sending.
     pub(super) fn on_receiving(&mut self, cx: &Context, sender: LifeId) {
         self.requests.on_receiving(cx, sender);
+    }
+
+    /// Whether a peer is sending entries on a stream.
+    pub(super) fn is_receiving(&self, cx: &Context) -> bool {
+        self.requests.is_receiving(cx)
+    }
+
+    /// Handles `REFUSED`.
+    pub(super) fn on_refused(&mut self, cx: &mut Context, refused: &Refused) {
+        self.refusals.on_refused(cx, refused);
     }
 
     /// Sends a peer what waited for a change of its path.

@@ -54,13 +54,18 @@ pub(super) fn send_buckets(cx: &mut Context, requests: &Requests, peer: LifeId) 
     if is_changing(cx) && !cx.members.is_observer(peer) {
         return;
     }
-    let n = cx.members.ring.len();
-    if n <= ROWS_ONLY_MAX {
+    if cx.members.ring.len() <= ROWS_ONLY_MAX {
         return send_all(cx, requests, peer);
     }
+    request_table(cx, peer);
+}
+
+/// Sends sums, which the peer answers with its rows of the ranges that differ.
+pub(super) fn request_table(cx: &mut Context, peer: LifeId) {
     if !may_send(cx, peer) {
         return;
     }
+    let n = cx.members.ring.len();
     let has_room = cx.outbox.room() > size_of::<u32>() << BUCKET_BITS_MAX;
     let bits = if n > MANY_MEMBERS && has_room { BUCKET_BITS_MAX } else { BUCKET_BITS };
     if let Some(to) = cx.members.target(peer) {

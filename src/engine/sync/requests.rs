@@ -171,6 +171,14 @@ impl Requests {
         }
     }
 
+    /// Whether a transfer on a stream is under way.
+    pub(super) fn is_receiving(&self, cx: &Context) -> bool {
+        let is_under_way = |(owner, r): (&LifeId, &Request)| {
+            r.announced > 0 && is_open(cx, r) && !has_arrived(cx, *owner, r.announced)
+        };
+        self.open.iter().any(is_under_way)
+    }
+
     /// Closes all requests to a peer.
     pub(super) fn close_peer(&mut self, peer: LifeId) {
         self.open.retain(|_, request| request.peer != peer);

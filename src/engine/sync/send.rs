@@ -373,7 +373,8 @@ fn next_piece(
     // The peer does not know yet what is under way.
     let is_stated = flight.part.0 == 0 || flight.part.0 == stated.0;
     let part = if is_stated { flight.part.max(stated) } else { flight.part };
-    let receiver = Receiver { held: &theirs, reset, after: flight.after, part, cuts };
+    let is_observer = cx.members.is_observer(peer);
+    let receiver = Receiver { held: &theirs, reset, after: flight.after, part, cuts, is_observer };
     log.piece_for(owner, receiver, room, cx.now)
 }
 

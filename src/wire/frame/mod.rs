@@ -9,6 +9,7 @@ mod join;
 mod part;
 mod probe;
 mod record;
+mod refused;
 mod rumor;
 mod statement;
 #[cfg(test)]
@@ -20,6 +21,7 @@ pub use join::{Challenge, Join, Observe};
 pub use part::{PART_HEAD, Part};
 pub use probe::{Accusation, Ping, PingReq};
 pub use record::{COUNTER_LIMIT, Record};
+pub use refused::Refused;
 pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
 pub use statement::{DigestRow, Purpose, Statement};
 pub use vouch::{SideQuery, Vouch, VouchQuery};
@@ -94,6 +96,7 @@ frames! {
     33 VOUCH_QUERY "vouch_query" "Requests which of many lives the receiver holds to be alive.",
     34 VOUCH "vouch" "Answers a `VOUCH_QUERY` or a `SIDE_QUERY`.",
     35 SIDE_QUERY "side_query" "Requests in which ranges the receiver holds a side to be alive.",
+    36 REFUSED "refused" "Entries that the receiver lacks, and that the sender does not keep.",
 }
 
 /// A decoded frame.
@@ -171,6 +174,8 @@ pub enum Frame<'a> {
     Vouch(Vouch),
     /// See [`kind::SIDE_QUERY`].
     SideQuery(SideQuery),
+    /// See [`kind::REFUSED`].
+    Refused(Refused),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -183,9 +188,7 @@ impl<'a> Frame<'a> {
             kind::SEGMENT => Frame::Segment(Segment::decode(body)?),
             kind::PART => Frame::Part(Part::read(r)?),
             kind::COMPRESSED => Frame::Compressed(body),
-            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::SIDE_QUERY
-                if body.len() > BODY_MAX =>
-            {
+            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::REFUSED if body.len() > BODY_MAX => {
                 return Err(Malformed);
             }
             kind::JOIN => Frame::Join(Join::read(r)?),
@@ -224,6 +227,7 @@ impl<'a> Frame<'a> {
             kind::VOUCH_QUERY => Frame::VouchQuery(VouchQuery::read(r)?),
             kind::VOUCH => Frame::Vouch(Vouch::read(r)?),
             kind::SIDE_QUERY => Frame::SideQuery(SideQuery::read(r)?),
+            kind::REFUSED => Frame::Refused(Refused::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -266,6 +270,7 @@ impl<'a> Frame<'a> {
             Frame::VouchQuery(_) => kind::VOUCH_QUERY,
             Frame::Vouch(_) => kind::VOUCH,
             Frame::SideQuery(_) => kind::SIDE_QUERY,
+            Frame::Refused(_) => kind::REFUSED,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -322,6 +327,7 @@ impl<'a> Frame<'a> {
             Frame::Group(group) => group.put(&mut out),
             Frame::VouchQuery(query) => query.put(&mut out),
             Frame::SideQuery(query) => query.put(&mut out),
+            Frame::Refused(refused) => refused.put(&mut out),
             Frame::Vouch(vouch) => vouch.put(&mut out),
             Frame::BatchAck(id) | Frame::GroupAck(id) => out.extend_from_slice(&id.to_le_bytes()),
             Frame::Unknown(_) => {}

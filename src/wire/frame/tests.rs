@@ -206,6 +206,8 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
             .prop_map(|(token, lives)| Frame::VouchQuery(VouchQuery { token, lives })),
         (any::<u64>(), proptest::collection::vec(any::<[u32; 2]>(), 0..=128))
             .prop_map(|(token, sums)| Frame::SideQuery(SideQuery { token, sums })),
+        vec((any::<u64>(), "[a-z]{1,9}"), 0..9)
+            .prop_map(|versions| Frame::Refused(Refused { owner: LifeId(7), versions })),
         any::<(u64, u128)>().prop_map(|(token, alive)| Frame::Vouch(Vouch { token, alive })),
         any::<(u32, u32)>().prop_map(move |(offset, rest)| Frame::Part(Part {
             offset: offset.into(),
