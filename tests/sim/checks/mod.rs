@@ -4,16 +4,19 @@
 pub mod aftermath;
 pub mod agreement;
 pub mod bans;
+pub mod consensus;
 pub mod events;
 pub mod journals;
 pub mod membership;
 pub mod merged;
 pub mod observers;
+pub mod observing;
 mod oracle;
 mod seals;
 pub mod subscriber;
 #[cfg(test)]
 mod tests;
+pub mod topology;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::OnceLock;

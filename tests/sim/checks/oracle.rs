@@ -128,6 +128,12 @@ impl Oracle {
         Ok(())
     }
 
+    /// Hashes of all values that a life has ever had under a key.
+    pub fn values(&self, nonce: LifeId, key: &str) -> impl Iterator<Item = u64> + use<'_> {
+        let writes = self.lives.get(&nonce).and_then(|life| life.keys.get(key));
+        writes.into_iter().flatten().filter_map(|write| write.value)
+    }
+
     /// All keys that a life has ever written.
     pub fn keys(&self, nonce: LifeId) -> impl Iterator<Item = &str> {
         self.lives.get(&nonce).into_iter().flat_map(|life| life.keys.keys()).map(String::as_str)

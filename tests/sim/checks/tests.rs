@@ -20,7 +20,7 @@ use cluster_gossip::wire::sealed;
 use super::journals::{Follower, JOURNAL};
 use super::membership::{self, Bounds, Flaps, View};
 use super::subscriber::{Change, Subscriber};
-use super::{Oracle, Seals, aftermath, agreement, bans};
+use super::{Oracle, Seals, aftermath, agreement, bans, consensus, observing, topology};
 use crate::checks;
 use crate::run::{SECOND, at_rest};
 use crate::world::{Network, START, World};
@@ -615,6 +615,48 @@ fn consensus_that_is_not_so_is_found() {
     for (reported, expected) in [(Some(1), None), (None, Some(1)), (Some(1), Some(2))] {
         fails(agreement::compare("m1", reported, expected), "consensus");
     }
+}
+
+#[test]
+fn consensus_on_value_that_a_member_never_had_is_found() {
+    let written = |of_b: &[u64]| -> consensus::Written {
+        [("a".into(), [1, 2].into()), ("b".into(), of_b.iter().copied().collect())].into()
+    };
+    assert_eq!(consensus::is_real(Some(2), &written(&[2, 3])), Ok(()));
+    assert_eq!(consensus::is_real(None, &written(&[2, 3])), Ok(()));
+    for (agreed, of_b) in [(Some(1), &[2][..]), (None, &[3]), (None, &[])] {
+        fails(consensus::is_real(agreed, &written(of_b)), "false consensus");
+    }
+}
+
+#[test]
+fn missing_or_wrong_event_of_topology_is_found() {
+    let listed = |version, life| (version, vec![LifeId(life)]);
+    assert_eq!(topology::is_reported(&listed(3, 1), &listed(3, 1), 9 * SECOND), Ok(()));
+    assert_eq!(topology::is_reported(&listed(1, 1), &listed(3, 2), SECOND), Ok(()));
+    fails(topology::is_reported(&listed(1, 1), &listed(3, 1), 2 * SECOND), "topology");
+    fails(topology::is_reported(&listed(3, 1), &listed(3, 2), SECOND), "topology");
+}
+
+#[test]
+fn observer_with_stale_view_is_found() {
+    let (joined, starting) = (NodeState::Joined, NodeState::Starting);
+    assert_eq!(observing::admits_silence("o", (joined, true), 4 * SECOND), Ok(()));
+    assert_eq!(observing::admits_silence("o", (starting, false), 6 * SECOND), Ok(()));
+    for claimed in [(joined, false), (starting, true)] {
+        fails(observing::admits_silence("o", claimed, 6 * SECOND), "unserved");
+    }
+    assert_eq!(observing::drops_ghost("o", "m1", 9 * SECOND), Ok(()));
+    fails(observing::drops_ghost("o", "m1", 11 * SECOND), "ghosts");
+
+    let mut world = at_rest(1, Network::default(), 2);
+    world.set(1, "k", b"old", None);
+    let observer = world.start("o", &[0], |s| s.observer = true);
+    fails(observing::at_rest(&world), "observers");
+    world.run(SECOND);
+    assert_eq!(observing::at_rest(&world).and(observing::is_current(&world, observer)), Ok(()));
+    world.set(1, "k", b"new", None);
+    fails(observing::is_current(&world, observer), "outdated");
 }
 
 #[test]

@@ -14,12 +14,15 @@ use rand::seq::SliceRandom;
 use super::inject::Undo;
 use super::{Fault, USUAL_FAULTS};
 use crate::checks::membership::{self, Bounds, Flaps};
+use crate::checks::observing::{self, Observing};
 use crate::checks::{self, bans};
 use crate::run::{MS, SECOND};
 use crate::world::{Latency, Network, Regions, World};
 
 /// Maximum time that a fault stops a process.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(12);
+/// Key on which each process has a consensus check.
+pub(super) const VOTE: &str = "vote";
 /// Time to agree after the last fault. Members contact seeds every 30 s (± 30 %).
 const AGREE_WITHIN: Duration = Duration::from_secs(300);
 /// Settings of every run. Graces are short, so that members collect tombstones and departed members
@@ -142,8 +145,11 @@ pub(super) struct Run<'a> {
     pub(super) born: usize,
     /// The network while no network fault lasts.
     pub(super) calm: Network,
+    /// All members were replaced at once.
+    pub(super) is_replaced: bool,
     report: Report,
     flaps: Flaps,
+    observing: Observing,
 }
 
 impl Run<'_> {
@@ -156,7 +162,7 @@ impl Run<'_> {
             ..Network::default()
         };
         let mut world = World::new(seed, calm.clone());
-        world.invariants = how.invariants;
+        (world.invariants, world.vote) = (how.invariants, Some(VOTE));
         if let Some(regions) = &how.regions {
             world.regions = Regions::parse(regions).expect("the regions were checked");
         }
@@ -168,7 +174,9 @@ impl Run<'_> {
             mixes_versions: how.only.contains(&Fault::OneVersion),
             born: 0,
             calm,
+            is_replaced: false,
             report: Report::default(),
+            observing: Observing::default(),
             flaps: Flaps::default(),
         }
     }
@@ -243,6 +251,8 @@ impl Run<'_> {
         let observers: Vec<usize> =
             members.iter().copied().step_by(members.len().div_ceil(20)).collect();
         checks::at_rest(&mut self.world, &observers)?;
+        self.world.run_until(AGREE_WITHIN, 500 * MS, |w| observing::at_rest(w).is_ok());
+        observing::at_rest(&self.world).inspect_err(|_| self.world.describe())?;
         checks::quiet(&mut self.world)?;
         for _ in 0..3 {
             let node = self.any();
@@ -341,6 +351,7 @@ impl Run<'_> {
         if drawn.is_multiple_of(10) && !has_lies {
             checks::offsets(&self.world, &[n], false)?;
         }
+        self.observing.look(&self.world)?;
         membership::flaps(&mut self.world, &mut self.flaps)?;
         if self.undo.is_empty() {
             membership::departures(&self.world)?;

@@ -51,6 +51,14 @@ faults! {
     Attacker,
     /// All members take the next step towards sealed packets or another key.
     Reseal,
+    /// An observer starts, is stopped for a while, or ends.
+    Observe,
+    /// A host replaces a small value by a large one at once.
+    Overwrite,
+    /// All members but one set the same value, and that one restarts under its id.
+    RestartDissenter,
+    /// All members end at once, and others start.
+    ReplaceAll,
     /// A newcomer has IPv4 only, or IPv6 only. In runs with this fault all others have both. Drawn
     /// only by name.
     OneVersion,

@@ -11,7 +11,7 @@ use super::adversary::{PAUSE_MAX, Run};
 use super::forge::Forger;
 use super::lies::Lie;
 use super::{Fault, roll_out};
-use crate::checks::bans;
+use crate::checks::{bans, observers};
 use crate::run::{MS, SECOND};
 use crate::world::{Latency, Start};
 
@@ -36,7 +36,7 @@ const BOTH_MIN: usize = 1;
 
 impl Run<'_> {
     /// Returns a member to remove, if more than half of the members remain.
-    fn victim(&mut self) -> Option<usize> {
+    pub(super) fn victim(&mut self) -> Option<usize> {
         let victim = (self.world.members().len() > self.how.members / 2).then(|| self.any())?;
         let is_needed = self.has_both(victim) && self.connecting().count() <= BOTH_MIN;
         (!is_needed).then_some(victim)
@@ -88,8 +88,14 @@ impl Run<'_> {
         self.join_with(Family::Dual, Start::default())
     }
 
+    /// Starts an observer whose host has the IP versions of all members.
+    pub(super) fn start_observer(&mut self) {
+        let id = format!("o{}", self.world.nodes.len());
+        self.start_with(Family::Dual, Start { id, ..Start::default() }, true);
+    }
+
     /// Starts a process. Without an id in `start`, the process gets a new one.
-    fn start(&mut self, mut start: Start) -> usize {
+    fn start(&mut self, mut start: Start, observer: bool) -> usize {
         if start.id.is_empty() {
             start.id = format!("m{}", self.born);
             self.born += 1;
@@ -104,20 +110,25 @@ impl Run<'_> {
             }
         }
         let mut drawn = self.how.draw_settings(&mut self.world.rng);
+        drawn.observer = observer;
         if self.step > 0 {
             roll_out::adopt(&mut drawn, self.step);
         }
         self.world.spawn(start, |s| *s = Settings { seeds: std::mem::take(&mut s.seeds), ..drawn })
     }
 
-    /// Starts a process whose host has these IP versions.
-    fn join_with(&mut self, versions: Family, mut start: Start) -> usize {
+    /// Starts a member whose host has these IP versions.
+    fn join_with(&mut self, versions: Family, start: Start) -> usize {
+        self.start_with(versions, start, false)
+    }
+
+    fn start_with(&mut self, versions: Family, mut start: Start, observer: bool) -> usize {
         let number = self.world.nodes.len() as u16;
         let v6 = SocketAddr::from(([0xfd00, 0, 0, 0, 0, 0, 0, number], 4000));
         if versions == Family::V6 && start.address.is_none() {
             start.address = Some(v6);
         }
-        let node = self.start(start);
+        let node = self.start(start, observer);
         if self.mixes_versions {
             self.world.set_other_address(node, (versions == Family::Dual).then_some(v6));
         }
@@ -227,6 +238,9 @@ impl Run<'_> {
                 self.call_host(fault)
             }
             Fault::ManyWriters => self.many_writers(),
+            Fault::Observe | Fault::Overwrite | Fault::RestartDissenter | Fault::ReplaceAll => {
+                self.test_answers(fault)
+            }
             Fault::Lie => self.lie(),
             Fault::Reseal => self.begin_step(),
             Fault::Partition
@@ -367,7 +381,7 @@ impl Run<'_> {
     fn disturb_network(&mut self, fault: Fault) -> bool {
         match fault {
             Fault::Partition | Fault::Isolate => {
-                let members = self.world.members();
+                let members = [self.world.members(), observers::running(&self.world)].concat();
                 let share = if fault == Fault::Isolate { 0.05 } else { 0.4 };
                 let mut side: Vec<usize> =
                     members.into_iter().filter(|_| self.world.rng.random_bool(share)).collect();

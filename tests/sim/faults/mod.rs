@@ -1,6 +1,7 @@
 //! Faults of members and of the network, and the adversary that draws them from a seed.
 
 pub mod adversary;
+mod answers;
 mod fault;
 pub mod forge;
 mod inject;

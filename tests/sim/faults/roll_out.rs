@@ -6,6 +6,7 @@ use cluster_gossip::seal::key::KeyRing;
 
 use super::adversary::Run;
 use super::swarm::key;
+use crate::checks::observers;
 
 /// Mode and keys after each step. The keys are the positions of [`key`].
 const STEPS: &[(SealMode, &[usize])] = &[
@@ -49,7 +50,7 @@ impl Run<'_> {
         let mut wanted = Settings::default();
         adopt(&mut wanted, self.step);
         let mut is_done = true;
-        for n in self.world.members() {
+        for n in [self.world.members(), observers::running(&self.world)].concat() {
             let settings = self.world.nodes[n].store.settings();
             if settings.sealing() == wanted.sealing() {
                 continue;

@@ -104,7 +104,8 @@ pub struct World {
     pub base: Settings,
     /// Kinds of event to which each node subscribes when it starts. 0: no subscription.
     pub events: u32,
-    /// Key for which each node has a consensus check when it starts.
+    /// Key for which each node has a consensus check when it starts. Its events, and those of the
+    /// topology, are checked after each step.
     pub vote: Option<&'static str>,
     /// Keeps all sent packets in `recorded`.
     pub record: bool,
@@ -208,6 +209,9 @@ impl World {
         if due < node.timer {
             node.timer = due;
             self.agenda.add(due, SimEvent::Timer { node: number });
+        }
+        if let Err(why) = node.check_answers(&self.oracle, self.now) {
+            self.violations.push(format!("{why} (at {}, {:.3} s)", node.id, seconds(self.now)));
         }
         let limit = node.settings.max_packet;
         let ends = node.leaving && node.store.leave_result().is_some();

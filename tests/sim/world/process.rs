@@ -20,8 +20,10 @@ use rand::Rng;
 
 use super::agenda::SimEvent;
 use super::{START, World};
+use crate::checks::consensus::Votes;
 use crate::checks::journals::JOURNAL;
-use crate::checks::{Subscriber, takes_part};
+use crate::checks::topology::Topologies;
+use crate::checks::{Oracle, Subscriber, takes_part};
 
 /// The engine of a process. `None` after the process has ended.
 pub struct Running(Option<Engine>);
@@ -42,6 +44,8 @@ impl Running {
 #[derive(Default)]
 pub(super) struct Flags {
     dirty: AtomicBool,
+    /// The members, the state of the node or a consensus may have changed.
+    has_progress: AtomicBool,
 }
 
 impl Flags {
@@ -54,7 +58,9 @@ impl Waker for Flags {
     fn wake_engine(&self) {
         self.dirty.store(true, Ordering::Relaxed);
     }
-    fn progress(&self) {}
+    fn progress(&self) {
+        self.has_progress.store(true, Ordering::Relaxed);
+    }
 }
 
 /// The record that a process sends about itself.
@@ -97,6 +103,8 @@ pub struct SimNode {
     pub subscriber: Subscriber,
     /// Whether all members have the same value under the key of the world's vote.
     pub consensus: Option<Arc<Check>>,
+    /// Hosts that take the events of that check, and of the topology.
+    answers: Option<Box<(Votes, Topologies)>>,
     pub(super) flags: Arc<Flags>,
     /// The host has failed, not only the process. Connections to a lost host get no answer, not
     /// even a refusal.
@@ -144,6 +152,20 @@ impl SimNode {
                 self.store.state(),
                 NodeState::Left | NodeState::Leaving | NodeState::Failed
             )
+    }
+
+    /// Checks what its host was told of consensus and topology in the last call of the engine.
+    pub(super) fn check_answers(&mut self, oracle: &Oracle, now: Time) -> Result<(), String> {
+        let Some((votes, topologies)) = self.answers.as_deref_mut() else { return Ok(()) };
+        if self.flags.has_progress.swap(false, Ordering::Relaxed) {
+            topologies.note_change(&self.store, now);
+            votes.look(&self.store, oracle, now)?;
+        }
+        let has_ended = || matches!(self.store.state(), NodeState::Left | NodeState::Failed);
+        if self.engine.next_timeout() > now && !has_ended() {
+            topologies.look(&self.store, now)?;
+        }
+        Ok(())
     }
 
     /// Its addresses, one for each IP version.
@@ -231,6 +253,10 @@ impl World {
             let key = KeyPart { key: key.to_owned(), part: Part::Whole };
             store.add_check(self.now, 1, Voters::default(), key, false)
         });
+        let answers = self.vote.filter(|_| small).map(|key| {
+            let votes = Votes::new(&store, self.now, &start.id, 1, key);
+            Box::new((votes, Topologies::new(&store, self.now)))
+        });
         self.oracle.born(nonce, &start.id, number);
         self.nodes.push(SimNode {
             id: start.id,
@@ -243,6 +269,7 @@ impl World {
             queue,
             subscriber: Subscriber::default(),
             consensus,
+            answers,
             flags,
             host_lost: false,
             port_taken: false,
