@@ -60,6 +60,7 @@ impl Engine {
             self.leave_as_observer();
         } else if self.cx.is_staying() {
             housekeeping::expire(&mut self.cx);
+            self.bans.flush(&mut self.cx);
             self.batch_rumors.on_leave(&mut self.cx);
             let waiting = self.group_rumors.take_waiting();
             self.claim_rumors.spread(&mut self.cx, Branch::Root, &waiting);

@@ -107,6 +107,7 @@ impl Engine {
             Timer::TopologyPublish => self.topology.on_publish(cx),
             Timer::Heartbeat => self.heartbeat.on_timeout(cx),
             Timer::BanEnd => self.bans.on_changed(cx),
+            Timer::BanPublish => self.bans.flush(cx),
             Timer::Content => {
                 self.sync.on_content_timeout(cx);
                 if cx.is_active() {

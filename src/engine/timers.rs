@@ -35,6 +35,7 @@ timers! {
     TopologyPublish: "The topology is published.",
     Heartbeat: "The heartbeat is published.",
     BanEnd: "The duration of a ban is over.",
+    BanPublish: "Changes of a long list of bans are published.",
     Content: "Contents are compared with a peer.",
     Repair: "Entries that differ are requested again.",
     Backlog: "A large log is changed by another piece.",

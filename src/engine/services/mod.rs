@@ -4,7 +4,7 @@
 //! Each service owns its state and its timers, and may call every room below. Services do not call
 //! each other, except that observing uses the handshake and the seeds of joining. Frames: `JOIN`,
 //! `CHALLENGE`, `OBSERVE`. Timers: `Seeds`, `Leave`, `Heartbeat`, `TopologySettled`,
-//! `TopologyPublish`, `Observe`, `Notice`, `Delivery`, `BanEnd`, `Admission`.
+//! `TopologyPublish`, `Observe`, `Notice`, `Delivery`, `BanEnd`, `BanPublish`, `Admission`.
 
 mod admission;
 pub(in crate::engine) mod bans;

@@ -9,9 +9,10 @@
 //! writes the same register, which names that heartbeat. The ban ends with the next heartbeat, and
 //! no member needs to lift it.
 //!
-//! May call the table of members and the store. No frames, because bans are entries. Timer:
-//! `BanEnd`.
+//! May call the table of members and the store. No frames, because bans are entries. Timers:
+//! `BanEnd`, `BanPublish`.
 
+mod own;
 mod registers;
 
 use std::collections::VecDeque;
@@ -30,14 +31,11 @@ use crate::model::event::{Level, kind};
 use crate::model::keys::{RESERVED_VALUE, key};
 use crate::model::{Ban, BanOptions, LifeId, MemberId, NodeState};
 use crate::store::entries::entry::Entry;
-use crate::store::entries::writer::SetRequest;
 use crate::time::Time;
+use own::Own;
 use registers::{
-    HEARTBEAT, Place, Rank, Register, Registers, decode, encode, evict_lifted, is_reason,
-    lift_ended, merge, size,
+    HEARTBEAT, Place, Rank, Register, Registers, decode, is_reason, lift_ended, merge, of_id, size,
 };
-
-const TYPE_URL: &str = "type.googleapis.com/cluster_gossip.Bans";
 
 /// Number of present members that inherit the bans of a departed one.
 const HEIRS: usize = 3;
@@ -50,9 +48,6 @@ const INHERITANCE_TIME: Duration = Duration::from_secs(10);
 /// lifted ones.
 const SET_BYTES_MAX: usize = RESERVED_VALUE / 2;
 
-/// Number of lifted bans that are remembered besides two for each member, like departed members.
-const LIFTED_SPARE: usize = 1024;
-
 /// Entries of a banned member that hosts could see when the ban took effect. When the ban is
 /// lifted, hosts get events for the changes since then.
 #[derive(Clone, Debug, Default)]
@@ -64,7 +59,9 @@ struct Hidden {
 #[derive(Debug, Default)]
 pub(crate) struct Bans {
     /// Registers that this node publishes.
-    own: Registers,
+    own: Own,
+    /// Registers of all other members and bequeathed ones, merged at their last change.
+    others: Registers,
     /// Banned ids.
     in_force: HashMap<String, Hidden>,
     /// Some bans are for heartbeats, and end without notice.
@@ -117,6 +114,14 @@ fn of_others(cx: &Context) -> impl Iterator<Item = (LifeId, Registers)> + '_ {
         .filter_map(|(life, _)| Some((life, decode(&cx.store.entry(key::BANNED, life)?))))
 }
 
+/// The versions that count of these registers.
+fn merged<'a>(registers: impl Iterator<Item = (&'a Place, &'a Register)>, now: Time) -> Registers {
+    let mut all = Registers::default();
+    registers.for_each(|(place, register)| merge(&mut all, place.clone(), register.clone()));
+    lift_ended(&mut all, now);
+    all
+}
+
 impl Bans {
     /// Bans a member id in all of its lives. Replaces this node's earlier ban of the id.
     pub(crate) fn ban(&mut self, cx: &mut Context, id: &str, options: BanOptions) -> Result<()> {
@@ -133,7 +138,7 @@ impl Bans {
             ));
         }
         let place = (id.to_owned(), own_id);
-        let known = self.all(cx).remove(&place);
+        let known = self.all_of(cx, id).remove(&place);
         let is_same =
             known.as_ref().is_some_and(|known| known.until == until && known.reason == reason);
         let rank = match known.map(|known| known.rank) {
@@ -144,9 +149,8 @@ impl Bans {
             // The ban of a former life may have been lifted without this life's knowledge.
             _ => Rank { generation, version: 1, lifted: false },
         };
-        let mut own = self.own.clone();
-        own.insert(place, Register { rank, since: cx.now, until, reason });
-        let bytes = size(&own, |register| !register.rank.lifted);
+        let register = Register { rank, since: cx.now, until, reason };
+        let bytes = self.own.set_bytes_with(&place, &register);
         if bytes > SET_BYTES_MAX {
             let text = format!(
                 "with this one the bans of this node would have {bytes} bytes; {SET_BYTES_MAX} \
@@ -154,7 +158,13 @@ impl Bans {
             );
             return Err(Error::new(Status::Limit, text));
         }
-        self.publish(cx, own)
+        self.own.change(cx, Registers::from([(place, register)]))?;
+        cx.timers.set(Timer::BanEnd, cx.timers.get(Timer::BanEnd).min(until));
+        if cx.members.banned.insert(id.to_owned()) {
+            self.in_force.insert(id.to_owned(), Hidden::default());
+            self.apply(cx, id, None);
+        }
+        Ok(())
     }
 
     /// Lifts every ban of a member id, also those of other members. Does nothing if it is not
@@ -164,18 +174,22 @@ impl Bans {
     /// `InvalidArgument`: not a member id. All errors of `set`.
     pub(crate) fn unban(&mut self, cx: &mut Context, id: &str) -> Result<()> {
         check_id(id)?;
-        let mut own = self.own.clone();
-        let mut is_banned = false;
-        for (place, Register { rank, .. }) in
-            self.all(cx).into_iter().filter(|(place, _)| place.0 == id)
-        {
+        let mut lifted = Registers::default();
+        for (place, Register { rank, .. }) in self.all_of(cx, id) {
             if is_in_force(cx, &place, rank) {
                 let version = if place.1 == HEARTBEAT { rank.version } else { rank.version + 1 };
-                own.insert(place, Register::new(Rank { version, lifted: true, ..rank }, cx.now));
-                is_banned = true;
+                lifted.insert(place, Register::new(Rank { version, lifted: true, ..rank }, cx.now));
             }
         }
-        if is_banned { self.publish(cx, own) } else { Ok(()) }
+        if lifted.is_empty() {
+            return Ok(());
+        }
+        self.own.change(cx, lifted)?;
+        if let Some(before) = self.in_force.remove(id) {
+            cx.members.banned.remove(id);
+            self.apply(cx, id, Some(&before));
+        }
+        Ok(())
     }
 
     /// Bans members whose heartbeat has expired, unless they are banned for it already, or that ban
@@ -185,7 +199,7 @@ impl Bans {
             return;
         }
         let all = self.all(cx);
-        let mut own = self.own.clone();
+        let mut own = self.own.registers().clone();
         let mut is_news = false;
         for id in expired {
             let Some((generation, version)) = last_heartbeat(cx, id) else { continue };
@@ -196,7 +210,7 @@ impl Bans {
                 is_news = true;
             }
         }
-        if is_news && let Err(error) = self.publish(cx, own) {
+        if is_news && let Err(error) = self.own.publish(cx, own) {
             warn(cx, "members cannot be banned for expired heartbeats", &error);
         }
     }
@@ -207,49 +221,30 @@ impl Bans {
             .all(cx)
             .into_iter()
             .filter(|(place, register)| is_in_force(cx, place, register.rank));
-        let mut bans: Vec<_> = all.collect();
-        bans.sort_by(|(a, _), (b, _)| a.cmp(b));
         let ban = |((member, origin), register): (Place, Register)| Ban {
             member,
             by: if origin == HEARTBEAT { key::HEARTBEAT.to_owned() } else { origin },
             left: register.left_ms(cx.now).map(Duration::from_millis),
             reason: register.reason,
         };
-        bans.into_iter().map(ban).collect()
+        all.map(ban).collect()
     }
 
-    /// Publishes this node's registers. On failure they stay as they were, because a ban must not
-    /// count at this node alone.
-    fn publish(&mut self, cx: &mut Context, mut own: Registers) -> Result<()> {
-        lift_ended(&mut own, cx.now);
-        evict_lifted(&mut own, 2 * cx.members.len() + LIFTED_SPARE);
-        if own.is_empty() {
-            cx.store.delete_reserved(cx.now, key::BANNED)?;
-        } else {
-            cx.store.set_reserved(
-                cx.now,
-                key::BANNED,
-                SetRequest::if_changed(TYPE_URL, &encode(cx.now, &own)),
-            )?;
+    /// Publishes the changes of this node's bans that wait for further ones.
+    pub(crate) fn flush(&mut self, cx: &mut Context) {
+        if let Err(error) = self.own.flush(cx) {
+            warn(cx, "the bans of this node cannot be published", &error);
         }
-        self.own = own;
-        local::drain(cx);
-        cx.effects.push(Effect::BansChanged);
-        Ok(())
     }
 
     /// Registers of all members whose state is here, merged.
     fn all(&self, cx: &Context) -> Registers {
-        let mut all = self.own.clone();
-        let bequeathed = self.bequeathed.iter().flat_map(|(_, registers)| registers);
-        let bequeathed = bequeathed.map(|(place, register)| (place.clone(), register.clone()));
-        for (place, register) in
-            of_others(cx).flat_map(|(_, registers)| registers).chain(bequeathed)
-        {
-            merge(&mut all, place, register);
-        }
-        lift_ended(&mut all, cx.now);
-        all
+        merged(self.own.registers().iter().chain(&self.others), cx.now)
+    }
+
+    /// The part of [`Bans::all`] that concerns one id.
+    fn all_of(&self, cx: &Context, id: &str) -> Registers {
+        merged(of_id(self.own.registers(), id).chain(of_id(&self.others, id)), cx.now)
     }
 
     /// Removes registers that this node no longer needs to publish: those with a later version
@@ -260,8 +255,11 @@ impl Bans {
         if self.has_heartbeats || self.bequeathed.len() < before {
             cx.effects.push(Effect::BansChanged);
         }
-        if self.own.is_empty() || !cx.is_active() {
+        if self.own.registers().is_empty() || !cx.is_active() {
             return;
+        }
+        if cx.timers.get(Timer::BanPublish) == Time::NEVER {
+            self.flush(cx); // The last publication may have failed.
         }
         let mut later: HashMap<Place, Rank> = HashMap::default();
         let mut banned_elsewhere: HashSet<Place> = HashSet::default();
@@ -280,7 +278,7 @@ impl Bans {
         }
         // A member may return with an old ban for as long as departed members are remembered.
         let kept = record_time(&cx.settings).max(cx.settings.tombstone_grace);
-        let mut own = self.own.clone();
+        let mut own = self.own.registers().clone();
         own.retain(|place, register| {
             if place.1 == HEARTBEAT {
                 return !is_outdated(cx, &place.0, register.rank);
@@ -291,8 +289,8 @@ impl Bans {
             !is_old && later.get(place).is_none_or(|later| *later <= register.rank)
         });
         let has_ended = own.values().any(|register| register.until <= cx.now);
-        if (has_ended || own.len() < self.own.len())
-            && let Err(error) = self.publish(cx, own)
+        if (has_ended || own.len() < self.own.registers().len())
+            && let Err(error) = self.own.publish(cx, own)
         {
             cx.log(Level::Debug, || format!("bans are not pruned: {error}"));
         }
@@ -301,7 +299,7 @@ impl Bans {
     /// Moves the bans of this life to its raised generation. `former`: the generation before.
     pub(crate) fn on_generation_raised(&mut self, cx: &mut Context, former: u64) {
         let life = cx.members.local().claim.life.clone();
-        let mut own = self.own.clone();
+        let mut own = self.own.registers().clone();
         let mut is_changed = false;
         for (_, register) in own.iter_mut().filter(|((_, origin), _)| origin == life.id.as_str()) {
             if register.rank.generation == former {
@@ -309,7 +307,7 @@ impl Bans {
                 is_changed = true;
             }
         }
-        if is_changed && let Err(error) = self.publish(cx, own) {
+        if is_changed && let Err(error) = self.own.publish(cx, own) {
             warn(cx, "the bans of this node cannot be published", &error);
         }
     }
@@ -317,12 +315,11 @@ impl Bans {
     /// Forgets this node's registers after an absence longer than lifted bans are remembered. Bans
     /// in force were taken over by other members.
     pub(crate) fn forget_own(&mut self, cx: &mut Context) {
-        let in_force = self.own.iter().filter(|(_, register)| !register.rank.lifted);
+        let in_force = self.own.registers().iter().filter(|(_, register)| !register.rank.lifted);
         let mut ids: Vec<String> = in_force.map(|(place, _)| place.0.clone()).collect();
         if ids.is_empty() {
             return;
         }
-        ids.sort();
         ids.dedup();
         cx.log(Level::Warn, || {
             format!(
@@ -330,7 +327,7 @@ impl Bans {
                 publish them: {ids:?}"
             )
         });
-        if let Err(error) = self.publish(cx, Registers::default()) {
+        if let Err(error) = self.own.publish(cx, Registers::default()) {
             cx.log(Level::Debug, || format!("bans are not withdrawn: {error}"));
         }
     }
@@ -342,15 +339,17 @@ impl Bans {
             let sizes = self.bequeathed.iter().map(|(_, registers)| size(registers, |_| true));
             // The heirs have no room for more either.
             if sizes.sum::<usize>() < RESERVED_VALUE {
-                self.bequeathed.push_back((cx.now + INHERITANCE_TIME, decode(entry)));
+                let registers = decode(entry);
+                self.others = merged(self.others.iter().chain(&registers), cx.now);
+                self.bequeathed.push_back((cx.now + INHERITANCE_TIME, registers));
             }
             return;
         }
-        let mut own = self.own.clone();
+        let mut own = self.own.registers().clone();
         for (place, register) in decode(entry) {
             merge(&mut own, place, register);
         }
-        if let Err(error) = self.publish(cx, own) {
+        if let Err(error) = self.own.publish(cx, own) {
             warn(cx, "the bans of a departed member cannot be taken over", &error);
         }
     }
@@ -366,6 +365,10 @@ impl Bans {
     /// Computes the bans in force, after registers have changed or ended, or their publisher is
     /// gone.
     pub(crate) fn on_changed(&mut self, cx: &mut Context) {
+        self.others = merged(self.bequeathed.iter().flat_map(|(_, registers)| registers), cx.now);
+        for (place, register) in of_others(cx).flat_map(|(_, registers)| registers) {
+            merge(&mut self.others, place, register);
+        }
         let mut next: HashMap<String, Hidden> = HashMap::default();
         self.has_heartbeats = false;
         let mut first_end = Time::NEVER;
@@ -505,6 +508,8 @@ fn warn(cx: &mut Context, what: &str, error: &Error) {
 mod tests {
     use std::sync::atomic::AtomicBool;
 
+    use super::own::TYPE_URL;
+    use super::registers::encode;
     use super::*;
     use crate::config::settings::Settings;
     use crate::engine::testing::{START, engine, record};
@@ -550,6 +555,46 @@ mod tests {
         assert_eq!(banned(&engine.cx), (NodeState::Banned, MemberStatus::Banned));
     }
 
+    /// Bytes that a node publishes in all while it sets and lifts this many bans.
+    fn bytes_published(count: usize) -> usize {
+        let mut engine = engine(Settings::default());
+        let (mut bytes, mut last) = (0, 0);
+        for step in 0..2 * count {
+            let (id, bans) = (format!("x{:05}", step % count), step < count);
+            if bans { engine.ban(START, &id) } else { engine.unban(START, &id) }.unwrap();
+            assert_eq!(engine.cx.members.banned.contains(&id), bans, "it counts here at once");
+            let entry = engine.cx.store.entry(key::BANNED, LifeId(1)).unwrap();
+            if std::mem::replace(&mut last, entry.seq()) != entry.seq() {
+                bytes += entry.size();
+            }
+        }
+        bytes
+    }
+
+    #[test]
+    fn work_of_all_bans_grows_linearly() {
+        let (few, many) = (bytes_published(100), bytes_published(1000));
+        assert!(many < 2 * 10 * few, "{few} bytes, then {many}");
+    }
+
+    #[test]
+    fn waiting_bans_are_published_soon_or_when_the_node_leaves() {
+        for leaves in [false, true] {
+            let mut engine = engine(Settings::default());
+            (0..200).for_each(|n| engine.ban(START, &format!("x{n}")).unwrap());
+            let store = engine.cx.store.clone();
+            let published = || decode(&store.entry(key::BANNED, LifeId(1)).unwrap()).len();
+            assert!(published() < 200 && engine.bans().len() == 200, "some wait");
+            if leaves {
+                engine.leave(START);
+                assert_eq!(engine.ban(START, "late").unwrap_err().status(), Status::Left);
+            } else {
+                engine.handle_timeout(START + Duration::from_millis(10));
+            }
+            assert_eq!(published(), 200);
+        }
+    }
+
     #[test]
     fn bequeathed_bans_end_although_members_go_on_departing() {
         let mut engine = engine(Settings::default());
@@ -569,6 +614,7 @@ mod tests {
             bans.on_bequeathed(cx, LifeId(2), &entry);
             bans.prune(cx);
         }
+        bans.on_changed(cx);
         assert_eq!(bans.list(cx).len() as u64, INHERITANCE_TIME.as_secs());
         let many =
             |n: usize| (0..2000).map(move |i| ban_of(format!("{n}-{i}-{}", "x".repeat(200))));

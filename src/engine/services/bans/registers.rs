@@ -1,11 +1,11 @@
 //! Bans as registers: which version of a ban counts, and how a member publishes its own.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use prost::Message;
 
-use crate::collections::hash::HashMap;
 use crate::model::keys::RESERVED_VALUE;
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
@@ -74,7 +74,15 @@ pub(super) fn lift_ended(registers: &mut Registers, now: Time) {
     }
 }
 
-pub(super) type Registers = HashMap<Place, Register>;
+pub(super) type Registers = BTreeMap<Place, Register>;
+
+/// The registers that ban an id, or did.
+pub(super) fn of_id<'a>(
+    registers: &'a Registers,
+    id: &'a str,
+) -> impl Iterator<Item = (&'a Place, &'a Register)> {
+    registers.range((id.to_owned(), String::new())..).take_while(move |(place, _)| place.0 == id)
+}
 
 /// Keeps the higher rank; on a tie, the earlier start and end.
 pub(super) fn merge(all: &mut Registers, place: Place, new: Register) {
@@ -123,17 +131,18 @@ pub(super) fn encode(now: Time, registers: &Registers) -> Vec<u8> {
         reason: register.reason.clone(),
         left_ms: register.left_ms(now).unwrap_or(0),
     };
-    let mut bans: Vec<proto::Ban> = registers.iter().map(ban).collect();
-    bans.sort_by(|a, b| (&a.id, &a.origin).cmp(&(&b.id, &b.origin)));
-    proto::Bans { bans }.encode_to_vec()
+    proto::Bans { bans: registers.iter().map(ban).collect() }.encode_to_vec()
+}
+
+/// Approximate size in bytes of an encoded register.
+pub(super) fn bytes_of(place: &Place, register: &Register) -> usize {
+    place.0.len() + place.1.len() + register.reason.len() + REGISTER_BYTES
 }
 
 /// Approximate size in bytes of the registers for which `count` holds.
 pub(super) fn size(registers: &Registers, count: impl Fn(&Register) -> bool) -> usize {
-    let size = |(place, register): (&Place, &Register)| {
-        place.0.len() + place.1.len() + register.reason.len() + REGISTER_BYTES
-    };
-    registers.iter().filter(|(_, register)| count(register)).map(size).sum()
+    let counted = registers.iter().filter(|(_, register)| count(register));
+    counted.map(|(place, register)| bytes_of(place, register)).sum()
 }
 
 /// Removes the oldest lifted bans until at most `max` are left and [`LIFTED_BYTES_MAX`] is met.
@@ -144,12 +153,11 @@ pub(super) fn evict_lifted(registers: &mut Registers, max: usize) {
     let mut lifted: Vec<(Time, Place)> =
         all.map(|(place, register)| (register.since, place.clone())).collect();
     lifted.sort();
+    let mut bytes = size(registers, |register| register.rank.lifted);
     for (i, (_, place)) in lifted.iter().enumerate() {
-        if lifted.len() - i <= max
-            && size(registers, |register| register.rank.lifted) <= LIFTED_BYTES_MAX
-        {
+        if lifted.len() - i <= max && bytes <= LIFTED_BYTES_MAX {
             break;
         }
-        registers.remove(place);
+        bytes -= registers.remove(place).map_or(0, |register| bytes_of(place, &register));
     }
 }
