@@ -110,6 +110,8 @@ pub(super) struct Context {
     pub last_exchange: Time,
     /// A host waits until others hold an entry of this node.
     pub awaits_proofs: bool,
+    /// A reader of a journal waits for the answer to a comparison.
+    pub awaits_answers: bool,
     /// Next time for each kind of warning.
     pub warnings: HashMap<&'static str, Time>,
 }

@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use crate::engine::members::claim::ClaimSource;
 use crate::model::{LifeId, MemberId};
 use crate::store::entries::entry::Entry;
+use crate::time::Time;
 use crate::wire::frame::Record;
 
 /// Number of effects for which memory is kept. A revival needs thousands for a moment.
@@ -51,6 +52,15 @@ pub(super) enum Effect {
     EntriesArrived(LifeId),
     /// A peer has stated what it holds of this node, and a host waits for that.
     Stated(LifeId),
+    /// A peer has answered a request for a comparison, and a reader of a journal waits for that.
+    Answered {
+        /// The peer.
+        peer: LifeId,
+        /// Time at which the request was sent.
+        sent: Time,
+        /// Both know and hold the same.
+        is_equal: bool,
+    },
     /// A peer has stated that this node has left.
     LeaveAcknowledged(LifeId),
     /// Large datagrams to a peer are not acknowledged.

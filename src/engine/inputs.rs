@@ -133,6 +133,7 @@ impl Engine {
                 housekeeping::retry_streams(cx);
                 observers::prune(cx);
                 self.own_numbers.correct(cx);
+                self.latest.repeat(cx, &mut self.sync);
                 if !cx.members.observes() {
                     let expired = self.heartbeat.check_others(cx);
                     self.bans.ban_expired(cx, &expired);

@@ -115,6 +115,7 @@ use services::delivery::Deliveries;
 pub use services::delivery::Outcome;
 use services::heartbeat::Heartbeat;
 use services::join::Joining;
+use services::latest::Latest;
 use services::leave::Leaving;
 use services::observing::Observing;
 use services::topology::Topology;
@@ -141,6 +142,7 @@ pub struct Engine {
     heartbeat: Heartbeat,
     topology: Topology,
     deliveries: Deliveries,
+    latest: Latest,
     own_numbers: OwnNumbers,
     isolation: Isolation,
     /// Where pruning of members continues.
@@ -180,6 +182,7 @@ impl Engine {
             repeats: Default::default(),
             last_exchange: now.back(settings.gossip_interval),
             awaits_proofs: false,
+            awaits_answers: false,
             warnings: HashMap::default(),
             store,
             settings,
@@ -210,6 +213,7 @@ impl Engine {
             heartbeat: Heartbeat::new(&mut cx),
             topology: Topology::default(),
             deliveries: Deliveries::default(),
+            latest: Latest::default(),
             own_numbers: OwnNumbers::default(),
             isolation: Isolation::new(now),
             pruned: 0,
@@ -241,6 +245,9 @@ impl Engine {
     /// Ends a call: settles effects, then completes the packets.
     fn finish(&mut self) {
         self.settle();
+        if self.cx.store.has_questioned_lives() {
+            self.latest.on_questions(&mut self.cx, &mut self.sync);
+        }
         let expiry = self.cx.members.expiries.first().map_or(Time::NEVER, |(at, _)| *at);
         self.cx.timers.set(Timer::Expiry, expiry);
         self.cx.outbox.flush(&mut self.cx.counters);
@@ -282,6 +289,9 @@ impl Engine {
                 }
                 Effect::EntriesArrived(owner) => self.entry_rumors.on_entries_arrived(cx, owner),
                 Effect::Stated(peer) => self.deliveries.on_stated(cx, peer),
+                Effect::Answered { peer, sent, is_equal } => {
+                    self.latest.on_answered(cx, peer, sent, is_equal)
+                }
                 Effect::LeaveAcknowledged(peer) => self.on_leave_acknowledged(peer),
                 Effect::DatagramsLost(peer) => self.detector.on_datagrams_lost(cx, peer),
                 Effect::PathChanged(peer) => self.sync.on_path_changed(cx, peer),

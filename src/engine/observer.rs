@@ -31,7 +31,7 @@ pub(super) fn is_timer_of_observer(timer: Timer) -> bool {
 /// Whether this effect concerns an observer. The others lead to tasks of members.
 pub(super) fn is_effect_of_observer(effect: &Effect) -> bool {
     use Effect::*;
-    matches!(effect, RingChanged | BansChanged | Removed(_) | PathChanged(_))
+    matches!(effect, RingChanged | BansChanged | Removed(_) | PathChanged(_) | Answered { .. })
 }
 
 impl Engine {

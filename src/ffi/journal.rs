@@ -10,7 +10,6 @@ use crate::error::Result;
 use crate::ffi::support::guard::{guard_err_quick, guard_quick};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{SHORT_TEXT_MAX, bytes, invalid, key, member, optional_text, out};
-use crate::runtime::host::clock;
 use crate::wire::value::encode;
 
 /// Appends an entry to a journal of this node: type URL and value as in gossip_set.
@@ -95,9 +94,10 @@ unsafe fn append(
 ///
 /// gossip_entry_seq is the position of an entry. Keep the last one to continue behind it, also
 /// after a restart of this program or at another node. gossip_entry_gap shows where entries were
-/// cut off. After a restart of the member, the position stands for the beginning of its new
-/// journal. Reads a member that has died or left as long as its state is kept. The list is empty if
-/// there is nothing new. Free *out with gossip_entries_free.
+/// lost. After a restart of the member, the position stands for the beginning of its new journal.
+/// The first call with a position of a life that this node does not know waits for the member,
+/// 0.5 s at most. Reads a member that has died or left as long as its state is kept. The list is
+/// empty if there is nothing new. Free *out with gossip_entries_free.
 ///
 /// GOSSIP_ERR_INVALID_KEY.
 #[unsafe(no_mangle)]
@@ -117,7 +117,7 @@ pub unsafe extern "C" fn gossip_journal_get(
             unsafe { (self::out(out)?, self::member(member)?, self::key(key, key_len, false)?) };
         let member = member.ok_or_else(|| invalid("the member id is NULL"))?;
         let node = handle::get::<NodeObject>(node.id)?;
-        let found = node.node.store()?.read_journal(clock::now(), member, key, after, max);
+        let found = node.node.read_journal_raw(member, key, after, max)?;
         place.put(gossip_entries::new(EntryViews::Many(found)));
         Ok(())
     })

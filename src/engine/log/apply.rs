@@ -88,7 +88,7 @@ impl Log {
             self.settle_doubts(store, now);
         }
         done.shown = self.release_quarantine(store, now);
-        store.show_journals(to.life, self.held.watermark);
+        store.show_journals(to.life, self.shown_to());
         done.advanced = self.held != before || is_resetting || is_repairing;
         done
     }
@@ -108,7 +108,7 @@ impl Log {
     /// Lets readers see the entries of journals up to the watermark.
     pub(super) fn show_journals(&self, store: &Store) {
         if let Some(entry) = self.entries().next() {
-            store.show_journals(&entry.head().life, self.held.watermark);
+            store.show_journals(&entry.head().life, self.shown_to());
         }
     }
 

@@ -51,6 +51,12 @@ impl Log {
         self.quarantine.is_some()
     }
 
+    /// Number up to which everything is held, and nothing is hidden.
+    pub(super) fn shown_to(&self) -> u64 {
+        let released = self.quarantine.as_ref().map_or(u64::MAX, |quarantine| quarantine.released);
+        self.held.watermark.min(released)
+    }
+
     /// Whether readers do not see this entry yet.
     pub(super) fn is_hidden(&self, entry: &Entry) -> bool {
         self.quarantine.as_ref().is_some_and(|quarantine| quarantine.hides(entry))
@@ -128,12 +134,13 @@ impl Log {
             store.apply(&entry, now);
             self.insert(entry);
         }
-        self.show_journals(store);
         let is_over = |quarantine: &mut Box<Quarantine>| {
             quarantine.released = seqs.last().copied().unwrap_or(released);
             debug_assert!(seqs.len() == PIECE || quarantine.seqs.is_empty(), "hidden entries stay");
             seqs.len() < PIECE || quarantine.seqs.is_empty()
         };
-        self.quarantine.take_if(is_over).is_some()
+        let is_over = self.quarantine.take_if(is_over).is_some();
+        self.show_journals(store);
+        is_over
     }
 }

@@ -1,5 +1,5 @@
-//! Services on top of the other rooms: joining, leaving, bans, the heartbeat, the topology and
-//! deliveries.
+//! Services on top of the other rooms: joining, leaving, bans, the heartbeat, the topology,
+//! deliveries, and the latest lives for readers of journals.
 //!
 //! Each service owns its state and its timers, and may call every room below. Services do not call
 //! each other, except that observing uses the handshake and the seeds of joining. Frames: `JOIN`,
@@ -11,6 +11,7 @@ pub(in crate::engine) mod bans;
 pub(in crate::engine) mod delivery;
 pub(in crate::engine) mod heartbeat;
 pub(in crate::engine) mod join;
+pub(in crate::engine) mod latest;
 pub(in crate::engine) mod leave;
 pub(in crate::engine) mod observers;
 pub(in crate::engine) mod observing;

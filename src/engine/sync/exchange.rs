@@ -184,7 +184,12 @@ impl Sync {
             statement.purpose = Purpose::Inform;
             statement.digest = None;
         }
-        if let Some(position) = equal_position(cx, &statement, request.as_deref()) {
+        let equal_at = equal_position(cx, &statement, request.as_deref());
+        if let Some(request) = request.as_ref().filter(|_| cx.awaits_answers) {
+            let (sent, is_equal) = (request.sent, equal_at.is_some());
+            cx.effects.push(Effect::Answered { peer: sender, sent, is_equal });
+        }
+        if let Some(position) = equal_at {
             self.on_equal(cx, sender, position);
             if statement.purpose == Purpose::Request {
                 let equal = Statement {

@@ -1,12 +1,15 @@
-//! Appends to this node's own journals; [`journals`] explains how they are stored.
+//! Appends to this node's own journals, and reads those of all members. [`journals`] explains how
+//! they are stored.
 
 use crate::collections::allocation;
 use crate::error::{Error, Result, Status, shown};
+use crate::model::LifeId;
 use crate::model::keys::{JOURNAL_MAX, check_journal, journal_slot};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::entry::EntryView;
-use crate::store::entries::journals::{self, position, seq_after};
+use crate::store::entries::journals::{self, Start, position};
 use crate::store::entries::writer::Write;
+use crate::store::members::MemberView;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::codec::Put;
@@ -31,7 +34,7 @@ impl Store {
             return Err(Error::new(Status::InvalidArgument, message));
         }
         allocation::check(2 * request.value.len())?;
-        let _turn = self.appends.lock();
+        let mut deleted = self.appends.lock();
         let life = self.writer.lock().life.nonce;
         let (count, mut surplus) = self.hub.journals().surplus(life, journal, keep - 1);
         // A slot is free only while the journal grows.
@@ -43,10 +46,14 @@ impl Store {
             None => slots.find(is_free).unwrap_or_else(|| journal_slot(journal, 0)),
         };
         let mut value = Vec::with_capacity(request.value.len() + 5);
-        value.put_varint(self.hub.journals().newest(life, journal));
+        let newest = self.hub.journals().newest(life, journal);
+        value.put_varint(if count == 0 { deleted.end(journal) } else { newest });
         value.extend_from_slice(request.value);
         let request = SetRequest { value: &value, ..request };
         let seq = self.write(now, &slot, Write::Set(request))?;
+        if count == 0 {
+            deleted.forget(journal);
+        }
         // Only after the bound was lowered.
         for entry in surplus {
             self.write(now, entry.key(), Write::Delete)?;
@@ -54,25 +61,24 @@ impl Store {
         Ok(position(life, seq))
     }
 
-    /// Deletes an own journal with all its entries.
-    pub fn delete_journal(&self, now: Time, journal: &str) -> Result<()> {
+    /// Deletes an own journal with all its entries. Returns the sequence number of the last
+    /// deletion.
+    pub fn delete_journal(&self, now: Time, journal: &str) -> Result<u64> {
         check_journal(journal)?;
-        let _turn = self.appends.lock();
+        let mut deleted = self.appends.lock();
         let life = self.writer.lock().life.nonce;
         let (_, entries) = self.hub.journals().surplus(life, journal, 0);
-        if entries.is_empty() {
+        let Some(last) = entries.last() else {
             let message = format!("this node has no journal {} to delete", shown(journal));
             return Err(Error::new(Status::NotFound, message));
-        }
-        for entry in entries {
-            self.write(now, entry.key(), Write::Delete)?;
-        }
-        Ok(())
+        };
+        deleted.note(journal, last.seq());
+        entries.iter().try_fold(0, |_, entry| self.write(now, entry.key(), Write::Delete))
     }
 
     /// Up to `max` entries of a member's journal behind the position `after`, oldest first. 0
     /// stands for the beginning. Also reads a member that has died or left, while its state is
-    /// kept, but not a banned one.
+    /// kept, but not a banned one. Empty while [`Store::is_position_open`].
     pub fn read_journal(
         &self,
         now: Time,
@@ -81,19 +87,63 @@ impl Store {
         after: u64,
         max: usize,
     ) -> Vec<EntryView> {
-        let Some(member) = self.members.by_id(member).filter(|member| !member.banned) else {
-            return Vec::new();
-        };
-        let life = member.life.nonce;
+        let Some(member) = self.journal_owner(member) else { return Vec::new() };
         let journals = self.hub.journals();
-        let mut after = seq_after(life, after, journals.newest(life, journal));
-        let entries = journals.read(life, journal, after, max);
+        let start = journals.start(&member.life, journal, after, member.is_self);
+        let Some(Start { mut after, mut has_missed }) = start else { return Vec::new() };
+        let entries = journals.read(member.life.nonce, journal, after, max);
         let view = |stored: &Entry| {
-            let gap = journals::has_gap(stored, std::mem::replace(&mut after, stored.seq()));
-            let entry = journals::shown(stored);
-            EntryView { entry, status: member.status, read_at: now, gap }
+            let is_cut = journals::has_gap(stored, std::mem::replace(&mut after, stored.seq()));
+            let gap = std::mem::take(&mut has_missed) || is_cut;
+            EntryView { entry: journals::shown(stored), status: member.status, read_at: now, gap }
         };
         entries.iter().map(view).collect()
+    }
+
+    /// The member with this id, if hosts may read its journals.
+    fn journal_owner(&self, id: &str) -> Option<MemberView> {
+        self.members.by_id(id).filter(|member| !member.banned)
+    }
+
+    /// Whether a member's journal has entries, and it is open whether they come after a position.
+    /// Asks the engine then.
+    pub fn is_position_open(&self, member: &str, journal: &str, at: u64) -> bool {
+        let journals = self.hub.journals();
+        self.journal_owner(member).is_some_and(|member| {
+            journals.newest(member.life.nonce, journal) > 0
+                && journals.start(&member.life, journal, at, member.is_self).is_none()
+        })
+    }
+
+    /// Like [`Store::is_position_open`], but false if a reader has named the life of this position
+    /// before.
+    pub fn ask_about_position(&self, member: &str, journal: &str, at: u64) -> bool {
+        let is_new = |member: MemberView| !self.hub.journals().is_asked(member.life.nonce, at);
+        self.journal_owner(member).is_some_and(is_new) && self.is_position_open(member, journal, at)
+    }
+
+    /// Whether [`Store::take_questioned_lives`] has something to take.
+    pub fn has_questioned_lives(&self) -> bool {
+        self.hub.journals().has_questions()
+    }
+
+    /// Takes the lives of which readers must know whether they are the latest of their member.
+    pub fn take_questioned_lives(&self) -> Vec<LifeId> {
+        self.hub.journals().take_questions()
+    }
+
+    /// Notes that a life was the latest of its member at some time after it was last taken by
+    /// [`Store::take_questioned_lives`]. Its journals are offered to the readers that have waited.
+    pub fn confirm_latest_life(&self, life: LifeId) {
+        let journals = self.hub.journals();
+        journals.confirm(life);
+        journals.list(Some(life)).iter().for_each(|appended| self.hub.appended(appended));
+        self.waker.progress();
+    }
+
+    /// The lives that have journals here, in no order.
+    pub fn journal_owners(&self) -> Vec<LifeId> {
+        self.hub.journals().owners()
     }
 }
 
@@ -107,11 +157,10 @@ mod tests {
     use super::*;
     use crate::config::settings::Settings;
     use crate::model::event::kind;
-    use crate::model::{Contact, Life, LifeId, LifeRef, MemberId, MemberStatus};
+    use crate::model::{Contact, Life, LifeRef, MemberId, MemberStatus};
     use crate::store::Waker;
     use crate::store::events::hub::Filter;
     use crate::store::events::queue::Queue;
-    use crate::store::members::MemberView;
     use crate::wire::proto::Any;
     use crate::wire::proto::gossip::GossipDeltaValue;
 
@@ -170,7 +219,7 @@ mod tests {
         let key = Some("log".to_owned());
         let filter =
             Filter { kinds: kind::APPENDED, key, initial: true, positions, ..Filter::default() };
-        store.subscribe(NOW, filter, &queue, 1, 0).unwrap();
+        store.subscribe(NOW, filter, &queue, store.hub.count() as u64, 0).unwrap();
         queue
     }
 
@@ -221,7 +270,21 @@ mod tests {
         assert_eq!((read(&store, 0), store.own_size().0), (String::new(), 0));
         assert_eq!(store.delete_journal(NOW, "log").unwrap_err().status(), Status::NotFound);
         append(&store, "i", 4);
-        assert_eq!(read(&store, 0), "i");
+        assert_eq!(read(&store, 0), "!i");
+    }
+
+    #[test]
+    fn deleted_journal_leaves_a_gap_for_those_that_had_not_read_it() {
+        let store = store();
+        let first = append(&store, "a", 10);
+        let [slow, fast] = [(); 2].map(|()| follow(&store, &[]));
+        assert_eq!(take(&slow, 9), "a .");
+        let last = append(&store, "b", 10);
+        assert_eq!(take(&fast, 9), "a b .");
+        store.delete_journal(NOW, "log").unwrap();
+        append_all(&store, "c d", 10);
+        assert_eq!([take(&slow, 9), read(&store, first)], ["!c d"; 2]);
+        assert_eq!([take(&fast, 9), read(&store, last)], ["c d"; 2]);
     }
 
     #[test]

@@ -239,8 +239,8 @@ pub struct EntryView {
     pub status: MemberStatus,
     /// Time of the read; ages are measured up to this time.
     pub read_at: Time,
-    /// In a journal: entries before this one are missing, because the journal's bound has cut them
-    /// off.
+    /// In a journal: entries before this one are missing. The journal's bound has cut them off, or
+    /// they have gone with a deleted journal or a former life.
     pub gap: bool,
 }
 

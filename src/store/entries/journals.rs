@@ -8,18 +8,21 @@
 //! that entries between were cut off. This index gives them the entries in order. It hides an entry
 //! until all earlier ones of its owner have arrived, because packets may overtake each other.
 //!
-//! One lock, the last in the store's order.
+//! Its locks are the last in the store's order: that of the lives, then one of the others.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Range;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::collections::hash::HashMap;
-use crate::lock::RwLock;
+use crate::lock::{Mutex, RwLock};
 use crate::model::keys::journal_of;
 use crate::model::{LifeId, LifeRef};
+use crate::store::entries::ends::{End, Ends};
 use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
+use crate::store::entries::questions::Questions;
 use crate::wire::codec::Reader;
 
 /// Bits of a position that hold the sequence number. The others tell the lives of a member apart,
@@ -37,6 +40,11 @@ pub fn position(life: LifeId, seq: u64) -> u64 {
     (life.0 >> (SEQ_BITS + 1)) << SEQ_BITS | seq & SEQ_MASK
 }
 
+/// Whether a position is one of this life.
+pub fn is_of(life: LifeId, at: u64) -> bool {
+    position(life, at) == at
+}
+
 /// The sequence number behind which a reader of this life continues. 0 if the position is of
 /// another life, whose entries are gone.
 ///
@@ -44,7 +52,7 @@ pub fn position(life: LifeId, seq: u64) -> u64 {
 /// counts that is not far above `newest`, the number of the journal's newest entry.
 pub fn seq_after(life: LifeId, at: u64, newest: u64) -> u64 {
     let low = at & SEQ_MASK;
-    if position(life, low) != at {
+    if !is_of(life, at) {
         return 0;
     }
     let highest = newest.saturating_add(AHEAD_MAX);
@@ -68,8 +76,24 @@ pub struct Appended {
     pub life: LifeRef,
     /// Key of the journal.
     pub journal: Arc<str>,
-    /// Sequence number of the entry before the first new one.
+    /// Sequence number of the last entry of which readers were notified before; 0 if there is none.
     pub before: u64,
+}
+
+/// Where a reader continues.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::store) struct Start {
+    /// Sequence number behind which it continues.
+    pub after: u64,
+    /// It has missed entries of a former life, or may have.
+    pub has_missed: bool,
+}
+
+/// One journal of one life. Never empty.
+struct Journal {
+    entries: BTreeMap<u64, Entry>,
+    /// Sequence number of the last entry of which readers were notified.
+    notified: u64,
 }
 
 /// The journals of one life.
@@ -78,15 +102,16 @@ struct OfLife {
     /// Everything up to this sequence number has arrived, so readers may see it.
     complete: u64,
     /// Ordered, so that a follower finds its journals without a look at the others.
-    journals: BTreeMap<Arc<str>, BTreeMap<u64, Entry>>,
+    journals: BTreeMap<Arc<str>, Journal>,
     /// Journals by the number of a new entry of which readers were not notified yet.
     news: BTreeMap<u64, Arc<str>>,
+    questions: Questions,
 }
 
 impl OfLife {
     fn remove(&mut self, journal: &str, seq: u64) {
         self.news.remove(&seq);
-        if let Some(entries) = self.journals.get_mut(journal) {
+        if let Some(Journal { entries, .. }) = self.journals.get_mut(journal) {
             entries.remove(&seq);
             if entries.is_empty() {
                 self.journals.remove(journal);
@@ -96,15 +121,16 @@ impl OfLife {
 
     fn visible(&self, journal: &str, after: u64) -> Option<Range<'_, u64, Entry>> {
         let to = self.complete.max(after);
-        Some(self.journals.get(journal)?.range((Excluded(after), Included(to))))
+        Some(self.journals.get(journal)?.entries.range((Excluded(after), Included(to))))
     }
 
     /// The journals with entries that readers see, from the key `first` on while `goes_on` holds.
     fn list(&self, first: &str, goes_on: impl Fn(&str) -> bool) -> impl Iterator<Item = Appended> {
         let journals = self.journals.range::<str, _>((Included(first), Unbounded));
-        journals.take_while(move |(journal, _)| goes_on(journal)).filter_map(|(journal, _)| {
+        journals.take_while(move |(journal, _)| goes_on(journal)).filter_map(|(journal, kept)| {
             let (_, entry) = self.visible(journal, 0)?.next()?;
-            Some(Appended { life: entry.head().life.clone(), journal: journal.clone(), before: 0 })
+            let life = entry.head().life.clone();
+            Some(Appended { life, journal: journal.clone(), before: kept.notified })
         })
     }
 }
@@ -113,41 +139,48 @@ impl OfLife {
 #[derive(Default)]
 pub struct Journals {
     lives: RwLock<HashMap<LifeId, OfLife>>,
+    ends: Mutex<Ends>,
+    /// Lives with questions that the engine has not taken.
+    questioned: Mutex<Vec<LifeId>>,
+    has_questions: AtomicBool,
 }
 
 impl Journals {
     /// Notes that `entry` has replaced `old` in the store. Ignores entries of no journal.
     pub(in crate::store) fn put(&self, entry: &Entry, old: Option<&Entry>) {
         let Some(journal) = journal_of(entry.key()) else { return };
-        let mut lives = self.lives.write();
-        let of_life = lives.entry(entry.head().life.nonce).or_default();
-        let is_new = old.is_none_or(|old| old.seq() != entry.seq());
-        if let Some(old) = old.filter(|_| is_new) {
-            of_life.remove(journal, old.seq());
-        }
         if entry.head().deleted {
-            if of_life.journals.is_empty() {
-                lives.remove(&entry.head().life.nonce);
-            }
-            return;
+            return old.into_iter().for_each(|old| self.forget(old));
         }
+        let (life, mut lives) = (&entry.head().life, self.lives.write());
+        let of_life = lives.entry(life.nonce).or_default();
         let known = of_life.journals.get_key_value(journal).map(|(journal, _)| journal.clone());
-        let journal = known.unwrap_or_else(|| journal.into());
-        if is_new {
-            of_life.news.insert(entry.seq(), journal.clone());
+        let name = known.unwrap_or_else(|| journal.into());
+        let new = || {
+            let notified = self.ends.lock().seq(life, journal).unwrap_or(0);
+            Journal { entries: BTreeMap::new(), notified }
+        };
+        let kept = of_life.journals.entry(name.clone()).or_insert_with(new);
+        kept.entries.insert(entry.seq(), entry.clone());
+        if old.is_none_or(|old| old.seq() != entry.seq()) {
+            of_life.news.insert(entry.seq(), name);
+            old.into_iter().for_each(|old| of_life.remove(journal, old.seq()));
         }
-        of_life.journals.entry(journal).or_default().insert(entry.seq(), entry.clone());
     }
 
     /// Notes that an entry has left the store.
     pub(in crate::store) fn forget(&self, entry: &Entry) {
         let Some(journal) = journal_of(entry.key()) else { return };
-        let mut lives = self.lives.write();
-        let nonce = entry.head().life.nonce;
-        let Some(of_life) = lives.get_mut(&nonce) else { return };
+        let (life, mut lives) = (&entry.head().life, self.lives.write());
+        let Some(of_life) = lives.get_mut(&life.nonce) else { return };
+        // With the first entry that goes, because the others may take a while.
+        let kept = of_life.journals.get(journal);
+        if let Some((last, _)) = kept.and_then(|kept| kept.entries.last_key_value()) {
+            self.ends.lock().note(life, journal, *last);
+        }
         of_life.remove(journal, entry.seq());
         if of_life.journals.is_empty() {
-            lives.remove(&nonce);
+            lives.remove(&life.nonce);
         }
     }
 
@@ -166,9 +199,10 @@ impl Journals {
             && *first.key() <= of_life.complete
         {
             let (seq, journal) = first.remove_entry();
+            let Some(kept) = of_life.journals.get_mut(&journal) else { continue };
+            let before = kept.notified;
+            kept.notified = before.max(seq);
             if found.last().is_none_or(|last| last.journal != journal) {
-                let entry = of_life.journals.get(&journal).and_then(|entries| entries.get(&seq));
-                let before = entry.map_or(0, |entry| split(entry.value()).0);
                 found.push(Appended { life: life.clone(), journal, before });
             }
         }
@@ -193,6 +227,90 @@ impl Journals {
             lives.values().flat_map(|of_life| of_life.list(first, &goes_on)).collect();
         found.sort_by(|a, b| (&a.life.id, &a.journal).cmp(&(&b.life.id, &b.journal)));
         found
+    }
+
+    /// Where a reader continues whose last position of this member is `at`. `None` while it is open
+    /// whether that position is of a later life; see [`Questions`]. `is_own`: the life is this
+    /// node's, which runs.
+    pub(in crate::store) fn start(
+        &self,
+        life: &LifeRef,
+        journal: &str,
+        at: u64,
+        is_own: bool,
+    ) -> Option<Start> {
+        if at == 0 || is_of(life.nonce, at) {
+            let after = seq_after(life.nonce, at, self.newest(life.nonce, journal));
+            return Some(Start { after, has_missed: false });
+        }
+        let former = self.former(life, journal);
+        let Some(read) = former.iter().position(|end| is_of(end.life.nonce, at)) else {
+            let is_former = is_own || self.ask(life.nonce, at);
+            return is_former.then_some(Start { after: 0, has_missed: true });
+        };
+        let End { life, seq } = &former[read];
+        // A reader that is ahead of this node may have missed entries too.
+        let has_missed = position(life.nonce, *seq) != at || read + 1 < former.len();
+        Some(Start { after: 0, has_missed })
+    }
+
+    /// The ends of a journal in the lives of its member before `life`, the oldest first.
+    pub(in crate::store) fn former(&self, life: &LifeRef, journal: &str) -> Vec<End> {
+        let is_former = |end: &&End| end.life.nonce != life.nonce && end.life.rank() < life.rank();
+        self.ends.lock().of(life, journal).iter().filter(is_former).cloned().collect()
+    }
+
+    /// Whether a journal is here, or its end is remembered.
+    pub(in crate::store) fn is_known(&self, life: &LifeRef, journal: &str) -> bool {
+        self.newest(life.nonce, journal) > 0 || self.ends.lock().seq(life, journal).is_some()
+    }
+
+    /// Whether a position is confirmed to be of a life before `life`. Asks the engine if not.
+    fn ask(&self, life: LifeId, at: u64) -> bool {
+        let mut lives = self.lives.write();
+        let Some(OfLife { questions, .. }) = lives.get_mut(&life) else { return false };
+        let bits = at >> SEQ_BITS;
+        if let Some(is_former) = questions.is_former(bits) {
+            return is_former;
+        }
+        questions.add(bits);
+        self.questioned.lock().push(life);
+        self.has_questions.store(true, Ordering::Release);
+        false
+    }
+
+    /// Whether a reader of `life` has named the unknown life of this position.
+    pub(in crate::store) fn is_asked(&self, life: LifeId, at: u64) -> bool {
+        let lives = self.lives.read();
+        lives.get(&life).is_some_and(|of| of.questions.is_former(at >> SEQ_BITS).is_some())
+    }
+
+    /// Whether questions wait for the engine.
+    pub(in crate::store) fn has_questions(&self) -> bool {
+        self.has_questions.load(Ordering::Acquire)
+    }
+
+    /// Takes the lives of which readers must know whether they are the latest of their member.
+    pub(in crate::store) fn take_questions(&self) -> Vec<LifeId> {
+        let mut lives = self.lives.write();
+        self.has_questions.store(false, Ordering::Release);
+        let questioned = std::mem::take(&mut *self.questioned.lock());
+        for life in &questioned {
+            lives.get_mut(life).into_iter().for_each(|of_life| of_life.questions.on_asked());
+        }
+        questioned
+    }
+
+    /// Answers the questions about a life that were taken: it is the latest.
+    pub(in crate::store) fn confirm(&self, life: LifeId) {
+        if let Some(of_life) = self.lives.write().get_mut(&life) {
+            of_life.questions.on_confirmed();
+        }
+    }
+
+    /// The lives that have journals here.
+    pub(in crate::store) fn owners(&self) -> Vec<LifeId> {
+        self.lives.read().keys().copied().collect()
     }
 
     /// The entry behind the sequence number `after`, as it is stored.
@@ -230,7 +348,7 @@ impl Journals {
     ) -> (usize, Vec<Entry>) {
         let lives = self.lives.read();
         let entries = lives.get(&life).and_then(|of_life| of_life.journals.get(journal));
-        let Some(entries) = entries else { return (0, Vec::new()) };
+        let Some(Journal { entries, .. }) = entries else { return (0, Vec::new()) };
         let surplus = entries.len().saturating_sub(keep);
         (entries.len(), entries.values().take(surplus).cloned().collect())
     }

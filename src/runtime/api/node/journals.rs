@@ -1,11 +1,19 @@
 //! Journals, appended and read at a node.
 
+use std::time::Duration;
+
 use super::Node;
 use crate::error::Result;
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::value::{Value, check_encoded};
-use crate::runtime::host::clock;
+use crate::runtime::host::{clock, signals};
 use crate::store::SetRequest;
+use crate::store::entries::entry::EntryView;
+use crate::store::events::hub::Filter;
+
+/// Time that a call waits for the member of a position of an unknown life. Enough for a round trip
+/// between continents.
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Journals: bounded lists to which a member only appends.
 ///
@@ -53,7 +61,8 @@ impl Node {
     /// Up to `max` entries of a member's journal behind the position `after`, oldest first. 0
     /// begins with the oldest one.
     ///
-    /// [`Filter::journal`](crate::Filter::journal) also waits for further entries.
+    /// [`Filter::journal`](crate::Filter::journal) also waits for further entries. The first call
+    /// with a position of a life that this node does not know waits for the member, 0.5 s at most.
     ///
     /// # Errors
     /// As [`Node::get`].
@@ -64,8 +73,38 @@ impl Node {
         after: u64,
         max: usize,
     ) -> Result<Vec<Entry>> {
-        let found = self.store()?.read_journal(clock::now(), member, key, after, max);
-        Ok(found.into_iter().map(Entry::new).collect())
+        Ok(self.read_journal_raw(member, key, after, max)?.into_iter().map(Entry::new).collect())
+    }
+
+    pub(crate) fn read_journal_raw(
+        &self,
+        member: &str,
+        key: &str,
+        after: u64,
+        max: usize,
+    ) -> Result<Vec<EntryView>> {
+        self.await_positions(key, &[(member, after)]);
+        Ok(self.store()?.read_journal(clock::now(), member, key, after, max))
+    }
+
+    /// Prepares a subscription, so that the entries behind its positions are among the initial ones.
+    pub(super) fn await_positions_of(&self, filter: &Filter) {
+        let positions: Vec<_> = filter.positions.iter().map(|(id, at)| (&**id, *at)).collect();
+        self.await_positions(filter.key.as_deref().unwrap_or_default(), &positions);
+    }
+
+    /// Waits a moment for the answers about positions of unknown lives, if the questions are new.
+    fn await_positions(&self, key: &str, positions: &[(&str, u64)]) {
+        let Ok(store) = self.store() else { return };
+        let asked = |(member, at): &&(&str, u64)| store.ask_about_position(member, key, *at);
+        let open: Vec<_> = positions.iter().filter(asked).collect();
+        if open.is_empty() {
+            return;
+        }
+        store.wake_engine();
+        let is_open = |(member, at): &&(&str, u64)| store.is_position_open(member, key, *at);
+        let look = || (!open.iter().any(is_open)).then_some(());
+        signals::uncancelled(|| self.shared().signals.wait(Some(ANSWER_TIMEOUT), look));
     }
 
     /// Deletes a journal of this node with all its entries.
@@ -73,6 +112,14 @@ impl Node {
     /// # Errors
     /// Those of [`Node::delete`].
     pub fn delete_journal(&self, key: &str) -> Result<()> {
+        self.delete_journal_seq(key).map(drop)
+    }
+
+    /// [`Node::delete_journal`] that returns a sequence number for [`Node::wait_held`].
+    ///
+    /// # Errors
+    /// Those of [`Node::delete`].
+    pub fn delete_journal_seq(&self, key: &str) -> Result<u64> {
         self.store()?.delete_journal(clock::now(), key)
     }
 }

@@ -22,6 +22,7 @@ impl Node {
         subscription: u64,
         tag: u64,
     ) -> Result<()> {
+        self.await_positions_of(&filter);
         self.store()?.subscribe(clock::now(), filter, queue, subscription, tag).map_err(|e| {
             let what = match e {
                 SubscribeError::HubClosed => "the node was closed",
@@ -38,6 +39,7 @@ impl Node {
         subscription: u64,
         callback: Callback,
     ) -> result::Result<(), (Error, Callback)> {
+        self.await_positions_of(&filter);
         match self.open_shared() {
             Ok(shared) => shared.dispatcher.subscribe(filter, subscription, callback),
             Err(e) => Err((e, callback)),

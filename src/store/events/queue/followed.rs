@@ -7,12 +7,12 @@
 use crate::model::MemberStatus;
 use crate::model::event::kind;
 use crate::store::entries::entry::EntryView;
-use crate::store::entries::journals::{self, Appended};
+use crate::store::entries::journals::{self, Appended, Start};
 use crate::store::events::Event;
 use crate::store::events::queue::batch::no_event;
 use crate::store::events::queue::kept::Place;
 use crate::store::events::queue::mark::{JournalId, MarkKind};
-use crate::store::events::queue::subscription::{Lists, Pending};
+use crate::store::events::queue::subscription::{Lists, Pending, Subscriber};
 use crate::time::Time;
 
 impl Pending {
@@ -21,27 +21,39 @@ impl Pending {
         if self.ended.is_some() {
             return;
         }
-        let Appended { life, journal, before } = appended;
-        let subscriber = &self.subscriber;
-        let id = (life.nonce, journal.clone());
+        let id = (appended.life.nonce, appended.journal.clone());
         if !self.followed.0.contains_key(&id) {
-            self.followed.prune(|life| subscriber.members.get(life).is_some());
+            // The store offers the journal again when the start is certain.
+            let Some(Start { after, has_missed }) = self.start(appended) else { return };
+            let Subscriber { members, journals, .. } = &self.subscriber;
+            self.followed.prune(|life, journal| {
+                members.get(life.nonce).is_some() || journals.is_known(life, journal)
+            });
+            let place =
+                Place { life: appended.life.clone(), has_missed, after, marked: false, until: 0 };
+            self.followed.0.insert(id.clone(), place);
         }
-        let place = self.followed.0.entry(id.clone()).or_insert_with(|| {
-            let position = subscriber.positions.get(life.id.as_str());
-            let after = match position {
-                Some(position) => {
-                    let newest = subscriber.journals.newest(life.nonce, journal);
-                    journals::seq_after(life.nonce, *position, newest)
-                }
-                None if subscriber.initial => 0,
-                None => *before,
-            };
-            Place { after, marked: false, until: 0 }
-        });
+        let Some(place) = self.followed.0.get_mut(&id) else { return };
         if !std::mem::replace(&mut place.marked, true) {
             self.push(lists, 0, 1, MarkKind::Appended(Box::new(id)));
         }
+    }
+
+    /// Where the subscription begins in a journal that it has not read in this life.
+    fn start(&self, Appended { life, journal, before }: &Appended) -> Option<Start> {
+        let Subscriber { journals, positions, initial, own, .. } = &self.subscriber;
+        let given = positions.get(life.id.as_str()).copied();
+        let former = journals.former(life, journal);
+        let read = former
+            .iter()
+            .rev()
+            .find_map(|end| self.followed.0.get(&(end.life.nonce, journal.clone())));
+        let read = read.map(|place| journals::position(place.life.nonce, place.after));
+        let at = given.filter(|at| journals::is_of(life.nonce, *at)).or(read).or(given);
+        let Some(at) = at else {
+            return Some(Start { after: if *initial { 0 } else { *before }, has_missed: false });
+        };
+        journals.start(life, journal, at, life.id.as_str() == &**own)
     }
 
     /// Takes the next entry of a journal whose mark is `at`. The event has no kind if there is
@@ -67,7 +79,8 @@ impl Pending {
         // After the ban the journal is offered again.
         let next = journals.next(life, journal, place.after).filter(|_| !is_banned);
         if let Some(entry) = next {
-            let gap = journals::has_gap(&entry, place.after);
+            let gap =
+                std::mem::take(&mut place.has_missed) || journals::has_gap(&entry, place.after);
             place.after = entry.seq();
             event.kind = kind::APPENDED;
             let status = MemberStatus::Left;
