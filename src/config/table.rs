@@ -437,8 +437,8 @@ pub static ROWS: &[Setting] = &[
         default: c"1000000",
         bounds: c"1..100000000",
         live: true,
-        text: c"Maximum number of keys of a member. Deleted keys do not count; about as many of \
-                them are remembered. Setting another own key fails with GOSSIP_ERR_LIMIT. Another \
+        text: c"Maximum number of keys of a member. Deleted keys do not count; at most about as \
+                many are remembered. Setting another own key fails with GOSSIP_ERR_LIMIT. Another \
                 member's further keys are not stored here; GOSSIP_EVENT_ENTRY_REFUSED reports \
                 them.",
         ..row(c"max_keys_per_member", Access::Integer(|s| &mut s.max_keys_per_member))
@@ -482,8 +482,9 @@ pub static ROWS: &[Setting] = &[
         default: c"1h",
         bounds: c"10ms..720h",
         text: c"Time for which a deleted key is remembered. A member that was away for longer \
-                receives the whole state of the key's owner again. Higher: more memory if many \
-                keys come and go.",
+                receives the whole state of the key's owner again. Deleted keys are forgotten \
+                sooner if they are more than 40,000 and need twice the memory of their owner's \
+                other keys. Higher: more memory if many keys come and go.",
         ..row(c"tombstone_grace", Access::Duration(|s| &mut s.tombstone_grace))
     },
     Setting {

@@ -15,6 +15,7 @@ use crate::engine::budgets::entries::EntryMemory;
 use crate::engine::budgets::reply::ReplyBudget;
 use crate::engine::budgets::work::WorkBudget;
 use crate::engine::effects::Effects;
+use crate::engine::flood::Flood;
 use crate::engine::health::LocalHealth;
 use crate::engine::load::LoadMeter;
 use crate::engine::members::Members;
@@ -96,6 +97,8 @@ pub(super) struct Context {
     pub health: LocalHealth,
     /// Whether many members write at once.
     pub load: LoadMeter,
+    /// Whether hosts write faster than rumors can carry.
+    pub flood: Flood,
     /// Whether many members change at once.
     pub surge: SurgeMeter,
     /// Bytes that answers to an unproven sender may still have.
@@ -437,6 +440,14 @@ impl Context {
     /// Notes that a rumor of an owner has caused work.
     pub(super) fn note_load(&mut self, owner: LifeId) {
         self.load.note(self.now, owner, self.members.peer_count(), self.health.lag());
+    }
+
+    /// Notes that this node has more entries to send than rumors can carry.
+    pub(super) fn note_flood(&mut self) {
+        if self.is_staying() {
+            self.flood.begin(self.now, self.store.written_bytes());
+            self.timers.set(Timer::Cut, self.flood.next_cut().unwrap_or(Time::NEVER));
+        }
     }
 
     /// Notes how long a timer or a packet may have waited for this node.

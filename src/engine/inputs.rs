@@ -60,7 +60,7 @@ impl Engine {
         if !self.observes() {
             self.heartbeat.on_changed(&mut self.cx);
         }
-        local::drain(&mut self.cx);
+        local::drain_if_due(&mut self.cx);
         self.finish();
     }
 
@@ -70,7 +70,7 @@ impl Engine {
         self.begin(now);
         self.cx.times.lateness.add(late);
         housekeeping::expire(&mut self.cx);
-        local::drain(&mut self.cx);
+        local::drain_if_due(&mut self.cx);
         self.settle();
         let mut last = None;
         while let Some(timer) = self.cx.timers.take_due(now, last) {
@@ -88,6 +88,7 @@ impl Engine {
         }
         match timer {
             Timer::Expiry => housekeeping::expire(cx),
+            Timer::Cut => local::drain_if_due(cx),
             Timer::LocalRumor => self.entry_rumors.on_timeout(cx, &mut self.batch_rumors),
             Timer::Batch => self.batch_rumors.on_timeout(cx),
             Timer::BatchAck => self.batch_rumors.on_ack_timeout(cx),
@@ -143,6 +144,7 @@ impl Engine {
                     self.joining.seeds.retry_within(cx, pause);
                 }
                 self.bans.prune(cx);
+                self.sync.prune(cx);
                 self.claim_rumors.prune(cx.now);
                 let members = &cx.members;
                 let is_known =

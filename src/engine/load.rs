@@ -17,7 +17,8 @@ const WEIGHT_MAX: u32 = 8;
 /// Time for which load is expected to go on.
 const LOAD_KEPT: Duration = Duration::from_secs(1);
 
-/// Minimum number of peers for load. With fewer, batches save few packets.
+/// With fewer peers, batches save few packets and only add their wait. Such a cluster has load only
+/// while it shows strain: timers are late, or rumors are not acknowledged in time.
 const PEERS_MIN: usize = 7;
 
 /// Minimum time that repairs wait under load.
@@ -41,6 +42,8 @@ pub(super) struct LoadMeter {
     /// Time of the last change.
     changed: Time,
     high_until: Time,
+    /// End of the time for which the last sign of strain counts.
+    strained_until: Time,
     /// Time that the last entries of this node have needed to return to it in a batch.
     return_time: Duration,
     /// The longest recent wait of a timer or a packet, and until when it counts.
@@ -51,7 +54,11 @@ impl LoadMeter {
     /// Notes that a rumor of an owner has caused work. `peers`: number of other members. `lag`:
     /// how late timers fire.
     pub(super) fn note(&mut self, now: Time, owner: LifeId, peers: usize, lag: Duration) {
-        if std::mem::replace(&mut self.owner, owner) == owner || peers < PEERS_MIN {
+        if lag >= LAG_STEP {
+            self.note_strain(now);
+        }
+        let is_easy = peers < PEERS_MIN && now >= self.strained_until;
+        if std::mem::replace(&mut self.owner, owner) == owner || is_easy {
             return;
         }
         if now.since(self.changes.1) > CHANGES_TIME + lag * 4 {
@@ -68,12 +75,25 @@ impl LoadMeter {
         }
     }
 
+    /// Notes a sign that this node or a peer does not keep up.
+    pub(super) fn note_strain(&mut self, now: Time) {
+        self.strained_until = now + LOAD_KEPT;
+    }
+
     /// Notes the time that entries of this node have needed to return to it in a batch.
     pub(super) fn note_return(&mut self, now: Time, time: Duration) {
         self.return_time = time.min(QUEUE_TIME_MAX);
         // Overloaded members pass on few entries. That must not look like the end of the load.
         if time >= REPAIR_DELAY_MIN && now.since(self.changed) <= time {
             self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * 4);
+        }
+    }
+
+    /// Notes that this node has more entries than its flight carries. Flights keep the rumors few,
+    /// which must not look like the end of the load while other owners write too.
+    pub(super) fn note_demand(&mut self, now: Time) {
+        if now.since(self.changed) <= LOAD_KEPT {
+            self.high_until = self.high_until.max(now + LOAD_KEPT);
         }
     }
 

@@ -5,13 +5,12 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::membership::{pieces, update};
+use crate::engine::timers::Timer;
 use crate::model::{Life, LifeRef};
+use crate::time::Time;
 
-/// Number of entries that are drained under one lock, so that a `set` never waits long.
-const DRAIN_ENTRIES: usize = 256;
-
-/// Maximum number of such batches in one call. The rest follows at the next wake-up.
-const DRAIN_PIECES: usize = 64;
+/// Maximum number of entries that are drained at once. The rest follows at the next wake-up.
+const DRAIN_ENTRIES: usize = 16_384;
 
 /// Maximum generation that this node exceeds, in ms after the clock at its start. A false one must
 /// leave room for the next life, whose clock is ahead. Machines without a battery start in 1970, so
@@ -21,19 +20,37 @@ pub(super) const GENERATION_AHEAD_MAX: u64 = 100 * 365 * 24 * 3600 * 1000;
 /// If rumors are off: time that a new entry waits for further ones before it is compared.
 const COALESCE_TIME: Duration = Duration::from_millis(1);
 
-/// Moves new entries of hosts from the store into the log.
-pub(super) fn drain(cx: &mut Context) {
-    let store = cx.store.clone();
-    let log = &mut cx.members.local_mut().log;
-    let mut has_advanced = false;
-    for _ in 0..DRAIN_PIECES {
-        if !store.is_dirty() {
-            break;
-        }
-        let log = log.get_or_alloc();
-        let to = store.drain_own(DRAIN_ENTRIES, |entry| log.put_own(entry));
-        has_advanced |= log.own_complete(to);
+/// Moves new entries of hosts from the store into the log, unless they wait for the next cut of a
+/// flood.
+pub(super) fn drain_if_due(cx: &mut Context) {
+    if cx.flood.next_cut().is_none_or(|at| at <= cx.now) || cx.store.is_draining() {
+        drain_piece(cx);
     }
+}
+
+/// Moves new entries of hosts from the store into the log, in a flood too.
+pub(super) fn drain(cx: &mut Context) {
+    if cx.store.is_draining() {
+        drain_piece(cx);
+    }
+    drain_piece(cx);
+}
+
+fn drain_piece(cx: &mut Context) {
+    let store = cx.store.clone();
+    if !store.is_draining() {
+        cx.flood.on_cut(cx.now, store.written_bytes());
+        cx.timers.set(Timer::Cut, cx.flood.next_cut().unwrap_or(Time::NEVER));
+    }
+    if !store.is_dirty() {
+        return;
+    }
+    let log = cx.members.local_mut().log.get_or_alloc();
+    let to = store.drain_own(DRAIN_ENTRIES, |key| {
+        cx.flood.note(&key);
+        log.put_own(key);
+    });
+    let has_advanced = log.own_complete(to);
     if store.is_dirty() {
         store.wake_engine();
     }
@@ -57,11 +74,8 @@ fn publish(cx: &mut Context) {
 pub(super) fn continue_above(cx: &mut Context, number: u64) -> u64 {
     drain(cx);
     cx.store.skip_numbers(number);
-    let complete = cx.store.drain_own(0, |_| ());
-    if cx.members.local_mut().log.get_or_alloc().own_complete(complete) {
-        publish(cx);
-    }
-    complete
+    drain(cx);
+    cx.members.local().log.held().watermark
 }
 
 /// Drains everything that was written. Call after writes are refused.

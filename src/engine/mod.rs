@@ -26,12 +26,12 @@
 //! The other files are parts of the engine itself. [`inputs`], [`commands`], [`receive`] (with
 //! [`senders`] and [`rejected`]), [`observer`], [`describe`] and [`roll_out`] have its methods. All
 //! rooms use [`context`], [`effects`], [`timers`], [`outbox`], [`metrics`], [`health`], [`load`],
-//! [`surge`] and the types in [`interface`].
+//! [`flood`], [`surge`] and the types in [`interface`].
 //!
 //! [`drain`] is the loop that carries out what the engine wants. [`housekeeping`],
 //! [`local`], [`own_numbers`] and [`isolation`] work on all members or on this node's own entries.
 //! The engine itself handles the frames `COMPRESSED`, `PADDING` and `CLUSTER`, and the timers
-//! `Housekeeping` and `Expiry`. [`accusations`] reports suspect and dead members.
+//! `Housekeeping`, `Expiry` and `Cut`. [`accusations`] reports suspect and dead members.
 
 mod accusations;
 mod budgets;
@@ -41,6 +41,7 @@ mod describe;
 mod detector;
 pub mod drain;
 mod effects;
+mod flood;
 mod health;
 mod housekeeping;
 mod inputs;
@@ -175,6 +176,7 @@ impl Engine {
             effects: Effects::default(),
             health: LocalHealth::new(now),
             load: Default::default(),
+            flood: Default::default(),
             surge: Default::default(),
             reply: Default::default(),
             work: Default::default(),

@@ -16,6 +16,7 @@ macro_rules! timers {
 
 timers! {
     Expiry: "An entry expires.",
+    Cut: "In a flood, the writes of hosts are taken from the store.",
     LocalRumor: "Entries of this node go out as rumors.",
     RumorAck: "A rumor should have been acknowledged.",
     Batch: "Collected entries go out as a batch.",

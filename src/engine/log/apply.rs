@@ -1,6 +1,5 @@
 //! Applies entries that other members send: which versions count, and which the limits refuse.
 
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use crate::engine::log::limits::Limits;
@@ -281,7 +280,6 @@ fn new_entry(wire: &WireEntry<'_>, to: &Destination<'_>) -> Entry {
         expires: wire.ttl_ms.map_or(Time::NEVER, |ttl| began + Duration::from_millis(ttl)),
         key_len: wire.key.len() as u8,
         deleted: wire.deleted,
-        drained: AtomicBool::new(true),
     };
     Entry::new(head, wire.key, wire.value)
 }

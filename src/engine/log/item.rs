@@ -3,7 +3,7 @@
 use crate::store::entries::entry::Entry;
 
 /// Content of a sequence number in the log.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Item {
     /// An entry.
     Entry(Entry),

@@ -8,6 +8,7 @@
 //! has no frames and no timers.
 
 mod apply;
+mod collect;
 mod item;
 pub(in crate::engine) mod limits;
 mod partial;
@@ -27,6 +28,7 @@ use crate::collections::lazy::Empty;
 use crate::collections::seq_map::SeqMap;
 use crate::model::{Held, LifeRef};
 use crate::store::Store;
+use crate::store::entries::dirty::Written;
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
 use item::Item;
@@ -225,9 +227,9 @@ impl Log {
     }
 
     /// Adds an entry of this node in place of the former version of its key.
-    pub(super) fn put_own(&mut self, entry: Entry) {
-        self.remove(entry.head().replaces());
-        self.insert(entry);
+    pub(super) fn put_own(&mut self, key: Written) {
+        self.remove(key.replaces);
+        self.insert(key.entry);
     }
 
     /// Notes that all of this node's entries up to `to` were added. Returns whether the watermark
@@ -336,48 +338,9 @@ impl Log {
         }
     }
 
-    /// Collects this node's tombstones that were written `grace` ago, and the oldest ones over
-    /// `keep`. Returns whether the floor has risen.
-    ///
-    /// Starts only when either limit is exceeded by an eighth. Each rise restarts the resets that
-    /// are under way, so that they would never end with a steady rate of deletes.
-    pub(super) fn collect(
-        &mut self,
-        now: Time,
-        grace: Duration,
-        keep: usize,
-        store: &Store,
-    ) -> bool {
-        let Some(oldest) = self.oldest_tombstone() else { return false };
-        if oldest > now.back(grace + grace / 8)
-            && self.tombstones.len() <= keep.saturating_add(keep / 8)
-        {
-            return false;
-        }
-        let before = now.back(grace);
-        let mut floor = self.floor;
-        for (i, seq) in self.tombstones.iter().enumerate() {
-            let is_surplus = self.tombstones.len() - i > keep;
-            let is_old = self.entry(*seq).is_none_or(|e| e.head().written() <= before);
-            if *seq > self.held.watermark || !(is_surplus || is_old) {
-                break;
-            }
-            floor = *seq;
-        }
-        let has_risen = floor > self.floor;
-        if has_risen {
-            self.raise_floor(floor, store);
-        }
-        has_risen
-    }
-
     /// Lets all members fetch this node's entries again: they fall behind the floor.
     pub(super) fn raise_floor_to_end(&mut self, store: &Store) {
         self.raise_floor(self.held.watermark, store);
-    }
-
-    fn oldest_tombstone(&self) -> Option<Time> {
-        self.entry(*self.tombstones.first()?).map(|e| e.head().written())
     }
 
     /// When the next entry expires.

@@ -212,6 +212,52 @@ impl Log {
         Filled::Up(to)
     }
 
+    /// Encodes a segment that has only the entry with this number, in at most `room` bytes.
+    pub(crate) fn segment_of(
+        &self,
+        owner: LifeId,
+        seq: u64,
+        room: usize,
+        now: Time,
+    ) -> Option<Vec<u8>> {
+        let wire = wire_entry(self.entry(seq)?, now);
+        let mut builder = SegmentBuilder::new(owner, self.floor, seq - 1, false);
+        (builder.len() + wire.size_bound() <= room).then(|| {
+            builder.push(&wire);
+            builder.finish(seq)
+        })
+    }
+
+    /// Whether there are entries with numbers in (from, to].
+    pub(crate) fn has_entries(&self, from: u64, to: u64) -> bool {
+        self.items.range((Excluded(from), Included(to))).next().is_some()
+    }
+
+    /// A copy that serves the numbers above `from` as this log does now, and nothing else. It
+    /// shares the entries. `None` if they have more than `memory_max` bytes.
+    pub(crate) fn copy_above(&self, from: u64, memory_max: usize) -> Option<Log> {
+        let (held, floor, serve_after) =
+            (self.held.clone(), self.floor, self.serve_after.max(from));
+        let mut copy = Log { held, floor, serve_after, ..Log::default() };
+        let items = self.items.range((Excluded(from), Included(self.held.end())));
+        for (seq, item) in items.filter(|(seq, _)| !self.doubts.seqs.contains(seq)) {
+            if let Item::Entry(entry) = item {
+                copy.memory += entry.memory();
+            }
+            if copy.memory > memory_max {
+                return None;
+            }
+            copy.items.insert(*seq, item.clone());
+        }
+        Some(copy)
+    }
+
+    /// Whether a copy of this log may serve a member with this watermark. Numbers that this log has
+    /// given up since were wrong.
+    pub(crate) fn may_serve_from(&self, copy: &Log, watermark: u64) -> bool {
+        watermark >= copy.serve_after.max(self.floor) && self.held.covers(&copy.held)
+    }
+
     /// Highest number that this log holds or knows to lack.
     fn end(&self) -> u64 {
         let last = self.items.last_key().unwrap_or(0);

@@ -456,6 +456,7 @@ fn collect_raises_floor_in_steps() {
         let now = at(second * 1000);
         let key = format!("k{second}");
         store.set(now, &key, SetRequest::bytes(b"v")).unwrap();
+        store.drain_own(100, |key| log.put_own(key));
         store.delete(now, &key).unwrap();
         let to = store.drain_own(100, |entry| log.put_own(entry));
         log.own_complete(to);
@@ -472,6 +473,7 @@ fn collect_raises_floor_in_steps() {
     for i in 0..80 {
         let (now, key) = (at(300_000), format!("more{i}"));
         store.set(now, &key, SetRequest::bytes(b"v")).unwrap();
+        store.drain_own(100, |key| log.put_own(key));
         store.delete(now, &key).unwrap();
         let to = store.drain_own(100, |entry| log.put_own(entry));
         log.own_complete(to);
@@ -567,21 +569,34 @@ fn reset_served_by_two_members_completes() {
 }
 
 #[test]
-fn checksum_is_none_while_drained_in_part() {
+fn busy_key_is_below_the_watermark_after_each_cut() {
     let mut owner = Owner::new();
-    owner.set("a", 1);
-    owner.set("b", 1);
-    assert!(owner.log.checksum(OWNER).is_some());
-    for (key, value) in [("b", 2), ("a", 2), ("b", 3)] {
-        owner.store.set(at(0), key, SetRequest::bytes(&[value])).unwrap();
+    let write = |owner: &Owner, key| owner.store.set(at(0), key, SetRequest::bytes(b"v")).unwrap();
+    let busy = ["busy", "a", "b", "c", "busy"].map(|key| write(&owner, key))[4];
+    // The host writes all keys again while the engine takes one.
+    for _ in 0..4 {
+        let to = owner.store.drain_own(1, |key| owner.log.put_own(key));
+        owner.log.own_complete(to);
+        _ = ["a", "b", "c", "busy"].map(|key| write(&owner, key));
     }
-    // "b" is drained with its last number, 5. All numbers up to 3 are complete.
-    let to = owner.store.drain_own(1, |entry| owner.log.put_own(entry));
-    owner.log.own_complete(to);
-    assert_eq!(owner.log.held().watermark, 3);
-    assert_eq!(owner.log.checksum(OWNER), None);
+    assert_eq!(owner.log.held().watermark, busy);
+    assert_eq!(owner.log.entry(busy).map(Entry::key), Some("busy"));
     owner.drain();
-    assert!(owner.log.checksum(OWNER).is_some());
+    assert_eq!((owner.log.held().watermark, owner.log.size().0), (owner.store.last_seq(), 4));
+}
+
+#[test]
+fn only_a_key_that_the_log_has_leaves_a_tombstone() {
+    let mut owner = Owner::new();
+    owner.set("sent", 1);
+    for key in ["unsent", "sent", "unsent", "sent"] {
+        owner.store.set(at(0), key, SetRequest::bytes(b"v")).unwrap();
+        owner.store.delete(at(0), key).unwrap();
+    }
+    assert!(owner.store.entry("unsent", OWNER).is_none());
+    owner.drain();
+    let entries: Vec<_> = owner.log.entries().map(|e| (e.key(), e.head().deleted)).collect();
+    assert_eq!((entries, owner.log.held().watermark), (vec![("sent", true)], 9));
 }
 
 #[test]

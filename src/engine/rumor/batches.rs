@@ -142,6 +142,25 @@ impl BatchRumors {
         self.submit(cx, Payload { bytes: bytes.into(), at: cx.now }, &[]);
     }
 
+    /// Sends single entries of this node ahead of those before them. In batches of its own, because
+    /// their hops do not depend on what a member holds: it counts only a few numbers above a gap.
+    pub(super) fn send_ahead(&mut self, cx: &mut Context, seqs: &[u64]) {
+        let (log, room) = (&cx.members.local().log, rumor_room(cx));
+        let mut batches: Vec<Vec<u8>> = Vec::new();
+        for segment in seqs.iter().filter_map(|seq| log.segment_of(cx.me(), *seq, room, cx.now)) {
+            if batches.last().is_none_or(|last| last.len() + Segments::size_of(&segment) > room) {
+                batches.push(Vec::new());
+            }
+            Segments::put(&segment, batches.last_mut().expect("there is a batch with room"));
+        }
+        for bytes in batches {
+            let payload = Payload { bytes: bytes.into(), at: cx.now };
+            for part in self.split(cx, Branch::Root, &payload, &[]) {
+                self.start_hop(cx, part, payload.clone(), &[]);
+            }
+        }
+    }
+
     /// Sends segments of this node to the collector, which may be this node.
     fn submit(&mut self, cx: &mut Context, payload: Payload, failed: &[LifeId]) {
         self.avoided.retain(|(_, until)| *until > cx.now);
@@ -203,7 +222,7 @@ impl BatchRumors {
 
     /// Lets entries of this node and of its queue wait no longer, because it is about to leave.
     pub(crate) fn on_leave(&mut self, cx: &mut Context) {
-        cx.load = Default::default();
+        (cx.load, cx.flood) = Default::default();
         cx.timers.set(Timer::LocalRumor, cx.now);
         while self.collector.due(0, Duration::ZERO) != Time::NEVER {
             self.start_batch(cx);

@@ -18,12 +18,14 @@ use std::time::Duration;
 use crate::collections::hash::{HashMap, HashState};
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
+use crate::engine::flood::WAITING_BYTES_MAX;
 use crate::engine::log::serve::Receiver;
 use crate::engine::rumor::batches::{self, BatchRumors};
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
+use crate::engine::rumor::window::Window;
 use crate::engine::rumor::{
-    BRANCH_TRIES, BURST, COALESCE_TIME, FAILED_MAX, RATE, ack_timeout, rumor_room,
+    ACK_TIMEOUT_MIN, BRANCH_TRIES, BURST, COALESCE_TIME, FAILED_MAX, RATE, ack_timeout, rumor_room,
 };
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
@@ -61,9 +63,6 @@ const ANNOUNCEMENT_BYTES: usize = 120;
 
 /// Bytes of a rumor besides its segment.
 const RUMOR_HEAD_BYTES: usize = 64;
-
-/// Size in bytes of waiting entries over which they are left to the gossip interval.
-const WAITING_BYTES_MAX: usize = 64 * 1024;
 
 /// Maximum number of segments of this node's entries sent at one time.
 const SEGMENTS_MAX: usize = 64;
@@ -126,6 +125,7 @@ pub(crate) struct EntryRumors {
     sent: u64,
     /// Time of the last rumor of this node's entries.
     last: Time,
+    window: Window,
     pending: PendingAcks<EntryHop>,
     pulls: VecDeque<Pull>,
     /// Hashes of recent rumors with their range. A copy is not passed on again, because repeats
@@ -142,6 +142,7 @@ impl EntryRumors {
         EntryRumors {
             sent: 0,
             last: now,
+            window: Window::default(),
             pending: PendingAcks::default(),
             pulls: VecDeque::new(),
             seen: VecDeque::new(),
@@ -165,6 +166,12 @@ impl EntryRumors {
     pub(crate) fn on_timeout(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
         cx.timers.stop(Timer::LocalRumor);
         self.last = cx.now;
+        if cx.flood.next_cut().is_some() && is_spreading(cx) {
+            if cx.store.is_draining() {
+                return; // The rest of the cut calls again.
+            }
+            self.skip_flood(cx, batches);
+        }
         // A burst of each of many owners would fill all queues before batches begin.
         let changes = cx.load.recent_changes(cx.now);
         for _ in 0..(SEGMENTS_MAX >> changes.saturating_sub(1).min(SEGMENTS_MAX.ilog2())) {
@@ -182,12 +189,19 @@ impl EntryRumors {
         let (me, room) = (cx.me(), rumor_room(cx));
         let log = &cx.members.local().log;
         let end = log.held().watermark;
-        let is_silent = !cx.settings.rumors || cx.members.peer_count() == 0 || !cx.is_active();
+        let is_silent = !is_spreading(cx);
         let sent = Held { watermark: self.sent, above: Vec::new() };
         let next = if end <= self.sent || is_silent {
             None
         } else if let Some(until) = batches.blocked_until(cx) {
-            self.hold_back(cx, until);
+            if log.missing_bytes(&sent, room) >= room {
+                cx.load.note_demand(cx.now);
+            }
+            self.hold_back(cx, batches, until);
+            return false;
+        } else if self.awaits_acks(cx) {
+            cx.load.note_strain(cx.now);
+            self.hold_back(cx, batches, cx.now + ACK_TIMEOUT_MIN);
             return false;
         } else {
             log.segment_for(
@@ -206,6 +220,10 @@ impl EntryRumors {
         };
         let Some((segment, to)) = next else {
             self.sent = end;
+            // Without rumors nothing else shows that hosts are too fast.
+            if is_silent && log.has_surplus() {
+                cx.note_flood();
+            }
             return false;
         };
         let fits = segment.len() <= room;
@@ -222,27 +240,43 @@ impl EntryRumors {
         let cost = payload.cost() * TREE_FANOUT;
         if !self.spend(cx.now, me, cost) {
             let wait = COALESCE_TIME.max(self.budget.wait_for(cost, BURST / 2.0));
-            self.hold_back(cx, cx.now + wait);
+            self.hold_back(cx, batches, cx.now + wait);
             return false;
         }
         self.sent = to;
         cx.counters.rumors_started += 1;
-        self.spread(cx, Branch::Root, News { owner: me, to, payload }, &[]);
+        let peers = self.spread(cx, Branch::Root, News { owner: me, to, payload }, &[]);
+        self.window.add(cx, to, peers);
         true
     }
 
-    /// Lets this node's entries wait. If they are many, it leaves them to the gossip interval, or
-    /// announces them if they only wait for a batch.
-    fn hold_back(&mut self, cx: &mut Context, until: Time) {
-        let (log, sent) = (&cx.members.local().log, Held { watermark: self.sent, above: vec![] });
-        if log.missing_bytes(&sent, WAITING_BYTES_MAX) >= WAITING_BYTES_MAX {
-            self.sent = log.held().watermark;
-            if batches::are_on(cx) {
-                self.announce(cx, cx.me(), self.sent, Branch::Root);
-            }
-        }
+    /// Whether single rumors must wait for earlier ones. A node that leaves has no time for that.
+    fn awaits_acks(&self, cx: &Context) -> bool {
+        self.window.is_full(cx) && !batches::are_on(cx) && cx.is_staying()
+    }
+
+    /// Lets this node's entries wait, unless they are too many.
+    fn hold_back(&mut self, cx: &mut Context, batches: &mut BatchRumors, until: Time) {
+        self.skip_flood(cx, batches);
         cx.counters.rumors_held_back += 1;
         cx.timers.set(Timer::LocalRumor, until);
+    }
+
+    /// If many entries of this node wait, sends only the busy keys. Leaves the others to the gossip
+    /// interval, or announces them if they only wait for a batch.
+    fn skip_flood(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
+        let (log, sent) = (&cx.members.local().log, Held { watermark: self.sent, above: vec![] });
+        if log.missing_bytes(&sent, WAITING_BYTES_MAX) < WAITING_BYTES_MAX {
+            return;
+        }
+        self.sent = log.held().watermark;
+        let mut busy = cx.flood.take_busy();
+        busy.retain(|seq| !sent.has(*seq));
+        batches.send_ahead(cx, &busy);
+        if batches::are_on(cx) {
+            self.announce(cx, cx.me(), self.sent, Branch::Root);
+        }
+        cx.note_flood();
     }
 
     /// Takes bytes out of the budget if enough are left. A busy owner may use only half of it.
@@ -258,14 +292,22 @@ impl EntryRumors {
         is_allowed
     }
 
-    /// Sends a rumor down a branch, without members that have failed to acknowledge it.
-    fn spread(&mut self, cx: &mut Context, branch: Branch, news: News, failed: &[LifeId]) {
-        for (peer, branch) in
-            tree::split(cx, branch, |life| life == news.owner || failed.contains(&life))
-        {
+    /// Sends a rumor down a branch, without members that have failed to acknowledge it. Returns the
+    /// members to which it is sent.
+    fn spread(
+        &mut self,
+        cx: &mut Context,
+        branch: Branch,
+        news: News,
+        failed: &[LifeId],
+    ) -> Vec<LifeId> {
+        let parts = tree::split(cx, branch, |life| life == news.owner || failed.contains(&life));
+        let send = |(peer, branch)| {
             let (news, failed) = (news.clone(), failed.to_vec());
             self.send(cx, EntryHop { peer, branch, news, sent: cx.now, tries: 0, failed });
-        }
+            peer
+        };
+        parts.into_iter().map(send).collect()
     }
 
     /// Sends a hop, or queries whether the member holds the entries.
@@ -334,6 +376,7 @@ impl EntryRumors {
             return;
         }
         // An overloaded node reads too few rumors to notice the load, but its hops fail.
+        cx.load.note_strain(now);
         cx.note_load(hop.news.owner);
         hop.tries += 1;
         if hop.tries > 1 && hop.branch != Branch::NONE {
@@ -492,6 +535,11 @@ impl EntryRumors {
         cx.timers.expect(Timer::RumorAck, self.pending.next_timeout())?;
         cx.timers.expect(Timer::Pull, self.next_pull())
     }
+}
+
+/// Whether this node sends its entries as rumors.
+fn is_spreading(cx: &Context) -> bool {
+    cx.settings.rumors && cx.members.peer_count() > 0 && cx.is_active()
 }
 
 /// Minimum time between two rumors of this node.

@@ -17,6 +17,7 @@ mod flight;
 pub(in crate::engine) mod groups;
 mod pending_acks;
 pub(in crate::engine) mod tree;
+mod window;
 
 use std::time::Duration;
 
@@ -54,12 +55,17 @@ fn rumor_room(cx: &Context) -> usize {
 
 /// Time within which a peer acknowledges a rumor.
 fn ack_timeout(cx: &Context, peer: LifeId) -> Duration {
+    path_timeout(cx, peer) + cx.health.lag() * 4
+}
+
+/// The same, if nothing waits at this node.
+fn path_timeout(cx: &Context, peer: LifeId) -> Duration {
     let usual = cx.members.usual_rtt_us(peer);
     let rtt = cx.members.get(peer).and_then(|m| m.peer.srtt_us()).or(usual);
     // A round-trip time far above the usual one more likely shows a pause than a long path.
     let rtt = rtt.map(|us| us.min(usual.map_or(us, |usual| usual.saturating_mul(8))));
     let timeout = rtt.map_or(ACK_TIMEOUT_UNMEASURED, |us| Duration::from_micros(us.into()) * 3);
-    timeout.max(ACK_TIMEOUT_MIN) + cx.health.lag() * 4
+    timeout.max(ACK_TIMEOUT_MIN)
 }
 
 /// Size in bytes of the record of a life; 0 if the life is unknown.

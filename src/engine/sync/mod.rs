@@ -14,6 +14,7 @@ mod content;
 mod exchange;
 mod gaps;
 mod hash_budget;
+mod passes;
 mod ranges;
 mod refused;
 mod repair;
@@ -121,11 +122,17 @@ impl Sync {
     pub(super) fn on_sending(&mut self, cx: &mut Context, to: SocketAddr) {
         let until = cx.now + STREAM_TIMEOUT;
         for member in cx.members.iter_mut().filter(|m| m.claim.address == to) {
+            self.uploads.passes.extend(member.claim.nonce, until);
             let Some(recent) = member.peer.recent_if_any() else { continue };
             for flight in recent.in_flight.values_mut().filter(|f| !f.pieces.is_empty()) {
                 flight.until = until;
             }
         }
+    }
+
+    /// Frees what transfers have left.
+    pub(super) fn prune(&mut self, cx: &Context) {
+        self.uploads.passes.prune(cx.now);
     }
 
     /// Extends the time of entries that a peer is sending.

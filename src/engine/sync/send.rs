@@ -1,16 +1,19 @@
 //! Sends entries to a peer that lacks them: few as datagrams, many on a stream. If streams to a
 //! peer fail, all entries that fit go as datagrams, as many at a time as it acknowledges together.
 
+use std::collections::VecDeque;
 use std::hash::BuildHasher;
 use std::time::Duration;
 
 use crate::collections::hash::{HashMap, HashState};
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::log::Log;
 use crate::engine::log::serve::{Piece, Receiver};
 use crate::engine::members::peer::{InFlight, LargeLost, PeerRecent};
 use crate::engine::outbox::Target;
 use crate::engine::paths::smaller;
+use crate::engine::sync::passes::Passes;
 use crate::engine::sync::requests::ANSWER_TIMEOUT_MIN;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -75,7 +78,13 @@ pub(super) struct Uploads {
     peers: HashMap<LifeId, Time>,
     /// Last time that this node turned to another member in place of a busy one.
     redirected: Time,
+    /// Observers that were refused, in order. They cannot turn to another member.
+    refused: VecDeque<LifeId>,
+    pub passes: Passes,
 }
+
+/// An owner, and the copy of its log that is sent before the log itself.
+type Source<'a> = (LifeId, Option<&'a Log>);
 
 /// The stream to one peer.
 struct Stream {
@@ -121,7 +130,10 @@ impl Uploads {
     /// Sends a peer the entries that it lacks, also those of owners in its backlog. Small logs go
     /// first.
     pub(super) fn send_missing(&mut self, cx: &mut Context, peer: LifeId, owners: Vec<LifeId>) {
-        let sized = missing(cx, peer, owners);
+        let mut sized = missing(cx, peer, owners);
+        // An owner whose entries never end would take the whole window each time.
+        sized.sort_by_key(|(_, owner)| self.passes.began(peer, *owner));
+        self.hand_on_place(cx, peer);
         let Some(partner) = cx.members.get(peer).filter(|_| !sized.is_empty()) else { return };
         let to = partner.claim.target();
         let window = WINDOW_MAX.min(WINDOW_MIN + partner.peer.recent().acked_fast);
@@ -138,10 +150,12 @@ impl Uploads {
             let flight = cx.members.get(peer).and_then(|p| p.peer.recent().in_flight.get(&owner));
             let is_streaming = flight.is_some_and(|f| f.until > cx.now);
             if !is_streaming && datagram_bytes + size <= DATAGRAM_BYTES_MAX {
-                datagram_bytes += send_datagrams(cx, owner, to, 2 * DATAGRAM_BYTES_MAX);
+                self.passes.end(peer, owner);
+                datagram_bytes += send_datagrams(cx, (owner, None), to, 2 * DATAGRAM_BYTES_MAX);
             } else if lacks_streams {
                 let room = DATAGRAM_BYTES_MAX.saturating_sub(datagram_bytes);
-                let sent = send_datagrams(cx, owner, to, room);
+                let source = self.source(cx, peer, owner);
+                let sent = send_datagrams(cx, source, to, room);
                 datagram_bytes += sent;
                 if sent > 0 {
                     cx.send(to, &Frame::TransferBegin(owner, 0));
@@ -152,7 +166,8 @@ impl Uploads {
             } else if stream.window == 0 || !self.may_serve(cx, peer) {
                 waiting.push(owner);
             } else {
-                if send_stream(cx, peer, owner, &mut stream) {
+                let source = self.source(cx, peer, owner);
+                if send_stream(cx, peer, source, &mut stream) {
                     waiting.push(owner);
                 }
             }
@@ -169,6 +184,25 @@ impl Uploads {
         }
     }
 
+    /// Gives the place of a peer that never catches up to an observer that waits for one.
+    fn hand_on_place(&mut self, cx: &Context, peer: LifeId) {
+        if self.refused.is_empty() || !self.peers.contains_key(&peer) || !self.passes.end_turn(peer)
+        {
+            return;
+        }
+        self.refused.retain(|observer| cx.members.is_observer(*observer));
+        if let Some(observer) = self.refused.pop_front() {
+            self.peers.remove(&peer);
+            self.peers.insert(observer, cx.now + STREAM_TIMEOUT);
+        }
+    }
+
+    /// Continues the passes of a long transfer, and returns what it sends next.
+    fn source(&mut self, cx: &Context, peer: LifeId, owner: LifeId) -> Source<'_> {
+        self.passes.advance(cx, (peer, owner), cx.now + STREAM_TIMEOUT);
+        (owner, self.passes.copy(peer, owner))
+    }
+
     /// Whether the peer is served on a stream, or may be from now on.
     fn may_serve(&mut self, cx: &Context, peer: LifeId) -> bool {
         let is_busy =
@@ -180,6 +214,10 @@ impl Uploads {
         if may_serve {
             // A peer counts as served even before its first bytes are under way.
             self.peers.insert(peer, cx.now);
+            self.refused.retain(|observer| *observer != peer);
+        } else if cx.members.is_observer(peer) && !self.refused.contains(&peer) {
+            self.refused.retain(|observer| cx.members.is_observer(*observer));
+            self.refused.push_back(peer);
         }
         may_serve
     }
@@ -238,8 +276,8 @@ fn note_begin(cx: &mut Context, peer: LifeId, owner: LifeId) {
 }
 
 /// Sends about `bytes_max` of an owner's entries as datagrams. Returns their size.
-fn send_datagrams(cx: &mut Context, owner: LifeId, to: Target, bytes_max: usize) -> usize {
-    let peer = to.nonce;
+fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: usize) -> usize {
+    let (peer, owner) = (to.nonce, source.0);
     note_lost(cx, peer, owner);
     let until = cx.now + cx.ack_timeout(peer);
     let mut flight = new_flight(cx, peer, owner, until);
@@ -251,7 +289,7 @@ fn send_datagrams(cx: &mut Context, owner: LifeId, to: Target, bytes_max: usize)
     let cuts = cx.outbox.paths.lacks_streams(peer);
     let mut bytes = 0;
     while bytes < bytes_max {
-        let Some(piece) = next_piece(cx, peer, owner, &flight, (room, cuts)) else { break };
+        let Some(piece) = next_piece(cx, peer, source, &flight, (room, cuts)) else { break };
         let sent = flight.add(&piece, cx.now);
         // Still larger frames go on a stream.
         if sent.bytes > large && sent.bytes <= room {
@@ -293,8 +331,8 @@ fn note_lost(cx: &mut Context, peer: LifeId, owner: LifeId) {
 }
 
 /// Starts or continues a transfer on a stream. Returns whether more is to follow.
-fn send_stream(cx: &mut Context, peer: LifeId, owner: LifeId, stream: &mut Stream) -> bool {
-    let now = cx.now;
+fn send_stream(cx: &mut Context, peer: LifeId, source: Source<'_>, stream: &mut Stream) -> bool {
+    let (now, owner) = (cx.now, source.0);
     let new = new_flight(cx, peer, owner, now);
     let Some(recent) = cx.members.get_mut(peer).map(|p| p.peer.recent_mut()) else { return false };
     let mut flight = recent.in_flight.remove(&owner).filter(|f| f.until > now).unwrap_or(new);
@@ -313,7 +351,7 @@ fn send_stream(cx: &mut Context, peer: LifeId, owner: LifeId, stream: &mut Strea
             has_more = true;
             break;
         }
-        let Some(piece) = next_piece(cx, peer, owner, &flight, (room, true)) else { break };
+        let Some(piece) = next_piece(cx, peer, source, &flight, (room, true)) else { break };
         let sent = flight.add(&piece, now);
         flight.until = now + STREAM_TIMEOUT;
         flight.pieces.push_back(sent);
@@ -353,7 +391,7 @@ fn new_flight(cx: &Context, peer: LifeId, owner: LifeId, until: Time) -> InFligh
 fn next_piece(
     cx: &Context,
     peer: LifeId,
-    owner: LifeId,
+    (owner, copy): Source<'_>,
     flight: &InFlight,
     (room, cuts): (usize, bool),
 ) -> Option<Piece> {
@@ -375,7 +413,10 @@ fn next_piece(
     let part = if is_stated { flight.part.max(stated) } else { flight.part };
     let is_observer = cx.members.is_observer(peer);
     let receiver = Receiver { held: &theirs, reset, after: flight.after, part, cuts, is_observer };
-    log.piece_for(owner, receiver, room, cx.now)
+    let next = |log: &Log| log.piece_for(owner, receiver, room, cx.now);
+    copy.filter(|copy| log.may_serve_from(copy, theirs.watermark))
+        .and_then(next)
+        .or_else(|| next(log))
 }
 
 /// Sends `BUSY` to a peer, with another member that holds the owners' entries if one is known.

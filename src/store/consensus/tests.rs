@@ -1,7 +1,7 @@
 //! The table of Proto.Actor's `ConsensusEvaluatorTests`, and what a check reports.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use super::*;
@@ -94,7 +94,6 @@ impl Bench {
             expires: Time::NEVER,
             key_len: key.len() as u8,
             deleted: number.is_none(),
-            drained: AtomicBool::new(true),
         };
         self.store.apply(&Entry::new(head, key, &bytes), NOW);
     }

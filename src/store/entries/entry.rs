@@ -1,7 +1,6 @@
 //! An entry: one immutable allocation, shared by readers, queues and the engine.
 
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use triomphe::ThinArc;
@@ -48,19 +47,18 @@ impl fmt::Debug for TypeUrl {
     }
 }
 
-/// The source of an entry in one word: set here, with the version that it replaces; or received,
+/// The source of an entry in one word: set here, with its place among the dirty keys; or received,
 /// with the time at which its owner wrote it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Origin(u64);
 
 impl Origin {
-    /// Marks own entries; no time or sequence number reaches this bit.
+    /// Marks own entries; no time or place reaches this bit.
     const OWN: u64 = 1 << 63;
 
-    /// Set here. `replaces` is the sequence number of the key in the engine's log; 0 if the log
-    /// does not have the key.
-    pub fn own(replaces: u64) -> Origin {
-        Origin(replaces | Origin::OWN)
+    /// Set here. `place`: where the entry waits for the engine.
+    pub fn own(place: usize) -> Origin {
+        Origin(place as u64 | Origin::OWN)
     }
 
     /// Received. The owner wrote it at `written`, by this node's clock.
@@ -88,8 +86,6 @@ pub struct EntryHead {
     pub key_len: u8,
     /// Whether this is a tombstone: the key was deleted with this sequence number.
     pub deleted: bool,
-    /// For own entries: whether the engine's log has this version.
-    pub drained: AtomicBool,
 }
 
 impl EntryHead {
@@ -103,14 +99,13 @@ impl EntryHead {
         }
     }
 
-    /// For own entries: the sequence number of the key in the engine's log; 0 if the log does not
-    /// have the key.
-    pub fn replaces(&self) -> u64 {
-        if self.origin.0 & Origin::OWN != 0 { self.origin.0 & !Origin::OWN } else { 0 }
+    /// For own entries: where the entry waits for the engine, or has waited.
+    pub(in crate::store) fn place(&self) -> usize {
+        if self.origin.0 & Origin::OWN != 0 { (self.origin.0 & !Origin::OWN) as usize } else { 0 }
     }
 }
 
-/// An entry, or the tombstone of one. Cheap to clone; immutable except for `drained`.
+/// An entry, or the tombstone of one. Immutable, and cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Entry(ThinArc<EntryHead, u8>);
 
@@ -141,8 +136,7 @@ impl Entry {
 
     fn copy(&self, life: LifeRef, received: Time) -> Entry {
         let h = self.head();
-        let drained = AtomicBool::new(true);
-        let head = EntryHead { life, type_url: h.type_url.clone(), received, drained, ..*h };
+        let head = EntryHead { life, type_url: h.type_url.clone(), received, ..*h };
         Entry::new(head, self.key(), self.value())
     }
 
@@ -218,16 +212,6 @@ impl Entry {
     pub fn same(&self, other: &Entry) -> bool {
         std::ptr::eq(self.head(), other.head())
     }
-
-    /// Whether the engine's log has this version.
-    pub fn is_drained(&self) -> bool {
-        self.head().drained.load(Ordering::Acquire)
-    }
-
-    /// Notes that the engine's log has this version.
-    pub fn set_drained(&self) {
-        self.head().drained.store(true, Ordering::Release);
-    }
 }
 
 /// An entry as it stood when it was read.
@@ -278,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn origin_keeps_replaced_version_or_time() {
+    fn origin_keeps_place_or_time() {
         let head = |origin| EntryHead {
             life: LifeRef::new(Life {
                 id: MemberId::new("m").unwrap(),
@@ -292,11 +276,10 @@ mod tests {
             expires: Time::NEVER,
             key_len: 1,
             deleted: false,
-            drained: AtomicBool::new(false),
         };
         let (own, other) = (head(Origin::own(7)), head(Origin::received(Time::from_micros(60))));
-        assert_eq!((own.written(), own.replaces()), (Time::from_micros(70), 7));
-        assert_eq!((other.written(), other.replaces()), (Time::from_micros(60), 0));
+        assert_eq!((own.written(), own.place()), (Time::from_micros(70), 7));
+        assert_eq!((other.written(), other.place()), (Time::from_micros(60), 0));
         assert_eq!((own.type_url.as_str(), own.type_url.with_nul()), ("t", &b"t\0"[..]));
     }
 }

@@ -369,7 +369,6 @@ pub fn shown(entry: &Entry) -> Entry {
         type_url: TypeUrl::clone(&head.type_url),
         seq: position(head.life.nonce, head.seq),
         key_len: journal.len() as u8,
-        drained: true.into(),
         ..*head
     };
     Entry::new(shown, journal, value)

@@ -4,8 +4,6 @@
 //! entry for readers, offer it to the subscriptions and note the key as dirty. The engine drains
 //! dirty keys into its log when it is woken.
 
-use std::collections::VecDeque;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use crate::collections::allocation;
@@ -13,10 +11,12 @@ use crate::config::settings::Settings;
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::MutexGuard;
 use crate::model::keys::{
-    JOURNAL_PREFIX, RESERVED_VALUE, TYPE_URL_MAX, check_key, check_user_key, is_reserved, key,
+    JOURNAL_PREFIX, RESERVED_PREFIX, RESERVED_VALUE, TYPE_URL_MAX, check_key, check_user_key,
+    is_reserved, key,
 };
 use crate::model::{LifeId, LifeRef};
 use crate::store::Store;
+use crate::store::entries::dirty::{Cut, Dirty, Written};
 use crate::store::entries::entry::{Entry, EntryHead, Origin};
 use crate::time::Time;
 
@@ -25,18 +25,21 @@ use crate::time::Time;
 pub(in crate::store) struct Writer {
     pub(in crate::store) life: LifeRef,
     seq: u64,
+    /// Size in bytes of all writes so far.
+    written: u64,
     usage: Usage,
-    /// Keys written since the engine last drained them, once each, in the order of their first such
-    /// write. The entry is the one of that first write, so everything before its sequence number is
-    /// drained.
-    dirty: VecDeque<Entry>,
+    dirty: Dirty,
+    cut: Cut,
+    /// The engine was woken since the last cut.
+    has_woken: bool,
     /// Status with which writes are refused; `None` allows them.
     refused: Option<Status>,
 }
 
 impl Writer {
     pub(in crate::store) fn new(life: LifeRef) -> Writer {
-        Writer { life, seq: 0, usage: Usage::default(), dirty: VecDeque::new(), refused: None }
+        let (usage, dirty, cut) = Default::default();
+        Writer { life, seq: 0, written: 0, usage, dirty, cut, has_woken: false, refused: None }
     }
 }
 
@@ -157,11 +160,6 @@ fn check_request(key: &str, request: &SetRequest<'_>, max_value_size: Option<usi
     Ok(())
 }
 
-/// The sequence number that the key has in the engine's log while `entry` is the newest version.
-fn seq_in_log(entry: &Entry) -> u64 {
-    if entry.is_drained() { entry.seq() } else { entry.head().replaces() }
-}
-
 impl Store {
     /// Sets an own entry and returns its sequence number. Never waits for the engine or the
     /// network.
@@ -260,7 +258,7 @@ impl Store {
         old: Option<&Entry>,
     ) -> u64 {
         writer.seq += 1;
-        let seq = writer.seq;
+        let (seq, place) = (writer.seq, writer.dirty.place_after(old));
         let head = EntryHead {
             life: writer.life.clone(),
             type_url: self.types.intern(version.type_url),
@@ -269,8 +267,7 @@ impl Store {
             expires: version.expires,
             key_len: key.len() as u8,
             deleted: version.deleted,
-            drained: AtomicBool::new(false),
-            origin: Origin::own(old.map_or(0, seq_in_log)),
+            origin: Origin::own(place),
         };
         let entry = Entry::new(head, key, version.value);
         self.place(&entry);
@@ -278,12 +275,18 @@ impl Store {
         if key.starts_with(JOURNAL_PREFIX) {
             self.show_journals(&writer.life, u64::MAX);
         }
-        let newly_dirty = old.is_none_or(Entry::is_drained);
-        if newly_dirty {
-            writer.dirty.push_back(entry);
+        writer.written += entry.size() as u64;
+        if version.deleted && writer.dirty.is_unsent(place) && !key.starts_with(RESERVED_PREFIX) {
+            // No member has the key, so none needs a tombstone. Dropped here, because the engine
+            // may be slower than the host.
+            writer.dirty.remove(place);
+            self.forget(&entry);
+        } else {
+            writer.dirty.put(entry, old);
         }
+        let has_woken = std::mem::replace(&mut writer.has_woken, true);
         drop(writer);
-        if newly_dirty {
+        if !has_woken {
             // `expire_own` needs this too: the engine may call it while it handles a packet, and
             // then not drain next.
             self.waker.wake_engine();
@@ -303,22 +306,30 @@ impl Store {
         }
     }
 
-    /// Hands up to `max` dirty entries to the engine. Returns the sequence number up to which the
-    /// engine has everything: the latest version of every own key last written at or below it.
-    pub fn drain_own(&self, max: usize, mut take: impl FnMut(Entry)) -> u64 {
-        let mut writer = self.writer.lock();
-        for _ in 0..max {
-            let Some(first) = writer.dirty.pop_front() else { break };
-            if let Some(mut entry) = self.shards.get(first.key(), writer.life.nonce) {
-                if entry.head().life.generation != writer.life.generation {
-                    entry = entry.of_life(&writer.life);
-                    self.place(&entry);
-                }
-                entry.set_drained();
-                take(entry);
+    /// Hands up to `max` keys to the engine: the rest of the last cut, or else those of a new one.
+    /// Returns the sequence number up to which the engine has everything: the latest version at the
+    /// cut of every own key last written at or below it.
+    pub fn drain_own(&self, max: usize, mut take: impl FnMut(Written)) -> u64 {
+        let (mut cut, life) = {
+            let mut writer = self.writer.lock();
+            let (mut cut, end) = (std::mem::take(&mut writer.cut), writer.seq);
+            if cut.is_empty() {
+                writer.dirty.cut(&mut cut, end);
+                writer.has_woken = false;
             }
-        }
-        writer.dirty.front().map_or(writer.seq, |e| e.seq() - 1)
+            (cut, writer.life.clone())
+        };
+        // Without the lock, so that no `set` waits. Only the engine uses the cut.
+        let complete = cut.hand_over(max, |mut key| {
+            if key.entry.head().life.generation != life.generation {
+                let raised = key.entry.of_life(&life);
+                self.replace_equal(&key.entry, &raised);
+                key.entry = raised;
+            }
+            take(key);
+        });
+        self.writer.lock().cut = cut;
+        complete
     }
 
     /// The last sequence number that this node has taken.
@@ -334,7 +345,18 @@ impl Store {
 
     /// Whether own entries wait for the engine.
     pub fn is_dirty(&self) -> bool {
-        !self.writer.lock().dirty.is_empty()
+        let writer = self.writer.lock();
+        !writer.cut.is_empty() || writer.seq > writer.cut.end
+    }
+
+    /// Whether the engine has drained a part of a cut.
+    pub fn is_draining(&self) -> bool {
+        !self.writer.lock().cut.is_empty()
+    }
+
+    /// Size in bytes of all writes so far.
+    pub fn written_bytes(&self) -> u64 {
+        self.writer.lock().written
     }
 
     /// Number of the host's keys that are not deleted, and the bytes of their entries.
@@ -408,7 +430,7 @@ mod tests {
         let ttl = Duration::from_secs(1);
         store.set(start, "k", SetRequest { ttl: Some(ttl), ..SetRequest::bytes(b"v") }).unwrap();
         let mut drained = Vec::new();
-        assert_eq!(store.drain_own(10, |entry| drained.push(entry)), 1);
+        assert_eq!(store.drain_own(10, |key| drained.push(key.entry)), 1);
         let before = wakes.0.load(Ordering::Relaxed);
         store.expire_own(start + ttl, &drained[0]);
         assert!(store.is_dirty());

@@ -294,7 +294,6 @@ impl Merged {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
-    use std::sync::atomic::AtomicBool;
 
     use super::*;
     use crate::model::{Life, LifeId};
@@ -313,7 +312,6 @@ mod tests {
             expires: Time::NEVER,
             key_len: 1,
             deleted: false,
-            drained: AtomicBool::new(true),
         };
         Entry::new(head, "k", &value)
     }

@@ -6,6 +6,7 @@
 mod batches;
 mod detector;
 mod rumor;
+mod saturation;
 mod services;
 mod surges;
 mod sync;

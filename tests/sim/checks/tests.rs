@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
@@ -48,7 +47,6 @@ fn entry(life: &LifeRef, key: &str, seq: u64, value: Option<&[u8]>) -> Entry {
         expires: Time::NEVER,
         key_len: key.len() as u8,
         deleted: value.is_none(),
-        drained: AtomicBool::new(true),
     };
     Entry::new(head, key, value.unwrap_or(&[]))
 }
@@ -192,7 +190,6 @@ fn restarted_age_or_time_to_live_is_reported() {
             type_url: TypeUrl::new(""),
             origin: Origin::received(written),
             expires,
-            drained: true.into(),
             ..*first.head()
         };
         oracle.timely(&Entry::new(head, first.key(), b"t"))
@@ -261,7 +258,6 @@ fn expiry_without_event_is_reported() {
         life: life.clone(),
         type_url: first.head().type_url.clone(),
         expires: START + SECOND,
-        drained: true.into(),
         ..*first.head()
     };
     let seen = event(kind::ENTRY_CHANGED, Some(Entry::new(head, "k", b"t")), None);

@@ -506,7 +506,6 @@ fn warn(cx: &mut Context, what: &str, error: &Error) {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::AtomicBool;
 
     use super::own::TYPE_URL;
     use super::registers::encode;
@@ -527,7 +526,6 @@ mod tests {
             expires: Time::NEVER,
             key_len: key::BANNED.len() as u8,
             deleted: false,
-            drained: AtomicBool::new(true),
         };
         Entry::new(head, key::BANNED, &encode(cx.now, bans))
     }

@@ -217,12 +217,6 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
 /// An expired entry as a host sees it: deleted, without a value.
 fn without_value(entry: &Entry, no_type: &TypeUrl) -> Entry {
     let h = entry.head();
-    let head = EntryHead {
-        life: h.life.clone(),
-        type_url: no_type.clone(),
-        deleted: true,
-        drained: true.into(),
-        ..*h
-    };
+    let head = EntryHead { life: h.life.clone(), type_url: no_type.clone(), deleted: true, ..*h };
     Entry::new(head, entry.key(), &[])
 }

@@ -94,7 +94,6 @@ pub(in crate::store) fn entry_of(
         expires: Time::NEVER,
         key_len: key.len() as u8,
         deleted: outcome.is_none(),
-        drained: true.into(),
     };
     Entry::new(head, key, value)
 }

@@ -33,7 +33,6 @@ fn entry_view(key: &str, type_url: &str, value: Option<&[u8]>, status: MemberSta
         expires: Time::NEVER,
         key_len: key.len() as u8,
         deleted: value.is_none(),
-        drained: true.into(),
     };
     let entry = Entry::new(head, key, value.unwrap_or(b""));
     EntryView { entry, status, read_at: at(2000), gap: false }

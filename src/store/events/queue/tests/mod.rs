@@ -49,7 +49,6 @@ pub(in crate::store) fn entry(
         expires,
         key_len: key.len() as u8,
         deleted: value.is_none(),
-        drained: AtomicBool::new(false),
     };
     Entry::new(head, key, value.unwrap_or("").as_bytes())
 }
