@@ -56,6 +56,7 @@ bench: ## Sets the machine up, builds, and runs the benchmarks; their figures ar
 	@mkdir -p build/bench
 	benches/run.py $(BENCH)
 ifndef BENCH
+	benches/saturation/run.py --json build/bench/saturation.json
 	cargo bench --locked --bench abi -- --json $(CURDIR)/build/bench/abi.json
 	@$(MAKE) --no-print-directory bench-costs
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 python3 bindings/python/bench.py --json build/bench/python.json
