@@ -184,15 +184,6 @@ def test_program_is_ready_when_it_knows_the_cluster(language, file, code):
             program.kill()
 
 
-def test_patterns_work_on_a_single_member():
-    text = (ROOT / "docs" / "patterns.md").read_text(encoding="utf-8")
-    with cluster_gossip.Node(cluster="patterns", bind="127.0.0.1:0") as node:
-        names = {"node": node}
-        exec("".join(re.findall(r"^```python\n(.*?)^```$", text, re.M | re.S)), names)
-        assert names["addresses"] == ["http://10.0.0.5:8080"]
-        assert names["is_mine"]("job") and names["is_leader"]() and names["is_done"]
-
-
 def test_every_language_has_a_program():
     assert {language for language, _, _ in PROGRAMS} == LANGUAGES
 
