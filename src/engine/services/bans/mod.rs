@@ -162,7 +162,7 @@ impl Bans {
         cx.timers.set(Timer::BanEnd, cx.timers.get(Timer::BanEnd).min(until));
         if cx.members.banned.insert(id.to_owned()) {
             self.in_force.insert(id.to_owned(), Hidden::default());
-            self.apply(cx, id, None);
+            self.apply_all(cx, &[id.to_owned()], &HashMap::default());
         }
         Ok(())
     }
@@ -187,7 +187,7 @@ impl Bans {
         self.own.change(cx, lifted)?;
         if let Some(before) = self.in_force.remove(id) {
             cx.members.banned.remove(id);
-            self.apply(cx, id, Some(&before));
+            self.apply_all(cx, &[id.to_owned()], &HashMap::from_iter([(id.to_owned(), before)]));
         }
         Ok(())
     }
