@@ -66,6 +66,9 @@ pub(super) fn locate(cx: &mut Context, at: Target) {
         return; // this packet has proven it
     }
     let frame = if routes.is_detour(address, at.address) {
+        if cx.members.observes() || cx.members.is_observer(at.nonce) {
+            return; // neither side takes a proof, so each one would cause the next request
+        }
         // The packet may be forged, so the old detour stays until the member answers.
         Frame::Prove(cx.address_token(at))
     } else {

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::run::{MS, cluster, seeds_in, variable};
 use gossip_sim::world::{Network, World, pool};
@@ -95,6 +96,14 @@ fn adversary_with_drawn_settings_ends_in_agreement() {
 #[ignore = "slow"]
 fn adversary_with_drawn_settings_ends_in_agreement_at_further_seeds() {
     adversary(16..64, drawn);
+}
+
+/// A member may answer an observer from another address than it advertises.
+#[test]
+fn observers_of_members_with_two_ip_versions_end_in_agreement() {
+    let only = vec![Fault::OneVersion, Fault::Observe, Fault::Move];
+    let how = Adversary { members: 5, time: 60_000 * MS, faults: 30, only, ..Adversary::default() };
+    adversary(0..8, |_| how.clone());
 }
 
 #[test]

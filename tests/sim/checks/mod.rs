@@ -47,6 +47,7 @@ pub fn order(world: &mut World) -> Result<(), String> {
         if !node.running() {
             continue;
         }
+        node.subscriber.is_observer = node.settings.observer;
         let mut entries = 0;
         let mut keys = HashSet::new();
         loop {

@@ -67,6 +67,8 @@ pub struct Subscriber {
     /// Changes of members since the caller last took them.
     pub changes: Vec<Change>,
     pub events: u64,
+    /// An observer follows its server, also back to a former life of an id.
+    pub is_observer: bool,
     /// The same host's view, from its first take on.
     pub viewer: Option<Viewer>,
     /// State of the current take. `hidden` has an error text for each banned member with an entry
@@ -156,6 +158,11 @@ impl Subscriber {
                 }
                 if event.kind == kind::MEMBER_RESTARTED {
                     self.hide(id);
+                }
+                if let Some(slots) = self.slots.get_mut(id).filter(|_| self.is_observer) {
+                    let is_later =
+                        |slot: &Slot| (slot.version.0, slot.version.1) > member.life.rank();
+                    slots.retain(|_, slot| slot.fate == Fate::Seen || !is_later(slot));
                 }
             }
             kind::MEMBER_REMOVED => {
