@@ -238,7 +238,8 @@ impl Log {
     pub(crate) fn copy_above(&self, from: u64, memory_max: usize) -> Option<Log> {
         let (held, floor, serve_after) =
             (self.held.clone(), self.floor, self.serve_after.max(from));
-        let mut copy = Log { held, floor, serve_after, ..Log::default() };
+        let mut copy =
+            Log { held, floor, serve_after, stubs: self.stubs.clone(), ..Log::default() };
         let items = self.items.range((Excluded(from), Included(self.held.end())));
         for (seq, item) in items.filter(|(seq, _)| !self.doubts.seqs.contains(seq)) {
             if let Item::Entry(entry) = item {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Stubs by number and by key. A key has at most one.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Stubs {
     keys: BTreeMap<u64, Arc<str>>,
     seqs: BTreeMap<Arc<str>, u64>,

@@ -93,6 +93,8 @@ pub(crate) struct BatchRumors {
     /// Hops by their id, with the time at which the acknowledgement is due.
     hops: BTreeMap<u32, (Time, BatchHop)>,
     last_id: u32,
+    /// Ids of the hops of the last entries that were sent ahead.
+    ahead: Vec<u32>,
     /// Number of further hops that must succeed before leaves need not acknowledge.
     trial: u32,
     /// Hops that were given up, with their time of sending. Late answers show a delay too.
@@ -116,6 +118,7 @@ impl BatchRumors {
             collector: Collector::default(),
             hops: BTreeMap::new(),
             last_id: 0,
+            ahead: Vec::new(),
             trial: TRIAL_FIRST,
             given_up: VecDeque::new(),
             ack_delay: Duration::ZERO,
@@ -145,6 +148,13 @@ impl BatchRumors {
     /// Sends single entries of this node ahead of those before them. In batches of its own, because
     /// their hops do not depend on what a member holds: it counts only a few numbers above a gap.
     pub(super) fn send_ahead(&mut self, cx: &mut Context, seqs: &[u64]) {
+        // While no member has acknowledged the last ones, more would only make the queues longer.
+        let waits =
+            !self.ahead.is_empty() && self.ahead.iter().all(|id| self.hops.contains_key(id));
+        if waits || seqs.is_empty() {
+            return;
+        }
+        self.ahead.clear();
         let (log, room) = (&cx.members.local().log, rumor_room(cx));
         let mut batches: Vec<Vec<u8>> = Vec::new();
         for segment in seqs.iter().filter_map(|seq| log.segment_of(cx.me(), *seq, room, cx.now)) {
@@ -157,6 +167,7 @@ impl BatchRumors {
             let payload = Payload { bytes: bytes.into(), at: cx.now };
             for part in self.split(cx, Branch::Root, &payload, &[]) {
                 self.start_hop(cx, part, payload.clone(), &[]);
+                self.ahead.push(self.last_id);
             }
         }
     }

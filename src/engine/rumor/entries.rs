@@ -157,7 +157,8 @@ impl EntryRumors {
         let due = cx.timers.get(Timer::LocalRumor);
         let due = if due == Time::NEVER { cx.now.max(self.last + pause(cx)) } else { due };
         cx.timers.set(Timer::LocalRumor, due);
-        if due <= cx.now {
+        // The busy keys of a flood do not wait for a flight.
+        if due <= cx.now || cx.flood.next_cut().is_some() {
             self.on_timeout(cx, batches);
         }
     }
@@ -258,6 +259,9 @@ impl EntryRumors {
     /// Lets this node's entries wait, unless they are too many.
     fn hold_back(&mut self, cx: &mut Context, batches: &mut BatchRumors, until: Time) {
         self.skip_flood(cx, batches);
+        if cx.flood.next_cut().is_some() {
+            self.send_busy(cx, batches);
+        }
         cx.counters.rumors_held_back += 1;
         cx.timers.set(Timer::LocalRumor, until);
     }
@@ -269,14 +273,19 @@ impl EntryRumors {
         if log.missing_bytes(&sent, WAITING_BYTES_MAX) < WAITING_BYTES_MAX {
             return;
         }
-        self.sent = log.held().watermark;
-        let mut busy = cx.flood.take_busy();
-        busy.retain(|seq| !sent.has(*seq));
-        batches.send_ahead(cx, &busy);
+        self.send_busy(cx, batches);
+        self.sent = cx.members.local().log.held().watermark;
         if batches::are_on(cx) {
             self.announce(cx, cx.me(), self.sent, Branch::Root);
         }
         cx.note_flood();
+    }
+
+    /// Sends the busy keys of the last cut ahead, unless rumors have sent them.
+    fn send_busy(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
+        let mut busy = cx.flood.take_busy();
+        busy.retain(|seq| *seq > self.sent);
+        batches.send_ahead(cx, &busy);
     }
 
     /// Takes bytes out of the budget if enough are left. A busy owner may use only half of it.
