@@ -160,9 +160,7 @@ impl Subscriber {
                     self.hide(id);
                 }
                 if let Some(slots) = self.slots.get_mut(id).filter(|_| self.is_observer) {
-                    let is_later =
-                        |slot: &Slot| (slot.version.0, slot.version.1) > member.life.rank();
-                    slots.retain(|_, slot| slot.fate == Fate::Seen || !is_later(slot));
+                    slots.retain(|_, slot| slot.fate == Fate::Seen || slot.version.1 == nonce);
                 }
             }
             kind::MEMBER_REMOVED => {
