@@ -30,8 +30,8 @@ type Entry struct {
 	// whole milliseconds.
 	Age          time.Duration
 	MemberStatus MemberStatus
-	// Gap is true if entries before this one are missing, because the bound of their journal has
-	// cut them off.
+	// Gap is true if entries before this one are missing, because they have left their journal
+	// or never arrived.
 	Gap bool
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::members::peer::LocalState;
-use crate::engine::membership::removal;
+use crate::engine::membership::{orphans, removal};
 use crate::engine::timers::Timer;
 use crate::wire::frame::Purpose;
 
@@ -112,6 +112,7 @@ pub(super) fn prune(cx: &mut Context, pruned: &mut usize) {
         cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[to.nonce]));
     }
     removal::prune(cx);
+    orphans::prune(cx);
     cx.repeats.prune(now);
     cx.members.unproven.prune(now);
 }

@@ -135,6 +135,7 @@ impl Engine {
                 observers::prune(cx);
                 self.own_numbers.correct(cx);
                 self.latest.repeat(cx, &mut self.sync);
+                self.sync.offer_journals(cx);
                 if !cx.members.observes() {
                     let expired = self.heartbeat.check_others(cx);
                     self.bans.ban_expired(cx, &expired);

@@ -74,6 +74,7 @@ impl Engine {
             | Frame::Part(_)
             | Frame::TransferBegin(..)
             | Frame::Buckets(_)
+            | Frame::Orphans(_)
                 if is_server =>
             {
                 self.handle_member_frame(sender, frame, touched);

@@ -11,7 +11,7 @@ use crate::engine::outbox::{Form, Target};
 use crate::engine::senders::{
     Sender, answer_where_sent, identify, locate, note_heard, send_requested,
 };
-use crate::engine::sync::{Touched, largest_read};
+use crate::engine::sync::{Sync, Touched, largest_read};
 use crate::engine::{Engine, Path, housekeeping, metrics, rejected};
 use crate::model::{LifeId, NodeState, SealMode, claim_rank};
 use crate::wire::codec::Malformed;
@@ -299,6 +299,7 @@ impl Engine {
             Frame::Refused(refused) => self.sync.on_refused(cx, &refused),
             Frame::Content(query) => self.sync.on_content(cx, life, query),
             Frame::ContentRows(rows) => self.sync.on_content_rows(cx, life, rows),
+            Frame::Orphans(records) => Sync::on_orphans(cx, &records, touched),
             Frame::Compressed(_)
             | Frame::Padding(_)
             | Frame::Observe(_)

@@ -262,7 +262,7 @@ pub unsafe extern "C" fn gossip_entry_seq(entry: *const gossip_entry) -> u64 {
     guard_or(0, || unsafe { view(entry) }.map_or(0, |v| v.entry.seq()))
 }
 
-/// 1 if entries before this one are missing, because the bound of their journal has cut them off.
+/// 1 if entries before this one are missing, because they have left their journal or never arrived.
 /// Otherwise 0, also for an entry that belongs to no journal.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_entry_gap(entry: *const gossip_entry) -> i32 {

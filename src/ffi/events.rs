@@ -78,7 +78,7 @@ pub const GOSSIP_EVENT_LOG: u32 = 0x200000u32;
 ///
 /// Comes once for each entry, in order. A subscription with GOSSIP_SUB_INITIAL begins with the
 /// entries that exist; gossip_subscribe_queue_with continues where you stopped. The entries wait in
-/// the journal, not in the queue, so a slow reader misses only what the journal's bound has cut off
+/// the journal, not in the queue, so a slow reader misses only what has left the journal
 /// (gossip_entry_gap).
 pub const GOSSIP_EVENT_APPENDED: u32 = 0x400000u32;
 /// The merged value of a key has changed; see gossip_merge_queue.

@@ -428,6 +428,9 @@ impl Store {
             // A correction. Views would take it for a late version.
             self.hub.entry_forgotten(wrong);
         }
+        if self.members.orphans.contains(entry.head().life.nonce) {
+            return old;
+        }
         if entry.is_visible(now) || old.as_ref().is_some_and(|old| old.is_visible(now)) {
             self.notify_written(entry, old.as_ref(), now);
         }
@@ -451,6 +454,9 @@ impl Store {
 
     /// Notifies subscriptions and consensus checks of an entry whose time to live is over.
     pub fn notify_expired(&self, entry: &Entry, now: Time) {
+        if self.members.orphans.contains(entry.head().life.nonce) {
+            return;
+        }
         self.hub.entry_expired(entry, now);
         if self.entry(entry.key(), entry.head().life.nonce).is_none() {
             self.hub.entry_forgotten(entry);

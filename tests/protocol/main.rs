@@ -13,6 +13,7 @@ mod figures;
 mod helpers;
 mod hostile;
 mod journals;
+mod journals_lives;
 mod log;
 mod membership;
 mod merged;

@@ -133,8 +133,8 @@ public:
     /// Starts at 1 in each life of the owner and grows with each set and delete. For an entry of a
     /// journal, its position.
     std::uint64_t sequence_number() const noexcept { return gossip_entry_seq(raw_); }
-    /// Whether entries before this one are missing, because the bound of their journal has cut them
-    /// off.
+    /// Whether entries before this one are missing, because they have left their journal or never
+    /// arrived.
     bool gap() const noexcept { return gossip_entry_gap(raw_) != 0; }
     std::uint64_t generation() const noexcept { return gossip_entry_generation(raw_); }
     /// Time between the arrival of the entry at this node (or its set) and the read.

@@ -106,7 +106,7 @@ public:
     ///
     /// `after` has the positions at which to continue, by member id: the sequence_number() of the
     /// last entry that you have handled. Keep them to continue after a restart, also at another
-    /// node. entry::gap() shows where the journal's bound has cut entries off.
+    /// node. entry::gap() shows where entries were lost.
     ///
     /// `only` is the id of the member whose journal you follow; none for all members.
     result<subscription> try_follow(std::string_view key, queue &sink,

@@ -120,7 +120,7 @@ namespace ClusterGossip
                     : new Entry(Member, Key, stored, Seq, Generation, Age, MemberStatus, Gap);
 
         /// <summary>
-        /// Whether entries of the journal before this one were cut off before they were read.
+        /// Whether entries of the journal before this one were lost before they were read.
         /// </summary>
         public bool Gap => Kind == ChangeKind.Appended && Code == 1;
 

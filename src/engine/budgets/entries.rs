@@ -66,7 +66,8 @@ impl EntryMemory {
     }
 
     fn count(&mut self, members: &Members) {
-        self.used = members.others().map(|(_, member)| member.log.memory()).sum();
+        let owners = members.others().chain(members.orphans.iter());
+        self.used = owners.map(|(_, member)| member.log.memory()).sum();
         self.sharers = members.others().filter(|(_, member)| is_sharer(member)).count();
     }
 }

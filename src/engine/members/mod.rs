@@ -103,6 +103,9 @@ pub(in crate::engine) struct Members {
     ip_versions: [bool; 2],
     /// Observers that this node serves. They are peers of sync, but no members.
     pub observers: LifeMap<Member>,
+    /// Owners of orphaned journals: lives that departed before this node knew them. Sync carries
+    /// their entries, but they are no members.
+    pub orphans: LifeMap<Member>,
     /// What an observer knows of the member that serves it. `None`: this node is a member.
     pub following: Option<Following>,
 }
@@ -135,6 +138,7 @@ impl Members {
             local_rtt_us: None,
             ip_versions: [false; 2],
             observers: LifeMap::default(),
+            orphans: LifeMap::default(),
             following: None,
         }
     }
@@ -152,9 +156,10 @@ impl Members {
         self.slot(life).map(|slot| self.table.at(slot))
     }
 
-    /// The member with this life, or the observer that this node serves.
+    /// The member with this life, the observer that this node serves, or the owner of an orphaned
+    /// journal.
     pub(super) fn get(&self, life: LifeId) -> Option<&Member> {
-        self.row(life).or_else(|| self.observers.get(&life))
+        self.row(life).or_else(|| self.observers.get(&life)).or_else(|| self.orphans.get(&life))
     }
 
     /// Like [`Members::get`], for writing.
@@ -162,9 +167,10 @@ impl Members {
         self.slot(life)
             .map(|slot| self.table.at_mut(slot))
             .or_else(|| self.observers.get_mut(&life))
+            .or_else(|| self.orphans.get_mut(&life))
     }
 
-    /// Whether the state of this life is kept here.
+    /// Whether this life is a member whose state is kept here, or an observer.
     pub(super) fn contains(&self, life: LifeId) -> bool {
         self.slot(life).is_some() || self.observers.contains_key(&life)
     }
@@ -226,7 +232,9 @@ impl Members {
 
     /// The claim about a life, whether its state is here or it is only remembered.
     pub(super) fn claim(&self, life: LifeId) -> Option<&Claim> {
-        self.get(life).map(|m| &*m.claim).or_else(|| self.departed.get(life).map(|d| &*d.claim))
+        let peer = self.row(life).or_else(|| self.observers.get(&life)).map(|m| &*m.claim);
+        let departed = || self.departed.get(life).map(|d| &*d.claim);
+        peer.or_else(departed).or_else(|| self.orphans.get(&life).map(|m| &*m.claim))
     }
 
     /// The claims about all lives that are or were members here, in no order.
@@ -260,10 +268,7 @@ impl Members {
 
     /// What this node knows of a member and holds of its entries.
     pub(super) fn digest_row(&self, life: LifeId) -> Option<DigestRow> {
-        let (claim, log) = match self.get(life) {
-            Some(member) => (&member.claim, Some(&member.log)),
-            None => (&self.departed.get(life)?.claim, None),
-        };
+        let (claim, log) = (self.claim(life)?, self.get(life).map(|member| &member.log));
         Some(DigestRow {
             nonce: life,
             incarnation: claim.incarnation,

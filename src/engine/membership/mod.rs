@@ -6,6 +6,7 @@
 //! once, [`revival`] brings back the other side of a partition, both by [`queries`]. [`update`]
 //! reports each change, [`removal`] ends the state of members that are gone, [`pieces`] changes
 //! large logs in steps, and [`follow`] is what an observer does instead of all that.
+//! [`orphans`] keeps the journals of lives that departed before this node knew them.
 //!
 //! The room changes the table of [`crate::engine::members`], may call the logs and the store, and
 //! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,
@@ -15,6 +16,7 @@
 pub(in crate::engine) mod follow;
 pub(in crate::engine) mod merge;
 pub(in crate::engine) mod newcomer;
+pub(in crate::engine) mod orphans;
 pub(in crate::engine) mod pieces;
 pub(in crate::engine) mod proofs;
 pub(in crate::engine) mod queries;

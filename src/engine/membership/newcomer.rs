@@ -2,7 +2,7 @@
 
 use crate::engine::context::{Context, TARGET};
 use crate::engine::effects::Effect;
-use crate::engine::membership::{proofs, removal, update};
+use crate::engine::membership::{orphans, proofs, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::{Claim, LifeId, NodeState};
@@ -11,6 +11,7 @@ use crate::model::{Claim, LifeId, NodeState};
 /// if it had departed.
 pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, returned: Option<u64>) {
     let (life, address) = (claim.nonce, claim.address);
+    orphans::give_way(cx, &claim);
     if returned.is_some() {
         cx.effects.push(Effect::Returned);
     }

@@ -27,7 +27,7 @@ pub(crate) fn insert_local(cx: &mut Context, claim: Claim) {
 
 /// Puts a member into the table that hosts read. Returns what they see.
 pub(crate) fn show(cx: &Context, life: LifeId) -> Option<MemberView> {
-    let view = cx.members.view(life)?;
+    let view = cx.members.view(life).filter(|_| cx.members.contains(life))?;
     cx.store.put_member(&view, &cx.members.get(life)?.claim, cx.now);
     Some(view)
 }
@@ -65,7 +65,7 @@ pub(crate) fn report(cx: &mut Context, life: LifeId, event: u32) {
 
 /// Hands over the bans of a departing member, because they are removed with its entries.
 pub(crate) fn bequeath_bans(cx: &mut Context, life: LifeId) {
-    if let Some(entry) = cx.store.entry(key::BANNED, life) {
+    if let Some(entry) = cx.store.entry(key::BANNED, life).filter(|_| cx.members.contains(life)) {
         cx.effects.push(Effect::BansBequeathed(life, entry));
     }
 }

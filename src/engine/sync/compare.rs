@@ -7,7 +7,7 @@ use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, Sent, has_passed};
-use crate::engine::membership::{follow, pieces, refute};
+use crate::engine::membership::{follow, orphans, pieces, refute};
 use crate::engine::sync::send::{ACKED_FAST_MAX, STREAM_TIMEOUT, WINDOW_MAX};
 use crate::model::{Held, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
@@ -60,6 +60,10 @@ impl Plan {
         }
         if !cx.members.contains(row.nonce) {
             self.compare_unknown(cx, sender, row);
+            if cx.members.get(row.nonce).is_some_and(|m| orphans::is_shared(cx, &m.claim)) {
+                self.compare_entries(cx, row);
+                commit(cx, sender, row);
+            }
             return;
         }
         let Some(member) = cx.members.get(row.nonce) else { return };
@@ -76,11 +80,7 @@ impl Plan {
             Ordering::Greater => {}
         }
         let Some(member) = cx.members.get(row.nonce) else { return };
-        // Entries of departed members are shared only in the first half of their grace period, so
-        // that sharing ends everywhere.
-        let is_shared =
-            member.is_present() || member.claim.since + cx.settings.departed_grace / 2 > cx.now;
-        if is_shared {
+        if orphans::is_shared(cx, &member.claim) {
             self.compare_entries(cx, row);
         }
         if row.nonce == cx.me() && refute::is_beyond_refuting(cx, row.incarnation) {

@@ -5,7 +5,7 @@
 //! ([`send`]). What each peer holds is part of the table of members. The room may call those below
 //! it, the logs included.
 //! Frames: `STATEMENT`, `SEGMENT`, `PART`, `TRANSFER_BEGIN`, `BUSY`, `BUCKETS`, `CONTENT`,
-//! `CONTENT_ROWS`, `REFUSED`.
+//! `CONTENT_ROWS`, `REFUSED`, `ORPHANS`.
 //! Timers: `Exchange`, `Bootstrap`, `Gap`, `Content`, `Repair`.
 
 mod apply;
@@ -15,6 +15,7 @@ mod exchange;
 mod gaps;
 mod hash_budget;
 mod passes;
+mod offers;
 mod ranges;
 mod refused;
 mod repair;
@@ -24,14 +25,16 @@ mod send;
 use std::net::SocketAddr;
 
 use crate::engine::context::Context;
+use crate::engine::membership::orphans;
 use crate::model::LifeId;
 use crate::wire::frame::{
-    Buckets, ContentQuery, ContentRows, DigestRow, Frame, Part, Purpose, Refused, Statement,
+    Buckets, ContentQuery, ContentRows, DigestRow, Frame, Part, Purpose, Record, Refused, Statement,
 };
 use crate::wire::segment::Segment;
 use content::Contents;
 use exchange::Exchange;
 use gaps::Gaps;
+use offers::Offers;
 use refused::Refusals;
 use requests::Requests;
 pub use send::largest_read;
@@ -46,6 +49,7 @@ pub(in crate::engine) struct Sync {
     uploads: Uploads,
     contents: Contents,
     refusals: Refusals,
+    offers: Offers,
 }
 
 /// Lives that a packet was about. The sender gets their rows in one answer.
@@ -69,6 +73,7 @@ impl Sync {
             uploads: Uploads::default(),
             contents: Contents::new(cx),
             refusals: Refusals::default(),
+            offers: Offers::default(),
         }
     }
 
@@ -181,6 +186,18 @@ impl Sync {
     /// Sends a newcomer the rows of all members.
     pub(super) fn send_all_rows(&mut self, cx: &mut Context, peer: LifeId) {
         ranges::send_all(cx, &self.requests, peer);
+        self.offers.on_newcomer(cx, peer);
+    }
+
+    /// Offers the journals of departed members. Call it at the interval of housekeeping.
+    pub(super) fn offer_journals(&mut self, cx: &mut Context) {
+        self.offers.repeat(cx);
+    }
+
+    /// Handles `ORPHANS`. The rows of the touched lives request their entries.
+    pub(super) fn on_orphans(cx: &mut Context, records: &[Record], touched: &mut Touched) {
+        let kept = records.iter().filter(|record| orphans::adopt(cx, record));
+        touched.lives.extend(kept.map(|record| record.nonce));
     }
 
     /// Notes a gap below the entries of a rumor.

@@ -91,8 +91,8 @@ impl Entry {
         head.received.since(head.written())
     }
 
-    /// Whether entries before this one are missing, because the bound of their journal has cut them
-    /// off. Always false for an entry that belongs to no journal.
+    /// Whether entries before this one are missing, because they have left their journal or never
+    /// arrived. Always false for an entry that belongs to no journal.
     pub fn gap(&self) -> bool {
         self.view.gap
     }

@@ -102,7 +102,12 @@ impl Store {
 
     /// The member with this id, if hosts may read its journals.
     fn journal_owner(&self, id: &str) -> Option<MemberView> {
-        self.members.by_id(id).filter(|member| !member.banned)
+        let orphan = || {
+            let claim = self.members.orphans.by_id(id)?;
+            let (contact, status, since) = (claim.contact.clone(), claim.status, claim.since);
+            Some(MemberView { contact, status, since, rtt_us: None, is_self: false, banned: false })
+        };
+        self.members.by_id(id).or_else(orphan).filter(|member| !member.banned)
     }
 
     /// Whether a member's journal has entries, and it is open whether they come after a position.

@@ -5,6 +5,7 @@
 //! share.
 
 pub mod contacts;
+pub mod orphans;
 pub mod topology;
 
 use std::net::SocketAddr;
@@ -80,6 +81,8 @@ pub struct Members {
     table: RwLock<Table>,
     /// A change is being offered to subscriptions in several parts.
     pub(in crate::store) is_changing: AtomicBool,
+    /// Lives outside of the table, of which hosts see only the journals.
+    pub orphans: orphans::Orphans,
 }
 
 #[derive(Debug, Default)]

@@ -97,6 +97,7 @@ frames! {
     34 VOUCH "vouch" "Answers a `VOUCH_QUERY` or a `SIDE_QUERY`.",
     35 SIDE_QUERY "side_query" "Requests in which ranges the receiver holds a side to be alive.",
     36 REFUSED "refused" "Entries that the receiver lacks, and that the sender does not keep.",
+    37 ORPHANS "orphans" "Records of departed members whose journals the sender holds.",
 }
 
 /// A decoded frame.
@@ -176,6 +177,8 @@ pub enum Frame<'a> {
     SideQuery(SideQuery),
     /// See [`kind::REFUSED`].
     Refused(Refused),
+    /// See [`kind::ORPHANS`].
+    Orphans(Vec<Record>),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -188,7 +191,7 @@ impl<'a> Frame<'a> {
             kind::SEGMENT => Frame::Segment(Segment::decode(body)?),
             kind::PART => Frame::Part(Part::read(r)?),
             kind::COMPRESSED => Frame::Compressed(body),
-            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::REFUSED if body.len() > BODY_MAX => {
+            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::ORPHANS if body.len() > BODY_MAX => {
                 return Err(Malformed);
             }
             kind::JOIN => Frame::Join(Join::read(r)?),
@@ -228,6 +231,7 @@ impl<'a> Frame<'a> {
             kind::VOUCH => Frame::Vouch(Vouch::read(r)?),
             kind::SIDE_QUERY => Frame::SideQuery(SideQuery::read(r)?),
             kind::REFUSED => Frame::Refused(Refused::read(r)?),
+            kind::ORPHANS => Frame::Orphans(Record::read_all(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -271,6 +275,7 @@ impl<'a> Frame<'a> {
             Frame::Vouch(_) => kind::VOUCH,
             Frame::SideQuery(_) => kind::SIDE_QUERY,
             Frame::Refused(_) => kind::REFUSED,
+            Frame::Orphans(_) => kind::ORPHANS,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -282,7 +287,9 @@ impl<'a> Frame<'a> {
         match self {
             Frame::Join(join) => join.put(&mut out),
             Frame::Challenge(challenge) => challenge.put(&mut out),
-            Frame::Members(records) => records.iter().for_each(|record| record.put(&mut out)),
+            Frame::Members(records) | Frame::Orphans(records) => {
+                records.iter().for_each(|record| record.put(&mut out))
+            }
             Frame::MembersRequest(lives) => {
                 lives.iter().for_each(|life| out.extend_from_slice(&life.to_le_bytes()))
             }

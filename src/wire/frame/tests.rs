@@ -154,6 +154,7 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
             Frame::Challenge(Challenge { token, generation, padding })
         }),
         vec(record(), 0..5).prop_map(Frame::Members),
+        vec(record(), 0..5).prop_map(Frame::Orphans),
         vec(life(), 0..9).prop_map(Frame::MembersRequest),
         statement().prop_map(Frame::Statement),
         Just(Frame::Segment(segment)),
@@ -230,7 +231,7 @@ proptest! {
     }
 
     #[test]
-    fn frame_of_any_bytes_does_not_panic(kind in 0u8..32, bytes in vec(any::<u8>(), 0..300)) {
+    fn frame_of_any_bytes_does_not_panic(kind in 0u8..48, bytes in vec(any::<u8>(), 0..300)) {
         let _ = Frame::decode(kind, &bytes);
     }
 }
@@ -356,6 +357,7 @@ fn samples() -> Vec<Frame<'static>> {
         Frame::Vouch(Vouch { token: 77, alive: 1 << 64 | 5 }),
         Frame::SideQuery(SideQuery { token: 77, sums: vec![[7, 9]] }),
         Frame::Ping(Ping { seq: 4, digest: Ping::short(u64::MAX << 8) }),
+        Frame::Orphans(vec![record(MemberStatus::Left)]),
     ]
 }
 

@@ -222,6 +222,7 @@ impl Script<'_> {
                 Frame::Challenge(Challenge { token, generation: self.number(), padding: 300 })
             }
             kind::MEMBERS => Frame::Members(self.list(Self::record)),
+            kind::ORPHANS => Frame::Orphans(self.list(Self::record)),
             kind::CLAIMS => {
                 Frame::Claims(Claims { range: self.range(), records: self.list(Self::record) })
             }

@@ -193,7 +193,7 @@ class Change(NamedTuple):
 
     @property
     def gap(self) -> bool:
-        """True if entries of the journal before this one were cut off."""
+        """True if entries of the journal before this one were lost."""
         return self.kind is Kind.APPENDED and self.code == 1
 
     def as_type(self, wanted: Type[Plain]) -> Plain:

@@ -1,0 +1,99 @@
+//! Offers the journals of departed members. Digests cover only present members, so no comparison
+//! finds that a peer lacks them.
+//!
+//! The peer answers with its rows of these lives, and the usual transfer follows. Nothing is sent
+//! while no departed member has a journal.
+
+use rand::seq::SliceRandom;
+
+use crate::engine::context::Context;
+use crate::engine::membership::orphans::is_shared;
+use crate::model::{Claim, LifeId};
+use crate::time::Time;
+use crate::wire::frame::kind;
+
+/// Number of times that the offer to a newcomer is repeated, because packets get lost.
+const REPEATS: u32 = 4;
+
+/// Maximum number of newcomers to which it is repeated. Further ones wait for their random turn.
+const NEWCOMERS_MAX: usize = 64;
+
+/// Maximum number of datagrams of an offer to a newcomer. Each offer picks its lives at random.
+const DATAGRAMS_MAX: usize = 16;
+
+/// Who gets the next offers.
+#[derive(Debug, Default)]
+pub(super) struct Offers {
+    /// Newcomers, with the number of repeats that are left.
+    newcomers: Vec<(LifeId, u32)>,
+    /// Time of the next offer to a random peer.
+    next: Time,
+}
+
+impl Offers {
+    /// Makes the first offer to a newcomer or an observer.
+    pub(super) fn on_newcomer(&mut self, cx: &mut Context, peer: LifeId) {
+        let mut lives = offered(cx);
+        if !lives.is_empty() && self.newcomers.len() < NEWCOMERS_MAX {
+            self.newcomers.push((peer, REPEATS));
+        }
+        send(cx, peer, &mut lives, DATAGRAMS_MAX);
+    }
+
+    /// Makes the offers that are due. Call it at the interval of housekeeping.
+    pub(super) fn repeat(&mut self, cx: &mut Context) {
+        let is_due = self.next <= cx.now;
+        if !is_due && self.newcomers.is_empty() {
+            return;
+        }
+        let mut lives = offered(cx);
+        self.newcomers.retain_mut(|(peer, left)| {
+            send(cx, *peer, &mut lives, DATAGRAMS_MAX);
+            *left -= 1;
+            *left > 0
+        });
+        if is_due {
+            self.next = cx.now + cx.settings.dead_probe_interval;
+            if !lives.is_empty() {
+                let mut peers = cx.members.pick_peers(&mut cx.rng, 1, |_| true);
+                peers.extend(cx.members.observers.iter().map(|(life, _)| life));
+                peers.into_iter().for_each(|peer| send(cx, peer, &mut lives, 1));
+            }
+        }
+    }
+}
+
+/// The departed lives whose journals this node sends, ascending.
+fn offered(cx: &Context) -> Vec<LifeId> {
+    let has_departed = cx.members.len() > cx.members.ring.len() || cx.members.orphans.len() > 0;
+    if !has_departed || !cx.is_staying() || cx.members.observes() {
+        return Vec::new();
+    }
+    let is_offered = |claim: &Claim| {
+        !claim.status.is_present()
+            && is_shared(cx, claim)
+            && !cx.members.banned.contains(claim.life.id.as_str())
+    };
+    let mut lives = cx.store.journal_owners();
+    lives.retain(|life| cx.members.get(*life).is_some_and(|member| is_offered(&member.claim)));
+    lives.sort_unstable();
+    lives
+}
+
+/// Sends the records of as many lives as fit a number of datagrams.
+fn send(cx: &mut Context, peer: LifeId, lives: &mut [LifeId], datagrams: usize) {
+    let Some(to) = cx.members.target(peer) else { return };
+    lives.shuffle(&mut cx.rng);
+    let mut bodies: Vec<Vec<u8>> = Vec::new();
+    for member in lives.iter().filter_map(|life| cx.members.get(*life)) {
+        let mut record = Vec::new();
+        member.claim.to_record(cx.now).put(&mut record);
+        let is_full = bodies.len() == datagrams;
+        match bodies.last_mut().filter(|body| body.len() + record.len() <= cx.outbox.room()) {
+            Some(body) => body.extend(record),
+            None if is_full => break,
+            None => bodies.push(record),
+        }
+    }
+    bodies.iter().for_each(|body| cx.send_encoded(to, kind::ORPHANS, body));
+}
