@@ -683,6 +683,15 @@ gossip_status gossip_delete_with(gossip_node node,
                                  char *errbuf,
                                  size_t errbuf_len);
 
+// Like gossip_delete_with. *seq (may be NULL) receives the sequence number of the deletion, for
+// gossip_wait_held.
+gossip_status gossip_delete_seq(gossip_node node,
+                                const char *key,
+                                size_t key_len,
+                                uint64_t *seq,
+                                char *errbuf,
+                                size_t errbuf_len);
+
 // Reads entries under a key: of the member with the id `member` (it ends at its NUL), or of all
 // members if it is NULL.
 //
@@ -776,7 +785,7 @@ gossip_status gossip_entry_double(const gossip_entry *entry, double *out);
 // For an entry of a journal, its position. 0 for NULL.
 uint64_t gossip_entry_seq(const gossip_entry *entry);
 
-// 1 if entries before this one are missing, because the bound of their journal has cut them off.
+// 1 if entries before this one are missing, because they have left their journal or never arrived.
 // Otherwise 0, also for an entry that belongs to no journal.
 int32_t gossip_entry_gap(const gossip_entry *entry);
 
@@ -830,9 +839,10 @@ gossip_status gossip_append_plain(gossip_node node,
 //
 // gossip_entry_seq is the position of an entry. Keep the last one to continue behind it, also
 // after a restart of this program or at another node. gossip_entry_gap shows where entries were
-// cut off. After a restart of the member, the position stands for the beginning of its new
-// journal. Reads a member that has died or left as long as its state is kept. The list is empty if
-// there is nothing new. Free *out with gossip_entries_free.
+// lost. After a restart of the member, the position stands for the beginning of its new journal.
+// The first call with a position of a life that this node does not know waits for the member,
+// 0.5 s at most. Reads a member that has died or left as long as its state is kept. The list is
+// empty if there is nothing new. Free *out with gossip_entries_free.
 //
 // GOSSIP_ERR_INVALID_KEY.
 gossip_status gossip_journal_get(gossip_node node,
@@ -851,6 +861,15 @@ gossip_status gossip_journal_delete(gossip_node node,
                                     size_t key_len,
                                     char *errbuf,
                                     size_t errbuf_len);
+
+// Like gossip_journal_delete. *seq (may be NULL) receives the sequence number of the deletion, for
+// gossip_wait_held.
+gossip_status gossip_journal_delete_seq(gossip_node node,
+                                        const char *key,
+                                        size_t key_len,
+                                        uint64_t *seq,
+                                        char *errbuf,
+                                        size_t errbuf_len);
 
 
 /* ---- merged values: one result for the values of all members under a key ---- */
@@ -1248,7 +1267,7 @@ gossip_status gossip_queue_free(gossip_queue queue);
 //
 // Comes once for each entry, in order. A subscription with GOSSIP_SUB_INITIAL begins with the
 // entries that exist; gossip_subscribe_queue_with continues where you stopped. The entries wait in
-// the journal, not in the queue, so a slow reader misses only what the journal's bound has cut off
+// the journal, not in the queue, so a slow reader misses only what has left the journal
 // (gossip_entry_gap).
 #define GOSSIP_EVENT_APPENDED 0x400000u
 // The merged value of a key has changed; see gossip_merge_queue.
@@ -1354,7 +1373,8 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 
 // Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
 #define GOSSIP_HELD_ALL 0
-// Value of `holders` in gossip_watch_held: more than half of them, this node included.
+// Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum:
+// a node that is cut off is soon its own majority. Pass a fixed number for one.
 #define GOSSIP_HELD_MAJORITY -1
 // Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 // for this watch has returned yet. Members agree on another value then, or again.
@@ -1405,13 +1425,15 @@ gossip_status gossip_watch_key(gossip_watch watch,
 
 // Watches until members are proven to hold an entry of this node, or a newer version of it.
 //
-// - seq: the sequence number from gossip_set_with.
+// - seq: the sequence number from gossip_set_with, gossip_delete_seq or gossip_journal_delete_seq,
+//   or the position from gossip_append.
 // - holders: a number of members, this node included; GOSSIP_HELD_ALL or GOSSIP_HELD_MAJORITY.
 // - members: NULL, or the ids of the members that must hold it: each ends with a NUL, members_len
 //   bytes in all. holders is GOSSIP_HELD_ALL then.
 //
 // The proof costs small packets to members that have not acknowledged the entry anyway. A member
-// whose limits refuse the entry counts as a holder; it reports GOSSIP_EVENT_ENTRY_REFUSED.
+// whose limits refuse the entry is no holder: the watch ends with GOSSIP_ERR_LIMIT if the others
+// are too few.
 //
 // Free the watch with gossip_watch_free. GOSSIP_ERR_INVALID_ARGUMENT (also if this node has not
 // written seq).

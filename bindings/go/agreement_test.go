@@ -161,6 +161,31 @@ func TestTopologyEndsItsContext(t *testing.T) {
 	must(t, err)
 }
 
+func TestDeletesAndAppendsAreProven(t *testing.T) {
+	writer, reader := pair(t)
+	prove := func(seq uint64, err error) {
+		t.Helper()
+		must(t, err)
+		must(t, writer.WaitHeld(patient(t), seq, cg.HeldByAll()))
+	}
+	length := func() int {
+		entries, err := reader.ReadJournal("writer", "log", 0, 9)
+		must(t, err)
+		return len(entries)
+	}
+	prove(writer.Set("key", cg.Bool(true)))
+	prove(writer.DeleteSeq("key"))
+	if _, found, err := reader.GetFrom("writer", "key"); err != nil || found {
+		t.Errorf("the reader has the deleted key: %v", err)
+	}
+	prove(writer.Append("log", cg.Bool(true), 0))
+	appended := length()
+	prove(writer.DeleteJournalSeq("log"))
+	if left := length(); appended != 1 || left != 0 {
+		t.Errorf("the reader had %d entries, and then %d", appended, left)
+	}
+}
+
 func TestDeliveryIsProven(t *testing.T) {
 	writer, reader := pair(t)
 	seq, err := writer.SetAndWait(patient(t), "key", cg.Bool(true), cg.HeldByAll())

@@ -31,6 +31,12 @@ func (n *Node) ReadJournal(member, key string, after uint64, max int) ([]Entry, 
 // DeleteJournal deletes a journal of this node with all its entries. It fails with ErrNotFound if
 // there is none.
 func (n *Node) DeleteJournal(key string) error {
+	_, err := n.DeleteJournalSeq(key)
+	return err
+}
+
+// DeleteJournalSeq is [Node.DeleteJournal] that returns a sequence number for [Node.WaitHeld].
+func (n *Node) DeleteJournalSeq(key string) (uint64, error) {
 	defer runtime.KeepAlive(n)
 	return n.id.deleteJournal(key)
 }

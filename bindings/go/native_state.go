@@ -89,9 +89,8 @@ func (n nodeID) merged(key string, merge Merge) (Entry, bool, error) {
 		nil, key)
 }
 
-func (n nodeID) deleteJournal(key string) error {
-	_, err := written(C.shim_journal_delete(C.uint64_t(n), chars(key), C.size_t(len(key))))
-	return err
+func (n nodeID) deleteJournal(key string) (uint64, error) {
+	return written(C.shim_journal_delete(C.uint64_t(n), chars(key), C.size_t(len(key))))
 }
 
 func (n nodeID) readJournal(member, key string, after uint64, max int) ([]Entry, error) {
@@ -118,9 +117,8 @@ func written(result C.shim_set_result) (uint64, error) {
 	return uint64(result.seq), nil
 }
 
-func (n nodeID) delete(key string) error {
-	_, err := written(C.shim_delete(C.uint64_t(n), chars(key), C.size_t(len(key))))
-	return err
+func (n nodeID) delete(key string) (uint64, error) {
+	return written(C.shim_delete(C.uint64_t(n), chars(key), C.size_t(len(key))))
 }
 
 // get reads entries of one member, or of all members if member is nil.

@@ -263,6 +263,12 @@ func (n *Node) Set(key string, value Value, options ...SetOption) (uint64, error
 
 // Delete deletes one of this node's entries. It fails with ErrNotFound if there is none.
 func (n *Node) Delete(key string) error {
+	_, err := n.DeleteSeq(key)
+	return err
+}
+
+// DeleteSeq is [Node.Delete] that returns a sequence number for [Node.WaitHeld].
+func (n *Node) DeleteSeq(key string) (uint64, error) {
 	defer runtime.KeepAlive(n)
 	return n.id.delete(key)
 }

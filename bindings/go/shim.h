@@ -115,24 +115,24 @@ static inline shim_set_result shim_append(uint64_t node, const char *key, size_t
     return result;
 }
 
-// Deletes a journal; seq stays 0.
+// Deletes a journal.
 static inline shim_set_result shim_journal_delete(uint64_t node, const char *key, size_t key_len)
 {
     shim_set_result result = {GOSSIP_OK, 0, NULL};
     gossip_node id = {node};
     char errbuf[GOSSIP_ERRBUF];
-    result.status = gossip_journal_delete(id, key, key_len, errbuf, sizeof errbuf);
+    result.status = gossip_journal_delete_seq(id, key, key_len, &result.seq, errbuf, sizeof errbuf);
     if (result.status != GOSSIP_OK) result.message = shim_copy(errbuf);
     return result;
 }
 
-// Deletes an entry; seq stays 0.
+// Deletes an entry.
 static inline shim_set_result shim_delete(uint64_t node, const char *key, size_t key_len)
 {
     shim_set_result result = {GOSSIP_OK, 0, NULL};
     gossip_node id = {node};
     char errbuf[GOSSIP_ERRBUF];
-    result.status = gossip_delete_with(id, key, key_len, errbuf, sizeof errbuf);
+    result.status = gossip_delete_seq(id, key, key_len, &result.seq, errbuf, sizeof errbuf);
     if (result.status != GOSSIP_OK) result.message = shim_copy(errbuf);
     return result;
 }

@@ -316,12 +316,31 @@ pub unsafe extern "C" fn gossip_delete_with(
     errbuf: *mut c_char,
     errbuf_len: usize,
 ) -> gossip_status {
-    // SAFETY: the caller passes a key that is as its length says, or ends with a NUL, and an errbuf
-    // with room for errbuf_len bytes, or NULL.
+    // SAFETY: as for gossip_delete_seq.
+    unsafe { gossip_delete_seq(node, key, key_len, ptr::null_mut(), errbuf, errbuf_len) }
+}
+
+/// Like gossip_delete_with. *seq (may be NULL) receives the sequence number of the deletion, for
+/// gossip_wait_held.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_delete_seq(
+    node: gossip_node,
+    key: *const c_char,
+    key_len: usize,
+    seq: *mut u64,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a key that is as its length says, or ends with a NUL, a place for
+    // the number or NULL, and an errbuf with room for errbuf_len bytes, or NULL.
     unsafe {
         guard_err_quick(errbuf, errbuf_len, || {
             let node = handle::get::<NodeObject>(node.id)?;
-            node.node.delete(self::key(key, key_len, false)?).map(drop)
+            let number = node.node.delete(self::key(key, key_len, false)?)?;
+            if !seq.is_null() {
+                seq.write(number);
+            }
+            Ok(())
         })
     }
 }

@@ -277,6 +277,14 @@ TEST(members_are_proven_to_hold_an_entry) {
     CHECK_OK(gossip_wait_held(a, seq, GOSSIP_HELD_MAJORITY, NULL, 0, PATIENCE_MS, NULL, 0));
     CHECK_OK(gossip_wait_held(a, seq, 1, NULL, 0, PATIENCE_MS, NULL, 0));
 
+    CHECK_OK(gossip_append(a, "log", 3, NULL, "v", 1, 0, &seq, NULL, 0));
+    CHECK_OK(held(a, seq, NULL, 0, message));
+    CHECK_OK(gossip_journal_delete_seq(a, "log", 3, &seq, NULL, 0));
+    CHECK_OK(held(a, seq, NULL, 0, message));
+    CHECK_OK(gossip_delete_seq(a, "k", 1, &seq, NULL, 0));
+    CHECK_OK(held(a, seq, NULL, 0, message));
+    CHECK(!reads_text(b, "a", "k", "v"));
+
     CHECK_STATUS(held(a, seq, "unknown", 8, message), GOSSIP_ERR_NOT_FOUND);
     CHECK(strstr(message, "unknown") != NULL);
     CHECK_STATUS(held(a, seq + 1000, NULL, 0, message), GOSSIP_ERR_INVALID_ARGUMENT);

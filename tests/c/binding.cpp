@@ -377,6 +377,13 @@ TEST(members_agree_and_hold_entries) {
 
     CHECK(*b.try_wait_held(*seq, cg::holders::all(), patience));
     CHECK(*b.try_wait_held(*seq, cg::holders::members({"a"}), patience));
+    CHECK(*b.try_wait_held(*b.try_append("held", 1), cg::holders::all(), patience));
+    CHECK(a.try_read_journal("b", "held")->size() == 1);
+    CHECK(*b.try_wait_held(*b.try_erase_journal_seq("held"), cg::holders::all(), patience));
+    CHECK(a.try_read_journal("b", "held")->empty());
+    CHECK(*b.try_wait_held(*b.try_erase_seq("name"), cg::holders::all(), patience));
+    CHECK(a.try_get("name")->size() == 1);
+    CHECK_STATUS(b.try_erase_seq("name").status(), GOSSIP_ERR_NOT_FOUND);
     std::string missing;
     CHECK(!*b.try_wait_held(*seq, cg::holders::count(3), milliseconds(0), &missing));
     CHECK(!missing.empty());

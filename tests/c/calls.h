@@ -78,6 +78,8 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_journal_delete, return gossip_journal_delete(it, "k", 1, NULL, 0))                    \
     X(gossip_merge, OUT_POINTER(gossip_entries, gossip_entries_free,                               \
                                 gossip_merge(it, "k", 1, GOSSIP_MERGE_MAX, &out)))                 \
+    X(gossip_journal_delete_seq, return gossip_journal_delete_seq(it, "k", 1, NULL, NULL, 0))      \
+    X(gossip_delete_seq, return gossip_delete_seq(it, "k", 1, NULL, NULL, 0))                      \
     X(gossip_delete, return gossip_delete(it, "k", 1))                                             \
     X(gossip_delete_with, return gossip_delete_with(it, "k", 1, NULL, 0))                          \
     X(gossip_members_get,                                                                          \

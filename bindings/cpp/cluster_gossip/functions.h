@@ -63,6 +63,7 @@
     X(gossip_set_double) \
     X(gossip_delete) \
     X(gossip_delete_with) \
+    X(gossip_delete_seq) \
     X(gossip_get) \
     X(gossip_get_own) \
     X(gossip_entries_len) \
@@ -87,6 +88,7 @@
     X(gossip_append_plain) \
     X(gossip_journal_get) \
     X(gossip_journal_delete) \
+    X(gossip_journal_delete_seq) \
     X(gossip_merge) \
     X(gossip_merge_queue) \
     X(gossip_members_get) \

@@ -57,6 +57,10 @@ public:
             gossip_delete_with(self(), detail::data(key), key.size(), message, sizeof message),
             message);
     }
+    /// Like try_erase. Returns the sequence number of the deletion, for wait_held.
+    result<std::uint64_t> try_erase_seq(std::string_view key) {
+        return erase_by(gossip_delete_seq, key);
+    }
     /// Reads the entries of all members under a key, from this node's copy. No try_get call waits
     /// for the network.
     result<entries> try_get(std::string_view key, members_of which = members_of::present) const {
@@ -137,6 +141,10 @@ public:
                                                      message, sizeof message),
                                message);
     }
+    /// Like try_erase_journal. Returns the sequence number of the deletion, for wait_held.
+    result<std::uint64_t> try_erase_journal_seq(std::string_view key) {
+        return erase_by(gossip_journal_delete_seq, key);
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     template <class V>
@@ -144,6 +152,7 @@ public:
         return try_set(key, content, options).value();
     }
     void erase(std::string_view key) { try_erase(key).value(); }
+    std::uint64_t erase_seq(std::string_view key) { return try_erase_seq(key).value(); }
     entries get(std::string_view key, members_of which = members_of::present) const {
         return try_get(key, which).value();
     }
@@ -168,12 +177,26 @@ public:
         return try_read_journal(member, key, after, max).value();
     }
     void erase_journal(std::string_view key) { try_erase_journal(key).value(); }
+    std::uint64_t erase_journal_seq(std::string_view key) {
+        return try_erase_journal_seq(key).value();
+    }
     maybe_entry merged(std::string_view key, merge how) const {
         return try_merged(key, how).value();
     }
 #endif
 
 private:
+    template <class F>
+    result<std::uint64_t> erase_by(F function, std::string_view key) {
+        char message[GOSSIP_ERRBUF];
+        std::uint64_t seq = 0;
+        const auto done = detail::outcome(
+            function(self(), detail::data(key), key.size(), &seq, message, sizeof message),
+            message);
+        if (!done) return done.error();
+        return seq;
+    }
+
     result<std::uint64_t> set_view(std::string_view key, const value_view &view,
                                    set_options options) {
         const std::uint32_t flags = options.if_changed ? GOSSIP_SET_IF_CHANGED : 0;

@@ -92,19 +92,26 @@ namespace ClusterGossip
         /// <summary>Deletes a journal of this node with all its entries.</summary>
         /// <param name="key">Key of the journal.</param>
         /// <exception cref="GossipNotFoundException">There is no such journal.</exception>
-        public unsafe void DeleteJournal(string key)
+        public void DeleteJournal(string key) => DeleteJournalSeq(key);
+
+        /// <summary>Like <see cref="DeleteJournal"/>, with a result.</summary>
+        /// <param name="key">Key of the journal.</param>
+        /// <returns>The sequence number of the deletion, for <see cref="WaitHeld"/>.</returns>
+        public unsafe ulong DeleteJournalSeq(string key)
         {
             Scratch scratch = Scratch.Current;
             int length;
             byte[] keyBytes = scratch.Key(key, out length);
             int status;
+            ulong seq;
             fixed (byte* k = keyBytes, e = scratch.Error)
             {
-                status = Native.gossip_journal_delete(handle.Id, k, (UIntPtr)(uint)length, e,
-                    (UIntPtr)(uint)scratch.Error.Length);
+                status = Native.gossip_journal_delete_seq(handle.Id, k, (UIntPtr)(uint)length, &seq,
+                    e, (UIntPtr)(uint)scratch.Error.Length);
             }
             GC.KeepAlive(this);
             CheckWithWords(status);
+            return seq;
         }
 
         /// <summary>

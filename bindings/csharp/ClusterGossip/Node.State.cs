@@ -317,16 +317,23 @@ namespace ClusterGossip
         /// <exception cref="GossipException">
         /// As for <see cref="Set(string, byte[], TimeSpan?, bool)"/>.
         /// </exception>
-        public unsafe void Delete(string key)
+        public void Delete(string key) => DeleteSeq(key);
+
+        /// <summary>Like <see cref="Delete"/>, with a result.</summary>
+        /// <param name="key">The key.</param>
+        /// <returns>The sequence number of the deletion, for <see cref="WaitHeld"/>.</returns>
+        public unsafe ulong DeleteSeq(string key)
         {
             byte[] bytes = Scratch.Current.Key(key, out int length);
             byte[] error = Scratch.Current.Error;
             fixed (byte* k = bytes, e = error)
             {
-                int status = Native.gossip_delete_with(handle.Id, k, (UIntPtr)(uint)length, e,
+                ulong seq;
+                int status = Native.gossip_delete_seq(handle.Id, k, (UIntPtr)(uint)length, &seq, e,
                     (UIntPtr)(uint)error.Length);
                 GC.KeepAlive(this);
                 CheckWithWords(status);
+                return seq;
             }
         }
 

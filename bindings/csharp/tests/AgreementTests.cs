@@ -194,6 +194,12 @@ namespace ClusterGossip.Tests
                 Check.Equal(value, held.Value);
             }
             await InTime(nodes[0].WaitHeldAsync(seq, Holders.Members(nodes[1].Id)));
+            nodes[0].WaitHeld(nodes[0].DeleteSeq("key"), null, Patience);
+            Check.True(nodes[1].Get(nodes[0].Id, "key") == null, "the key is deleted");
+            nodes[0].WaitHeld(nodes[0].Append("log", 1L), null, Patience);
+            Check.Equal(1, nodes[1].ReadJournal(nodes[0].Id, "log").Count);
+            nodes[0].WaitHeld(nodes[0].DeleteJournalSeq("log"), null, Patience);
+            Check.Equal(0, nodes[1].ReadJournal(nodes[0].Id, "log").Count);
             string missing = Check.Throws<GossipTimeoutException>(
                 () => nodes[0].WaitHeld(seq, Holders.Count(3), Soon)).Message;
             Check.True(missing.Contains("2 of 3 members are present"), missing);

@@ -244,6 +244,19 @@ def test_topology_is_read_as_one_set(open_node: Open) -> None:
         consensus.wait(timeout=PATIENCE)
 
 
+def test_deletes_and_appends_are_proven(pair: List[Node]) -> None:
+    first, second = pair
+    first.set_and_wait("key", "value", timeout=PATIENCE)
+    first.wait_held(first.delete_seq("key"), timeout=PATIENCE)
+    assert second.get(first.id, "key") is None
+    first.wait_held(first.append("log", 1), timeout=PATIENCE)
+    assert [each.value for each in second.read_journal(first.id, "log")] == [1]
+    first.wait_held(first.delete_journal_seq("log"), timeout=PATIENCE)
+    assert second.read_journal(first.id, "log") == []
+    with pytest.raises(cg.NotFoundError, match="key"):
+        first.delete_seq("key")
+
+
 def test_delivery_is_proven(pair: List[Node]) -> None:
     first, second = pair
     seq = first.set_and_wait("key", "value", timeout=PATIENCE)

@@ -109,7 +109,8 @@ namespace ClusterGossip.Interop
         internal const int HeldAll = 0;
 
         /// <summary>
-        /// Value of `holders` in gossip_watch_held: more than half of them, this node included.
+        /// Value of `holders` in gossip_watch_held: more than half of them, this node included. No
+        /// quorum: a node that is cut off is soon its own majority. Pass a fixed number for one.
         /// </summary>
         internal const int HeldMajority = -1;
 
@@ -458,6 +459,11 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_delete_with(
             ulong node, byte* key, UIntPtr keyLen, byte* errbuf, UIntPtr errbufLen);
 
+        /// <summary>Like gossip_delete_with.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_delete_seq(
+            ulong node, byte* key, UIntPtr keyLen, ulong* seq, byte* errbuf, UIntPtr errbufLen);
+
         /// <summary>
         /// Reads entries under a key: of the member with the id `member` (it ends at its NUL), or
         /// of all members if it is NULL.
@@ -544,8 +550,8 @@ namespace ClusterGossip.Interop
         internal static extern ulong gossip_entry_seq(IntPtr entry);
 
         /// <summary>
-        /// 1 if entries before this one are missing, because the bound of their journal has cut
-        /// them off.
+        /// 1 if entries before this one are missing, because they have left their journal or never
+        /// arrived.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_entry_gap(IntPtr entry);
@@ -598,6 +604,11 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_journal_delete(
             ulong node, byte* key, UIntPtr keyLen, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Like gossip_journal_delete.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_journal_delete_seq(
+            ulong node, byte* key, UIntPtr keyLen, ulong* seq, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>Merges the values that all present members have under a key.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

@@ -138,7 +138,8 @@ LOG_DEBUG = 4
 LOG_TRACE = 5
 #: Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
 HELD_ALL = 0
-#: Value of `holders` in gossip_watch_held: more than half of them, this node included.
+#: Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum: a
+#: node that is cut off is soon its own majority. Pass a fixed number for one.
 HELD_MAJORITY = -1
 #: Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 #: for this watch has returned yet. Members agree on another value then, or again.

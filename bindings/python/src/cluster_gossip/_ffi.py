@@ -182,6 +182,11 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_delete": (c_int32, (c_uint64, c_char_p, c_size_t)),
     # Like gossip_delete, with an errbuf that names the key.
     "gossip_delete_with": (c_int32, (c_uint64, c_char_p, c_size_t, c_void_p, c_size_t)),
+    # Like gossip_delete_with.
+    "gossip_delete_seq": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
+    ),
     # Reads entries under a key: of the member with the id `member` (it ends at its NUL), or of all
     # members if it is NULL.
     "gossip_get": (c_int32, (c_uint64, c_char_p, c_char_p, c_size_t, c_uint32, POINTER(c_void_p))),
@@ -218,7 +223,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # The sequence number: starts at 1 in each life of the member and grows with each set and
     # delete.
     "gossip_entry_seq": (c_uint64, (c_void_p,)),
-    # 1 if entries before this one are missing, because the bound of their journal has cut them off.
+    # 1 if entries before this one are missing, because they have left their journal or never
+    # arrived.
     "gossip_entry_gap": (c_int32, (c_void_p,)),
     # The generation of the entry's member: a later start of the same id has a higher one.
     "gossip_entry_generation": (c_uint64, (c_void_p,)),
@@ -266,6 +272,11 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     ),
     # Deletes a journal of this node with all its entries.
     "gossip_journal_delete": (c_int32, (c_uint64, c_char_p, c_size_t, c_void_p, c_size_t)),
+    # Like gossip_journal_delete.
+    "gossip_journal_delete_seq": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
+    ),
     # Merges the values that all present members have under a key.
     "gossip_merge": (c_int32, (c_uint64, c_char_p, c_size_t, c_int32, POINTER(c_void_p))),
     # Subscribes a queue to the result of gossip_merge: the present one, then each that differs from

@@ -160,6 +160,15 @@ class State(Subscribing):
         encoded = key_bytes(key)
         self._open_call(self._library.gossip_delete_with, self._id, encoded, len(encoded))
 
+    def delete_seq(self, key: Key) -> int:
+        """Like :meth:`delete`. Returns a sequence number for :meth:`wait_held`."""
+        return self._delete_by(self._library.gossip_delete_seq, key)
+
+    def _delete_by(self, function: AnyType, key: Key) -> int:
+        encoded, seq = key_bytes(key), c_uint64()
+        self._open_call(function, self._id, encoded, len(encoded), byref(seq))
+        return seq.value
+
     def _get(self, member: Optional[bytes], key: bytes, flags: int) -> List[Entry]:
         library = self._library
         out = c_void_p()
@@ -333,6 +342,10 @@ class State(Subscribing):
         """
         encoded = key_bytes(key)
         self._open_call(self._library.gossip_journal_delete, self._id, encoded, len(encoded))
+
+    def delete_journal_seq(self, key: Key) -> int:
+        """Like :meth:`delete_journal`. Returns a sequence number for :meth:`wait_held`."""
+        return self._delete_by(self._library.gossip_journal_delete_seq, key)
 
     def follow(
         self, key: Key, after: Optional[Mapping[str, int]] = None, *, member: Optional[str] = None
