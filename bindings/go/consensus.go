@@ -247,7 +247,8 @@ type Holders struct {
 // HeldByAll stands for all members that are present when the wait ends.
 func HeldByAll() Holders { return Holders{} }
 
-// HeldByMajority stands for more than half of the members, this node included.
+// HeldByMajority stands for more than half of the present members, this node included. That is no
+// quorum: a node that is cut off is soon its own majority. Use [HeldBy] for one.
 func HeldByMajority() Holders { return Holders{count: heldMajority} }
 
 // HeldBy stands for this number of members, this node included.
@@ -263,11 +264,12 @@ func HeldBy(members int32) Holders {
 func HeldByMembers(ids ...string) Holders { return Holders{members: ids, named: true} }
 
 // WaitHeld waits until members are proven to hold the entry that [Node.Set] has written with the
-// sequence number seq, or a newer version of it.
+// sequence number seq, or a newer version of it. seq may also come from [Node.DeleteSeq],
+// [Node.Append] or [Node.DeleteJournalSeq].
 //
 // If the context ends first, it fails with an error that wraps the context's and names members that
 // are not proven to hold it. It fails with ErrNotFound if a member of [HeldByMembers] is unknown,
-// banned or has left.
+// banned or has left, and with ErrLimit if too many members refuse the entry.
 func (n *Node) WaitHeld(ctx context.Context, seq uint64, holders Holders) error {
 	defer runtime.KeepAlive(n)
 	id, err := n.id.watchHeld(seq, holders)

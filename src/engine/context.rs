@@ -113,6 +113,8 @@ pub(super) struct Context {
     pub last_exchange: Time,
     /// A host waits until others hold an entry of this node.
     pub awaits_proofs: bool,
+    /// New writes of hosts stay in the store, so that members catch up for a proof.
+    pub stands_still: bool,
     /// A reader of a journal waits for the answer to a comparison.
     pub awaits_answers: bool,
     /// Next time for each kind of warning.
@@ -176,13 +178,33 @@ impl Context {
 
     /// Sends a frame that is encoded already.
     pub(super) fn send_encoded(&mut self, to: Target, kind: u8, body: &[u8]) {
+        let caveat = self.caveat(to, kind);
         for form in self.forms(to).into_iter().flatten() {
-            self.outbox.frame((to, form), kind, body, &mut self.counters);
+            match &caveat {
+                Some((first, flags)) => self.outbox.frames(
+                    (to, form),
+                    &[(*first, flags), (kind, body)],
+                    &mut self.counters,
+                ),
+                None => self.outbox.frame((to, form), kind, body, &mut self.counters),
+            }
         }
+    }
+
+    /// The frame that must precede one of this kind in its packet. Rows and digests would prove
+    /// deliveries to an owner whose entries the hosts here cannot read.
+    fn caveat(&self, to: Target, kind: u8) -> Option<(u8, Vec<u8>)> {
+        let is_needed = matches!(kind, kind::STATEMENT | kind::PING | kind::ACK)
+            && self.members.get(to.nonce).is_some_and(|member| member.log.withholds())
+            && !self.members.observes();
+        is_needed.then(|| (kind::WITHHOLDING, Frame::Withholding.encode()))
     }
 
     /// Sends frames as one message on a stream.
     pub(super) fn send_message(&mut self, to: Target, frames: &[(u8, Vec<u8>)]) {
+        let caveat = frames.iter().find_map(|(kind, _)| self.caveat(to, *kind));
+        let with_caveat = caveat.map(|caveat| [&[caveat], frames].concat());
+        let frames = with_caveat.as_deref().unwrap_or(frames);
         for form in self.forms(to).into_iter().flatten() {
             self.outbox.message((to, form), frames, &mut self.counters);
         }

@@ -310,8 +310,8 @@ impl Engine {
     }
 
     /// Watches until the members in `holders` hold the entry that this node has written with the
-    /// number `seq`. The end is noted in `outcome`, and reported to the subscriptions of the watch
-    /// `id`.
+    /// number or position `seq`. The end is noted in `outcome`, and reported to the subscriptions
+    /// of the watch `id`.
     ///
     /// # Errors
     /// `InvalidArgument`: this node has not written that number.
@@ -323,7 +323,7 @@ impl Engine {
         outcome: Outcome,
     ) -> Result<()> {
         self.begin(now);
-        local::drain(&mut self.cx);
+        local::drain_if_due(&mut self.cx);
         let result = self.deliveries.add(&mut self.cx, id, (seq, holders), outcome);
         self.finish();
         result

@@ -21,9 +21,10 @@ pub(super) const GENERATION_AHEAD_MAX: u64 = 100 * 365 * 24 * 3600 * 1000;
 const COALESCE_TIME: Duration = Duration::from_millis(1);
 
 /// Moves new entries of hosts from the store into the log, unless they wait for the next cut of a
-/// flood.
+/// flood, or for a proof of delivery.
 pub(super) fn drain_if_due(cx: &mut Context) {
-    if cx.flood.next_cut().is_none_or(|at| at <= cx.now) || cx.store.is_draining() {
+    let is_due = !cx.stands_still && cx.flood.next_cut().is_none_or(|at| at <= cx.now);
+    if is_due || cx.store.is_draining() {
         drain_piece(cx);
     }
 }
@@ -67,6 +68,12 @@ fn publish(cx: &mut Context) {
     let settle = if cx.settings.rumors { cx.settle_time() } else { COALESCE_TIME };
     cx.touch(cx.me(), settle);
     cx.effects.push(Effect::LocalEntries);
+}
+
+/// Whether the log is the whole state of one instant: each write up to its watermark is there, or a
+/// newer version up to its watermark.
+pub(super) fn is_whole(cx: &Context) -> bool {
+    !cx.store.is_draining()
 }
 
 /// Continues above a number that this node has not issued. Returns the number up to which its log

@@ -184,6 +184,7 @@ impl Engine {
             repeats: Default::default(),
             last_exchange: now.back(settings.gossip_interval),
             awaits_proofs: false,
+            stands_still: false,
             awaits_answers: false,
             warnings: HashMap::default(),
             store,

@@ -144,26 +144,39 @@ impl Outbox {
         body: &[u8],
         counters: &mut Counters,
     ) {
-        count(kind, body.len(), counters);
-        let size = Outbox::frame_size(body.len());
+        self.frames((target, form), &[(kind, body)], counters);
+    }
+
+    /// Like [`Outbox::frame`], for frames that must arrive together.
+    pub(super) fn frames(
+        &mut self,
+        (target, form): (Target, Form),
+        frames: &[(u8, &[u8])],
+        counters: &mut Counters,
+    ) {
+        frames.iter().for_each(|(kind, body)| count(*kind, body.len(), counters));
+        let size: usize = frames.iter().map(|(_, body)| Outbox::frame_size(body.len())).sum();
+        let put = |bytes: &mut Vec<u8>| {
+            frames.iter().for_each(|(kind, body)| packet::put_frame(bytes, *kind, body));
+        };
         let limit = self.limit_to(target.nonce);
         if form.overhead() + size > limit {
             let mut bytes = self.begin(target, form);
-            packet::put_frame(&mut bytes, kind, body);
+            put(&mut bytes);
             self.send(target, Path::Stream, bytes, counters);
             return;
         }
         if let Some(i) = self.open.iter().position(|(t, f, _)| (*t, *f) == (target, form)) {
             let bytes = &mut self.open[i].2;
             if bytes.len() + form.tag() + size <= limit.min(IPV6_DATAGRAM) {
-                packet::put_frame(bytes, kind, body);
+                put(bytes);
                 return;
             }
             let (_, _, bytes) = self.open.remove(i);
             self.send(target, Path::Datagram, bytes, counters);
         }
         let mut bytes = self.begin(target, form);
-        packet::put_frame(&mut bytes, kind, body);
+        put(&mut bytes);
         self.open.push((target, form, bytes));
     }
 

@@ -11,6 +11,7 @@ use crate::engine::outbox::{Form, Target};
 use crate::engine::senders::{
     Sender, answer_where_sent, identify, locate, note_heard, send_requested,
 };
+use crate::engine::services::delivery::proof;
 use crate::engine::sync::{Sync, Touched, largest_read};
 use crate::engine::{Engine, Path, housekeeping, metrics, rejected};
 use crate::model::{LifeId, NodeState, SealMode, claim_rank};
@@ -300,6 +301,9 @@ impl Engine {
             Frame::Content(query) => self.sync.on_content(cx, life, query),
             Frame::ContentRows(rows) => self.sync.on_content_rows(cx, life, rows),
             Frame::Orphans(records) => Sync::on_orphans(cx, &records, touched),
+            Frame::Withholding => self.deliveries.on_withholding(cx, life),
+            Frame::ReadableQuery(from) => proof::answer(cx, life, from),
+            Frame::Readable(readable) => self.deliveries.on_readable(cx, life, &readable),
             Frame::Compressed(_)
             | Frame::Padding(_)
             | Frame::Observe(_)

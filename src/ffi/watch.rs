@@ -28,7 +28,8 @@ const COMPUTED: &str = "?";
 
 /// Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
 pub const GOSSIP_HELD_ALL: i32 = 0;
-/// Value of `holders` in gossip_watch_held: more than half of them, this node included.
+/// Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum:
+/// a node that is cut off is soon its own majority. Pass a fixed number for one.
 pub const GOSSIP_HELD_MAJORITY: i32 = -1;
 /// Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 /// for this watch has returned yet. Members agree on another value then, or again.
@@ -178,13 +179,15 @@ unsafe fn holders(count: i32, members: *const c_void, len: usize) -> Result<Hold
 
 /// Watches until members are proven to hold an entry of this node, or a newer version of it.
 ///
-/// - seq: the sequence number from gossip_set_with.
+/// - seq: the sequence number from gossip_set_with, gossip_delete_seq or gossip_journal_delete_seq,
+///   or the position from gossip_append.
 /// - holders: a number of members, this node included; GOSSIP_HELD_ALL or GOSSIP_HELD_MAJORITY.
 /// - members: NULL, or the ids of the members that must hold it: each ends with a NUL, members_len
 ///   bytes in all. holders is GOSSIP_HELD_ALL then.
 ///
 /// The proof costs small packets to members that have not acknowledged the entry anyway. A member
-/// whose limits refuse the entry counts as a holder; it reports GOSSIP_EVENT_ENTRY_REFUSED.
+/// whose limits refuse the entry is no holder: the watch ends with GOSSIP_ERR_LIMIT if the others
+/// are too few.
 ///
 /// Free the watch with gossip_watch_free. GOSSIP_ERR_INVALID_ARGUMENT (also if this node has not
 /// written seq).

@@ -16,7 +16,8 @@
 pub enum Holders {
     /// All members that are present when the wait ends.
     All,
-    /// More than half of them, this node included.
+    /// More than half of them, this node included. No quorum: a node that is cut off is soon its
+    /// own majority. Use [`Holders::Count`] for one.
     Majority,
     /// This number of members, this node included.
     Count(usize),

@@ -174,6 +174,26 @@ fn delivery_is_proven_or_says_who_is_missing() {
     a.set_and_wait("k", "w", Holders::All, LONG).unwrap();
 }
 
+#[test]
+fn deletes_and_appends_have_a_proof() {
+    let [a, b] = pair("held-writes");
+    a.set_and_wait("k", "v", Holders::All, LONG).unwrap();
+    a.wait_held(a.delete("k").unwrap(), Holders::All, LONG).unwrap();
+    assert!(b.get("k").unwrap().is_empty());
+    let position = a.append("log", "first", 0).unwrap();
+    a.wait_held(position, Holders::All, LONG).unwrap();
+    let read = |after| b.read_journal("a", "log", after, 9).unwrap();
+    assert_eq!(read(0)[0].seq(), position);
+    let of_other_life = position ^ 1 << 62;
+    let refused = a.wait_held(of_other_life, Holders::All, NOW).unwrap_err();
+    assert_eq!(refused.kind(), ErrorKind::InvalidArgument);
+    // The first read waits for the answer of the member, but only for a moment.
+    let found = std::iter::repeat_with(|| read(of_other_life)).take(1 << 26).flatten().next();
+    assert!(found.is_some_and(|entry| entry.gap()));
+    a.wait_held(a.delete_journal_seq("log").unwrap(), Holders::All, LONG).unwrap();
+    assert!(read(0).is_empty());
+}
+
 type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// A task whose waker polls it at once, in the thread that wakes it.

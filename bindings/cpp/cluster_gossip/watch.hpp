@@ -285,7 +285,8 @@ class holders {
 public:
     /// All members that are present when the wait ends.
     static holders all() { return holders(GOSSIP_HELD_ALL); }
-    /// More than half of the members, the node included.
+    /// More than half of the present members, the node included. No quorum: a node that is cut off
+    /// is soon its own majority. Use count() for one.
     static holders majority() { return holders(GOSSIP_HELD_MAJORITY); }
     /// This number of members, the node included.
     static holders count(std::int32_t number) { return holders(number > 0 ? number : -2); }
@@ -335,7 +336,8 @@ public:
     /// Waits until members are proven to hold the entry that set() has written with this sequence
     /// number, or a newer version. Returns false on timeout, and then names in `missing` members
     /// that are not proven to hold it. GOSSIP_ERR_NOT_FOUND if a member in holders::members is
-    /// unknown, banned or has left.
+    /// unknown, banned or has left; GOSSIP_ERR_LIMIT if too many members refuse the entry. The
+    /// number may also come from erase_seq(), append() or erase_journal_seq().
     result<bool> try_wait_held(std::uint64_t seq, const holders &by, milliseconds timeout,
                                std::string *missing = nullptr) const {
         if (by.has_nul_)

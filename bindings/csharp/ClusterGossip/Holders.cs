@@ -12,7 +12,10 @@ namespace ClusterGossip
         /// <summary>All members that are present when the wait ends.</summary>
         public static readonly Holders All = new Holders(Constants.HeldAll, null);
 
-        /// <summary>More than half of the members, this node included.</summary>
+        /// <summary>
+        /// More than half of the present members, this node included. No quorum: a node that is cut
+        /// off is soon its own majority. Use <see cref="Count"/> for one.
+        /// </summary>
         public static readonly Holders Majority = new Holders(Constants.HeldMajority, null);
 
         /// <summary>The argument <c>holders</c> of the library.</summary>

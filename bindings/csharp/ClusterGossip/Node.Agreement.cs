@@ -151,7 +151,10 @@ namespace ClusterGossip
         /// <summary>
         /// Waits until members are proven to hold an entry of this node, or a newer version of it.
         /// </summary>
-        /// <param name="seq">The sequence number that <c>Set</c> has returned.</param>
+        /// <param name="seq">
+        /// What <c>Set</c>, <c>Append</c>, <see cref="DeleteSeq"/> or
+        /// <see cref="DeleteJournalSeq"/> has returned.
+        /// </param>
         /// <param name="holders">The members; null for all.</param>
         /// <param name="timeout">
         /// Maximum wait. Null and <see cref="Timeout.InfiniteTimeSpan"/> wait for ever, zero does
@@ -163,7 +166,8 @@ namespace ClusterGossip
         /// </exception>
         /// <exception cref="GossipException">
         /// A member of <see cref="Holders.Members"/> is unknown, banned or has left:
-        /// <see cref="GossipStatus.NotFound"/>. Or the node has left, is banned or has failed.
+        /// <see cref="GossipStatus.NotFound"/>. Too many members refuse the entry:
+        /// <see cref="GossipStatus.Limit"/>. Or the node has left, is banned or has failed.
         /// </exception>
         /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
         public void WaitHeld(ulong seq, Holders? holders = null, TimeSpan? timeout = null,

@@ -14,6 +14,7 @@ pub(in crate::engine) mod limits;
 mod partial;
 mod pieces;
 mod quarantine;
+mod readable;
 mod reset;
 pub(in crate::engine) mod serve;
 mod stubs;

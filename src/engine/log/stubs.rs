@@ -3,6 +3,7 @@
 //! The key shows which older versions are outdated, here and at peers.
 
 use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Included};
 use std::sync::Arc;
 
 /// Stubs by number and by key. A key has at most one.
@@ -29,6 +30,11 @@ impl Stubs {
     /// Numbers and keys, ascending by number.
     pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (u64, &str)> {
         self.keys.iter().map(|(seq, key)| (*seq, &**key))
+    }
+
+    /// The numbers in (from, to], ascending.
+    pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = u64> {
+        self.keys.range((Excluded(from), Included(to))).map(|(seq, _)| *seq)
     }
 
     /// The key of the stub with this number.

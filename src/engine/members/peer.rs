@@ -146,6 +146,8 @@ pub(crate) struct PeerContact {
     outlier: bool,
     /// The peer has not acknowledged a rumor since its last packet.
     pub missed_ack: bool,
+    /// Its hosts cannot read all that it holds of this node, so only `READABLE` proves a delivery.
+    pub withholds: bool,
     /// The peer holds everything that this node held at this position of the change log.
     pub proven: u64,
     /// For an observer: head of the change log at its last notice.
@@ -166,6 +168,7 @@ impl Empty for PeerContact {
             unanswered: 0,
             outlier: false,
             missed_ack: false,
+            withholds: false,
             proven: 0,
             notified: 0,
             heard: Time::from_micros(0),

@@ -1,8 +1,8 @@
 //! Orphaned journals: those of lives that departed before this node knew them.
 //!
-//! This node fetches the entries of such a life and passes them on, and its hosts read the journals.
-//! The life does not become a member, because its address is not proven, and because hosts expect no
-//! entries of a member that has never joined.
+//! This node fetches the entries of such a life and passes them on, and its hosts read the
+//! journals. The life does not become a member, because its address is not proven, and because
+//! hosts expect no entries of a member that has never joined.
 
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;

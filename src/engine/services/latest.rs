@@ -2,8 +2,8 @@
 //! journal has a position of an unknown life.
 //!
 //! The reader has had its position before the question. So a life that answers afterwards is later
-//! than that of the position. A life that cannot answer counts as the latest if the cluster knows no
-//! later one.
+//! than that of the position. A life that cannot answer counts as the latest if the cluster knows
+//! no later one.
 //!
 //! Uses the frame `STATEMENT` with the purpose `REQUEST`, because its answer repeats its number.
 

@@ -3,8 +3,9 @@
 //!
 //! Each service owns its state and its timers, and may call every room below. Services do not call
 //! each other, except that observing uses the handshake and the seeds of joining. Frames: `JOIN`,
-//! `CHALLENGE`, `OBSERVE`. Timers: `Seeds`, `Leave`, `Heartbeat`, `TopologySettled`,
-//! `TopologyPublish`, `Observe`, `Notice`, `Delivery`, `BanEnd`, `BanPublish`, `Admission`.
+//! `CHALLENGE`, `OBSERVE`, `WITHHOLDING`, `READABLE_QUERY`, `READABLE`. Timers: `Seeds`, `Leave`,
+//! `Heartbeat`, `TopologySettled`, `TopologyPublish`, `Observe`, `Notice`, `Delivery`, `BanEnd`,
+//! `BanPublish`, `Admission`.
 
 mod admission;
 pub(in crate::engine) mod bans;

@@ -33,8 +33,7 @@ impl Node {
     /// Waits until members are proven to hold the entry that [`Node::set`] has written with the
     /// sequence number `seq`, or a newer version of it. `timeout` `None` waits without limit.
     ///
-    /// A member whose limits refuse an entry counts as a holder; it reports
-    /// [`Event::EntryRefused`](crate::Event::EntryRefused).
+    /// `seq` may also come from [`Node::delete`], [`Node::append`] or [`Node::delete_journal_seq`].
     ///
     /// ```
     /// # use cluster_gossip::{Config, Holders, Node};
@@ -47,7 +46,8 @@ impl Node {
     /// # Errors
     /// `Timeout`: the message names members that are not proven to hold it. `NotFound`: a member in
     /// [`Holders::Members`] is unknown, banned or has left. `InvalidArgument`: this node has not
-    /// written `seq`. `Left`, `Banned`, `Failed`, `Closed`.
+    /// written `seq`. `Limit`: too many members refuse the entry. `Left`,
+    /// `Banned`, `Failed`, `Closed`.
     pub fn wait_held(&self, seq: u64, holders: Holders, timeout: Option<Duration>) -> Result<()> {
         let waiting = Waiting::start(self, seq, holders)?;
         match self.wait_watch(&waiting.watch, false, timeout) {

@@ -8,6 +8,7 @@ mod content;
 mod join;
 mod part;
 mod probe;
+mod readable;
 mod record;
 mod refused;
 mod rumor;
@@ -20,6 +21,7 @@ pub use content::{Buckets, ContentQuery, ContentRow, ContentRows};
 pub use join::{Challenge, Join, Observe};
 pub use part::{PART_HEAD, Part};
 pub use probe::{Accusation, Ping, PingReq};
+pub use readable::Readable;
 pub use record::{COUNTER_LIMIT, Record};
 pub use refused::Refused;
 pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
@@ -98,6 +100,9 @@ frames! {
     35 SIDE_QUERY "side_query" "Requests in which ranges the receiver holds a side to be alive.",
     36 REFUSED "refused" "Entries that the receiver lacks, and that the sender does not keep.",
     37 ORPHANS "orphans" "Records of departed members whose journals the sender holds.",
+    38 WITHHOLDING "withholding" "The sender cannot read all that it holds of the receiver.",
+    39 READABLE_QUERY "readable_query" "Requests which entries of the sender the receiver can read.",
+    40 READABLE "readable" "Answers a `READABLE_QUERY`.",
 }
 
 /// A decoded frame.
@@ -179,6 +184,12 @@ pub enum Frame<'a> {
     Refused(Refused),
     /// See [`kind::ORPHANS`].
     Orphans(Vec<Record>),
+    /// See [`kind::WITHHOLDING`].
+    Withholding,
+    /// See [`kind::READABLE_QUERY`]: the number above which the answer begins.
+    ReadableQuery(u64),
+    /// See [`kind::READABLE`].
+    Readable(Readable),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -191,7 +202,7 @@ impl<'a> Frame<'a> {
             kind::SEGMENT => Frame::Segment(Segment::decode(body)?),
             kind::PART => Frame::Part(Part::read(r)?),
             kind::COMPRESSED => Frame::Compressed(body),
-            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::ORPHANS if body.len() > BODY_MAX => {
+            kind::JOIN..=kind::PROOF | kind::OBSERVE..=kind::READABLE if body.len() > BODY_MAX => {
                 return Err(Malformed);
             }
             kind::JOIN => Frame::Join(Join::read(r)?),
@@ -232,6 +243,9 @@ impl<'a> Frame<'a> {
             kind::SIDE_QUERY => Frame::SideQuery(SideQuery::read(r)?),
             kind::REFUSED => Frame::Refused(Refused::read(r)?),
             kind::ORPHANS => Frame::Orphans(Record::read_all(r)?),
+            kind::WITHHOLDING => Frame::Withholding,
+            kind::READABLE_QUERY => Frame::ReadableQuery(r.varint()?),
+            kind::READABLE => Frame::Readable(Readable::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -276,6 +290,9 @@ impl<'a> Frame<'a> {
             Frame::SideQuery(_) => kind::SIDE_QUERY,
             Frame::Refused(_) => kind::REFUSED,
             Frame::Orphans(_) => kind::ORPHANS,
+            Frame::Withholding => kind::WITHHOLDING,
+            Frame::ReadableQuery(_) => kind::READABLE_QUERY,
+            Frame::Readable(_) => kind::READABLE,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -337,6 +354,9 @@ impl<'a> Frame<'a> {
             Frame::Refused(refused) => refused.put(&mut out),
             Frame::Vouch(vouch) => vouch.put(&mut out),
             Frame::BatchAck(id) | Frame::GroupAck(id) => out.extend_from_slice(&id.to_le_bytes()),
+            Frame::ReadableQuery(from) => out.put_varint(*from),
+            Frame::Readable(readable) => readable.put(&mut out),
+            Frame::Withholding => out.push(0), // flags of later versions
             Frame::Unknown(_) => {}
         }
         out

@@ -155,6 +155,12 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         }),
         vec(record(), 0..5).prop_map(Frame::Members),
         vec(record(), 0..5).prop_map(Frame::Orphans),
+        any::<u64>().prop_map(Frame::ReadableQuery),
+        any::<(bool, [u64; 4])>().prop_map(|(is_whole, mut numbers)| {
+            numbers.sort_unstable();
+            let [from, a, b, to] = numbers;
+            Frame::Readable(Readable { is_whole, range: (from, to), refused: vec![(a, b)] })
+        }),
         vec(life(), 0..9).prop_map(Frame::MembersRequest),
         statement().prop_map(Frame::Statement),
         Just(Frame::Segment(segment)),
@@ -358,6 +364,9 @@ fn samples() -> Vec<Frame<'static>> {
         Frame::SideQuery(SideQuery { token: 77, sums: vec![[7, 9]] }),
         Frame::Ping(Ping { seq: 4, digest: Ping::short(u64::MAX << 8) }),
         Frame::Orphans(vec![record(MemberStatus::Left)]),
+        Frame::Withholding,
+        Frame::ReadableQuery(4),
+        Frame::Readable(Readable { is_whole: false, range: (4, 20), refused: vec![(6, 9)] }),
     ]
 }
 

@@ -198,12 +198,16 @@ class Members(State):
     ) -> None:
         """Waits until members hold the entry that :meth:`set` has written with number ``seq``.
 
+        - ``seq`` may also come from :meth:`delete_seq`, :meth:`append` or
+          :meth:`delete_journal_seq`. A newer version of the entry counts too.
         - ``holders``: ``"all"``, ``"majority"``, a number of members, or a list of member ids.
-          Numbers include this node. A newer version of the entry counts too.
+          Numbers include this node. A majority is one of the present members, and no quorum: a
+          node that is cut off is soon its own majority. Pass a number for a quorum.
         - ``timeout``: as in :meth:`wait_for_members`. The message of :class:`TimeoutError` names
           members that are not proven to hold the entry.
 
-        Raises :class:`NotFoundError` if a member in a list is unknown, banned or has left.
+        Raises :class:`NotFoundError` if a member in a list is unknown, banned or has left, and
+        :class:`LimitError` if too many members refuse the entry.
         """
         watch = held(self, seq, holders)
         try:

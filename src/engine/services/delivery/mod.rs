@@ -1,10 +1,15 @@
 //! Deliveries: hosts wait until other members hold an entry of this node.
 //!
-//! The committed offsets prove it. Acknowledgements and comparisons bring them, but after a rumor
-//! only from the few members that this node has sent it to. The others are queried once the rumor
-//! should have reached them. Nothing is queried while no host waits.
+//! The committed offsets prove it, by the rules of [`proof`]. Acknowledgements and comparisons
+//! bring them, but after a rumor only from the few members that this node has sent it to. The
+//! others are queried once the rumor should have reached them. Nothing is queried while no host
+//! waits.
 //!
-//! Uses the frame `STATEMENT` with the purpose `QUERY`, and the timer `Delivery`.
+//! Uses the frames `STATEMENT` with the purpose `QUERY`, `WITHHOLDING`, `READABLE_QUERY` and
+//! `READABLE`, and the timer `Delivery`.
+
+pub(in crate::engine) mod proof;
+mod standstill;
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -16,9 +21,13 @@ use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
-use crate::model::{Held, Holders, LifeId, MemberStatus, NodeState};
+use crate::model::{Holders, LifeId, MemberStatus, NodeState};
+use crate::store::entries::entry::Entry;
+use crate::store::entries::journals;
 use crate::time::Time;
-use crate::wire::frame::Purpose;
+use crate::wire::frame::{Frame, Purpose, Readable};
+use proof::{Need, Verdict};
+use standstill::Standstill;
 
 /// Time in which a rumor passes a member, besides the way to it. A member that is queried too
 /// early gets the entry twice.
@@ -53,8 +62,12 @@ struct Delivery {
     holders: Holders,
     /// Members that are proven to hold the entry.
     proven: HashSet<LifeId>,
+    /// Members whose limits refuse it.
+    refusing: HashSet<LifeId>,
     /// Number of members that must hold it, this node included, by the last review.
     needed: usize,
+    /// For a replaced entry: a watermark that would have proven it a moment ago.
+    goal: Option<u64>,
     /// Next round of queries, and the pause after it.
     next: Time,
     pause: Duration,
@@ -67,6 +80,7 @@ pub(crate) struct Deliveries {
     open: Vec<Delivery>,
     /// The member that was queried last.
     queried: LifeId,
+    standstill: Option<Standstill>,
 }
 
 impl Deliveries {
@@ -81,17 +95,23 @@ impl Deliveries {
             let message = "the list of members that must hold the entry is empty";
             return Err(Error::new(Status::InvalidArgument, message));
         }
-        let last = cx.store.last_seq();
-        if seq == 0 || seq > last {
-            let message =
-                format!("this node has not written sequence number {seq}; the last one is {last}");
-            return Err(Error::new(Status::InvalidArgument, message));
-        }
-        let proven = cx.members.others().map(|(life, _)| life).filter(|l| holds(cx, *l, seq));
-        let proven = proven.collect();
-        let next = cx.now + spread_time(cx, seq);
-        let mut delivery =
-            Delivery { id, seq, holders, proven, needed: 0, next, pause: PAUSE_MIN, outcome };
+        let seq = written(cx, seq)?;
+        let need = Need::of(cx, seq);
+        let holds = |life: &LifeId| {
+            proof::held_by(cx, *life).is_some_and(|held| need.judge(&held) == Verdict::Held)
+        };
+        let mut delivery = Delivery {
+            id,
+            seq,
+            holders,
+            proven: cx.members.others().map(|(life, _)| life).filter(holds).collect(),
+            refusing: HashSet::default(),
+            needed: 0,
+            goal: None,
+            next: cx.now + spread_time(cx, seq),
+            pause: PAUSE_MIN,
+            outcome,
+        };
         if !delivery.review(cx) {
             self.open.push(delivery);
         }
@@ -106,15 +126,69 @@ impl Deliveries {
 
     /// Notes that a peer has stated what it holds of this node.
     pub(crate) fn on_stated(&mut self, cx: &mut Context, peer: LifeId) {
+        let Some(held) = proof::held_by(cx, peer) else { return };
+        // The peer may have removed the entries of this node.
+        for delivery in self.open.iter_mut().filter(|delivery| !held.has(delivery.seq)) {
+            delivery.proven.remove(&peer);
+        }
+        self.on_evidence(cx, (peer, held.watermark), |_, need, _| need.judge(&held));
+    }
+
+    /// Handles `WITHHOLDING`: the numbers of a peer prove nothing.
+    pub(crate) fn on_withholding(&mut self, cx: &mut Context, peer: LifeId) {
+        let Some(member) = cx.members.get_mut(peer) else { return };
+        // A member that refuses a newer version drops the older one.
+        if !std::mem::replace(&mut member.peer.contact_mut().withholds, true) {
+            self.open.iter_mut().for_each(|delivery| _ = delivery.proven.remove(&peer));
+        }
+    }
+
+    /// Handles `READABLE`.
+    pub(crate) fn on_readable(&mut self, cx: &mut Context, peer: LifeId, readable: &Readable) {
+        let me = cx.me();
+        let Some(member) = cx.members.get_mut(peer) else { return };
+        if readable.is_whole && std::mem::take(&mut member.peer.contact_mut().withholds) {
+            // The answer may be late. Only what the peer states from now on counts.
+            member.peer.forget_local(me);
+        }
+        if proof::is_issued(cx, readable.range.1) && !cx.is_outdated() {
+            let judge = |cx: &Context, need: Need, seq| need.judge_readable(cx, seq, readable);
+            self.on_evidence(cx, (peer, readable.range.1), judge);
+        }
+    }
+
+    /// Applies a statement of a peer with this watermark to all deliveries.
+    fn on_evidence(
+        &mut self,
+        cx: &mut Context,
+        (peer, watermark): (LifeId, u64),
+        judge: impl Fn(&Context, Need, u64) -> Verdict,
+    ) {
         self.open.retain_mut(|delivery| {
-            let is_new = !delivery.proven.contains(&peer) && holds(cx, peer, delivery.seq);
-            if is_new {
-                delivery.proven.insert(peer);
-            }
-            // Counting the members takes long in a large cluster.
-            !(is_new && delivery.proven.len() + 1 >= delivery.needed && delivery.review(cx))
+            let verdict = judge(cx, Need::of(cx, delivery.seq), delivery.seq);
+            // Nothing is needed until this node is synced, which the statement may have caused.
+            !((delivery.note(peer, verdict) || delivery.needed == 0) && delivery.review(cx))
         });
+        if let Some(standstill) = &mut self.standstill {
+            if standstill.note(cx, peer, watermark) {
+                self.end_standstill(cx);
+            }
+        } else if let Some(at) = self.open.iter_mut().position(|d| d.is_outrun(cx, peer, watermark))
+        {
+            let delivery = &mut self.open[at];
+            let answers = |life: &LifeId| cx.members.get(*life).is_some_and(Member::is_responsive);
+            let awaited = delivery.missing(cx).into_iter().filter(answers).chain([peer]).collect();
+            delivery.next = cx.now + spread_time(cx, delivery.seq);
+            self.standstill = Some(Standstill::begin(cx, delivery.id, awaited));
+        }
         self.schedule(cx);
+    }
+
+    /// Lets the writes of hosts go on. Members must get further before they wait again.
+    fn end_standstill(&mut self, cx: &mut Context) {
+        (self.standstill, cx.stands_still) = (None, false);
+        self.open.iter_mut().for_each(|delivery| delivery.goal = None);
+        cx.store.wake_engine();
     }
 
     /// Follows a change of the members.
@@ -134,9 +208,13 @@ impl Deliveries {
     pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
         // Also notices named members that were removed.
         self.open.retain_mut(|delivery| !delivery.review(cx));
-        let mut missing = BTreeSet::new();
+        if self.standstill.as_ref().is_some_and(|standstill| standstill.until <= cx.now) {
+            self.end_standstill(cx);
+        }
+        let (mut missing, mut numbers) = (BTreeSet::new(), BTreeSet::new());
         for delivery in self.open.iter_mut().filter(|delivery| delivery.next <= cx.now) {
             missing.extend(delivery.missing(cx));
+            numbers.insert(delivery.seq);
             delivery.next = cx.now + delivery.pause;
             delivery.pause = (delivery.pause * 2).min(PAUSE_MAX);
         }
@@ -148,6 +226,9 @@ impl Deliveries {
             if let Some(to) = cx.members.target(peer) {
                 cx.counters.deliveries_queried += 1;
                 cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
+                if cx.members.get(peer).is_some_and(|member| member.peer.contact().withholds) {
+                    numbers.iter().for_each(|seq| cx.send(to, &Frame::ReadableQuery(seq - 1)));
+                }
             }
         }
         self.schedule(cx);
@@ -156,23 +237,21 @@ impl Deliveries {
     /// Names the members that are not proven to hold the entry; `None` if the delivery has ended.
     pub(crate) fn explain(&self, cx: &Context, id: u64) -> Option<String> {
         let delivery = self.open.iter().find(|delivery| delivery.id == id)?;
+        if !cx.store.is_synced() && !matches!(delivery.holders, Holders::Members(_)) {
+            return Some("this node is not synced yet, so it does not know the members".to_owned());
+        }
         let missing = delivery.missing(cx);
         let holding = match &delivery.holders {
             Holders::Members(ids) => ids.len() - missing.len(),
             _ => 1 + counting(cx).filter(|life| delivery.proven.contains(life)).count(),
         };
-        let (present, needed) = (holding + missing.len(), delivery.needed);
+        let present = holding + missing.len();
+        let needed = delivery.needed_of(present);
         if present < needed {
             return Some(format!("{present} of {needed} members are present"));
         }
-        let labels = missing.iter().filter_map(|life| Some(cx.members.claim(*life)?.label()));
-        let mut labels: Vec<String> = labels.collect();
-        labels.sort();
-        let more = labels.len().saturating_sub(NAMED_MAX);
-        labels.truncate(NAMED_MAX);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        let labels = labels.join(", ");
-        Some(format!("{holding} of {needed} members hold the entry; not proven: {labels}{more}"))
+        let labels = labels(cx, &missing);
+        Some(format!("{holding} of {needed} members hold the entry; not proven: {labels}"))
     }
 
     /// Checks the timer. For the simulator.
@@ -181,16 +260,75 @@ impl Deliveries {
     }
 
     fn next_timeout(&self) -> Time {
-        self.open.iter().map(|delivery| delivery.next).min().unwrap_or(Time::NEVER)
+        let end = self.standstill.as_ref().map(|standstill| standstill.until);
+        self.open.iter().map(|delivery| delivery.next).chain(end).min().unwrap_or(Time::NEVER)
     }
 
-    fn schedule(&self, cx: &mut Context) {
+    fn schedule(&mut self, cx: &mut Context) {
+        let is_open = |id| self.open.iter().any(|delivery| delivery.id == id);
+        if self.standstill.as_ref().is_some_and(|standstill| !is_open(standstill.delivery)) {
+            self.end_standstill(cx);
+        }
         cx.awaits_proofs = !self.open.is_empty();
         cx.timers.set(Timer::Delivery, self.next_timeout());
     }
 }
 
 impl Delivery {
+    /// Notes the verdict about a peer. Returns whether it may end the delivery, because counting
+    /// the members takes long in a large cluster.
+    fn note(&mut self, peer: LifeId, verdict: Verdict) -> bool {
+        match verdict {
+            Verdict::Held => {
+                self.refusing.remove(&peer);
+                self.proven.insert(peer) && self.proven.len() + 1 >= self.needed
+            }
+            Verdict::Refused => {
+                self.proven.remove(&peer);
+                self.refusing.insert(peer)
+            }
+            Verdict::Open => false,
+        }
+    }
+
+    /// Whether a peer with this watermark has no proof only because the log has changed again.
+    fn is_outrun(&mut self, cx: &Context, peer: LifeId, watermark: u64) -> bool {
+        let (need, end) = (Need::of(cx, self.seq), cx.members.local().log.held().watermark);
+        if self.seq > end || matches!(need, Need::Entry(_) | Need::Appended(_)) {
+            return false;
+        }
+        watermark >= *self.goal.get_or_insert(end)
+            && need != Need::All(watermark)
+            && !self.proven.contains(&peer)
+            && self.missing(cx).contains(&peer)
+    }
+
+    /// Number of members that must hold the entry if this many count.
+    fn needed_of(&self, present: usize) -> usize {
+        match &self.holders {
+            Holders::All => present,
+            Holders::Majority => present / 2 + 1,
+            Holders::Count(count) => *count,
+            Holders::Members(ids) => ids.len(),
+        }
+    }
+
+    /// The end of a delivery that has too few holders without the members that refuse it.
+    /// `present`: number of members that count.
+    fn refusal(&self, cx: &Context, present: usize) -> Option<(Status, String)> {
+        if self.refusing.is_empty() || present < self.needed {
+            return None;
+        }
+        let mut refusing = self.missing(cx);
+        refusing.retain(|life| self.refusing.contains(life));
+        let text = format!(
+            "the limits of {} refuse the entry, or it was replaced and they refuse a later one; \
+             raise these limits, or wait for fewer members",
+            labels(cx, &refusing)
+        );
+        (present - refusing.len() < self.needed).then_some((Status::Limit, text))
+    }
+
     /// Ends the delivery if enough members hold the entry, or never will. Returns whether it has
     /// ended.
     fn review(&mut self, cx: &Context) -> bool {
@@ -220,7 +358,8 @@ impl Delivery {
             let gone = ids.iter().find_map(|id| gone(cx, id));
             return match gone {
                 Some(text) => Some(Some((Status::NotFound, text))),
-                None => self.missing(cx).is_empty().then_some(None),
+                None if self.missing(cx).is_empty() => Some(None),
+                None => self.refusal(cx, ids.len()).map(Some),
             };
         }
         // A node that has just started knows only itself.
@@ -232,12 +371,8 @@ impl Delivery {
             present += 1;
             holding += usize::from(self.proven.contains(&life));
         }
-        self.needed = match self.holders {
-            Holders::Majority => present / 2 + 1,
-            Holders::Count(count) => count,
-            _ => present,
-        };
-        (holding >= self.needed).then_some(None)
+        self.needed = self.needed_of(present);
+        if holding >= self.needed { Some(None) } else { self.refusal(cx, present).map(Some) }
     }
 
     /// Members that should hold the entry and are not proven to.
@@ -274,20 +409,30 @@ fn gone(cx: &Context, id: &str) -> Option<String> {
     Some(format!("the member {} {why}", shown(id)))
 }
 
-/// Whether a peer is proven to hold this number of this node's entries.
-fn holds(cx: &Context, peer: LifeId, seq: u64) -> bool {
-    let Some(member) = cx.members.get(peer) else { return false };
-    let (me, local) = (cx.me(), cx.members.local());
-    // A broken member may have told the peer numbers that this node has never issued. Once it has
-    // corrected them, they are below its floor.
-    let issued = local.log.floor()..=local.log.held().watermark;
-    // The proof covers what this node held at that position, so not entries of hosts that still
-    // wait for the engine.
-    let is_equal = local.position() <= member.peer.contact().proven && local.log.held().has(seq);
-    let offset = member.peer.offset(me, me).filter(|offset| issued.contains(offset));
-    let held = member.peer.recent().committed.get(me);
-    let held = held.filter(|held| issued.contains(&held.watermark));
-    is_equal || offset.is_some_and(|offset| offset >= seq) || held.is_some_and(|held| held.has(seq))
+/// The sequence number of a write of this node, from that number or from its position in a journal.
+fn written(cx: &Context, number: u64) -> Result<u64> {
+    let last = cx.store.last_seq();
+    let is_position = journals::is_of(cx.me(), number);
+    let seq = if is_position { journals::seq_after(cx.me(), number, last) } else { number };
+    if (1..=last).contains(&seq) {
+        return Ok(seq);
+    }
+    let message = format!(
+        "this node has not written the sequence number or position {number}; its last sequence \
+         number is {last}"
+    );
+    Err(Error::new(Status::InvalidArgument, message))
+}
+
+/// Names some members, for a host.
+fn labels(cx: &Context, lives: &[LifeId]) -> String {
+    let labels = lives.iter().filter_map(|life| Some(cx.members.claim(*life)?.label()));
+    let mut labels: Vec<String> = labels.collect();
+    labels.sort();
+    let more = labels.len().saturating_sub(NAMED_MAX);
+    labels.truncate(NAMED_MAX);
+    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+    labels.join(", ") + &more
 }
 
 /// Time that a rumor of this entry needs to all members.
@@ -296,8 +441,7 @@ fn spread_time(cx: &Context, seq: u64) -> Duration {
         return Duration::ZERO;
     }
     let hops = (cx.members.peer_count().max(1) as f64).log(FANOUT).ceil().max(1.0);
-    let before = Held { watermark: seq - 1, above: Vec::new() };
-    let bytes = cx.members.local().log.missing_bytes(&before, usize::MAX) as f64;
+    let bytes = cx.members.local().log.entry(seq).map_or(0, Entry::size) as f64;
     let rtt = cx.members.rtt(cx.me()).unwrap_or_default();
     (rtt / 2 + HOP_TIME + Duration::from_secs_f64(bytes / RATE_MIN)).mul_f64(hops)
 }

@@ -87,7 +87,8 @@ impl Node {
         Ok(self.store()?.read_journal(clock::now(), member, key, after, max))
     }
 
-    /// Prepares a subscription, so that the entries behind its positions are among the initial ones.
+    /// Prepares a subscription, so that the entries behind its positions are among the initial
+    /// ones.
     pub(super) fn await_positions_of(&self, filter: &Filter) {
         let positions: Vec<_> = filter.positions.iter().map(|(id, at)| (&**id, *at)).collect();
         self.await_positions(filter.key.as_deref().unwrap_or_default(), &positions);
