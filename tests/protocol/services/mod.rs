@@ -5,4 +5,5 @@ pub(crate) mod deliveries;
 mod heartbeat;
 mod joining;
 mod leaving;
+mod proofs;
 mod topology;

@@ -12,6 +12,7 @@ pub mod merged;
 pub mod observers;
 pub mod observing;
 mod oracle;
+pub mod proofs;
 mod seals;
 pub mod subscriber;
 #[cfg(test)]
@@ -25,6 +26,7 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::model::keys::journal_slot;
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
@@ -264,7 +266,9 @@ pub fn sizes(world: &World) -> Result<(), String> {
         // delete arrives.
         let hosts = |nonce: LifeId| {
             let entries = world.oracle.keys(nonce).filter_map(|key| node.store.entry(key, nonce));
+            let slot = |slot| node.store.entry(&journal_slot(journals::JOURNAL, slot), nonce);
             entries
+                .chain((0..).map_while(slot))
                 .filter(|e| !e.head().deleted)
                 .fold((0, 0), |(keys, bytes), e| (keys + 1, bytes + e.size()))
         };

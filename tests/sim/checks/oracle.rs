@@ -134,6 +134,13 @@ impl Oracle {
         writes.into_iter().flatten().filter_map(|write| write.value)
     }
 
+    /// Whether the write `seq` of a key, or a later one, is a delete or has expired.
+    pub fn has_ended(&self, nonce: LifeId, key: &str, seq: u64, now: Time) -> bool {
+        let writes = self.lives.get(&nonce).and_then(|life| life.keys.get(key));
+        let has_ended = |w: &Write| w.seq >= seq && (w.value.is_none() || w.expires <= now);
+        writes.is_some_and(|writes| writes.iter().any(has_ended))
+    }
+
     /// All keys that a life has ever written.
     pub fn keys(&self, nonce: LifeId) -> impl Iterator<Item = &str> {
         self.lives.get(&nonce).into_iter().flat_map(|life| life.keys.keys()).map(String::as_str)

@@ -667,6 +667,33 @@ fn delivery_that_is_not_so_is_found() {
 }
 
 #[test]
+fn proof_that_is_not_so_is_found() {
+    use cluster_gossip::model::Holders;
+
+    use super::proofs::{Written, check};
+    let mut world = at_rest(1, Network::default(), 3);
+    world.set(0, "gone", b"v", None);
+    world.run(SECOND);
+    assert!(world.delete(0, "gone"));
+    let deleted = Written::Key("gone".into(), world.nodes[0].store.last_seq());
+    let replaced = Written::Key("k".into(), world.set(0, "k", b"1", None).expect("it runs"));
+    world.set(0, "k", b"2", None);
+    let writes = [deleted, replaced, Written::Appended(world.append(0, 9, 8).expect("it runs"))];
+    let present = agreement::present(&world.nodes[0]);
+    let named = Holders::Members(vec!["m2".into()]);
+    let all = [Holders::All, Holders::Majority, Holders::Count(2), named];
+    let cases = || writes.iter().flat_map(|written| all.iter().map(move |by| (written, by)));
+    cases().for_each(|case| fails(check(&world, 0, case, &present), "proofs"));
+    // The world checks by itself, after the step in which a wait ends.
+    let outcome = world.wait_held(0, writes[1].clone(), Holders::All);
+    outcome.set(None).expect("it is open");
+    world.call(0, |_, _| ());
+    fails(checks::order(&mut world), "proofs");
+    world.run(SECOND);
+    cases().for_each(|case| assert_eq!(check(&world, 0, case, &present), Ok(())));
+}
+
+#[test]
 fn outdated_merged_view_is_found() {
     let mut world = at_rest(1, Network::default(), 2);
     let mut view = checks::merged::MergedView::new(&world, 0, 100, Merge::Sum);

@@ -201,6 +201,7 @@ impl Run<'_> {
                 *self.report.faults.entry(format!("{fault:?}")).or_default() += 1;
             }
             let pause = step.mul_f64(self.world.rng.random_range(0.3..1.7));
+            self.wait_for_proofs();
             self.write(pause);
             self.look(drawn)?;
         }
@@ -213,6 +214,7 @@ impl Run<'_> {
         for (_, undo) in std::mem::take(&mut self.undo) {
             self.undo(undo);
         }
+        self.world.end_waits(Duration::ZERO);
         self.world.heal();
         self.world.net = Network::default();
         self.name();

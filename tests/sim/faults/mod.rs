@@ -10,5 +10,6 @@ pub mod minimize;
 mod roll_out;
 pub mod script;
 pub mod swarm;
+mod waits;
 
 pub use fault::{FAULTS, Fault, USUAL_FAULTS};

@@ -96,6 +96,8 @@ pub struct World {
     /// Contact data of members. All nodes share one copy, as nodes of one process do.
     contacts: std::sync::Arc<cluster_gossip::store::members::contacts::Contacts>,
     pub oracle: Oracle,
+    /// Waits of hosts for proofs of delivery.
+    pub proofs: checks::proofs::Proofs,
     pub traffic: Traffic,
     /// Hash over the time of each event and the bytes of each packet. Equal seeds give equal
     /// hashes.
@@ -150,6 +152,7 @@ impl World {
             nodes: Vec::new(),
             contacts: Default::default(),
             oracle: Oracle::default(),
+            proofs: Default::default(),
             traffic: Traffic::default(),
             trace: 0,
             base: Settings::default(),
@@ -234,6 +237,7 @@ impl World {
             self.connect(number, to, timeout, &greeting);
         }
         self.out = out;
+        checks::proofs::after_step(self, number);
         if ends {
             self.kill(number);
         }

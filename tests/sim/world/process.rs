@@ -36,7 +36,7 @@ impl std::ops::Deref for Running {
 }
 
 impl Running {
-    pub(super) fn get_mut(&mut self) -> Option<&mut Engine> {
+    pub(crate) fn get_mut(&mut self) -> Option<&mut Engine> {
         self.0.as_mut()
     }
 }
