@@ -64,6 +64,9 @@ pub struct Subscriber {
     members: HashMap<String, Known>,
     /// Lives that events reported as removed. True: after they had left.
     removed: HashMap<LifeId, bool>,
+    /// Lives that were banned when the subscription began. It gets their entries only while they
+    /// are present.
+    pub owed: Vec<LifeId>,
     /// Changes of members since the caller last took them.
     pub changes: Vec<Change>,
     pub events: u64,
@@ -253,6 +256,8 @@ impl Subscriber {
                 {
                     seen += 1
                 }
+                None if !view.status.is_present()
+                    && self.owed.contains(&view.entry.head().life.nonce) => {}
                 _ => {
                     let version = view.entry.version();
                     return Err(format!(

@@ -331,7 +331,10 @@ impl World {
         }
         at.store.hub.unsubscribe(1);
         let queue = self.subscription(&at.store.clone());
-        (self.nodes[node].queue, self.nodes[node].subscriber) = (queue, Subscriber::default());
+        let banned = at.store.members.list(true).into_iter().filter(|member| member.banned);
+        let mut subscriber = Subscriber::default();
+        subscriber.owed.extend(banned.map(|member| member.life.nonce));
+        (self.nodes[node].queue, self.nodes[node].subscriber) = (queue, subscriber);
         true
     }
 
