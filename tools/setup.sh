@@ -34,7 +34,7 @@ test-all cargo  | xz-utils              | command -v xz
 test-all        | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
 test-all        | libclang-dev          | ls -d /usr/lib/clang/*/include
 test-all        | nodejs npm            | command -v node && command -v npm
-test-all bench  | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
+test bench      | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
 test-all        | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
 test-all        | chromium              | command -v chromium
 test-all        | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v dnsmasq
