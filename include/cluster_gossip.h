@@ -437,8 +437,6 @@ gossip_status gossip_wait_for_members(gossip_node node, size_t alive, int32_t ti
 // has no seeds. GOSSIP_EVENT_SYNCED reports the same. Fails like gossip_wait_for_members.
 //
 // An observer that has lost its server waits for the next one.
-//
-// An observer that has lost its server waits for the next one.
 gossip_status gossip_wait_synced(gossip_node node, int32_t timeout_ms);
 
 // Explains why a wait has failed: what is missing, and what the seeds answer.

@@ -305,8 +305,6 @@ pub extern "C" fn gossip_wait_for_members(
 /// has no seeds. GOSSIP_EVENT_SYNCED reports the same. Fails like gossip_wait_for_members.
 ///
 /// An observer that has lost its server waits for the next one.
-///
-/// An observer that has lost its server waits for the next one.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_wait_synced(node: gossip_node, timeout_ms: i32) -> gossip_status {
     guard(|| handle::get::<NodeObject>(node.id)?.node.wait_for(Goal::Synced, timeout(timeout_ms)?))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use cluster_gossip::error::Status;
 use cluster_gossip::ffi;
-use cluster_gossip::model::event::{Level, kind};
+use cluster_gossip::model::event::{Level, kind, view_change};
 use cluster_gossip::model::{MemberStatus, NodeState};
 use cluster_gossip::wire::value::Plain;
 
@@ -156,6 +156,7 @@ fn header_constants_match_library() {
         ("GOSSIP_SUB_INITIAL", ffi::sub::GOSSIP_SUB_INITIAL),
         ("GOSSIP_SUB_NO_SELF", ffi::sub::GOSSIP_SUB_NO_SELF),
         ("GOSSIP_SUB_PREFIX", ffi::sub::GOSSIP_SUB_PREFIX),
+        ("GOSSIP_SUB_VIEW", ffi::sub::GOSSIP_SUB_VIEW),
         ("GOSSIP_WATCH_NEXT", ffi::watch::GOSSIP_WATCH_NEXT),
         ("GOSSIP_SETTING_LIVE", ffi::setting::GOSSIP_SETTING_LIVE),
         ("GOSSIP_SETTING_SECRET", ffi::setting::GOSSIP_SETTING_SECRET),
@@ -185,6 +186,9 @@ fn header_constants_match_library() {
     put("GOSSIP_CONSENSUS_REACHED", ffi::watch::GOSSIP_CONSENSUS_REACHED.into());
     put("GOSSIP_CONSENSUS_CHANGED", ffi::watch::GOSSIP_CONSENSUS_CHANGED.into());
     put("GOSSIP_CONSENSUS_LOST", ffi::watch::GOSSIP_CONSENSUS_LOST.into());
+    put("GOSSIP_VIEW_ADDED", view_change::ADDED.into());
+    put("GOSSIP_VIEW_CHANGED", view_change::CHANGED.into());
+    put("GOSSIP_VIEW_REMOVED", view_change::REMOVED.into());
     put("GOSSIP_ERRBUF", ffi::types::GOSSIP_ERRBUF as i64);
     assert_eq!(ffi::types::GOSSIP_NUL, usize::MAX);
 
