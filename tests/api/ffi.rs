@@ -1007,7 +1007,7 @@ fn failed_subscribe_leaves_user_pointer_alone() {
         };
         is(with(0, null(), 0, 0), InvalidArgument);
         is(with(GOSSIP_EVENT_CLOSED, null(), 0, 0), InvalidArgument);
-        is(with(GOSSIP_EVENTS_ALL, null(), 0, 8), InvalidArgument);
+        is(with(GOSSIP_EVENTS_ALL, null(), 0, 1 << 31), InvalidArgument);
         is(with(GOSSIP_EVENTS_ALL, c"".as_ptr(), 0, 0), InvalidKey);
     }
     ok(gossip_close(node));
