@@ -16,8 +16,8 @@ import (
 type KeyPart struct {
 	Key string
 	// Field names a field of the value, a protobuf message, by field numbers: "1.3" is field 3 of
-	// the message in field 1. A missing field equals 0, false and an empty text. Empty for the
-	// whole value.
+	// the message in field 1. Fields agree only if they are equal under every schema; see
+	// docs/agreement.md. Empty for the whole value.
 	Field string
 }
 

@@ -46,7 +46,7 @@ func (n *Node) DeleteJournalSeq(key string) (uint64, error) {
 //
 // after has the positions at which to continue, by member id: the Seq of the last entry that you
 // have handled. Keep them to continue after a restart, also at another node. Entry.Gap shows where
-// the journal's bound has cut entries off.
+// entries were lost.
 func (n *Node) Follow(key string, after map[string]uint64) (*Subscription, error) {
 	return n.Subscribe(Filter{Kinds: KindAppended, Key: key, Initial: true, After: after})
 }

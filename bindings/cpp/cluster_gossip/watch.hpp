@@ -102,7 +102,7 @@ private:
 class agreement {
 public:
     /// The value under a key must be the same, or a field of it: "1.3" is field 3 of the message in
-    /// field 1. A missing field equals 0, false and an empty text.
+    /// field 1. Fields agree only if they are equal under every schema; see docs/agreement.md.
     explicit agreement(std::string_view key, std::string_view field = {}) { also(key, field); }
     /// All members see the same members as this node.
     static agreement on_topology() { return agreement(); }

@@ -19,8 +19,8 @@ namespace ClusterGossip
         /// <param name="key">The key.</param>
         /// <param name="field">
         /// A field of the value, a protobuf message, by field numbers: <c>1.3</c> is field 3 of the
-        /// message in field 1. A missing field equals 0, false and an empty text. Null for the
-        /// whole value.
+        /// message in field 1. Fields agree only if they are equal under every schema; see
+        /// docs/agreement.md. Null for the whole value.
         /// </param>
         public Agreement(string key, string? field = null)
         {

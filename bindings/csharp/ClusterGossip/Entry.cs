@@ -70,8 +70,8 @@ namespace ClusterGossip
         public MemberStatus MemberStatus { get; }
 
         /// <summary>
-        /// Whether entries before this one are missing, because the bound of their journal has cut
-        /// them off.
+        /// Whether entries before this one are missing, because they have left their journal or
+        /// never arrived.
         /// </summary>
         public bool Gap { get; private set; }
 

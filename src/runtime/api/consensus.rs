@@ -62,7 +62,8 @@ impl Agreement {
     }
 
     /// A field of the message under `key`, named by field numbers: `1.3` is field 3 of the message
-    /// in field 1. A missing field equals 0, false and an empty text. Plain values have field 1.
+    /// in field 1. Plain values except JSON have field 1. Fields agree only if they are equal under
+    /// every schema; see `docs/agreement.md`.
     pub fn on_field(key: impl Into<String>, field: impl Into<String>) -> Agreement {
         Agreement::of(vec![Term { key: key.into(), field: Some(field.into()) }])
     }

@@ -175,7 +175,8 @@ class Members(State):
         All that count must have the entry.
 
         - ``field``: a field of the protobuf message, by field numbers: ``"1.3"`` is field 3 of the
-          message in field 1. A missing field equals 0, False and an empty text.
+          message in field 1. Fields agree only if they are equal under every schema; see
+          ``docs/agreement.md``.
         - ``part``: a function that returns the part of an entry as bytes; None if it has none. It
           is called once for each new entry, on the thread for callbacks.
         - ``also``: other keys that must agree with this one, each with a field or None, for

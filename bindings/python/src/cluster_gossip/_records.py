@@ -72,8 +72,8 @@ class Entry(NamedTuple):
     #: Seconds between the arrival of the entry at this node (or its set) and the read.
     age: float
     member_status: MemberStatus
-    #: True if entries before this one are missing, because the bound of their journal has cut them
-    #: off.
+    #: True if entries before this one are missing, because they have left their journal or never
+    #: arrived.
     gap: bool = False
 
     def as_type(self, wanted: Type[Plain]) -> Plain:

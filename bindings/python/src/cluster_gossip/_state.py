@@ -353,8 +353,8 @@ class State(Subscribing):
         """Iterates over the entries of a journal: the existing ones, then new ones.
 
         Each entry comes once, in order, as a change of kind ``APPENDED``. A change of kind
-        ``INITIAL_DONE`` follows the entries that exist. ``change.gap`` shows where the journal's
-        bound has cut entries off before they were read.
+        ``INITIAL_DONE`` follows the entries that exist. ``change.gap`` shows where entries were
+        lost before they were read.
 
         - ``after``: where to continue, by member id: the ``seq`` of the last entry that you have
           handled. Keep it to continue after a restart, also at another node.
