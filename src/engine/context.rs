@@ -19,6 +19,7 @@ use crate::engine::flood::Flood;
 use crate::engine::health::LocalHealth;
 use crate::engine::load::LoadMeter;
 use crate::engine::members::Members;
+use crate::engine::members::member::Member;
 use crate::engine::members::repeat_guard::{RepeatGuard, RepeatKey};
 use crate::engine::metrics::{Counters, Times};
 use crate::engine::outbox::{Form, Outbox, Target};
@@ -194,8 +195,11 @@ impl Context {
     /// The frame that must precede one of this kind in its packet. Rows and digests would prove
     /// deliveries to an owner whose entries the hosts here cannot read.
     fn caveat(&self, to: Target, kind: u8) -> Option<(u8, Vec<u8>)> {
+        let is_hidden = |member: &Member| {
+            member.log.withholds() || self.members.banned.contains(member.claim.life.id.as_str())
+        };
         let is_needed = matches!(kind, kind::STATEMENT | kind::PING | kind::ACK)
-            && self.members.get(to.nonce).is_some_and(|member| member.log.withholds())
+            && self.members.get(to.nonce).is_some_and(is_hidden)
             && !self.members.observes();
         is_needed.then(|| (kind::WITHHOLDING, Frame::Withholding.encode()))
     }

@@ -246,3 +246,14 @@ fn fold_reports_each_new_result() {
     first.ban(second.id()).unwrap();
     assert_eq!(next(), 1);
 }
+
+#[test]
+fn member_that_has_banned_the_owner_is_no_holder() {
+    // The ban races with the write, which fails if the ban is first.
+    for _ in 0..20 {
+        let [a, b] = pair("banned holder");
+        b.ban("a").unwrap();
+        let held = a.set("k", 1).and_then(|seq| a.wait_held(seq, Holders::Count(2), LONG));
+        assert_eq!(held.unwrap_err().kind(), ErrorKind::Banned);
+    }
+}

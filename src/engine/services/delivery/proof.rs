@@ -3,7 +3,8 @@
 //!
 //! A held number alone does not. If the write was replaced, its number may be an empty place at the
 //! member, which still lacks the newer version. And a member holds the numbers of entries that it
-//! has refused or hides; it then sends `WITHHOLDING` before each frame that states what it holds.
+//! has refused or hides, as those of a banned owner. It then sends `WITHHOLDING` before each frame
+//! that states what it holds.
 
 use crate::engine::context::Context;
 use crate::engine::local;
@@ -95,7 +96,10 @@ pub(super) fn held_by(cx: &Context, peer: LifeId) -> Option<Held> {
 /// Handles `READABLE_QUERY`.
 pub(crate) fn answer(cx: &mut Context, owner: LifeId, from: u64) {
     if let Some(member) = cx.members.get(owner) {
-        let (to, readable) = (member.claim.target(), member.log.readable_above(from));
-        cx.send(to, &Frame::Readable(readable));
+        let readable = match cx.members.banned.contains(member.claim.life.id.as_str()) {
+            true => Readable { is_whole: false, range: (from, from), refused: Vec::new() },
+            false => member.log.readable_above(from),
+        };
+        cx.send(member.claim.target(), &Frame::Readable(readable));
     }
 }
