@@ -8,7 +8,7 @@ use crate::collections::hash::HashMap;
 use crate::model::LifeRef;
 
 /// Maximum number of journals that are remembered. A further one replaces the oldest.
-const JOURNALS_MAX: usize = 16_384;
+pub(in crate::store) const JOURNALS_MAX: usize = 16_384;
 
 /// Maximum number of lives that are remembered for a journal of a member id, the latest ones.
 const LIVES_MAX: usize = 8;

@@ -22,20 +22,25 @@ impl Pending {
             return;
         }
         let id = (appended.life.nonce, appended.journal.clone());
-        if !self.followed.0.contains_key(&id) {
+        if !self.followed.places.contains_key(&id) {
             // The store offers the journal again when the start is certain.
             let Some(Start { after, has_missed }) = self.start(appended) else { return };
-            let Subscriber { members, journals, .. } = &self.subscriber;
-            self.followed.prune(|life, journal| {
-                members.get(life.nonce).is_some() || journals.is_known(life, journal)
-            });
+            let journals = &self.subscriber.journals;
+            for at in self.followed.prune(|life, journal| journals.is_known(life, journal)) {
+                self.remove(lists, at);
+            }
             let place =
-                Place { life: appended.life.clone(), has_missed, after, marked: false, until: 0 };
-            self.followed.0.insert(id.clone(), place);
+                Place { life: appended.life.clone(), has_missed, after, mark: None, until: 0 };
+            self.followed.places.insert(id.clone(), place);
         }
-        let Some(place) = self.followed.0.get_mut(&id) else { return };
-        if !std::mem::replace(&mut place.marked, true) {
-            self.push(lists, 0, 1, MarkKind::Appended(Box::new(id)));
+        self.mark_journal(lists, &id);
+    }
+
+    /// Gives a journal a mark, unless one waits.
+    fn mark_journal(&mut self, lists: &mut Lists<'_>, id: &JournalId) {
+        if self.followed.places.get(id).is_some_and(|place| place.mark.is_none()) {
+            let at = self.push(lists, 0, 1, MarkKind::Appended(Box::new(id.clone())));
+            self.followed.places.get_mut(id).into_iter().for_each(|place| place.mark = Some(at));
         }
     }
 
@@ -47,7 +52,7 @@ impl Pending {
         let read = former
             .iter()
             .rev()
-            .find_map(|end| self.followed.0.get(&(end.life.nonce, journal.clone())));
+            .find_map(|end| self.followed.places.get(&(end.life.nonce, journal.clone())));
         let read = read.map(|place| journals::position(place.life.nonce, place.after));
         let at = given.filter(|at| journals::is_of(life.nonce, *at)).or(read).or(given);
         let Some(at) = at else {
@@ -69,7 +74,7 @@ impl Pending {
         let journals = self.subscriber.journals.clone();
         let (life, journal) = (id.0, &*id.1);
         let is_banned = self.subscriber.members.is_banned(life);
-        let Some(place) = self.followed.0.get_mut(id) else {
+        let Some(place) = self.followed.places.get_mut(id) else {
             self.remove(lists, at);
             return event;
         };
@@ -90,14 +95,14 @@ impl Pending {
             }
         }
         place.until = 0;
-        place.marked = !is_banned && journals.next(life, journal, place.after).is_some();
-        let goes_on = place.marked;
+        let goes_on = !is_banned && journals.next(life, journal, place.after).is_some();
         // Nothing follows the end of the subscription.
         if !(goes_on && self.ended.is_some()) {
+            place.mark = None;
             self.remove(lists, at);
             if goes_on {
                 // Other events get their turn before the entries that have come meanwhile.
-                self.push(lists, 0, 1, MarkKind::Appended(Box::new(id.clone())));
+                self.mark_journal(lists, id);
             }
         }
         event

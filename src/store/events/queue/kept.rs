@@ -4,7 +4,7 @@ use crate::collections::hash::HashMap;
 use crate::model::LifeRef;
 use crate::store::events::queue::mark::JournalId;
 
-/// Number of journals from which those of forgotten members are removed.
+/// Number of journals from which those that the node has forgotten are removed.
 const PRUNE_AT: usize = 1024;
 
 /// How far a subscription has read a journal.
@@ -15,8 +15,8 @@ pub(super) struct Place {
     pub(super) has_missed: bool,
     /// Sequence number of the last entry that was delivered.
     pub(super) after: u64,
-    /// Whether a mark waits.
-    pub(super) marked: bool,
+    /// The mark that waits.
+    pub(super) mark: Option<u32>,
     /// Entries up to this number are delivered before other events get their turn. 0 until the
     /// mark's first entry is taken.
     pub(super) until: u64,
@@ -24,13 +24,22 @@ pub(super) struct Place {
 
 /// How far a subscription has read each journal.
 #[derive(Default)]
-pub(super) struct Followed(pub(super) HashMap<JournalId, Place>);
+pub(super) struct Followed {
+    pub(super) places: HashMap<JournalId, Place>,
+    /// Number of places that the last pruning has left.
+    kept: usize,
+}
 
 impl Followed {
-    /// Forgets journals that this node has forgotten, if there are many.
-    pub(super) fn prune(&mut self, is_known: impl Fn(&LifeRef, &str) -> bool) {
-        if self.0.len() >= PRUNE_AT && self.0.len() == self.0.capacity() {
-            self.0.retain(|(_, journal), place| place.marked || is_known(&place.life, journal));
+    /// Forgets journals that this node has forgotten, if there are many. Returns their marks.
+    pub(super) fn prune(&mut self, is_known: impl Fn(&LifeRef, &str) -> bool) -> Vec<u32> {
+        // Many journals come between two walks over all.
+        if self.places.len() < PRUNE_AT + self.kept * 3 / 2 {
+            return Vec::new();
         }
+        let gone = self.places.extract_if(|(_, journal), place| !is_known(&place.life, journal));
+        let marks = gone.filter_map(|(_, place)| place.mark).collect();
+        self.kept = self.places.len();
+        marks
     }
 }

@@ -7,8 +7,9 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::settings::Settings;
 use crate::model::event::view_change;
+use crate::store::entries::ends::JOURNALS_MAX;
 use crate::store::events::queue::subscription::bygone::BYGONE_MAX;
-use crate::store::{Store, Waker};
+use crate::store::{SetRequest, Store, Waker};
 
 struct Asleep;
 
@@ -156,6 +157,22 @@ fn unread_queue_keeps_few_entries_of_former_lives() {
         entries.iter().for_each(|entry| _ = node.store.forget(entry));
     }
     assert_eq!(node.take().len(), BYGONE_MAX);
+}
+
+#[test]
+fn unread_queue_forgets_journals_with_the_node() {
+    const JOURNALS: usize = 3 * JOURNALS_MAX;
+    let node = Node::new();
+    node.subscribe(Filter { kinds: kind::APPENDED, ..Filter::default() });
+    let append = |key: &str| node.store.append(node.now, key, SetRequest::bytes(b"v"), 1).unwrap();
+    append("kept");
+    for key in (0..JOURNALS).map(|n| n.to_string()) {
+        append(&key);
+        node.store.delete_journal(node.now, &key).unwrap();
+    }
+    let marks = node.queue.state.lock().subs.iter().flatten().map(|sub| sub.live).sum::<usize>();
+    assert!(marks < 2 * JOURNALS_MAX, "{marks}");
+    assert_eq!(node.events().len(), 1);
 }
 
 /// Changes the member `m` of `lives`, or one of its keys.
