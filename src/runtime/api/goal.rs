@@ -78,7 +78,7 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
         Goal::Synced => {
             let present = shared.store.members.present();
             format!(
-                "this node has not compared its state with another member{after}; members \
+                "this node is not synced with another member{after}; members \
                  present: {present}; {}",
                 seeds(shared)?
             )

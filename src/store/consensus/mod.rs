@@ -245,7 +245,7 @@ impl Check {
     pub fn explain(&self, store: &Store, next: bool) -> String {
         let after = self.after(next);
         if !store.has_view() {
-            return "this node has not compared its state with another member".to_owned();
+            return "this node is not synced with another member".to_owned();
         }
         let state = self.state.lock();
         let present = state.tally.len();
