@@ -146,11 +146,18 @@ pub fn check(world: &World, bounds: Bounds) -> Result<(), String> {
     let awake = |n: usize| !world.is_paused(n) && world.nodes[n].work.is_zero();
     for &o in members.iter().filter(|n| awake(**n)) {
         let observer = &world.nodes[o];
+        let is_peer = |n: &usize| {
+            let other = &world.nodes[*n];
+            *n != o
+                && observer.shares_version(other)
+                && observer.store.members.get(other.nonce).is_some()
+        };
+        let hears_others = world.cuts.is_empty() && members.iter().any(is_peer);
         for (s, subject) in world.nodes.iter().enumerate() {
             let lives = subject.takes_part();
-            // Every observer must notice an ended process, unless only others can probe it and a
-            // cut may separate them. A process that runs but does not take part is not judged.
-            let notices = || observer.source(subject.address).is_some() || world.cuts.is_empty();
+            // Every observer must notice an ended process, unless only others can probe it and it
+            // may hear none of them. A process that runs but does not take part is not judged.
+            let notices = || observer.source(subject.address).is_some() || hears_others;
             let judged = s != o
                 && if lives {
                     awake(s) && reachable(o, s)
