@@ -34,6 +34,11 @@ impl Orphans {
         self.has_any.load(Ordering::Acquire) && self.claims.read().contains_key(&life)
     }
 
+    /// All lives. For the simulator.
+    pub fn lives(&self) -> Vec<LifeId> {
+        self.claims.read().keys().copied().collect()
+    }
+
     /// The life of a member id.
     pub fn by_id(&self, id: &str) -> Option<ClaimRef> {
         self.claims.read().values().find(|claim| claim.life.id.as_str() == id).cloned()

@@ -382,9 +382,11 @@ pub fn offsets(world: &World, observers: &[usize], strict: bool) -> Result<(), S
             let Some(at_target) = by_id.get(target).map(|n| &world.nodes[*n]) else { return true };
             let life = |at: &SimNode, id: &str| at.store.members.by_id(id).map(|m| m.life.nonce);
             let here = life(node, owner);
+            let was_dropped =
+                |life| at_target.subscriber.has_removed(life) || at_target.orphans.contains(&life);
             here != life(at_target, owner)
                 || life(node, target) != Some(at_target.nonce)
-                || !strict && here.is_some_and(|nonce| at_target.subscriber.has_removed(nonce))
+                || !strict && here.is_some_and(was_dropped)
         };
         let counted = parse_offsets(&node.engine.offsets_json());
         compare_offsets(&node.id, &counted, &held, passed_over)?;

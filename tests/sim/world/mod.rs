@@ -237,6 +237,8 @@ impl World {
             self.connect(number, to, timeout, &greeting);
         }
         self.out = out;
+        let node = &mut self.nodes[number];
+        node.orphans.extend(node.store.members.orphans.lives());
         checks::proofs::after_step(self, number);
         if ends {
             self.kill(number);

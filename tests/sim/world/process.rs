@@ -101,6 +101,8 @@ pub struct SimNode {
     /// Events of the world's subscription. Empty if the world subscribes to nothing.
     pub queue: Arc<Queue>,
     pub subscriber: Subscriber,
+    /// Lives whose orphaned journals it has had. It drops their entries if they return.
+    pub orphans: std::collections::BTreeSet<LifeId>,
     /// Whether all members have the same value under the key of the world's vote.
     pub consensus: Option<Arc<Check>>,
     /// Hosts that take the events of that check, and of the topology.
@@ -268,6 +270,7 @@ impl World {
             settings,
             queue,
             subscriber: Subscriber::default(),
+            orphans: Default::default(),
             consensus,
             answers,
             flags,
