@@ -70,13 +70,13 @@ fn checked(seed: u64) -> Adversary {
 
 #[test]
 fn adversary_with_20_members_ends_in_agreement() {
-    adversary(0..12, usual);
+    adversary(0..4, usual);
 }
 
 #[test]
 #[ignore = "slow"]
 fn adversary_with_20_members_ends_in_agreement_at_further_seeds() {
-    adversary(12..256, usual);
+    adversary(4..256, usual);
 }
 
 /// Few seeds, because each costs more than ten with 20 members. `make sim-soak MEMBERS=100` runs
@@ -89,13 +89,13 @@ fn adversary_with_100_members_ends_in_agreement() {
 
 #[test]
 fn adversary_with_drawn_settings_ends_in_agreement() {
-    adversary(0..16, drawn);
+    adversary(0..6, drawn);
 }
 
 #[test]
 #[ignore = "slow"]
 fn adversary_with_drawn_settings_ends_in_agreement_at_further_seeds() {
-    adversary(16..64, drawn);
+    adversary(6..64, drawn);
 }
 
 /// A member may answer an observer from another address than it advertises.
