@@ -9,9 +9,11 @@ use serde_json::json;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::access::{member, observer};
+use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
-use crate::options::{Kind, NewBan, NewEntry, Options};
+use crate::options::{Kind, NewBan, NewEntry, Options, Target};
 use crate::output::Output;
+use crate::text::escape;
 
 /// Interval at which `set` looks for a signal.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
@@ -39,7 +41,8 @@ pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
             .map_err(|e| Failure::Other(e.to_string()))?;
     }
     node.set(&entry.key, value)?;
-    let text = format!("{} is set by member {} until this command ends", entry.key, node.id());
+    let key = escape(&entry.key);
+    let text = format!("{key} is set by member {} until this command ends", node.id());
     out.result(&text, &json!({ "member": node.id(), "key": entry.key }))?;
     let start = Instant::now();
     while !is_over.load(Ordering::Relaxed) && entry.time.is_none_or(|time| start.elapsed() < time) {
@@ -48,10 +51,17 @@ pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
     Ok(node.leave(None)?)
 }
 
-/// Bans a member id, or lifts its bans if `ban` is `None`.
-pub fn ban(options: &Options, out: &mut Output, id: &str, ban: Option<&NewBan>) -> Outcome {
+/// Bans a member, or lifts its bans if `ban` is `None`.
+pub fn ban(options: &Options, out: &mut Output, target: &Target, ban: Option<&NewBan>) -> Outcome {
     let witness = observer(&options.access)?;
-    // An id may be banned before it joins. More often, the user has given a name or a short id.
+    let directory = Directory::read(&witness)?;
+    let meant = match ban {
+        _ if target.exact_id => target.member.clone(),
+        Some(_) => directory.resolve(&target.member)?,
+        None => directory.resolve_banned(&target.member)?,
+    };
+    let id = meant.as_str();
+    // An id may be banned before it joins.
     let is_known = witness.all_members()?.iter().any(|member| member.id() == id);
     publish_ban(options, &witness, id, ban)?;
     let has_ended = ban.is_some_and(|ban| ban.time.is_some())
@@ -64,7 +74,7 @@ pub fn ban(options: &Options, out: &mut Output, id: &str, ban: Option<&NewBan>) 
     };
     let note = if is_known { "" } else { "; no member has this id now: see `members --all`" };
     let result = json!({ "member": id, "banned": is_banned, "known": is_known });
-    out.result(&format!("{id} is {state}{note}"), &result)
+    out.result(&format!("{} is {state}{note}", directory.label(id)), &result)
 }
 
 fn ban_options(ban: &NewBan) -> BanOptions {

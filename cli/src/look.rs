@@ -1,57 +1,28 @@
 //! Commands that read. They use an observer, so no member notices them.
 
-use std::collections::BTreeMap;
+use std::io::{IsTerminal, stdout};
 use std::path::Path;
 
-use cluster_gossip::{Accusation, Entry, Event, EventKinds, Filter, Member, Query};
+use cluster_gossip::{Entry, Event, EventKinds, Filter, Query};
 use serde_json::json;
 
 use crate::access::observer;
+use crate::directory::{Directory, nobody};
+use crate::events;
 use crate::failure::{Failure, Outcome};
+use crate::members::order;
 use crate::options::{Options, Selection};
 use crate::output::{
-    Output, accusation_json, ban_json, ban_text, entry_json, escape, member_json, show, time,
+    Output, accusation_json, age, ban_json, ban_text, entry_json, member_json, note, show, time,
 };
+use crate::text::{escape_metrics, json_text};
 
-/// Lists the members.
-pub fn members(options: &Options, out: &mut Output, all: bool) -> Outcome {
-    let node = observer(&options.access)?;
-    let members = if all { node.all_members()? } else { node.members()? };
-    // Members that died before the command started are in no list of members.
-    let mut dead = if all { node.accusations()? } else { Vec::new() };
-    dead.retain(|dead| members.iter().all(|member| member.id() != dead.member));
-    if out.is_json() {
-        let dead = dead.iter().map(accusation_json);
-        return out.json(&members.iter().map(member_json).chain(dead).collect());
+/// The id of the member whose entries are selected.
+fn owner(directory: &Directory, selection: &Selection) -> Outcome<Option<String>> {
+    match &selection.member {
+        Some(text) if !selection.exact_id => directory.resolve(text).map(Some),
+        id => Ok(id.clone()),
     }
-    let row = |member: &Member| {
-        [
-            escape(member.name()),
-            member.status().word().to_owned(),
-            time(member.status_age()),
-            member.address().to_string(),
-            escape(member.id()),
-            tags(member.tags()),
-        ]
-    };
-    let dead_row = |dead: &Accusation| {
-        let (status, address) = (dead.status.word().to_owned(), dead.address.to_string());
-        [
-            escape(&dead.name),
-            status,
-            time(dead.age),
-            address,
-            escape(&dead.member),
-            tags(&dead.tags),
-        ]
-    };
-    let rows: Vec<_> = members.iter().map(row).chain(dead.iter().map(dead_row)).collect();
-    out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "TAGS"], &rows)
-}
-
-fn tags(tags: &BTreeMap<String, String>) -> String {
-    let tags: Vec<_> = tags.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    escape(&tags.join(" "))
 }
 
 /// Prints entries.
@@ -61,21 +32,34 @@ pub fn get(options: &Options, out: &mut Output, selection: &Selection) -> Outcom
         Some(key) if !selection.prefix => Query::key(key),
         prefix => Query::prefix(prefix.as_deref().unwrap_or("")),
     };
-    if let Some(member) = &selection.member {
-        query = query.member(member);
+    let directory = Directory::read(&node)?;
+    let owner = match owner(&directory, selection) {
+        // Scripts get a list whenever nothing is found.
+        Err(failure @ Failure::NotFound(_)) if out.is_json() => {
+            return out.json(&json!([])).and(Err(failure));
+        }
+        owner => owner?,
+    };
+    if let Some(id) = &owner {
+        query = query.member(id);
     }
-    let entries = node.get(query)?;
+    let mut entries = node.get(query)?;
     if out.is_json() {
-        out.json(&entries.iter().map(entry_json).collect())?;
+        out.json(&entries.iter().map(|entry| entry_json(&directory, entry)).collect())?;
     } else if !entries.is_empty() {
+        entries.sort_by_cached_key(|e| (order(e.key()), order(directory.name(e.member()))));
         let row = |entry: &Entry| {
             let value = show(entry.value().as_ref());
-            [escape(entry.member()), escape(entry.key()), time(entry.age()), value]
+            [directory.label(entry.member()), entry.key().to_owned(), time(age(entry)), value]
         };
         let rows: Vec<_> = entries.iter().map(row).collect();
         out.table(["MEMBER", "KEY", "AGE", "VALUE"], &rows)?;
     }
-    if entries.is_empty() { Err(Failure::NotFound("no such entry".into())) } else { Ok(()) }
+    match owner {
+        _ if !entries.is_empty() => Ok(()),
+        Some(id) if !directory.has(&id) => Err(Failure::NotFound(nobody(&id))),
+        _ => Err(Failure::NotFound("no such entry".into())),
+    }
 }
 
 /// Prints entries and then each change. An entry goes and returns with its owner.
@@ -86,72 +70,34 @@ pub fn watch(
     count: Option<usize>,
 ) -> Outcome {
     let node = observer(&options.access)?;
-    // Who watches one key is not interested in members.
-    let kinds = match &selection.key {
-        None => EventKinds::ENTRIES | EventKinds::MEMBERS | EventKinds::WARNING,
-        Some(_) => EventKinds::ENTRIES | EventKinds::WARNING,
-    };
+    let mut directory = Directory::read(&node)?;
+    let kinds = EventKinds::ENTRIES | EventKinds::MEMBERS | EventKinds::WARNING;
     let mut filter = Filter::new(kinds).view();
     filter = match &selection.key {
         Some(key) if selection.prefix => filter.prefix(key),
         Some(key) => filter.key(key),
         None => filter,
     };
-    if let Some(member) = &selection.member {
-        filter = filter.member(member);
+    if let Some(id) = owner(&directory, selection)? {
+        if !directory.has(&id) {
+            note(&format!("no member has the id {id:?} now; waiting for it"));
+        }
+        filter = filter.member(id);
     }
     let is_json = out.is_json();
-    let lines = node.changes(filter)?.filter_map(|event| line(is_json, &event));
+    let lines = node.changes(filter)?.filter_map(|event| {
+        directory.follow(&event);
+        // Who watches one key needs the events of members only for their names.
+        let is_of_member = event.member().is_some() && !matches!(event, Event::EntryRefused { .. });
+        if is_of_member && selection.key.is_some() {
+            return None;
+        }
+        events::line(&directory, is_json, &event)
+    });
     for line in lines.take(count.unwrap_or(usize::MAX)) {
         out.line(&line)?;
     }
     Ok(())
-}
-
-/// An event as a line; `None` for events that say nothing to people.
-pub fn line(is_json: bool, event: &Event) -> Option<String> {
-    let word = match event {
-        Event::EntryChanged(_) => "set",
-        Event::EntryDeleted(_) => "deleted",
-        Event::EntryRefused { .. } => "refused",
-        Event::MemberJoined(_) => "joined",
-        Event::MemberSuspected(_) => "suspect",
-        Event::MemberAlive(_) => "alive",
-        Event::MemberDead(_) => "dead",
-        Event::MemberLeft(_) => "left",
-        Event::MemberRestarted(_) => "restarted",
-        Event::MemberUpdated(_) => "updated",
-        Event::MemberBanned(_) => "banned",
-        Event::MemberUnbanned(_) => "unbanned",
-        Event::MemberRemoved(_) => "removed",
-        Event::Warning(error) if is_json => {
-            return Some(json!({ "event": "warning", "text": error.message() }).to_string());
-        }
-        Event::Warning(error) => return Some(format!("warning: {}", error.message())),
-        _ => return None,
-    };
-    if let Some(entry) = event.entry() {
-        // A view has the last value of a deleted entry, but scripts know a deletion by its lack.
-        let is_deleted = matches!(event, Event::EntryDeleted(_));
-        return Some(if is_json {
-            let mut entry = entry_json(entry);
-            if is_deleted {
-                entry["value"].take();
-            }
-            json!({ "event": word, "entry": entry }).to_string()
-        } else {
-            let value = entry.value().filter(|_| !is_deleted);
-            let value = value.map_or_else(String::new, |value| show(Some(&value)));
-            let (member, key) = (escape(entry.member()), escape(entry.key()));
-            format!("{member} {word} {key} {value}").trim_end().to_owned()
-        });
-    }
-    let member = event.member()?;
-    Some(if is_json {
-        json!({ "event": word, "member": member_json(member) }).to_string()
-    } else {
-        format!("member {} ({}) {word}", escape(member.id()), escape(member.name()))
-    })
 }
 
 /// Prints the page about the cluster.
@@ -165,9 +111,10 @@ pub fn describe(options: &Options, out: &mut Output) -> Outcome {
         let all = json!({ "members": members, "accused": accused, "bans": bans, "text": page });
         return out.json(&all);
     }
-    page.lines().try_for_each(|line| out.line(&escape(line)))?;
+    out.line(&page)?;
+    let directory = Directory::read(&node)?;
     for ban in bans {
-        out.line(&format!("ban of {}", escape(&ban_text(&ban))))?;
+        out.line(&format!("ban of {}", ban_text(&directory, &ban)))?;
     }
     Ok(())
 }
@@ -176,7 +123,7 @@ pub fn describe(options: &Options, out: &mut Output) -> Outcome {
 pub fn metrics(options: &Options, out: &mut Output) -> Outcome {
     let metrics = observer(&options.access)?.metrics()?;
     if !out.is_json() {
-        return out.line(&metrics.to_string());
+        return out.line(&escape_metrics(&metrics.to_string()));
     }
     let all = metrics.iter().map(|metric| (metric.name.to_owned(), json!(metric.value)));
     out.json(&serde_json::Value::Object(all.collect()))
@@ -187,12 +134,17 @@ pub fn snapshot(options: &Options, out: &mut Output, file: Option<&Path>) -> Out
     let node = observer(&options.access)?;
     let state = if out.is_json() {
         let members: Vec<_> = node.members()?.iter().map(member_json).collect();
-        let entries: Vec<_> = node.get(Query::prefix(""))?.iter().map(entry_json).collect();
-        format!("{}\n", json!({ "members": members, "entries": entries })).into_bytes()
+        let (directory, entries) = (Directory::read(&node)?, node.get(Query::prefix(""))?);
+        let entries: Vec<_> = entries.iter().map(|entry| entry_json(&directory, entry)).collect();
+        format!("{}\n", json_text(&json!({ "members": members, "entries": entries }))).into_bytes()
     } else {
         node.snapshot()?
     };
     match file {
+        None if !out.is_json() && stdout().is_terminal() => {
+            note("a terminal gets the bytes as escapes: give a FILE, or use --json");
+            out.line(&state.escape_ascii().to_string())
+        }
         None => out.bytes(&state),
         Some(path) => std::fs::write(path, state)
             .map_err(|e| Failure::Other(format!("{}: {e}", path.display()))),

@@ -7,12 +7,16 @@ mod access;
 mod activity;
 mod change;
 mod check;
+mod directory;
+mod events;
 mod failure;
 mod look;
+mod members;
 mod options;
 mod output;
 mod progress;
 mod serve;
+mod text;
 mod top;
 
 use std::process::ExitCode;
@@ -26,11 +30,11 @@ use options::{Command, Options};
 use output::Output;
 
 fn main() -> ExitCode {
-    match run(&Options::parse()) {
+    match run(&Options::try_parse().unwrap_or_else(|error| output::refuse(&error))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if let Some(text) = failure.text() {
-                eprintln!("cluster-gossip: {text}");
+                output::note(text);
             }
             failure.exit_code()
         }
@@ -40,7 +44,7 @@ fn main() -> ExitCode {
 fn run(options: &Options) -> Outcome {
     let mut out = Output::new(options.json);
     match &options.command {
-        Command::Members { all } => look::members(options, &mut out, *all),
+        Command::Members(filter) => members::members(options, &mut out, filter),
         Command::Get(selection) => look::get(options, &mut out, selection),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
         Command::Check => check::check(options, &mut out),
@@ -50,8 +54,8 @@ fn run(options: &Options) -> Outcome {
         Command::Metrics => look::metrics(options, &mut out),
         Command::Snapshot { file } => look::snapshot(options, &mut out, file.as_deref()),
         Command::Set(entry) => change::set(options, &mut out, entry),
-        Command::Ban(ban) => change::ban(options, &mut out, &ban.member, Some(ban)),
-        Command::Unban { member } => change::ban(options, &mut out, member, None),
+        Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
+        Command::Unban(target) => change::ban(options, &mut out, target, None),
         Command::Settings { name } => settings(&mut out, name.as_deref()),
         Command::Keygen => {
             let key = new_key()?;

@@ -7,6 +7,8 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
+use crate::members::MemberFilter;
+
 const AFTER_HELP: &str = "\
 Settings of a node come from --config, then from environment variables such as
 CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_KEYS_FILE, then from the options above.
@@ -65,12 +67,8 @@ pub enum Command {
     ///
     /// With several addresses, also check that they belong to one cluster.
     Check,
-    /// List the members.
-    Members {
-        /// Also banned members, and those that have died lately.
-        #[arg(long)]
-        all: bool,
-    },
+    /// List the members, ordered by name.
+    Members(MemberFilter),
     /// Print entries.
     Get(Selection),
     /// Print entries, and then each change of them and of the members.
@@ -104,13 +102,10 @@ pub enum Command {
     ///
     /// An entry belongs to the member that has set it, and goes with it.
     Set(NewEntry),
-    /// Ban a member id, for a time or until the ban is lifted.
+    /// Ban a member, for a time or until the ban is lifted.
     Ban(NewBan),
-    /// Lift the ban of a member id.
-    Unban {
-        /// Id of the member.
-        member: String,
-    },
+    /// Lift the ban of a member.
+    Unban(Target),
     /// List the settings, with their defaults.
     Settings {
         /// Only this one.
@@ -135,9 +130,22 @@ pub struct Selection {
     /// All keys that begin with KEY.
     #[arg(long, requires = "key")]
     pub prefix: bool,
-    /// Only entries of the member with this id.
-    #[arg(short, long, value_name = "ID")]
+    /// Only entries of the member with this name, id or short id.
+    #[arg(short, long)]
     pub member: Option<String>,
+    /// MEMBER is a whole id, even if no member has it now.
+    #[arg(long, requires = "member")]
+    pub exact_id: bool,
+}
+
+/// The member of `ban` and `unban`.
+#[derive(Args, Debug)]
+pub struct Target {
+    /// Name, id or short id of the member.
+    pub member: String,
+    /// MEMBER is a whole id, even if no member has it now.
+    #[arg(long)]
+    pub exact_id: bool,
 }
 
 /// The entry of `set`.
@@ -157,8 +165,8 @@ pub struct NewEntry {
 /// The ban of `ban`.
 #[derive(Args, Debug)]
 pub struct NewBan {
-    /// Id of the member.
-    pub member: String,
+    #[command(flatten)]
+    pub target: Target,
     /// A text for people, which all members can read.
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,

@@ -7,8 +7,25 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use cluster_gossip::{Accusation, Ban, Entry, Member, Value};
 use serde_json::json;
+use unicode_width::UnicodeWidthStr;
 
+use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
+use crate::text::{escape, escape_lines, json_text};
+
+/// Writes a message to the standard error. Unlike `eprintln!`, it survives a closed pipe.
+pub fn note(text: &str) {
+    let _ = writeln!(io::stderr(), "cluster-gossip: {}", escape_lines(text));
+}
+
+/// Prints the help, or what is wrong with the arguments, and ends the process.
+pub fn refuse(error: &clap::Error) -> ! {
+    if !error.use_stderr() {
+        error.exit();
+    }
+    let _ = write!(io::stderr(), "{}", escape_lines(&error.to_string()));
+    std::process::exit(error.exit_code())
+}
 
 /// The standard output.
 pub struct Output {
@@ -26,9 +43,9 @@ impl Output {
         self.is_json
     }
 
-    /// Writes a line.
+    /// Writes lines, with unsafe characters escaped.
     pub fn line(&mut self, text: &str) -> Outcome {
-        self.bytes(format!("{}\n", text.trim_end_matches('\n')).as_bytes())
+        self.bytes(format!("{}\n", escape_lines(text.trim_end_matches('\n'))).as_bytes())
     }
 
     /// Writes bytes.
@@ -39,7 +56,7 @@ impl Output {
 
     /// Writes a value as one line of JSON.
     pub fn json(&mut self, value: &serde_json::Value) -> Outcome {
-        self.line(&value.to_string())
+        self.line(&json_text(value))
     }
 
     /// Writes the result of a command: `value` if JSON was requested, otherwise `text`.
@@ -49,21 +66,24 @@ impl Output {
 
     /// Writes rows with aligned columns. The last column may be long.
     pub fn table<const N: usize>(&mut self, head: [&str; N], rows: &[[String; N]]) -> Outcome {
-        let width = |i: usize| {
-            let cells = rows.iter().map(|row| row[i].chars().count());
-            cells.chain([head[i].len()]).max().unwrap_or(0)
-        };
-        let widths: [usize; N] = std::array::from_fn(width);
-        let line = |cells: [&str; N]| {
-            let padded = cells.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}"));
-            padded.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-        };
-        let mut text = line(head);
-        for row in rows {
+        let head = head.map(str::to_owned);
+        let rows: Vec<[String; N]> =
+            [&head].into_iter().chain(rows).map(|row| row.each_ref().map(|c| escape(c))).collect();
+        let widths: Vec<usize> =
+            (0..N - 1).map(|i| rows.iter().map(|row| row[i].width()).max().unwrap_or(0)).collect();
+        let mut text = String::new();
+        for row in &rows {
+            let mut line = String::new();
+            for (cell, width) in row.iter().zip(&widths) {
+                // `format!` panics at a width above 65,535.
+                line += cell;
+                line += &" ".repeat(width - cell.width() + 2);
+            }
+            line += &row[N - 1];
+            text += line.trim_end();
             text += "\n";
-            text += &line(std::array::from_fn(|i| row[i].as_str()));
         }
-        self.line(&text)
+        self.bytes(text.as_bytes())
     }
 }
 
@@ -74,7 +94,9 @@ pub fn show(value: Option<&Value>) -> String {
         Some(Value::Text(text) | Value::Json(text)) => escape(text),
         Some(Value::Bool(value)) => value.to_string(),
         Some(Value::Int(value)) => value.to_string(),
-        Some(Value::Double(value)) => value.to_string(),
+        Some(Value::Double(value)) => {
+            non_finite(*value).map_or_else(|| value.to_string(), str::to_owned)
+        }
         Some(Value::Bytes(bytes)) => match std::str::from_utf8(bytes) {
             Ok(text) => escape(text),
             Err(_) => format!("({} bytes)", bytes.len()),
@@ -86,10 +108,31 @@ pub fn show(value: Option<&Value>) -> String {
     }
 }
 
-/// Replaces control characters by escapes.
-pub fn escape(text: &str) -> String {
-    let escape = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.into() };
-    text.chars().map(escape).collect()
+/// The word for a number that JSON lacks, as protobuf's JSON and JavaScript spell it.
+fn non_finite(value: f64) -> Option<&'static str> {
+    match value {
+        f64::INFINITY => Some("Infinity"),
+        f64::NEG_INFINITY => Some("-Infinity"),
+        _ => value.is_nan().then_some("NaN"),
+    }
+}
+
+/// The type of a value, which distinguishes the number NaN from the text "NaN".
+fn type_word(value: &Value) -> &'static str {
+    match value {
+        Value::Text(_) => "text",
+        Value::Json(_) => "json",
+        Value::Bool(_) => "bool",
+        Value::Int(_) => "int",
+        Value::Double(_) => "double",
+        Value::Bytes(_) => "bytes",
+        _ => "message",
+    }
+}
+
+/// Time since the owner wrote the entry. Its time at this node alone would start with the command.
+pub fn age(entry: &Entry) -> Duration {
+    entry.age().saturating_add(entry.delay())
 }
 
 /// A value as JSON. Bytes are in base64, together with their type.
@@ -101,7 +144,7 @@ pub fn value_json(value: Option<&Value>) -> serde_json::Value {
         Some(Value::Json(text)) => serde_json::from_str(text).unwrap_or_else(|_| json!(text)),
         Some(Value::Bool(value)) => json!(value),
         Some(Value::Int(value)) => json!(value),
-        Some(Value::Double(value)) => json!(value),
+        Some(Value::Double(value)) => non_finite(*value).map_or(json!(value), |word| json!(word)),
         Some(Value::Bytes(bytes)) => json!({ "base64": STANDARD.encode(bytes) }),
         Some(Value::Message { type_url, bytes }) => {
             json!({ "type": type_url, "base64": STANDARD.encode(bytes) })
@@ -111,13 +154,16 @@ pub fn value_json(value: Option<&Value>) -> serde_json::Value {
 }
 
 /// An entry as JSON.
-pub fn entry_json(entry: &Entry) -> serde_json::Value {
+pub fn entry_json(directory: &Directory, entry: &Entry) -> serde_json::Value {
+    let value = entry.value();
     json!({
         "member": entry.member(),
+        "name": directory.name(entry.member()),
         "key": entry.key(),
-        "value": value_json(entry.value().as_ref()),
+        "value": value_json(value.as_ref()),
+        "type": value.as_ref().map(type_word),
         "seq": entry.seq(),
-        "age": entry.age().as_secs_f64(),
+        "age": age(entry).as_secs_f64(),
     })
 }
 
@@ -128,10 +174,11 @@ pub fn ban_json(ban: &Ban) -> serde_json::Value {
 }
 
 /// A ban for people: `b by a (disk full) for another 5 min`.
-pub fn ban_text(ban: &Ban) -> String {
+pub fn ban_text(directory: &Directory, ban: &Ban) -> String {
     let reason = if ban.reason.is_empty() { String::new() } else { format!(" ({})", ban.reason) };
     let left = ban.left.map(|left| format!(" for another {}", time(left))).unwrap_or_default();
-    format!("{} by {}{reason}{left}", ban.member, ban.by)
+    let [member, by] = [&ban.member, &ban.by].map(|id| directory.label(id));
+    format!("{member} by {by}{}{left}", escape(&reason))
 }
 
 /// A member as JSON.

@@ -1,5 +1,8 @@
 //! Runs the command against clusters on the loopback interface.
 
+#[path = "command/looks.rs"]
+mod looks;
+
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Command, Output, Stdio};
@@ -125,9 +128,9 @@ fn watch_prints_changes_as_they_come() {
         command(&["-a", &seed, "watch", "k", "--count", "2"]).stdout(Stdio::piped()).spawn();
     let mut child = Running(child.unwrap());
     let mut lines = BufReader::new(child.0.stdout.take().unwrap()).lines();
-    assert_eq!(lines.next().unwrap().unwrap(), "a set k first");
+    assert!(lines.next().unwrap().unwrap().ends_with("(a) set k first"));
     a.set("k", "second").unwrap();
-    assert_eq!(lines.next().unwrap().unwrap(), "a set k second");
+    assert!(lines.next().unwrap().unwrap().ends_with("(a) set k second"));
     assert!(child.0.wait().unwrap().success());
 }
 
@@ -143,10 +146,11 @@ fn watch_deletes_an_entry_when_its_owner_goes() {
         (child, lines.map(Result::unwrap))
     };
     let ((_text, mut text), (_json, mut json)) = (watch(&[]), watch(&["--json"]));
-    assert_eq!(text.next().unwrap(), "b set k address");
+    assert!(text.next().unwrap().ends_with("(b) set k address"));
     assert!(json.next().unwrap().contains("address"));
     drop(b);
-    assert_eq!(text.next().unwrap(), "b deleted k");
+    let line = text.next().unwrap();
+    assert!(line.contains("(b) deleted k (its owner "), "{line}");
     let gone: Value = serde_json::from_str(&json.next().unwrap()).unwrap();
     assert_eq!(gone["event"], "deleted");
     assert_eq!((&gone["entry"]["member"], &gone["entry"]["value"]), (&"b".into(), &Value::Null));
@@ -407,6 +411,24 @@ fn serve_reports_how_long_a_change_was_held_up() {
     assert_eq!(entry().delay(), Duration::ZERO);
 }
 
+/// The page of `serve` after its script has run in a browser.
+fn browse(address: &str) -> String {
+    let port = address.rsplit(':').next().unwrap();
+    let profile = format!("cluster-gossip-{}-{port}", std::process::id());
+    let profile = std::env::temp_dir().join(profile);
+    let mut browser = Command::new("chromium");
+    browser.args(["--headless", "--disable-gpu", "--disable-background-networking", "--dump-dom"]);
+    // Scripts get this much time of a clock that stands still while requests are under way.
+    browser.args(["--virtual-time-budget=5000", "--no-first-run"]);
+    browser.arg(format!("--user-data-dir={}", profile.display()));
+    // Chromium refuses to run as root with its sandbox.
+    let id = Command::new("id").arg("-u").output().unwrap();
+    browser.args((id.stdout == b"0\n").then_some("--no-sandbox"));
+    let output = browser.arg(format!("http://{address}/")).output().unwrap();
+    let _ = std::fs::remove_dir_all(profile);
+    String::from_utf8(output.stdout).unwrap()
+}
+
 #[test]
 #[ignore = "slow: needs Chromium"]
 fn page_shows_the_cluster_in_a_browser() {
@@ -420,18 +442,7 @@ fn page_shows_the_cluster_in_a_browser() {
         a.set("load", 1).unwrap();
         http(&address, "localhost", "/api/spread").1.contains("load")
     });
-    let profile = std::env::temp_dir().join(format!("cluster-gossip-{}", std::process::id()));
-    let mut browser = Command::new("chromium");
-    browser.args(["--headless", "--disable-gpu", "--disable-background-networking", "--dump-dom"]);
-    // Scripts get this much time of a clock that stands still while requests are under way.
-    browser.args(["--virtual-time-budget=5000", "--no-first-run"]);
-    browser.arg(format!("--user-data-dir={}", profile.display()));
-    // Chromium refuses to run as root with its sandbox.
-    let id = Command::new("id").arg("-u").output().unwrap();
-    browser.args((id.stdout == b"0\n").then_some("--no-sandbox"));
-    let output = browser.arg(format!("http://{address}/")).output().unwrap();
-    let _ = std::fs::remove_dir_all(profile);
-    let page = String::from_utf8(output.stdout).unwrap();
+    let page = browse(&address);
     for text in ["joined, 2 members alive", "&lt;b&gt;bold&lt;/b&gt;", "role=web", " ms (load of "]
     {
         assert!(page.contains(text), "{text} is missing: {page}");

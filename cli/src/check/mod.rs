@@ -11,9 +11,11 @@ use cluster_gossip::{Accusation, Ban, Cause, Member, MemberStatus, Node, SealMod
 use serde_json::json;
 
 use crate::access::{observer, visit};
+use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options};
-use crate::output::{Output, ban_text, escape};
+use crate::output::{Output, ban_text};
+use crate::text::escape;
 
 /// Maximum number of accused members to visit, because each visit reads the whole state.
 const VISITS_MAX: usize = 8;
@@ -79,7 +81,8 @@ fn examine(access: &Access, node: &Node, members: &[Member]) -> Outcome<Vec<Find
     });
     let seeds = seeds.iter().zip(&views).filter_map(|(seed, view)| of_seed(seed, view, members));
     let mut findings: Vec<Finding> = accused.chain(seeds).collect();
-    findings.extend(node.bans()?.iter().map(of_ban));
+    let directory = Directory::read(node)?;
+    findings.extend(node.bans()?.iter().map(|ban| of_ban(&directory, ban)));
     findings.extend(paths::examine(access, node, members)?);
     findings.extend(of_sealing(members));
     Ok(findings)
@@ -148,11 +151,11 @@ fn of_seed(seed: &str, view: &Outcome<Vec<Member>>, members: &[Member]) -> Optio
     Some(Finding { kind, subject: seed.to_owned(), text, remedy: remedy.to_owned() })
 }
 
-fn of_ban(ban: &Ban) -> Finding {
+fn of_ban(directory: &Directory, ban: &Ban) -> Finding {
     Finding {
         kind: "banned",
         subject: ban.member.clone(),
-        text: format!("{}, so its entries are hidden", ban_text(ban)),
+        text: format!("{}, so its entries are hidden", ban_text(directory, ban)),
         remedy: "The command `unban` lifts the ban.".to_owned(),
     }
 }

@@ -7,28 +7,34 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use axum::Router;
 use axum::extract::{Query, Request, State};
 use axum::http::uri::Authority;
 use axum::http::{StatusCode, header};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use axum::{Json, Router};
-use cluster_gossip::{Changes, Error, Event, Member, Node, NodeState};
+use cluster_gossip::{Changes, Error, Event, Node, NodeState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::access::observer;
 use crate::activity::Activity;
+use crate::directory::Directory;
+use crate::events;
 use crate::failure::{Failure, Outcome};
-use crate::look::line;
+use crate::members::{Listed, MemberFilter, STATUSES, list};
 use crate::options::Options;
-use crate::output::{Output, accusation_json, ban_json, entry_json, member_json};
+use crate::output::{Output, accusation_json, ban_json, entry_json, show};
+use crate::text::{clip, escape_lines, escape_metrics, json_text};
 use spread::Spread;
 
 /// Maximum number of entries in one answer, unless the request has a limit.
 const ENTRIES_MAX: usize = 1000;
+
+/// Maximum number of characters of a value on the page.
+const TEXT_MAX: usize = 1000;
 
 /// Serves until a signal arrives.
 pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr) -> Outcome {
@@ -117,26 +123,46 @@ impl Site {
     }
 }
 
-/// A request that the node cannot answer.
-struct Unavailable(Error);
+/// Why a request gets no answer.
+struct Refusal(StatusCode, String);
 
-impl From<Error> for Unavailable {
-    fn from(error: Error) -> Unavailable {
-        Unavailable(error)
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Refusal {
+        Refusal(StatusCode::SERVICE_UNAVAILABLE, error.message().to_owned())
     }
 }
 
-impl IntoResponse for Unavailable {
+impl From<Failure> for Refusal {
+    fn from(failure: Failure) -> Refusal {
+        let status = match failure {
+            Failure::NotFound(_) => StatusCode::NOT_FOUND,
+            _ => StatusCode::BAD_REQUEST,
+        };
+        let text = failure.text().unwrap_or_default();
+        Refusal(status, text.replace("add --exact-id", "add exact_id=true"))
+    }
+}
+
+impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
-        (StatusCode::SERVICE_UNAVAILABLE, format!("{}\n", self.0.message())).into_response()
+        (self.0, format!("{}\n", escape_lines(&self.1))).into_response()
     }
 }
 
-type Answer<T> = Result<T, Unavailable>;
+type Answer<T> = Result<T, Refusal>;
+
+/// JSON that is also safe in a terminal.
+struct Json(Value);
+
+impl IntoResponse for Json {
+    fn into_response(self) -> Response {
+        ([(header::CONTENT_TYPE, "application/json")], json_text(&self.0)).into_response()
+    }
+}
 
 async fn metrics(State(site): State<Arc<Site>>) -> Answer<impl IntoResponse> {
     let kind = "text/plain; version=0.0.4; charset=utf-8";
-    Ok(([(header::CONTENT_TYPE, kind)], site.node.metrics()?.to_string()))
+    Ok(([(header::CONTENT_TYPE, kind)], escape_metrics(&site.node.metrics()?.to_string())))
 }
 
 /// Succeeds while the observer is connected to the cluster.
@@ -150,10 +176,12 @@ async fn health(State(site): State<Arc<Site>>) -> impl IntoResponse {
 }
 
 /// The cluster as a whole, and the last events about members.
-async fn cluster(State(site): State<Arc<Site>>) -> Answer<Json<Value>> {
+async fn cluster(State(site): State<Arc<Site>>) -> Answer<Json> {
+    let directory = Directory::read(&site.node)?;
     let activity = site.activity();
     let events = activity.events().filter_map(|(at, event)| {
-        Some(json!({ "age": at.elapsed().as_secs_f64(), "text": line(false, event)? }))
+        let text = events::text(&directory, event)?;
+        Some(json!({ "age": at.elapsed().as_secs_f64(), "text": text }))
     });
     Ok(Json(json!({
         "cluster": site.node.setting("cluster")?,
@@ -165,15 +193,40 @@ async fn cluster(State(site): State<Arc<Site>>) -> Answer<Json<Value>> {
     })))
 }
 
-async fn members(State(site): State<Arc<Site>>) -> Answer<Json<Value>> {
-    let members = site.node.all_members()?;
-    let activity = site.activity();
-    let rates = activity.member_rates(Instant::now());
-    let rate = |member: &Member| rates.get(member.id()).copied().unwrap_or(0.0);
-    Ok(Json(members.iter().map(|m| with_rate(member_json(m), rate(m))).collect()))
+/// Parameters of `/api/members`, as the options of `members`.
+#[derive(Deserialize)]
+struct WantedMembers {
+    status: Option<String>,
+    tag: Option<String>,
+    name: Option<String>,
+    zone: Option<String>,
+    member: Option<String>,
 }
 
-async fn last_changes(State(site): State<Arc<Site>>) -> Json<Value> {
+async fn members(
+    State(site): State<Arc<Site>>,
+    Query(WantedMembers { status, tag, name, zone, member }): Query<WantedMembers>,
+) -> Answer<Json> {
+    let status: Vec<_> = status.iter().flat_map(|all| all.split(',')).map(String::from).collect();
+    if let Some(wrong) = status.iter().find(|word| !STATUSES.contains(&word.as_str())) {
+        let text = format!("{wrong:?} is no status: use {}", STATUSES.join(", "));
+        return Err(Failure::Usage(text).into());
+    }
+    let filter = MemberFilter { all: true, status, tag: Vec::from_iter(tag), name, zone, member };
+    let directory = Directory::read(&site.node)?;
+    let members = filter.apply(&directory, list(&site.node)?)?;
+    let is_stale = site.node.state() != NodeState::Joined;
+    let activity = site.activity();
+    let rates = activity.member_rates(Instant::now());
+    let row = |Listed { id, mut json, .. }| {
+        json["short_id"] = directory.short(&id).into();
+        json["stale"] = is_stale.into();
+        with_rate(json, rates.get(id.as_str()).copied().unwrap_or(0.0))
+    };
+    Ok(Json(members.into_iter().map(row).collect()))
+}
+
+async fn last_changes(State(site): State<Arc<Site>>) -> Json {
     Json(site.spread().json(Instant::now()))
 }
 
@@ -184,28 +237,39 @@ struct Selection {
     key: Option<String>,
     /// Only entries whose keys begin with this.
     prefix: Option<String>,
-    /// Only entries of the member with this id.
+    /// Only entries of the member with this name, id or short id.
     member: Option<String>,
+    /// `member` is a whole id, even if no member has it now.
+    #[serde(default)]
+    exact_id: bool,
     /// Maximum number of entries.
     limit: Option<usize>,
 }
 
 /// Entries. Those that change most come first.
-async fn entries(
-    State(site): State<Arc<Site>>,
-    Query(wanted): Query<Selection>,
-) -> Answer<Json<Value>> {
+async fn entries(State(site): State<Arc<Site>>, Query(wanted): Query<Selection>) -> Answer<Json> {
     let mut query = match &wanted.key {
         Some(key) => cluster_gossip::Query::key(key),
         None => cluster_gossip::Query::prefix(wanted.prefix.as_deref().unwrap_or_default()),
     };
-    if let Some(member) = &wanted.member {
-        query = query.member(member);
+    let directory = Directory::read(&site.node)?;
+    let owner = match wanted.member {
+        Some(text) if !wanted.exact_id => Some(directory.resolve(&text)?),
+        id => id,
+    };
+    if let Some(id) = &owner {
+        query = query.member(id);
     }
     let entries = site.node.get(query)?;
     let limit = wanted.limit.unwrap_or(ENTRIES_MAX);
     let entries = site.activity().busiest(entries, limit, Instant::now());
-    Ok(Json(entries.iter().map(|(rate, entry)| with_rate(entry_json(entry), *rate)).collect()))
+    let rows = entries.iter().map(|(rate, entry)| {
+        let mut row = with_rate(entry_json(&directory, entry), *rate);
+        // JavaScript would round the large integers of `value`.
+        row["text"] = clip(&show(entry.value().as_ref()), TEXT_MAX).into();
+        row
+    });
+    Ok(Json(rows.collect()))
 }
 
 fn with_rate(mut object: Value, per_second: f64) -> Value {

@@ -1,14 +1,21 @@
 "use strict";
 
 const INTERVAL_MS = 2000;
+// Without it, a stopped server would leave the last rows standing as true.
+const TIMEOUT_MS = 10000;
 const ENTRIES_MAX = 200;
 const RING_RADIUS = 75;
 // More names would overlap. Each dot also has its name as a tooltip.
 const RING_NAMES_MAX = 16;
 // Members with a problem come first.
-const RANKS = ["suspect", "dead", "banned", "alive", "left"];
+const RANKS = ["suspect", "dead", "banned", "alive", "unknown", "left"];
+// Characters that reorder or break a line, or hide in a name. `text.rs` has the same list.
+const UNSAFE = /[\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+const ESCAPES = { "\t": "\\t", "\n": "\\n", "\r": "\\r" };
 
 const element = (id) => document.getElementById(id);
+const safe = (text) =>
+  text.replace(UNSAFE, (c) => ESCAPES[c] ?? `\\u{${c.codePointAt(0).toString(16)}}`);
 const rate = (perSecond) => (perSecond < 0.05 ? "" : perSecond.toFixed(1));
 
 function time(seconds) {
@@ -18,8 +25,8 @@ function time(seconds) {
 }
 
 async function read(path) {
-  const answer = await fetch(path);
-  if (!answer.ok) throw new Error((await answer.text()).trim());
+  const answer = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  if (!answer.ok) throw new Error((await answer.text()).trim().replace(/\s+/g, " "));
   return answer.json();
 }
 
@@ -30,7 +37,7 @@ function fill(id, rows) {
     for (const cell of cells) {
       const [text, name] = [cell].flat();
       const place = line.insertCell();
-      place.textContent = place.title = text;
+      place.textContent = place.title = safe(text);
       if (name) place.className = name;
     }
     return line;
@@ -38,13 +45,21 @@ function fill(id, rows) {
   element(id).tBodies[0].replaceChildren(...lines);
 }
 
+// Returns a function from an id to the name and short id of its member.
+function labels(members) {
+  const label = ({ name, short_id }) =>
+    (name && name !== short_id ? `${name} (${short_id})` : short_id);
+  const known = new Map(members.map((member) => [member.id, label(member)]));
+  return (id) => known.get(id) ?? id ?? "";
+}
+
 function showMembers(members) {
   const rank = (member) => RANKS.indexOf(member.status);
-  members.sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name));
+  members.sort((a, b) => rank(a) - rank(b));
   fill("members", members.map((member) => [
     member.name,
     [member.status, member.status],
-    time(member.since),
+    member.status === "unknown" ? "" : time(member.since),
     rate(member.changes_per_second),
     member.address,
     Object.entries(member.tags).map((tag) => tag.join("=")).join(" "),
@@ -71,41 +86,48 @@ function showRing({ ring, accused }, members) {
   }
   for (const { id, name, status } of members.filter(({ id }) => angles.has(id))) {
     const [[cx, cy], [x, y]] = [place(id), place(id, RING_RADIUS + 14)];
-    shapes.push(shape("circle", { cx, cy, r: 6, class: status }, shape("title", {}, name || id)));
+    shapes.push(shape("circle", { cx, cy, r: 6, class: status }, shape("title", {}, safe(name || id))));
     if (ring.length > RING_NAMES_MAX) continue;
     const anchor = { "text-anchor": x < 0 ? "end" : "start", "dominant-baseline": "middle" };
-    shapes.push(shape("text", { x, y, ...anchor }, name || id));
+    shapes.push(shape("text", { x, y, ...anchor }, safe(name || id)));
   }
   element("ring").replaceChildren(...shapes);
 }
 
-function showAccused(accused, members) {
-  const names = new Map([...members, ...accused].map((member) => [member.id, member.name]));
+function showAccused(accused, labelOf) {
   fill("accused", accused.map((member) => [
-    member.name || member.id,
+    labelOf(member.id),
     [member.status, member.status],
     time(member.since),
-    names.get(member.by) || member.by || "",
+    labelOf(member.by),
     member.cause,
   ]));
 }
 
-function showEntries(entries, members) {
-  const names = new Map(members.map((member) => [member.id, member.name]));
-  const text = (value) => (typeof value === "string" ? value : JSON.stringify(value));
-  fill("entries", entries.map((entry) => [
+function showBans(bans, labelOf) {
+  fill("bans", bans.map((ban) => [
+    [labelOf(ban.member), "banned"],
+    labelOf(ban.by),
+    ban.left === null ? "never" : time(ban.left),
+    ban.reason,
+    ban.member,
+  ]));
+}
+
+function showEntries({ rows, note }, labelOf) {
+  element("entries-note").textContent = safe(note);
+  fill("entries", rows.map((entry) => [
     entry.key,
-    names.get(entry.member) || entry.member,
+    labelOf(entry.member),
     rate(entry.changes_per_second),
     time(entry.age),
-    text(entry.value),
+    entry.text,
   ]));
 }
 
 // Draws one bar for each change. The newest one is on the right.
-function showSpread({ median, max, changes }, members) {
-  const names = new Map(members.map((member) => [member.id, member.name]));
-  const label = ({ key, member }) => `${key} of ${names.get(member) || member}`;
+function showSpread({ median, max, changes }, labelOf) {
+  const label = ({ key, member }) => safe(`${key} of ${labelOf(member)}`);
   const ms = (seconds) => `${Math.round(seconds * 1000)} ms`;
   element("spread").replaceChildren(...changes.map((change) => {
     const bar = document.createElement("div");
@@ -119,33 +141,67 @@ function showSpread({ median, max, changes }, members) {
     : "No entry has changed yet.";
 }
 
-async function update() {
-  const prefix = encodeURIComponent(element("prefix").value);
-  const [cluster, members, entries, spread] = await Promise.all([
-    read("api/cluster"),
-    read("api/members"),
-    read(`api/entries?limit=${ENTRIES_MAX}&prefix=${prefix}`),
-    read("api/spread"),
-  ]);
-  document.title = element("cluster").textContent = cluster.cluster;
+// A member that is unknown or ambiguous concerns only this table.
+async function readEntries() {
+  const query = new URLSearchParams({ limit: ENTRIES_MAX, prefix: element("prefix").value });
+  if (element("member").value) query.set("member", element("member").value);
+  try {
+    const rows = await read(`api/entries?${query}`);
+    const isCut = rows.length === ENTRIES_MAX;
+    return { rows, note: isCut ? `Only the ${ENTRIES_MAX} entries that change most.` : "" };
+  } catch (error) {
+    return { rows: [], note: error.message };
+  }
+}
+
+// `trouble` says why the answers are only what was known last.
+function show([cluster, known, entries, spread], trouble) {
+  const isPresent = ({ status }) => status === "alive" || status === "suspect";
+  const members = known.map((member) =>
+    (trouble && isPresent(member) ? { ...member, status: "unknown" } : member));
+  const labelOf = labels(members);
+  document.title = element("cluster").textContent = safe(cluster.cluster);
+  document.body.className = trouble ? "stale" : "";
   const count = members.filter((member) => member.status === "alive").length;
-  element("state").textContent = `${cluster.state}, ${count} members alive`;
-  element("state").className = cluster.state;
+  if (trouble) showState(`${trouble}: this is what was known last`, "failed");
+  else showState(`${cluster.state}, ${count} members alive`, cluster.state);
   showRing(cluster, members);
-  showAccused(cluster.accused, members);
-  showSpread(spread, members);
+  showAccused(cluster.accused, labelOf);
+  showSpread(spread, labelOf);
   showMembers(members);
-  showEntries(entries, members);
+  showBans(cluster.bans, labelOf);
+  showEntries(entries, labelOf);
   fill("events", cluster.events.map((event) => [time(event.age), event.text]));
 }
 
+function showState(text, name) {
+  element("state").textContent = safe(text);
+  element("state").className = name;
+}
+
+let lastAnswers;
+let runs = 0;
+
 async function run() {
+  const number = ++runs;
+  let answers = lastAnswers;
+  let trouble;
   try {
-    await update();
+    answers = await Promise.all([
+      read("api/cluster"),
+      read("api/members"),
+      readEntries(),
+      read("api/spread"),
+    ]);
+    if (answers[0].state !== "joined") trouble = "no member answers";
   } catch (error) {
-    element("state").textContent = `no answer: ${error.message}`;
-    element("state").className = "failed";
+    trouble = `no answer from the command (${error.message})`;
   }
+  // The answers to an earlier input may come later.
+  if (number !== runs) return;
+  lastAnswers = answers;
+  if (answers) show(answers, trouble);
+  else showState(trouble, "failed");
 }
 
 async function repeat() {
@@ -153,5 +209,5 @@ async function repeat() {
   setTimeout(repeat, INTERVAL_MS);
 }
 
-element("prefix").addEventListener("input", run);
+for (const id of ["prefix", "member"]) element(id).addEventListener("input", run);
 repeat();

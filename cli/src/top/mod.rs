@@ -1,5 +1,6 @@
 //! `top`: a live view of the cluster in the terminal.
 
+mod table;
 mod view;
 
 use std::io::{IsTerminal, stdout};
@@ -7,13 +8,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Entry, Member, Metrics, Node, NodeState, Query};
+use cluster_gossip::{Entry, Metrics, Node, NodeState, Query};
 use ratatui::crossterm::event::{self, Event as Input, KeyCode, KeyEvent, KeyModifiers};
-use signal_hook::consts::SIGTERM;
+use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::access::observer;
 use crate::activity::Activity;
+use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
+use crate::members::{Listed, list};
 use crate::options::Options;
 
 /// Interval at which the screen is drawn anew, unless a key is pressed.
@@ -29,7 +32,9 @@ pub fn top(options: &Options) -> Outcome {
     let mut changes = node.changes(Activity::filter())?;
     // The terminal must get its former mode back before the process ends.
     let is_over = Arc::new(AtomicBool::new(false));
-    signal_hook::flag::register(SIGTERM, is_over.clone()).map_err(failed)?;
+    for signal in [SIGINT, SIGTERM] {
+        signal_hook::flag::register(signal, is_over.clone()).map_err(failed)?;
+    }
     ratatui::run(|terminal| {
         let mut screen = Screen::new(&node)?;
         while !is_over.load(Ordering::Relaxed) && !screen.has_ended {
@@ -57,7 +62,10 @@ fn failed(error: std::io::Error) -> Failure {
 struct Screen {
     cluster: String,
     state: NodeState,
-    members: Vec<Member>,
+    members: Vec<Listed>,
+    directory: Directory,
+    /// Number of banned ids.
+    bans: usize,
     entries: Vec<Entry>,
     activity: Activity,
     traffic: Traffic,
@@ -76,6 +84,8 @@ impl Screen {
             cluster: node.setting("cluster")?,
             state: node.state(),
             members: Vec::new(),
+            directory: Directory::default(),
+            bans: 0,
             entries: Vec::new(),
             activity: Activity::new(now),
             traffic: Traffic::new(&node.metrics()?, now),
@@ -91,12 +101,19 @@ impl Screen {
     fn read(&mut self, node: &Node) -> Outcome {
         self.now = Instant::now();
         self.state = node.state();
-        self.members = node.all_members()?;
+        self.members = list(node)?;
+        self.directory = Directory::read(node)?;
+        self.bans = node.bans()?.chunk_by(|a, b| a.member == b.member).count();
         self.entries = node.get(Query::prefix(""))?;
         if self.now - self.traffic.at >= INTERVAL {
             self.traffic = self.traffic.next(&node.metrics()?, self.now);
         }
         Ok(())
+    }
+
+    /// Whether no member answers, so that the rows are only what was known last.
+    fn is_stale(&self) -> bool {
+        self.state != NodeState::Joined
     }
 
     fn press(&mut self, key: KeyEvent) {

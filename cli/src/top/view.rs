@@ -1,17 +1,18 @@
 //! Draws the screen of `top`.
 
-use std::collections::HashMap;
-
-use cluster_gossip::{Entry, Member, MemberStatus, NodeState};
+use cluster_gossip::{Entry, MemberStatus};
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
-use ratatui::style::{Color, Style, Stylize};
+use ratatui::style::{Color, Stylize};
 use ratatui::text::{Line, Span};
-use ratatui::widgets::{Paragraph, Row, Table};
+use ratatui::widgets::Paragraph;
 
 use super::Screen;
-use crate::look::line;
-use crate::output::{escape, show, time};
+use super::table::fitted;
+use crate::events;
+use crate::members::Listed;
+use crate::output::{age, show, time};
+use crate::text::escape;
 
 /// Height of the list of events, with its head.
 const EVENT_LINES: u16 = 7;
@@ -35,14 +36,18 @@ pub fn draw(frame: &mut Frame, screen: &Screen) {
 }
 
 fn summary(screen: &Screen) -> Line<'_> {
-    let state = match screen.state {
-        NodeState::Joined => screen.state.word().green(),
-        state => state.word().red(),
-    };
-    let count = |status| screen.members.iter().filter(|member| member.status() == status).count();
+    if screen.is_stale() {
+        let text = "  no member answers: this is what was known last";
+        return Line::from(vec![escape(&screen.cluster).bold(), text.red()]);
+    }
+    let state = screen.state.word().green();
+    let count = |status| screen.members.iter().filter(|member| member.status == status).count();
     let mut parts = vec![escape(&screen.cluster).bold(), "  ".into(), state];
     for status in [MemberStatus::Alive, MemberStatus::Suspect, MemberStatus::Dead] {
         parts.push(format!("  {} {}", count(status), status.word()).fg(color(status)));
+    }
+    if screen.bans > 0 {
+        parts.push(format!("  {} banned", screen.bans).red());
     }
     let traffic = &screen.traffic;
     let [received, sent] =
@@ -55,13 +60,9 @@ fn color(status: MemberStatus) -> Color {
     match status {
         MemberStatus::Alive => Color::Green,
         MemberStatus::Suspect => Color::Yellow,
-        MemberStatus::Dead => Color::Red,
+        MemberStatus::Dead | MemberStatus::Banned => Color::Red,
         _ => Color::DarkGray,
     }
-}
-
-fn heading<const N: usize>(names: [&'static str; N]) -> Row<'static> {
-    Row::new(names).style(Style::new().bold().reversed())
 }
 
 /// Changes per second. Empty if there are none.
@@ -72,87 +73,75 @@ fn rate(per_second: f64) -> String {
 /// Members with a problem come first, then those that change most.
 fn draw_members(frame: &mut Frame, screen: &Screen, area: Rect) {
     let rates = screen.activity.member_rates(screen.now);
-    let rate_of = |member: &Member| rates.get(member.id()).copied().unwrap_or(0.0);
-    let rank = |member: &Member| match member.status() {
+    let rate_of = |member: &Listed| rates.get(member.id.as_str()).copied().unwrap_or(0.0);
+    let rank = |member: &Listed| match member.status {
         MemberStatus::Suspect => 0,
         MemberStatus::Dead => 1,
         MemberStatus::Banned => 2,
         MemberStatus::Alive => 3,
         _ => 4,
     };
-    let mut members: Vec<&Member> = screen.members.iter().collect();
-    members.sort_by(|a, b| {
-        let by_rate = rate_of(b).total_cmp(&rate_of(a));
-        rank(a).cmp(&rank(b)).then(by_rate).then_with(|| a.name().cmp(b.name()))
-    });
+    let mut members: Vec<&Listed> = screen.members.iter().collect();
+    members.sort_by(|a, b| rank(a).cmp(&rank(b)).then(rate_of(b).total_cmp(&rate_of(a))));
     let rows = members.iter().take(area.height.into()).map(|member| {
-        let rtt = member.rtt().map(|rtt| format!("{:.2} ms", rtt.as_secs_f64() * 1000.0));
-        Row::new([
-            Span::from(escape(member.name())),
-            member.status().word().fg(color(member.status())),
-            time(member.status_age()).into(),
+        let rtt = member.rtt.map(|rtt| format!("{:.2} ms", rtt.as_secs_f64() * 1000.0));
+        let (status, since, rtt) = if screen.is_stale() && member.status.is_present() {
+            ("unknown".dark_gray(), String::new(), None)
+        } else {
+            (member.status.word().fg(color(member.status)), time(member.since), rtt)
+        };
+        [
+            Span::from(member.name.as_str()),
+            status,
+            since.into(),
             rtt.unwrap_or_default().into(),
             rate(rate_of(member)).into(),
-            member.address().to_string().into(),
-            escape(member.id()).into(),
-        ])
+            member.address.to_string().into(),
+            screen.directory.short(&member.id).into(),
+        ]
     });
-    let widths = [
-        Constraint::Fill(2),
-        Constraint::Length(8),
-        Constraint::Length(12),
-        Constraint::Length(9),
-        Constraint::Length(9),
-        Constraint::Length(22),
-        Constraint::Fill(2),
-    ];
-    let head = heading(["MEMBER", "STATUS", "SINCE", "RTT", "CHANGES/s", "ADDRESS", "ID"]);
-    frame.render_widget(Table::new(rows, widths).header(head), area);
+    let head = ["MEMBER", "STATUS", "SINCE", "RTT", "CHANGES/s", "ADDRESS", "ID"];
+    let optional = ["RTT", "CHANGES/s", "SINCE", "ADDRESS"];
+    frame.render_widget(fitted(head, rows, &optional, area.width), area);
 }
 
 /// The entries that change most come first.
 fn draw_entries(frame: &mut Frame, screen: &Screen, area: Rect) {
-    let names: HashMap<&str, &str> =
-        screen.members.iter().map(|member| (member.id(), member.name())).collect();
-    let name_of = |entry: &Entry| names.get(entry.member()).copied().unwrap_or_default().to_owned();
     let is_shown = |entry: &&Entry| {
-        entry.key().contains(&screen.filter) || name_of(entry).contains(&screen.filter)
+        let texts = [entry.key(), screen.directory.name(entry.member())];
+        texts.iter().any(|text| text.contains(&screen.filter))
+            || screen.directory.short(entry.member()).starts_with(&screen.filter)
+            || entry.member() == screen.filter
     };
     let entries = screen.entries.iter().filter(is_shown).cloned().collect();
     let entries = screen.activity.busiest(entries, area.height.into(), screen.now);
     let rows = entries.iter().map(|(per_second, entry)| {
-        Row::new([
-            escape(entry.key()),
-            escape(&name_of(entry)),
+        let cells = [
+            entry.key().to_owned(),
+            screen.directory.label(entry.member()),
             rate(*per_second),
-            time(entry.age()),
+            time(age(entry)),
             show(entry.value().as_ref()),
-        ])
+        ];
+        cells.map(|cell| if screen.is_stale() { cell.dark_gray() } else { cell.into() })
     });
-    let widths = [
-        Constraint::Fill(2),
-        Constraint::Fill(2),
-        Constraint::Length(9),
-        Constraint::Length(12),
-        Constraint::Fill(3),
-    ];
-    let head = heading(["KEY", "MEMBER", "CHANGES/s", "AGE", "VALUE"]);
-    frame.render_widget(Table::new(rows, widths).header(head), area);
+    let head = ["KEY", "MEMBER", "CHANGES/s", "AGE", "VALUE"];
+    frame.render_widget(fitted(head, rows, &["CHANGES/s", "AGE"], area.width), area);
 }
 
 /// Events about members, and warnings.
 fn draw_events(frame: &mut Frame, screen: &Screen, area: Rect) {
     let rows = screen.activity.events().take(area.height.into()).filter_map(|(at, event)| {
-        Some(Row::new([time(screen.now.saturating_duration_since(*at)), line(false, event)?]))
+        let ago = time(screen.now.saturating_duration_since(*at));
+        Some([ago.into(), events::text(&screen.directory, event)?.into()])
     });
-    let widths = [Constraint::Length(12), Constraint::Fill(1)];
-    frame.render_widget(Table::new(rows, widths).header(heading(["AGO", "EVENT"])), area);
+    frame.render_widget(fitted(["AGO", "EVENT"], rows, &[], area.width), area);
 }
 
 fn help(screen: &Screen) -> Paragraph<'_> {
     let filter = match (screen.is_typing, screen.filter.is_empty()) {
-        (true, _) => format!("filter: {}_   Enter: done", screen.filter),
-        (false, false) => format!("filter: {}", screen.filter),
+        (true, _) => format!("filter: {}_   Enter: done", escape(&screen.filter)),
+        (false, false) => format!("filter: {}", escape(&screen.filter)),
         (false, true) => "/: filter entries".to_owned(),
     };
     Paragraph::new(format!("q: quit   {filter}   Esc: no filter").dim())

@@ -1,0 +1,255 @@
+//! Names and short ids of members: what the command shows, and what it accepts for an id.
+
+use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Unbounded};
+
+use cluster_gossip::{Event, MemberStatus, Node};
+
+use crate::failure::{Failure, Outcome};
+use crate::text::escape;
+
+/// Number of digits of a short id, as in log lines, unless more are needed to make it unique.
+const SHORT_DIGITS: usize = 8;
+
+/// Fewer digits would match a random id by chance.
+const PREFIX_DIGITS_MIN: usize = 4;
+
+/// Number of digits of an id that the library draws.
+const RANDOM_DIGITS: usize = 32;
+
+/// Maximum number of candidates in a message.
+const CANDIDATES_MAX: usize = 20;
+
+/// What a text looks like.
+#[derive(Clone, Copy, PartialEq)]
+enum Form {
+    /// A whole id of the library, or a UUID.
+    Random,
+    /// The beginning of one, as tables show it.
+    Short,
+    /// Anything that people choose, such as `web-1`.
+    Chosen,
+}
+
+fn form(text: &str) -> Form {
+    let digits = text.bytes().filter(u8::is_ascii_hexdigit).count();
+    match digits {
+        _ if !text.bytes().all(|c| c.is_ascii_hexdigit() || c == b'-') => Form::Chosen,
+        RANDOM_DIGITS => Form::Random,
+        SHORT_DIGITS..RANDOM_DIGITS if digits == text.len() => Form::Short,
+        _ => Form::Chosen,
+    }
+}
+
+struct Known {
+    name: String,
+    status: MemberStatus,
+}
+
+/// The members, the accused and the banned ids that a node knows.
+#[derive(Default)]
+pub struct Directory {
+    by_id: BTreeMap<String, Known>,
+}
+
+impl Directory {
+    /// What the node knows now.
+    pub fn read(node: &Node) -> cluster_gossip::Result<Directory> {
+        let mut directory = Directory::default();
+        for accused in node.accusations()? {
+            directory.add(&accused.member, &accused.name, accused.status);
+        }
+        for member in node.all_members()? {
+            directory.add(member.id(), member.name(), member.status());
+        }
+        for ban in node.bans()? {
+            let name = directory.name(&ban.member).to_owned();
+            directory.add(&ban.member, &name, MemberStatus::Banned);
+        }
+        Ok(directory)
+    }
+
+    fn add(&mut self, id: &str, name: &str, status: MemberStatus) {
+        self.by_id.insert(id.to_owned(), Known { name: name.to_owned(), status });
+    }
+
+    /// Stays up to date, if it gets all events about members.
+    pub fn follow(&mut self, event: &Event) {
+        match (event, event.member()) {
+            (Event::MemberRemoved(member), _) => drop(self.by_id.remove(member.id())),
+            (_, Some(member)) => self.add(member.id(), member.name(), member.status()),
+            _ => {}
+        }
+    }
+
+    /// Whether a member or a ban has this id.
+    pub fn has(&self, id: &str) -> bool {
+        self.by_id.contains_key(id)
+    }
+
+    /// The name of a member, not escaped; empty if it is unknown.
+    pub fn name(&self, id: &str) -> &str {
+        self.by_id.get(id).map_or("", |known| &known.name)
+    }
+
+    /// A beginning of a random id that no other id has. Other ids stay whole. Not escaped.
+    pub fn short<'a>(&self, id: &'a str) -> &'a str {
+        if form(id) != Form::Random {
+            return id;
+        }
+        let before = self.by_id.range::<str, _>((Unbounded, Excluded(id))).next_back();
+        let after = self.by_id.range::<str, _>((Excluded(id), Unbounded)).next();
+        let shared = |(other, _): (&String, _)| {
+            id.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count()
+        };
+        let shared = before.into_iter().chain(after).map(shared).max().unwrap_or(0);
+        &id[..(shared + 1).clamp(SHORT_DIGITS, id.len())]
+    }
+
+    /// A member for people: `web-1 (5f3a9c01)`.
+    pub fn label(&self, id: &str) -> String {
+        self.label_as(id, self.name(id))
+    }
+
+    /// The same with a given name.
+    pub fn label_as(&self, id: &str, name: &str) -> String {
+        let short = self.short(id);
+        escape(&if name.is_empty() || name == short {
+            short.to_owned()
+        } else {
+            format!("{name} ({short})")
+        })
+    }
+
+    /// The id that a user means by an id, a short id or a name.
+    ///
+    /// A text that matches nobody is the id of an absent member if it has the form of a random id,
+    /// or of an id in this cluster. Otherwise it is a mistake.
+    pub fn resolve(&self, text: &str) -> Outcome<String> {
+        // A program that has restarted with a new id leaves its name behind.
+        self.resolve_among(text, |status| status.is_present() || status == MemberStatus::Banned)
+    }
+
+    /// As [`Directory::resolve`], but of several members with one name, the banned one is meant.
+    pub fn resolve_banned(&self, text: &str) -> Outcome<String> {
+        self.resolve_among(text, |status| status == MemberStatus::Banned)
+    }
+
+    fn resolve_among(&self, text: &str, is_preferred: fn(MemberStatus) -> bool) -> Outcome<String> {
+        if self.has(text) {
+            return Ok(text.to_owned());
+        }
+        match self.candidates(text, is_preferred).as_slice() {
+            [id] => Ok((*id).to_owned()),
+            [] if self.may_be_id(text) => Ok(text.to_owned()),
+            [] => Err(Failure::NotFound(format!(
+                "{}. For the whole id of an absent member, add --exact-id",
+                nobody(text)
+            ))),
+            several => Err(self.ambiguous(text, several)),
+        }
+    }
+
+    fn candidates(&self, text: &str, is_preferred: fn(MemberStatus) -> bool) -> Vec<&str> {
+        let select = |fits: &dyn Fn(&str, &Known) -> bool| -> Vec<&str> {
+            let fitting = self.by_id.iter().filter(|(id, known)| fits(id, known));
+            fitting.map(|(id, _)| id.as_str()).collect()
+        };
+        // What a table shows as an id wins over a name, so that it always works.
+        let shown = select(&|id, _| escape(self.short(id)) == text);
+        if !shown.is_empty() {
+            return shown;
+        }
+        let is_named =
+            |known: &Known| !text.is_empty() && (known.name == text || escape(&known.name) == text);
+        let has_preferred = self.by_id.values().any(|k| is_named(k) && is_preferred(k.status));
+        // Only random ids have short forms: `web-1` must never mean `web-10`.
+        let begins = |id: &str| {
+            text.len() >= PREFIX_DIGITS_MIN && form(id) == Form::Random && id.starts_with(text)
+        };
+        select(&|id, known| {
+            begins(id) || (is_named(known) && (!has_preferred || is_preferred(known.status)))
+        })
+    }
+
+    fn may_be_id(&self, text: &str) -> bool {
+        let like = form(text);
+        like == Form::Random || self.by_id.keys().any(|id| form(id) == like)
+    }
+
+    fn ambiguous(&self, text: &str, ids: &[&str]) -> Failure {
+        let mut message = format!("{text:?} fits {} members. Give one of these ids:", ids.len());
+        for id in ids.iter().take(CANDIDATES_MAX) {
+            let Known { name, status } = &self.by_id[*id];
+            let (short, name) = (escape(self.short(id)), escape(name));
+            message += &format!("\n  {short}  {name}  {}", status.word());
+        }
+        if ids.len() > CANDIDATES_MAX {
+            message += "\n  and more: see `members --all`";
+        }
+        Failure::Usage(message)
+    }
+}
+
+/// Says that a text matches no member, and where to look.
+pub fn nobody(text: &str) -> String {
+    format!("no member has the name, id or short id {text:?}: `members --all` lists them")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use MemberStatus::{Alive, Banned, Dead};
+
+    fn id(start: &str) -> String {
+        format!("{start:0<32}")
+    }
+
+    fn directory(members: &[(&str, &str, MemberStatus)]) -> Directory {
+        let mut directory = Directory::default();
+        members.iter().for_each(|(id, name, status)| directory.add(id, name, *status));
+        directory
+    }
+
+    #[test]
+    fn short_ids_are_unique_and_accepted() {
+        let ids = [id("aaaaaaaa11"), id("aaaaaaaa12"), id("bbbb"), id("cccc"), "cccc0000".into()];
+        let members = ids.each_ref().map(|id| (id.as_str(), "bbbb0000", Alive));
+        let directory = directory(&members);
+        let shorts = ids.each_ref().map(|id| directory.short(id));
+        assert_eq!(shorts, ["aaaaaaaa11", "aaaaaaaa12", "bbbb0000", "cccc00000", "cccc0000"]);
+        assert_eq!(shorts.map(|short| directory.resolve(short).unwrap()), ids);
+        let Err(Failure::Usage(why)) = directory.resolve("aaaa") else { panic!("not refused") };
+        assert!(why.contains("aaaaaaaa11") && why.contains("aaaaaaaa12"), "{why}");
+    }
+
+    #[test]
+    fn id_wins_over_name_and_chosen_id_has_no_short_form() {
+        let directory = directory(&[("a", "b", Alive), ("b", "c", Alive), ("web-10", "", Alive)]);
+        let meant = ["b", "c", "web-1"].map(|text| directory.resolve(text).unwrap());
+        assert_eq!(meant, ["b", "b", "web-1"]);
+    }
+
+    #[test]
+    fn name_means_the_running_member_or_the_banned_one() {
+        let directory = directory(&[
+            ("old", "web", Dead),
+            ("new", "web", Alive),
+            ("bad", "db", Banned),
+            ("good", "db", Alive),
+        ]);
+        assert_eq!(directory.resolve("web").unwrap(), "new");
+        assert_eq!(directory.resolve_banned("db").unwrap(), "bad");
+        assert!(matches!(directory.resolve("db"), Err(Failure::Usage(_))));
+    }
+
+    #[test]
+    fn unknown_text_is_an_id_only_if_it_has_the_form_of_one() {
+        let is_id = |directory: &Directory, text: &str| directory.resolve(text).is_ok();
+        let random = directory(&[(&id("ab"), "web", Alive)]);
+        assert!(is_id(&random, &id("cd")));
+        assert!(!["wbe", "ab", "", "12345678"].iter().any(|text| is_id(&random, text)));
+        let mixed = directory(&[(&id("ab"), "web", Alive), ("db-1", "", Alive)]);
+        assert!(is_id(&mixed, "db-2") && !is_id(&mixed, "12345678"));
+    }
+}

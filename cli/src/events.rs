@@ -1,0 +1,94 @@
+//! Events as lines for people, or as JSON.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use cluster_gossip::{Entry, Event, MemberStatus};
+use serde_json::{Value, json};
+
+use crate::directory::Directory;
+use crate::output::{entry_json, member_json, show};
+use crate::text::{escape, json_text};
+
+/// `None` for events that say nothing to people.
+fn word(event: &Event) -> Option<&'static str> {
+    Some(match event {
+        Event::EntryChanged(_) => "set",
+        Event::EntryDeleted(_) => "deleted",
+        Event::EntryRefused { .. } => "refused",
+        Event::MemberJoined(_) => "joined",
+        Event::MemberSuspected(_) => "suspect",
+        Event::MemberAlive(_) => "alive",
+        Event::MemberDead(_) => "dead",
+        Event::MemberLeft(_) => "left",
+        Event::MemberRestarted(_) => "restarted",
+        Event::MemberUpdated(_) => "updated",
+        Event::MemberBanned(_) => "banned",
+        Event::MemberUnbanned(_) => "unbanned",
+        Event::MemberRemoved(_) => "removed",
+        Event::Warning(_) => "warning",
+        _ => return None,
+    })
+}
+
+/// The present time in UTC: `2030-01-31T12:00:00.000Z`.
+fn now() -> String {
+    // The format has no earlier times.
+    humantime::format_rfc3339_millis(SystemTime::now().max(UNIX_EPOCH)).to_string()
+}
+
+/// An event that has just come, as one line with the time.
+pub fn line(directory: &Directory, is_json: bool, event: &Event) -> Option<String> {
+    if is_json {
+        Some(json_text(&json(directory, event)?))
+    } else {
+        Some(format!("{} {}", now(), text(directory, event)?))
+    }
+}
+
+/// An event that has just come, as JSON.
+pub fn json(directory: &Directory, event: &Event) -> Option<Value> {
+    let mut object = json!({ "event": word(event)?, "time": now() });
+    if let Some(entry) = event.entry() {
+        object["entry"] = entry_json(directory, entry);
+    }
+    if let Some(member) = event.member() {
+        object["member"] = member_json(member);
+    }
+    match event {
+        // A view has the last value of a deleted entry, but scripts know a deletion by its lack.
+        Event::EntryDeleted(entry) => {
+            object["entry"]["value"].take();
+            object["entry"]["type"].take();
+            object["member_status"] = entry.member_status().word().into();
+        }
+        Event::EntryRefused { key, reason, .. } => {
+            object["key"] = (**key).into();
+            object["text"] = (**reason).into();
+        }
+        Event::Warning(error) => object["text"] = error.message().into(),
+        _ => {}
+    }
+    Some(object)
+}
+
+/// An event for people, without a time.
+pub fn text(directory: &Directory, event: &Event) -> Option<String> {
+    let word = word(event)?;
+    let about = |entry: &Entry| {
+        format!("{} {word} {}", directory.label(entry.member()), escape(entry.key()))
+    };
+    let owner = event.member().map(|member| directory.label_as(member.id(), member.name()));
+    Some(match event {
+        Event::Warning(error) => format!("{word}: {}", escape(error.message())),
+        Event::EntryChanged(entry) => format!("{} {}", about(entry), show(entry.value().as_ref())),
+        Event::EntryDeleted(entry) => match entry.member_status() {
+            status if status.is_present() => about(entry),
+            MemberStatus::Left => format!("{} (its owner has left)", about(entry)),
+            status => format!("{} (its owner is {})", about(entry), status.word()),
+        },
+        Event::EntryRefused { key, reason, .. } => {
+            format!("{} {word} {}: {}", owner?, escape(key), escape(reason))
+        }
+        _ => format!("member {} {word}", owner?),
+    })
+}

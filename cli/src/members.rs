@@ -1,0 +1,193 @@
+//! `members`: the list of members, its order and its filters.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::PossibleValuesParser;
+use cluster_gossip::{Accusation, Member, MemberStatus, Node};
+
+use crate::access::observer;
+use crate::directory::{Directory, nobody};
+use crate::failure::{Failure, Outcome};
+use crate::options::Options;
+use crate::output::{Output, accusation_json, member_json, time};
+
+/// The statuses that a member can have.
+pub const STATUSES: [&str; 5] = ["alive", "suspect", "dead", "left", "banned"];
+
+/// Which members. A member must pass all filters.
+#[derive(Args, Debug, Default)]
+pub struct MemberFilter {
+    /// Also banned members, and those that have died lately.
+    #[arg(long)]
+    pub all: bool,
+    /// Only members with this status. May be repeated.
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(STATUSES))]
+    pub status: Vec<String>,
+    /// Only members with this tag. May be repeated, and then all must fit.
+    #[arg(long, value_name = "NAME[=VALUE]")]
+    pub tag: Vec<String>,
+    /// Only members with this name, in which * stands for any text.
+    #[arg(long, value_name = "PATTERN")]
+    pub name: Option<String>,
+    /// Only members in this zone.
+    #[arg(long)]
+    pub zone: Option<String>,
+    /// Only the member with this name, id or short id, whatever its status.
+    #[arg(short, long)]
+    pub member: Option<String>,
+}
+
+impl MemberFilter {
+    /// The rows that pass.
+    pub fn apply(&self, directory: &Directory, mut rows: Vec<Listed>) -> Outcome<Vec<Listed>> {
+        if let Some(text) = &self.member {
+            let id = directory.resolve(text).map_err(|failure| match failure {
+                Failure::NotFound(_) => Failure::NotFound(nobody(text)),
+                other => other,
+            })?;
+            rows.retain(|row| row.id == id);
+        }
+        rows.retain(|row| self.passes(row));
+        Ok(rows)
+    }
+
+    fn passes(&self, row: &Listed) -> bool {
+        let has_status = match self.status.as_slice() {
+            [] => self.all || self.member.is_some() || row.status.is_present(),
+            wanted => wanted.iter().any(|word| word == row.status.word()),
+        };
+        let has_tag = |tag: &String| match tag.split_once('=') {
+            Some((name, value)) => row.tags.get(name).is_some_and(|has| has == value),
+            None => row.tags.contains_key(tag),
+        };
+        let zone = row.tags.get("zone").map_or("", String::as_str);
+        has_status
+            && self.tag.iter().all(has_tag)
+            && self.name.as_ref().is_none_or(|pattern| fits(pattern, &row.name))
+            && self.zone.as_ref().is_none_or(|wanted| wanted == zone)
+    }
+
+    fn narrows(&self) -> bool {
+        let texts = [&self.name, &self.zone, &self.member];
+        !self.status.is_empty() || !self.tag.is_empty() || texts.iter().any(|text| text.is_some())
+    }
+}
+
+/// Whether a text fits a pattern, in which `*` stands for any text.
+fn fits(pattern: &str, text: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
+    let skip = |text| {
+        middle
+            .split('*')
+            .try_fold(text, |text: &str, part| Some(&text[text.find(part)? + part.len()..]))
+    };
+    between.and_then(skip).is_some()
+}
+
+/// A row of the list.
+pub struct Listed {
+    pub id: String,
+    pub name: String,
+    pub status: MemberStatus,
+    pub since: Duration,
+    pub address: SocketAddr,
+    pub tags: BTreeMap<String, String>,
+    pub rtt: Option<Duration>,
+    pub json: serde_json::Value,
+}
+
+impl From<&Member> for Listed {
+    fn from(member: &Member) -> Listed {
+        Listed {
+            id: member.id().to_owned(),
+            name: member.name().to_owned(),
+            status: member.status(),
+            since: member.status_age(),
+            address: member.address(),
+            tags: member.tags().clone(),
+            rtt: member.rtt(),
+            json: member_json(member),
+        }
+    }
+}
+
+impl From<Accusation> for Listed {
+    fn from(accused: Accusation) -> Listed {
+        Listed {
+            json: accusation_json(&accused),
+            id: accused.member,
+            name: accused.name,
+            status: accused.status,
+            since: accused.age,
+            address: accused.address,
+            tags: accused.tags,
+            rtt: None,
+        }
+    }
+}
+
+/// Members of any status, by name and then by id.
+pub fn list(node: &Node) -> cluster_gossip::Result<Vec<Listed>> {
+    let members = node.all_members()?;
+    let ids: BTreeSet<&str> = members.iter().map(Member::id).collect();
+    // Members that died before the command started are in no list of members.
+    let dead = node.accusations()?.into_iter().filter(|dead| !ids.contains(dead.member.as_str()));
+    let mut rows: Vec<_> = members.iter().map(Listed::from).chain(dead.map(Listed::from)).collect();
+    rows.sort_by_cached_key(|row| (order(&row.name), order(&row.id), row.id.clone()));
+    Ok(rows)
+}
+
+/// A key that sorts `web-2` before `web-10`: each number begins with its length.
+pub fn order(text: &str) -> Vec<u8> {
+    let mut key = Vec::new();
+    for part in text.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit()) {
+        if part[0].is_ascii_digit() {
+            key.extend([b'0', u8::try_from(part.len()).unwrap_or(u8::MAX)]);
+        }
+        key.extend(part);
+    }
+    key
+}
+
+/// Lists the members.
+pub fn members(options: &Options, out: &mut Output, filter: &MemberFilter) -> Outcome {
+    let node = observer(&options.access)?;
+    let rows = filter.apply(&Directory::read(&node)?, list(&node)?)?;
+    let is_missing = rows.is_empty() && filter.narrows();
+    if out.is_json() {
+        out.json(&rows.into_iter().map(|row| row.json).collect())?;
+    } else if !is_missing {
+        let cells = |row: Listed| {
+            let tags: Vec<_> = row.tags.iter().map(|(tag, text)| format!("{tag}={text}")).collect();
+            let status = row.status.word().to_owned();
+            [row.name, status, time(row.since), row.address.to_string(), row.id, tags.join(" ")]
+        };
+        let rows: Vec<_> = rows.into_iter().map(cells).collect();
+        out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "TAGS"], &rows)?;
+    }
+    if is_missing {
+        let text = "no member passes the filters: `members --all` lists all";
+        return Err(Failure::NotFound(text.into()));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn star_stands_for_any_text() {
+        for pattern in ["web-10", "web*", "*10", "*", "w*b*1*", "web-*10"] {
+            assert!(fits(pattern, "web-10"), "{pattern}");
+        }
+        for pattern in ["web-1", "*1", "web-1*10", "w*1*b*", ""] {
+            assert!(!fits(pattern, "web-10"), "{pattern}");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Makes the texts of others safe to show.
+
+use std::fmt::Write;
+
+/// Whether a character can change the terminal, reorder or break a line, or hide in a name.
+/// Joiners are none of these, because scripts and emoji need them. `page.js` has the same list.
+fn is_unsafe(c: char) -> bool {
+    c.is_control()
+        || matches!(c, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{feff}')
+        || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}')
+}
+
+/// `write` gives the form of each unsafe character.
+fn replace(text: &str, write: impl Fn(&mut String, char) -> std::fmt::Result) -> String {
+    let mut safe = String::with_capacity(text.len());
+    for c in text.chars() {
+        if is_unsafe(c) {
+            // Writing to a String cannot fail.
+            let _ = write(&mut safe, c);
+        } else {
+            safe.push(c);
+        }
+    }
+    safe
+}
+
+/// A text as one line, with escapes such as `\n` and `\u{202e}`.
+pub fn escape(text: &str) -> String {
+    replace(text, |safe, c| write!(safe, "{}", c.escape_default()))
+}
+
+/// As [`escape`], but keeps the ends of lines.
+pub fn escape_lines(text: &str) -> String {
+    text.split('\n').map(escape).collect::<Vec<_>>().join("\n")
+}
+
+/// A value as one line of JSON. Parsers read the escapes as the original characters.
+pub fn json_text(value: &serde_json::Value) -> String {
+    // Compact JSON has unsafe characters only in strings, and each fits four digits.
+    replace(&value.to_string(), |safe, c| write!(safe, "\\u{:04x}", u32::from(c)))
+}
+
+/// The text format of Prometheus, whose labels need a second backslash before an escape.
+pub fn escape_metrics(text: &str) -> String {
+    replace(text, |safe, c| match c {
+        '\n' => safe.write_char(c),
+        _ => write!(safe, "\\{}", c.escape_default()),
+    })
+}
+
+/// The first `max` characters, and a mark if there are more.
+pub fn clip(text: &str, max: usize) -> String {
+    match text.char_indices().nth(max) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ODD: &str = "a\u{1b}\u{7f}\u{9b}\u{202e}\u{2066}\n";
+
+    #[test]
+    fn unsafe_characters_are_escaped_and_scripts_stay() {
+        assert_eq!(escape(ODD), r"a\u{1b}\u{7f}\u{9b}\u{202e}\u{2066}\n");
+        assert_eq!(escape("שלום 東京 👩\u{200d}🔧"), "שלום 東京 👩\u{200d}🔧");
+        assert_eq!(escape_lines("a\r\nb"), "a\\r\nb");
+        assert_eq!(escape_metrics("m{a=\"\u{202e}\"} 1\n"), "m{a=\"\\\\u{202e}\"} 1\n");
+    }
+
+    #[test]
+    fn json_is_safe_and_means_the_same() {
+        let value = serde_json::json!({ ODD: [ODD] });
+        let text = json_text(&value);
+        assert!(!text.chars().any(is_unsafe), "{text:?}");
+        assert_eq!(serde_json::from_str::<serde_json::Value>(&text).unwrap(), value);
+    }
+}
