@@ -12,7 +12,7 @@ use crate::access::{member, observer};
 use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Kind, NewBan, NewEntry, Options, Target};
-use crate::output::Output;
+use crate::output::{Output, ban_text};
 use crate::text::escape;
 
 /// Interval at which `set` looks for a signal.
@@ -58,7 +58,12 @@ pub fn ban(options: &Options, out: &mut Output, target: &Target, ban: Option<&Ne
     let meant = match ban {
         _ if target.exact_id => target.member.clone(),
         Some(_) => directory.resolve(&target.member)?,
-        None => directory.resolve_banned(&target.member)?,
+        None => match directory.resolve_banned(&target.member) {
+            Err(Failure::NotFound(why)) => {
+                return Err(Failure::NotFound(why + &other_bans(&witness, &directory)?));
+            }
+            meant => meant?,
+        },
     };
     let id = meant.as_str();
     // An id may be banned before it joins.
@@ -72,9 +77,27 @@ pub fn ban(options: &Options, out: &mut Output, target: &Target, ban: Option<&Ne
         (false, true) => "not banned: the ban has ended already",
         (false, false) => "not banned",
     };
-    let note = if is_known { "" } else { "; no member has this id now: see `members --all`" };
+    let mut note = String::new();
+    if !is_known && (ban.is_some() || !directory.has(id)) {
+        note += "; no member has this id now: see `members --all`";
+    }
+    if is_banned {
+        note += &format!("; `unban {}` lifts the ban", escape(directory.short(id)));
+    } else if ban.is_none() && !directory.has(id) {
+        note += &other_bans(&witness, &directory)?;
+    }
     let result = json!({ "member": id, "banned": is_banned, "known": is_known });
     out.result(&format!("{} is {state}{note}", directory.label(id)), &result)
+}
+
+/// Lines with the bans in force, for a user whose `unban` has named none of them.
+fn other_bans(node: &Node, directory: &Directory) -> Outcome<String> {
+    let lines: Vec<_> = node.bans()?.iter().map(|ban| ban_text(directory, ban)).collect();
+    if lines.is_empty() {
+        return Ok(String::new());
+    }
+    let head = "A ban keeps only the id of a member that has ended. These are banned:";
+    Ok(format!("\n{head}\n  {}", lines.join("\n  ")))
 }
 
 fn ban_options(ban: &NewBan) -> BanOptions {

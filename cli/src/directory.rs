@@ -87,6 +87,12 @@ impl Directory {
         self.by_id.contains_key(id)
     }
 
+    /// The ids that a ban hides.
+    pub fn banned(&self) -> impl Iterator<Item = &str> {
+        let banned = self.by_id.iter().filter(|(_, known)| known.status == MemberStatus::Banned);
+        banned.map(|(id, _)| id.as_str())
+    }
+
     /// The name of a member, not escaped; empty if it is unknown.
     pub fn name(&self, id: &str) -> &str {
         self.by_id.get(id).map_or("", |known| &known.name)

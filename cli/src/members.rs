@@ -1,12 +1,12 @@
 //! `members`: the list of members, its order and its filters.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use cluster_gossip::{Accusation, Member, MemberStatus, Node};
+use serde_json::json;
 
 use crate::access::observer;
 use crate::directory::{Directory, nobody};
@@ -43,6 +43,14 @@ pub struct MemberFilter {
 impl MemberFilter {
     /// The rows that pass.
     pub fn apply(&self, directory: &Directory, mut rows: Vec<Listed>) -> Outcome<Vec<Listed>> {
+        if self.status.iter().any(|word| word == MemberStatus::Banned.word()) {
+            // A ban outlasts its member.
+            let mut absent: BTreeSet<&str> = directory.banned().collect();
+            for row in rows.iter_mut().filter(|row| absent.remove(row.id.as_str())) {
+                row.mark_banned();
+            }
+            rows.extend(absent.into_iter().map(Listed::of_banned_id));
+        }
         if let Some(text) = &self.member {
             let id = directory.resolve(text).map_err(|failure| match failure {
                 Failure::NotFound(_) => Failure::NotFound(nobody(text)),
@@ -94,11 +102,39 @@ pub struct Listed {
     pub id: String,
     pub name: String,
     pub status: MemberStatus,
-    pub since: Duration,
-    pub address: SocketAddr,
+    /// Time with this status, if it is known.
+    pub since: Option<Duration>,
+    pub address: String,
     pub tags: BTreeMap<String, String>,
     pub rtt: Option<Duration>,
     pub json: serde_json::Value,
+}
+
+impl Listed {
+    fn of_banned_id(id: &str) -> Listed {
+        let status = MemberStatus::Banned;
+        Listed {
+            id: id.to_owned(),
+            name: String::new(),
+            status,
+            since: None,
+            address: String::new(),
+            tags: BTreeMap::new(),
+            rtt: None,
+            json: json!({
+                "id": id, "name": "", "status": status.word(), "since": null, "address": "",
+                "tags": {},
+            }),
+        }
+    }
+
+    fn mark_banned(&mut self) {
+        if self.status != MemberStatus::Banned {
+            (self.status, self.since) = (MemberStatus::Banned, None);
+            self.json["status"] = self.status.word().into();
+            self.json["since"].take();
+        }
+    }
 }
 
 impl From<&Member> for Listed {
@@ -107,8 +143,9 @@ impl From<&Member> for Listed {
             id: member.id().to_owned(),
             name: member.name().to_owned(),
             status: member.status(),
-            since: member.status_age(),
-            address: member.address(),
+            // A node knows only when it has learned of a ban.
+            since: (member.status() != MemberStatus::Banned).then(|| member.status_age()),
+            address: member.address().to_string(),
             tags: member.tags().clone(),
             rtt: member.rtt(),
             json: member_json(member),
@@ -123,8 +160,8 @@ impl From<Accusation> for Listed {
             id: accused.member,
             name: accused.name,
             status: accused.status,
-            since: accused.age,
-            address: accused.address,
+            since: Some(accused.age),
+            address: accused.address.to_string(),
             tags: accused.tags,
             rtt: None,
         }
@@ -165,7 +202,8 @@ pub fn members(options: &Options, out: &mut Output, filter: &MemberFilter) -> Ou
         let cells = |row: Listed| {
             let tags: Vec<_> = row.tags.iter().map(|(tag, text)| format!("{tag}={text}")).collect();
             let status = row.status.word().to_owned();
-            [row.name, status, time(row.since), row.address.to_string(), row.id, tags.join(" ")]
+            let since = row.since.map(time).unwrap_or_default();
+            [row.name, status, since, row.address, row.id, tags.join(" ")]
         };
         let rows: Vec<_> = rows.into_iter().map(cells).collect();
         out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "TAGS"], &rows)?;

@@ -59,7 +59,7 @@ function showMembers(members) {
   fill("members", members.map((member) => [
     member.name,
     [member.status, member.status],
-    member.status === "unknown" ? "" : time(member.since),
+    ["unknown", "banned"].includes(member.status) ? "" : time(member.since),
     rate(member.changes_per_second),
     member.address,
     Object.entries(member.tags).map((tag) => tag.join("=")).join(" "),

@@ -10,8 +10,8 @@ use crate::text::{clip, escape};
 /// Columns between two cells.
 const GAP: u16 = 2;
 
-/// Columns that the last cell keeps before others give way. Values and events can be of any length.
-const LAST_WIDTH: usize = 16;
+/// Columns that the last cell keeps before others give way: enough for any integer of 64 bits.
+const LAST_WIDTH: usize = 20;
 
 /// Characters of a cell that are looked at: more than a name or a line of a terminal has.
 const CELL_MAX: usize = 1024;
@@ -102,7 +102,7 @@ mod tests {
     #[test]
     fn huge_and_unsafe_cells_fit_any_width() {
         let huge = "x".repeat(70_000);
-        assert_eq!(drawn(["\u{202e}", "", &huge], 31), r"\u{202e}       xxxxxxxxxxxxxxx…");
+        assert_eq!(drawn(["\u{202e}", "", &huge], 35), r"\u{202e}       xxxxxxxxxxxxxxxxxxx…");
         (0..12).for_each(|width| drop(drawn(["東京東京", &huge, &huge], width)));
     }
 }

@@ -88,7 +88,8 @@ fn draw_members(frame: &mut Frame, screen: &Screen, area: Rect) {
         let (status, since, rtt) = if screen.is_stale() && member.status.is_present() {
             ("unknown".dark_gray(), String::new(), None)
         } else {
-            (member.status.word().fg(color(member.status)), time(member.since), rtt)
+            let since = member.since.map(time).unwrap_or_default();
+            (member.status.word().fg(color(member.status)), since, rtt)
         };
         [
             Span::from(member.name.as_str()),
@@ -96,7 +97,7 @@ fn draw_members(frame: &mut Frame, screen: &Screen, area: Rect) {
             since.into(),
             rtt.unwrap_or_default().into(),
             rate(rate_of(member)).into(),
-            member.address.to_string().into(),
+            member.address.as_str().into(),
             screen.directory.short(&member.id).into(),
         ]
     });

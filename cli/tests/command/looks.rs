@@ -82,6 +82,9 @@ fn ban_takes_a_name_and_the_id_of_an_absent_member() {
     until("the ban is lifted", || a.bans().unwrap().is_empty());
     let absent = "0123456789abcdef".repeat(2);
     assert_eq!(change(&["ban", &absent])["banned"], true);
+    assert_eq!(column(&change(&["members", "--status", "banned"]), "id"), [absent.as_str()]);
+    let (status, why) = failure(&["-a", &seed, "unban", "its-former-name"]);
+    assert!(status == 1 && why.contains(&absent[..8]), "{why}");
     assert_eq!(change(&["unban", &absent[..8]])["member"], absent);
     assert_eq!(change(&["ban", "db", "--exact-id"])["member"], "db");
 }
