@@ -143,7 +143,7 @@ impl From<&Member> for Listed {
             id: member.id().to_owned(),
             name: member.name().to_owned(),
             status: member.status(),
-            // A node knows only when it has learned of a ban.
+            // Members do not pass on when a ban began.
             since: (member.status() != MemberStatus::Banned).then(|| member.status_age()),
             address: member.address().to_string(),
             tags: member.tags().clone(),
