@@ -26,8 +26,10 @@
 //! with callbacks has one more thread.
 //!
 //! Log lines go to [`tracing`], and to subscriptions of [`EventKinds::LOG`]. The setting
-//! [`log_level`](Config::log_level) holds for both. A `tracing` subscriber must not call the node
-//! that logs.
+//! [`log_level`](Config::log_level) holds for both. A subscriber of `tracing` runs on a thread of
+//! its own, so it cannot delay the node. If it falls 4,096 lines behind, the oldest are dropped,
+//! and the metric `log_lines_dropped` counts them. [`Node::open`] and [`Node::close`] wait for it
+//! to take their lines: 1 s at most for one line, and 5 s for all.
 //!
 //! The feature `capi` adds the functions of the C ABI, for the package that links the shared
 //! library.

@@ -10,6 +10,11 @@ const CHILD: &str = "CLUSTER_GOSSIP_TEST_ALONE";
 ///
 /// Returns the standard error of that process, and `None` inside of it.
 pub(crate) fn alone(test: impl FnOnce()) -> Option<String> {
+    alone_with(&[], test)
+}
+
+/// [`alone`] with further variables in the environment of the process.
+pub(crate) fn alone_with(variables: &[(&str, &str)], test: impl FnOnce()) -> Option<String> {
     if std::env::var_os(CHILD).is_some() {
         test();
         return None;
@@ -19,6 +24,7 @@ pub(crate) fn alone(test: impl FnOnce()) -> Option<String> {
     let child = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", &name, "--nocapture", "--include-ignored"])
         .env(CHILD, "1")
+        .envs(variables.iter().copied())
         .output()
         .unwrap();
     let [out, errors] = [child.stdout, child.stderr].map(|text| String::from_utf8(text).unwrap());

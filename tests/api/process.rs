@@ -5,7 +5,7 @@ use cluster_gossip::{ErrorKind, Filter, Node, Value};
 use crate::alone::alone;
 use crate::node::{LONG, open, until};
 
-fn threads() -> usize {
+pub(crate) fn threads() -> usize {
     std::fs::read_dir("/proc/self/task")
         .unwrap()
         .filter_map(|task| std::fs::read_to_string(task.ok()?.path().join("comm")).ok())

@@ -55,6 +55,12 @@ impl Metrics {
             value: shared.dispatcher.count() as u64,
         });
         all.push(Metric {
+            name: "log_lines_dropped",
+            help: "Log lines that a slow or panicking subscriber of Rust's tracing has missed",
+            gauge: false,
+            value: shared.tracer.dropped(),
+        });
+        all.push(Metric {
             name: "state",
             help: "State of the node, by number: 1 starting, 2 joined, 3 alone, 4 leaving, 5 \
                 left, 6 banned, 7 failed",
@@ -85,7 +91,8 @@ impl Metrics {
     /// Sets the counters and gauges of the crate [`metrics`](https://docs.rs/metrics), so that the
     /// exporter of the program has them. Call it at regular intervals. Histograms are left out.
     ///
-    /// The names have no id, so record one node per process.
+    /// The names have no id, so record one node per process. The recorder runs in this call alone,
+    /// so it cannot delay the node. Needs the feature `metrics`.
     #[cfg(feature = "metrics")]
     pub fn record(&self) {
         for metric in &self.all {

@@ -30,6 +30,8 @@ const EXIT_WAIT_MAX: Duration = Duration::from_secs(5);
 pub(crate) trait Tenant: Send + Sync {
     /// The process exits.
     fn on_exit(&self);
+    /// All tenants have handled the exit. For work that may wait for the host.
+    fn after_exit(&self) {}
     /// The event loop has lost its descriptors, and runs no task any more.
     fn on_lost(self: Arc<Self>);
 }
@@ -154,7 +156,8 @@ impl Keeper {
                 && let Some(_duty) = duty.take()
             {
                 let tenants = self.tenants.lock().clone();
-                notify(tenants, |tenant| tenant.on_exit());
+                notify(tenants.clone(), |tenant| tenant.on_exit());
+                notify(tenants, |tenant| tenant.after_exit());
             }
             let lock = self.process.lock.lock();
             if self.canary.lock().is_none() {

@@ -66,6 +66,9 @@ pub(crate) async fn run(driver: Driver) {
     // An engine that panicked may panic again while it is dropped.
     let core = shared.core.lock().take();
     let _ = caught(move || drop(core));
+    if let Some(flush) = shared.tracer.end() {
+        let _ = flush.ended().await;
+    }
     shared.task_ended();
 }
 

@@ -10,5 +10,6 @@ pub(crate) mod keys_file;
 pub(crate) mod node_core;
 pub(crate) mod open;
 pub(crate) mod state_file;
+pub(crate) mod tracer;
 pub(crate) mod wait;
 mod wake_flag;

@@ -26,6 +26,7 @@ use crate::runtime::net::io::Net;
 use crate::runtime::net::stats::Stats;
 use crate::runtime::task::dispatcher::{AtEnd, Dispatcher};
 use crate::runtime::task::state_file::{self, StateFile};
+use crate::runtime::task::tracer::Tracer;
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
 use crate::store::members::MemberView;
@@ -176,6 +177,7 @@ pub(crate) struct Parts {
     pub store: Arc<Store>,
     pub signals: Arc<Signals>,
     pub stats: Arc<Stats>,
+    pub tracer: Arc<Tracer>,
     pub core: Core,
     pub local: SocketAddr,
     pub pool: PoolRef,
@@ -193,6 +195,7 @@ pub(crate) struct Shared {
     pub store: Arc<Store>,
     pub signals: Arc<Signals>,
     pub stats: Arc<Stats>,
+    pub tracer: Arc<Tracer>,
     pub dispatcher: Dispatcher,
     /// `None` once the task has ended.
     pub core: Mutex<Option<Core>>,
@@ -216,7 +219,7 @@ pub(crate) struct Shared {
 impl Shared {
     /// An open node, whose task is still to be started.
     pub(crate) fn new(parts: Parts) -> Arc<Shared> {
-        let Parts { member, settings, store, signals, stats, core, local, pool } = parts;
+        let Parts { member, settings, store, signals, stats, tracer, core, local, pool } = parts;
         let keeper = pool.keeper();
         keeper.allow_at_exit(settings.leave_timeout);
         Arc::new(Shared {
@@ -227,6 +230,7 @@ impl Shared {
             store,
             signals,
             stats,
+            tracer,
             core: Mutex::new(Some(core)),
             local,
             keeper,
@@ -436,6 +440,7 @@ impl Shared {
     /// of the event loop.
     pub(crate) fn close(self: &Arc<Self>) {
         self.lease.lock().closers += 1;
+        let is_task_gone = self.task_ended.load(Ordering::SeqCst);
         self.begin_close();
         self.signals.wait(None, || self.has_ended().then_some(()));
         let pool = self.lease.lock().pool.take();
@@ -443,6 +448,10 @@ impl Shared {
             pool.release_and_wait();
         }
         self.dispatcher.join();
+        if is_task_gone {
+            // Otherwise the task has waited for the last lines.
+            self.tracer.flush();
+        }
     }
 }
 
@@ -452,6 +461,10 @@ impl Tenant for Shared {
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);
         }
+    }
+
+    fn after_exit(&self) {
+        self.tracer.flush();
     }
 
     fn on_lost(self: Arc<Self>) {

@@ -29,6 +29,7 @@ use crate::runtime::task::driver::{self, Driver};
 use crate::runtime::task::keys_file;
 use crate::runtime::task::node_core::{Core, Parts, Shared, TARGET};
 use crate::runtime::task::state_file::Opened;
+use crate::runtime::task::tracer::{self, Tracer};
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
 use crate::wire::packet;
@@ -45,8 +46,12 @@ pub(crate) fn open(config: &Config, id: u64) -> Result<Arc<Shared>> {
     fork::install();
     let settings = config.settings()?;
     // A host may have a subscriber of `tracing` for this thread alone.
-    let logs = tracing::dispatcher::get_default(Clone::clone);
-    let open = move || tracing::dispatcher::with_default(&logs, || open_here(settings, id));
+    let subscriber = tracer::subscriber();
+    let open = move || {
+        // Setting even an empty one would end the host's forwarding from `tracing` to `log`.
+        let _default = subscriber.as_ref().map(tracing::dispatcher::set_default);
+        open_here(settings, id).inspect(|shared| shared.tracer.flush())
+    };
     let thread = std::thread::Builder::new().name("gossip-open".into()).stack_size(STACK);
     let opening = signals::with_quiet_mask(|| thread.spawn(open));
     let opening = opening.map_err(|e| {
@@ -90,6 +95,8 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
         signals.clone(),
         pool.contacts(),
     ));
+    let tracer = Tracer::new(&member);
+    store.hub.set_sink(Box::new(tracer.clone()));
     // The first line of the node. The engine logs from here on.
     store.log(Level::Info, TARGET, || {
         let (name, advertised) = (&settings.name, address.address());
@@ -110,7 +117,7 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
         asleep: clock::asleep(),
         backlog_since: None,
     };
-    let parts = Parts { member, settings: given, store, signals, stats, core, local, pool };
+    let parts = Parts { member, settings: given, store, signals, stats, tracer, core, local, pool };
     let shared = Shared::new(parts);
     address.start(&tasks, inbox);
     let keys_file = shared.settings.lock().keys_file.clone();

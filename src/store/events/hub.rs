@@ -9,7 +9,7 @@
 //! is an event itself.
 
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use crate::collections::hash::{HashSet, HashState};
 use crate::error::Status;
@@ -18,7 +18,7 @@ use crate::model::event::{Level, kind};
 use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
-use crate::store::events::lines::Line;
+use crate::store::events::lines::{Line, LineSink};
 use crate::store::events::queue::{Change, End, Note, Queue, Subscriber, Subscriptions};
 use crate::store::events::registry::Registry;
 pub use crate::store::events::table::Filter;
@@ -61,6 +61,7 @@ impl Hub {
             strays: Mutex::default(),
             table: RwLock::default(),
             backlog: Mutex::default(),
+            sink: OnceLock::new(),
         };
         Hub { registry: Arc::new(registry) }
     }
@@ -278,6 +279,11 @@ impl Hub {
     /// Offers a warning or log line. If no subscription wants it, it waits for the first that does.
     pub fn line(&self, line: Line) {
         self.registry.line(line);
+    }
+
+    /// Passes all further lines to `sink` too. Only the first call counts.
+    pub(crate) fn set_sink(&self, sink: Box<dyn LineSink>) {
+        let _ = self.registry.sink.set(sink);
     }
 
     /// See [`Store::warn`](crate::store::Store::warn).

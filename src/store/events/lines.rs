@@ -41,6 +41,12 @@ impl Line {
     }
 }
 
+/// Receives each line of a node, besides its subscriptions.
+pub(crate) trait LineSink: Send + Sync {
+    /// Takes a line. Must not wait for the host, because the caller may hold any lock.
+    fn offer(&self, line: &Line);
+}
+
 /// Lines that no subscription has received, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Backlog(VecDeque<Line>);

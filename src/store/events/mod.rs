@@ -8,7 +8,6 @@ pub mod lines;
 pub mod queue;
 mod registry;
 mod table;
-mod trace;
 
 use std::sync::Arc;
 

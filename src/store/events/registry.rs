@@ -4,8 +4,8 @@
 //! queue removes its subscriptions.
 
 use std::hash::BuildHasher;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use crate::collections::hash::HashState;
 use crate::error::Status;
@@ -14,10 +14,9 @@ use crate::model::event::Level;
 use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Journals;
-use crate::store::events::lines::{Backlog, Line};
+use crate::store::events::lines::{Backlog, Line, LineSink};
 use crate::store::events::queue::{Change, Note, Subscriptions};
 use crate::store::events::table::{CHANGES, Sub, SubTable};
-use crate::store::events::trace;
 use crate::store::members::{MemberView, Members};
 use crate::store::merge::strays::{Strays, Warner};
 use crate::time::Time;
@@ -46,6 +45,7 @@ pub(super) struct Registry {
     pub(super) table: RwLock<SubTable>,
     /// Locked after the table.
     pub(super) backlog: Mutex<Backlog>,
+    pub(super) sink: OnceLock<Box<dyn LineSink>>,
 }
 
 impl Registry {
@@ -131,8 +131,8 @@ impl Registry {
     }
 
     pub(super) fn line(&self, line: Line) {
-        if let Some(level) = line.level {
-            trace::write(level, &self.own_id, line.target, &line.text);
+        if let Some(sink) = self.sink.get() {
+            sink.offer(&line);
         }
         let table = self.table.read();
         let mut is_received = table.closed;
