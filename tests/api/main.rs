@@ -16,3 +16,4 @@ mod released;
 mod sealed;
 mod views;
 mod waits;
+mod yielding;

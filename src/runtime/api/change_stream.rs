@@ -13,6 +13,7 @@ use futures_core::Stream;
 use crate::lock::Mutex;
 use crate::runtime::api::event::Event;
 use crate::runtime::api::handles::Handles;
+use crate::runtime::api::turn::Turn;
 use crate::runtime::host::clock;
 use crate::runtime::host::waker::guarded;
 use crate::store::events::queue::{Queue, Signal, TakeError};
@@ -48,6 +49,7 @@ pub struct Changes {
     subscription: u64,
     taken: VecDeque<Event>,
     ended: bool,
+    turn: Turn,
 }
 
 /// The waker of the task that waits for an event, if one does.
@@ -74,7 +76,8 @@ impl Changes {
     ) -> Changes {
         let task = Arc::<Task>::default();
         queue.add_signal(Box::new(task.clone()));
-        Changes { handles, queue, task, subscription, taken: VecDeque::new(), ended: false }
+        let (taken, turn) = Default::default();
+        Changes { handles, queue, task, subscription, taken, ended: false, turn }
     }
 
     /// Waits at most `timeout` for the next event. `None` if none came, and after the last event;
@@ -85,7 +88,8 @@ impl Changes {
 
     /// Waits for the next event without blocking the thread. `None` after the last event.
     ///
-    /// Dropping the future loses no event.
+    /// Dropping the future loses no event. While events keep coming, it yields to the executor now
+    /// and then. So to take only what is there, call [`Changes::next_timeout`] with zero.
     pub async fn next_async(&mut self) -> Option<Event> {
         poll_fn(|context| self.poll(context)).await
     }
@@ -117,11 +121,8 @@ impl Changes {
 
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<Option<Event>> {
         loop {
-            if let Some(event) = self.taken.pop_front() {
-                return Poll::Ready(Some(event));
-            }
-            if self.ended {
-                return Poll::Ready(None);
+            if self.ended || !self.taken.is_empty() {
+                return self.turn.poll(context).map(|()| self.taken.pop_front());
             }
             if !self.handles.shared.is_own_process() {
                 // A thread of the parent may hold the waker's lock. This does not wait.
@@ -135,6 +136,7 @@ impl Changes {
             // it.
             drop(former);
             if self.take(Some(Duration::ZERO)) == Err(TakeError::Timeout) {
+                self.turn.note_wait();
                 return Poll::Pending;
             }
         }
@@ -174,6 +176,7 @@ impl Drop for Changes {
 
 /// Events of a node as a [`Stream`], made by [`Changes::into_stream`]. Works with every async
 /// runtime whose wakers only schedule a task: a waker must neither poll nor drop the stream.
+/// It yields to the executor as [`Changes::next_async`] does.
 ///
 /// ```
 /// # use cluster_gossip::{Config, Event, Filter, Node};

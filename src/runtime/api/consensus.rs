@@ -11,6 +11,7 @@ use crate::runtime::api::change_stream::Changes;
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::node::{Node, next_subscription};
 use crate::runtime::api::subscription::Subscription;
+use crate::runtime::api::turn::in_turn;
 use crate::runtime::api::watch::{self, Reached, Watch};
 use crate::runtime::host::clock;
 use crate::runtime::host::panics::caught;
@@ -199,10 +200,7 @@ impl Consensus {
     /// # Errors
     /// Those of [`Consensus::wait`] but `Timeout`.
     pub async fn wait_async(&self) -> Result<Entry> {
-        self.node
-            .wait_watch_async(&self.watch, false)
-            .await
-            .and_then(|reached| self.received(reached))
+        self.received(in_turn(self.node.wait_watch_async(&self.watch, false)).await?)
     }
 
     /// [`Consensus::wait_next`] without blocking the thread.
@@ -210,10 +208,7 @@ impl Consensus {
     /// # Errors
     /// Those of [`Consensus::wait`] but `Timeout`.
     pub async fn wait_next_async(&self) -> Result<Entry> {
-        self.node
-            .wait_watch_async(&self.watch, true)
-            .await
-            .and_then(|reached| self.received(reached))
+        self.received(in_turn(self.node.wait_watch_async(&self.watch, true)).await?)
     }
 
     fn present(&self) -> Result<Option<(u64, EntryView)>> {

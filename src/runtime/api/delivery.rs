@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::error::{Result, Status};
 use crate::model::Holders;
 use crate::runtime::api::node::{Node, next_subscription};
+use crate::runtime::api::turn::in_turn;
 use crate::runtime::api::value::Value;
 use crate::runtime::api::watch::Watch;
 
@@ -63,8 +64,11 @@ impl Node {
     /// # Errors
     /// Those of [`Node::wait_held`] but `Timeout`.
     pub async fn wait_held_async(&self, seq: u64, holders: Holders) -> Result<()> {
-        let waiting = Waiting::start(self, seq, holders)?;
-        self.wait_watch_async(&waiting.watch, false).await.map(drop)
+        in_turn(async {
+            let waiting = Waiting::start(self, seq, holders)?;
+            self.wait_watch_async(&waiting.watch, false).await.map(drop)
+        })
+        .await
     }
 
     /// Sets an entry and waits until members hold it: [`Node::set`], then [`Node::wait_held`].

@@ -26,6 +26,7 @@ pub(in crate::runtime) mod query;
 pub(crate) mod report;
 pub(in crate::runtime) mod subscription;
 pub(in crate::runtime) mod topology;
+mod turn;
 pub(in crate::runtime) mod value;
 mod view;
 pub(crate) mod watch;

@@ -1,10 +1,12 @@
 //! Leaving the cluster, and closing a node.
 
+use std::future::ready;
 use std::time::Duration;
 
 use super::Node;
 use crate::error::{Result, Status};
 use crate::runtime::api::goal::Goal;
+use crate::runtime::api::turn::in_turn;
 
 /// Leaving and closing.
 impl Node {
@@ -23,7 +25,7 @@ impl Node {
     /// # Errors
     /// Those of [`Node::leave`].
     pub async fn leave_async(&self) -> Result<()> {
-        self.leave_nowait()?;
+        in_turn(ready(self.leave_nowait())).await?;
         self.wait_async(Goal::Left).await
     }
 
@@ -39,7 +41,7 @@ impl Node {
     }
 
     /// Ends the node, and waits until its tasks, sockets and callbacks have ended. Closing it again
-    /// is no error.
+    /// is no error. A subscriber of `tracing` gets the last log lines first, unless it is blocked.
     ///
     /// # Errors
     /// `WouldDeadlock` inside a callback that this call would wait for: use [`Node::close_nowait`]
@@ -65,7 +67,7 @@ impl Node {
         }
         self.close_nowait()?;
         let shared = self.shared();
-        shared.signals.wait_async(|| shared.has_ended().then_some(())).await;
+        in_turn(shared.signals.wait_async(|| shared.has_ended().then_some(()))).await;
         Ok(())
     }
 

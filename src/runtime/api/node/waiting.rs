@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Node;
 use crate::error::{Result, Status};
 use crate::runtime::api::goal::{self, Goal};
+use crate::runtime::api::turn::in_turn;
 
 /// Waiting.
 impl Node {
@@ -81,7 +82,10 @@ impl Node {
     }
 
     pub(in crate::runtime) async fn wait_async(&self, goal: Goal) -> Result<()> {
-        self.shared().check_process()?;
-        self.shared().signals.wait_async(|| self.look(goal)).await
+        in_turn(async {
+            self.shared().check_process()?;
+            self.shared().signals.wait_async(|| self.look(goal)).await
+        })
+        .await
     }
 }
