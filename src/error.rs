@@ -3,8 +3,11 @@
 
 mod kind;
 
+use std::convert::Infallible;
 use std::ffi::CStr;
-use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::{fmt, io};
 
 pub use kind::ErrorKind;
 
@@ -145,11 +148,17 @@ impl Status {
 /// assert_eq!(error.kind(), ErrorKind::BadSetting);
 /// assert!(error.message().contains("soon"));
 /// ```
-#[derive(Clone, PartialEq, Eq)]
+///
+/// If an error of the system or of a decoder is the cause, `source` returns it.
+#[derive(Clone)]
 pub struct Error {
     status: Status,
     message: String,
+    source: Option<Arc<Source>>,
 }
+
+/// Nothing changes a cause, so a panic cannot leave it half changed.
+type Source = AssertUnwindSafe<Box<dyn std::error::Error + Send + Sync>>;
 
 /// The error of calls to a closed node.
 pub(crate) fn node_closed() -> Error {
@@ -160,7 +169,17 @@ impl Error {
     /// An error with a message of one or two sentences.
     #[doc(hidden)]
     pub fn new(status: Status, message: impl Into<String>) -> Error {
-        Error { status, message: message.into() }
+        Error { status, message: message.into(), source: None }
+    }
+
+    /// The same error with its cause. The message must be complete without it, for the C ABI.
+    pub(crate) fn caused_by(self, cause: impl std::error::Error + Send + Sync + 'static) -> Error {
+        Error { source: Some(Arc::new(AssertUnwindSafe(Box::new(cause)))), ..self }
+    }
+
+    /// The same error, with the place of the failure before its message.
+    pub(crate) fn within(self, place: impl fmt::Display) -> Error {
+        Error { message: format!("{place}: {}", self.message), ..self }
     }
 
     /// Kind of the failure.
@@ -203,7 +222,36 @@ impl fmt::Debug for Error {
     }
 }
 
-impl std::error::Error for Error {}
+/// Compares kind and message.
+impl PartialEq for Error {
+    fn eq(&self, other: &Error) -> bool {
+        self.status == other.status && self.message == other.message
+    }
+}
+
+impl Eq for Error {}
+
+impl std::error::Error for Error {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        Some(&*self.source.as_ref()?.0)
+    }
+}
+
+/// Lets [`Node::set`](crate::Node::set) take the types whose conversion cannot fail.
+impl From<Infallible> for Error {
+    fn from(never: Infallible) -> Error {
+        match never {}
+    }
+}
+
+/// Lets `?` work in a function that returns `io::Result`.
+impl From<Error> for io::Error {
+    fn from(error: Error) -> io::Error {
+        let cause = std::error::Error::source(&error).and_then(|e| e.downcast_ref::<io::Error>());
+        let kind = cause.map_or_else(|| error.kind().for_io(), io::Error::kind);
+        io::Error::new(kind, error)
+    }
+}
 
 /// Quotes a text of the host for an error message. Escapes the text, and cuts it if it is long, so
 /// that the whole message fits a buffer of 512 bytes.

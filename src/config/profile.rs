@@ -9,7 +9,7 @@
 /// assert_eq!(config.get("probe_interval")?, "2s");
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Profile {
     /// One host. Crashes are detected sooner, for more idle traffic.

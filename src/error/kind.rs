@@ -1,5 +1,7 @@
 //! Why a call of the Rust API failed.
 
+use std::io;
+
 use super::Status;
 
 /// Why a call failed. [`Error::kind`](crate::Error::kind) returns it.
@@ -64,6 +66,21 @@ pub enum ErrorKind {
 }
 
 impl ErrorKind {
+    pub(super) fn for_io(self) -> io::ErrorKind {
+        match self {
+            ErrorKind::Timeout => io::ErrorKind::TimedOut,
+            ErrorKind::NotFound => io::ErrorKind::NotFound,
+            ErrorKind::WrongType => io::ErrorKind::InvalidData,
+            ErrorKind::InvalidArgument
+            | ErrorKind::UnknownSetting
+            | ErrorKind::BadSetting
+            | ErrorKind::ReservedKey
+            | ErrorKind::InvalidKey
+            | ErrorKind::ValueTooLarge => io::ErrorKind::InvalidInput,
+            _ => io::ErrorKind::Other,
+        }
+    }
+
     pub(super) fn of(status: Status) -> ErrorKind {
         match status {
             Status::InvalidArgument => ErrorKind::InvalidArgument,

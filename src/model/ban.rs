@@ -11,7 +11,7 @@ use std::time::Duration;
 /// assert_eq!(node.bans()?[0].member, "worker-7");
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Ban {
     /// Id of the banned member.
@@ -36,7 +36,7 @@ pub struct Ban {
 /// assert_eq!(node.bans()?[0].reason, "disk full");
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 #[must_use]
 pub struct BanOptions {
     pub(crate) reason: String,

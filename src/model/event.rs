@@ -65,7 +65,7 @@ pub mod view_change {
 /// let config = Config::new().log_level(Level::Debug);
 /// assert!(Level::Error < Level::Debug);
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i32)]
 #[non_exhaustive]
 pub enum Level {

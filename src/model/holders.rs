@@ -11,7 +11,7 @@
 /// node.wait_held(seq, Holders::Majority, None)?;
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Holders {
     /// All members that are present when the wait ends.

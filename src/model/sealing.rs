@@ -12,7 +12,7 @@ pub const KEYS_MAX: usize = 8;
 /// let config = Config::new().keys(&new_key()?)?.seal(SealMode::Require);
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum SealMode {
     /// Sends plain packets. Opens sealed ones if it has keys.

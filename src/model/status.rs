@@ -115,7 +115,7 @@ impl Cause {
 /// let is_ready = matches!(node.state(), NodeState::Joined | NodeState::Alone);
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(i32)]
 #[non_exhaustive]
 pub enum NodeState {

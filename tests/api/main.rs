@@ -5,6 +5,7 @@ mod alone;
 mod ffi;
 mod former;
 mod hosts;
+mod idioms;
 mod logging;
 mod merged;
 mod metrics;

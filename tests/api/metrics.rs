@@ -68,3 +68,17 @@ fn metrics_go_to_the_recorder_of_the_program() {
     let named = |metric: &Metric| (format!("cluster_gossip_{}", metric.name), metric.value);
     assert_eq!(*recorded, all.iter().map(named).collect());
 }
+
+#[test]
+fn blocked_recorder_stops_no_node() {
+    let node = crate::node::open(&[]);
+    let recorded = Recorded::default();
+    std::thread::scope(|scope| {
+        let _blocked = recorded.0.lock().unwrap();
+        scope
+            .spawn(|| metrics::with_local_recorder(&recorded, || node.metrics().unwrap().record()));
+        crate::node::until("the recorder is called", || Arc::strong_count(&recorded.0) > 1);
+        let other = crate::node::open(&[("seeds", &node.address().unwrap().to_string())]);
+        other.wait_for_members(2, Some(crate::node::LONG)).unwrap();
+    });
+}

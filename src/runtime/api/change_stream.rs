@@ -2,13 +2,15 @@
 #![allow(clippy::disallowed_methods, reason = "deadline of a waiting caller")]
 
 use std::collections::VecDeque;
+use std::fmt;
 use std::future::poll_fn;
+use std::iter::FusedIterator;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use futures_core::Stream;
+use futures_core::{FusedStream, Stream};
 
 use crate::lock::Mutex;
 use crate::runtime::api::event::Event;
@@ -165,6 +167,17 @@ impl Iterator for Changes {
     }
 }
 
+impl FusedIterator for Changes {}
+
+impl fmt::Debug for Changes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Changes")
+            .field("node", &self.handles.shared.member)
+            .field("has_ended", &self.has_ended())
+            .finish_non_exhaustive()
+    }
+}
+
 impl Drop for Changes {
     fn drop(&mut self) {
         if self.handles.shared.is_own_process() {
@@ -190,6 +203,7 @@ impl Drop for Changes {
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
 #[must_use = "dropping it ends the subscription"]
+#[derive(Debug)]
 pub struct ChangeStream(Changes);
 
 impl Stream for ChangeStream {
@@ -197,5 +211,11 @@ impl Stream for ChangeStream {
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Event>> {
         self.0.poll(context)
+    }
+}
+
+impl FusedStream for ChangeStream {
+    fn is_terminated(&self) -> bool {
+        self.0.has_ended()
     }
 }

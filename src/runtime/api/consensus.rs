@@ -130,6 +130,12 @@ impl From<&str> for Agreement {
     }
 }
 
+impl From<String> for Agreement {
+    fn from(key: String) -> Agreement {
+        Agreement::on(key)
+    }
+}
+
 impl fmt::Debug for Agreement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let keys: Vec<&str> = self.terms.iter().map(|term| term.key.as_str()).collect();

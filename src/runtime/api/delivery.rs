@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::error::{Result, Status};
+use crate::error::{Error, Result, Status};
 use crate::model::Holders;
 use crate::runtime::api::node::{Node, next_subscription};
 use crate::runtime::api::turn::in_turn;
@@ -79,12 +79,30 @@ impl Node {
     pub fn set_and_wait(
         &self,
         key: &str,
-        value: impl Into<Value>,
+        value: impl TryInto<Value, Error: Into<Error>>,
         holders: Holders,
         timeout: Option<Duration>,
     ) -> Result<u64> {
         let seq = self.set(key, value)?;
         self.wait_held(seq, holders, timeout)?;
         Ok(seq)
+    }
+
+    /// [`Node::set_and_wait`] without blocking the thread. The first poll sets the entry, and it
+    /// stays set if the future is dropped.
+    ///
+    /// # Errors
+    /// Those of [`Node::set_and_wait`] but `Timeout`.
+    pub async fn set_and_wait_async(
+        &self,
+        key: &str,
+        value: impl TryInto<Value, Error: Into<Error>>,
+        holders: Holders,
+    ) -> Result<u64> {
+        in_turn(async {
+            let seq = self.set(key, value)?;
+            self.wait_held_async(seq, holders).await.map(|()| seq)
+        })
+        .await
     }
 }

@@ -173,6 +173,37 @@ impl Event {
         })
     }
 
+    /// Name of the variant in snake case, as `entry_changed`: for logs and labels.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Event::EntryChanged(_) => "entry_changed",
+            Event::EntryDeleted(_) => "entry_deleted",
+            Event::Appended(_) => "appended",
+            Event::Merged(_) => "merged",
+            Event::EntryRefused { .. } => "entry_refused",
+            Event::MemberJoined(_) => "member_joined",
+            Event::MemberSuspected(_) => "member_suspected",
+            Event::MemberAlive(_) => "member_alive",
+            Event::MemberDead(_) => "member_dead",
+            Event::MemberLeft(_) => "member_left",
+            Event::MemberRestarted(_) => "member_restarted",
+            Event::MemberUpdated(_) => "member_updated",
+            Event::MemberBanned(_) => "member_banned",
+            Event::MemberUnbanned(_) => "member_unbanned",
+            Event::MemberRemoved(_) => "member_removed",
+            Event::NodeState { .. } => "node_state",
+            Event::Synced => "synced",
+            Event::Topology { .. } => "topology",
+            Event::ConsensusReached(_) => "consensus_reached",
+            Event::ConsensusChanged(_) => "consensus_changed",
+            Event::ConsensusLost => "consensus_lost",
+            Event::Warning(_) => "warning",
+            Event::Log { .. } => "log",
+            Event::InitialDone => "initial_done",
+            Event::Closed(_) => "closed",
+        }
+    }
+
     /// Entry that the event is about, if it is about one.
     pub fn entry(&self) -> Option<&Entry> {
         match self {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::BitOr;
+use std::ops::{BitOr, BitOrAssign};
 
 use crate::model::event::kind;
 use crate::store::events::hub;
@@ -62,6 +62,19 @@ impl BitOr for EventKinds {
     }
 }
 
+impl BitOrAssign for EventKinds {
+    fn bitor_assign(&mut self, other: EventKinds) {
+        self.0 |= other.0;
+    }
+}
+
+impl EventKinds {
+    /// Whether all kinds of `other` are among these.
+    pub const fn contains(self, other: EventKinds) -> bool {
+        self.0 & other.0 == other.0
+    }
+}
+
 impl fmt::Debug for EventKinds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "EventKinds({:#x})", self.0)
@@ -80,7 +93,7 @@ impl fmt::Debug for EventKinds {
 /// assert!(matches!(changes.next(), Some(Event::InitialDone)));
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Filter {
     /// Kinds of event, as a mask of [`kind`](crate::kind). The default has none.
@@ -101,7 +114,7 @@ pub struct Filter {
 }
 
 /// The parts of a filter that only its methods set.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rest {
     positions: BTreeMap<String, u64>,
     merge: Option<Merge>,

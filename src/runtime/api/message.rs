@@ -36,7 +36,7 @@ impl Entry {
         };
         match self.type_url().rsplit_once('/') {
             Some((_, name)) if name == M::full_name() => {
-                M::decode(self.bytes()).map_err(|_| wrong("malformed"))
+                M::decode(self.bytes()).map_err(|cause| wrong("malformed").caused_by(cause))
             }
             Some((_, name)) => Err(wrong(name)),
             None => Err(wrong("plain bytes")),

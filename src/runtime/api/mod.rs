@@ -3,10 +3,14 @@
 //! Checks and converts arguments and results. May use the other rooms and the layers below
 //! `runtime`. Rust hosts call it by the names that `lib.rs` exports. The C ABI calls it too, and
 //! takes the store's own events through `node::raw`. Contains no rule of the protocol and no timer.
+// The crate cannot have this lint with `internals`, which makes every type public.
+#![warn(missing_debug_implementations)]
 
 pub(in crate::runtime) mod change_stream;
 pub(in crate::runtime) mod consensus;
+mod convert;
 pub(in crate::runtime) mod delivery;
+mod display;
 pub(in crate::runtime) mod entry;
 pub(in crate::runtime) mod event;
 pub(in crate::runtime) mod filter;

@@ -12,7 +12,7 @@
 /// assert_eq!(node.get(Query::prefix("disk:").member(node.id()))?.len(), 2);
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[must_use]
 pub struct Query<'a> {
     pub(in crate::runtime) key: &'a str,

@@ -12,6 +12,9 @@ use crate::wire::value::{Plain, encode, read, type_url};
 /// another `0.7` under the same key. Otherwise converting a `&Value` fails with `WrongType`. The
 /// error names the value.
 ///
+/// Integers are stored as `i64`, so `u64`, `usize` and wider types convert with `try_from`. An
+/// `f32` becomes the `f64` with exactly its value: `0.1f32` reads back, but is not `0.1`.
+///
 /// ```
 /// # use cluster_gossip::Value;
 /// assert_eq!(Value::from("text"), Value::Text("text".into()));
@@ -82,12 +85,13 @@ impl Value {
         }
     }
 
-    /// Checks that there is memory to encode the value.
-    pub(in crate::runtime) fn check(&self) -> Result<()> {
-        match self {
-            Value::Text(text) | Value::Json(text) => allocation::check(text.len()),
-            _ => Ok(()),
+    /// Converts a value that is to be written, and checks that there is memory to encode it.
+    pub(super) fn checked(value: impl TryInto<Value, Error: Into<Error>>) -> Result<Value> {
+        let value = value.try_into().map_err(Into::into)?;
+        if let Value::Text(text) | Value::Json(text) = &value {
+            allocation::check(text.len())?;
         }
+        Ok(value)
     }
 
     pub(in crate::runtime) fn plain(&self) -> Plain<'_> {
@@ -102,12 +106,26 @@ impl Value {
         }
     }
 
+    /// The error of a conversion; names the value.
+    pub(super) fn wrong_type(&self, wanted: &str) -> Error {
+        let found = match self {
+            Value::Bytes(bytes) => format!("{} bytes", bytes.len()),
+            Value::Text(text) => format!("the text {}", shown(text)),
+            Value::Bool(value) => value.to_string(),
+            Value::Int(value) => format!("the number {value}"),
+            Value::Double(value) => format!("the number {value}"),
+            Value::Json(text) => format!("the JSON {}", shown(text)),
+            Value::Message { type_url, .. } => format!("a message of type {}", shown(type_url)),
+        };
+        Error::new(Status::WrongType, format!("the value is {found}, which is no {wanted}"))
+    }
+
     /// Text, if the value is one.
     pub fn as_text(&self) -> Option<&str> {
         if let Value::Text(text) = self { Some(text) } else { None }
     }
 
-    /// JSON text, if the value is one. `serde_json::from_str` reads it.
+    /// JSON text, if the value is one. With the feature `serde`, `Value::parse` decodes it.
     pub fn as_json(&self) -> Option<&str> {
         if let Value::Json(text) = self { Some(text) } else { None }
     }
@@ -136,65 +154,4 @@ impl Value {
 /// Checks a value before it is written: the programs of all members decode JSON when they read it.
 pub(in crate::runtime) fn check_encoded(type_url: &str, value: &[u8]) -> Result<()> {
     if type_url == type_url::JSON { json::check(value) } else { Ok(()) }
-}
-
-/// The error of a conversion; names the value.
-fn wrong_type(value: &Value, wanted: &str) -> Error {
-    let found = match value {
-        Value::Bytes(bytes) => format!("{} bytes", bytes.len()),
-        Value::Text(text) => format!("the text {}", shown(text)),
-        Value::Bool(value) => value.to_string(),
-        Value::Int(value) => format!("the number {value}"),
-        Value::Double(value) => format!("the number {value}"),
-        Value::Json(text) => format!("the JSON {}", shown(text)),
-        Value::Message { type_url, .. } => format!("a message of type {}", shown(type_url)),
-    };
-    Error::new(Status::WrongType, format!("the value is {found}, which is no {wanted}"))
-}
-
-macro_rules! try_into_numbers {
-    ($($type:ty),*) => {
-        $(impl TryFrom<&Value> for $type {
-            type Error = Error;
-            fn try_from(value: &Value) -> std::result::Result<$type, Error> {
-                let number = value.as_int().and_then(|number| number.try_into().ok());
-                number.ok_or_else(|| wrong_type(value, stringify!($type)))
-            }
-        })*
-    };
-}
-
-try_into_numbers!(i64, i32, i16, i8, u64, u32, u16, u8, usize);
-
-impl TryFrom<&Value> for f64 {
-    type Error = Error;
-    fn try_from(value: &Value) -> std::result::Result<f64, Error> {
-        value.as_double().ok_or_else(|| wrong_type(value, "f64"))
-    }
-}
-
-macro_rules! from {
-    ($($type:ty => |$value:ident| $made:expr;)*) => {
-        $(impl From<$type> for Value {
-            fn from($value: $type) -> Value { $made }
-        })*
-    };
-}
-
-from! {
-    &str => |v| Value::Text(v.to_owned());
-    String => |v| Value::Text(v);
-    bool => |v| Value::Bool(v);
-    i64 => |v| Value::Int(v);
-    i32 => |v| Value::Int(i64::from(v));
-    u32 => |v| Value::Int(i64::from(v));
-    f64 => |v| Value::Double(v);
-    &[u8] => |v| Value::Bytes(v.to_vec());
-    Vec<u8> => |v| Value::Bytes(v);
-}
-
-impl<const N: usize> From<&[u8; N]> for Value {
-    fn from(bytes: &[u8; N]) -> Value {
-        Value::Bytes(bytes.to_vec())
-    }
 }

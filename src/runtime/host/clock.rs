@@ -87,9 +87,9 @@ pub(crate) fn random_u64() -> Result<u64> {
     OsRng.try_next_u64().map_err(no_randomness)
 }
 
-fn no_randomness(error: impl std::fmt::Display) -> Error {
+fn no_randomness(error: impl std::error::Error + Send + Sync + 'static) -> Error {
     let text = format!("the operating system gives no randomness: {error}");
-    Error::new(Status::NoResources, text)
+    Error::new(Status::NoResources, text).caused_by(error)
 }
 
 /// Fills `bytes` with random ones from the operating system.

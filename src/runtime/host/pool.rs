@@ -60,6 +60,7 @@ fn share(pool: &'static Mutex<Pool>, worker_threads: usize) -> Result<PoolRef> {
 
 fn not_started(why: std::io::Error) -> Error {
     Error::new(Status::NoResources, format!("the library's event loop cannot be started: {why}"))
+        .caused_by(why)
 }
 
 fn make(worker_threads: usize, keeper: Arc<Keeper>) -> Result<Runtime> {

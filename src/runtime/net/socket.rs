@@ -211,7 +211,7 @@ fn first_bound(candidates: &[SocketAddr], ports: Ports, host: &[HostAddress]) ->
         }
         _ => {}
     }
-    Err(Error::new(status, text))
+    Err(Error::new(status, text).caused_by(e))
 }
 
 /// Binds the sockets to the first port of a range that is free for both.

@@ -24,7 +24,8 @@ static READS: Jobs<Result<KeyRing>> = Jobs::new();
 pub(crate) fn read(path: &str) -> Result<KeyRing> {
     let bad =
         |why: String| Error::new(Status::BadSetting, format!("keys_file: {} {why}", shown(path)));
-    let bytes = std::fs::read(path).map_err(|e| bad(format!("cannot be read: {e}")))?;
+    let bytes =
+        std::fs::read(path).map_err(|e| bad(format!("cannot be read: {e}")).caused_by(e))?;
     let bytes = Zeroizing::new(bytes);
     let text = std::str::from_utf8(&bytes).map_err(|_| bad("is no text".into()))?;
     let lines = text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));

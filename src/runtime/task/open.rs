@@ -59,6 +59,7 @@ pub(crate) fn open(config: &Config, id: u64) -> Result<Arc<Shared>> {
             Status::NoResources,
             format!("the operating system refuses the library's threads: {e}"),
         )
+        .caused_by(e)
     })?;
     opening.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
@@ -145,6 +146,7 @@ fn network(
             Status::NoResources,
             format!("the sockets cannot be registered with the event loop: {e}"),
         )
+        .caused_by(e)
     };
     let finder = Arc::new(Finder::new(settings.seed_ports(), bound.family, bound.local.port()));
     let [udp_guard, tcp_guard] = bound.guards;

@@ -31,7 +31,7 @@ use version::Version;
 /// assert_eq!(node.merged("requests", Merge::Sum)?, Some(40.into()));
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Merge {
     /// Every distinct item of the members' JSON lists, compared by value. Another value counts as a

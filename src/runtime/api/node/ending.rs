@@ -71,6 +71,12 @@ impl Node {
         Ok(())
     }
 
+    /// Whether any handle has closed the node, or has begun to. Also true in the child of a `fork`.
+    /// A node that has left or failed is still open: see [`Node::state`].
+    pub fn is_closed(&self) -> bool {
+        !self.shared().is_own_process() || self.shared().is_closing()
+    }
+
     /// Ends the node without waiting. Works inside callbacks.
     ///
     /// # Errors

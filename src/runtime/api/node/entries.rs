@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Node;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::query::Query;
 use crate::runtime::api::value::{Value, check_encoded};
@@ -20,7 +20,7 @@ use crate::store::merge::Merge;
 /// node.set_with("lease", "mine", SetOptions::new().ttl(Duration::from_secs(30)))?;
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[must_use]
 pub struct SetOptions {
     /// See [`SetOptions::ttl()`].
@@ -53,12 +53,14 @@ impl Node {
     /// Sets an entry of this node and returns its sequence number. This node reads it at once, the
     /// others soon.
     ///
-    /// `key` has 1 to 255 bytes. The value is text, `bool`, integer, `f64`, bytes or any [`Value`].
+    /// `key` has 1 to 255 bytes. The value is a text, `bool`, number of any type, bytes or a
+    /// [`Value`], owned or borrowed.
     ///
     /// # Errors
-    /// `InvalidKey`, `ReservedKey`, `ValueTooLarge`, `Limit`, `InvalidArgument`, `Left`, `Banned`,
-    /// `IdTaken`; `NoResources` if there is no memory for a large value.
-    pub fn set(&self, key: &str, value: impl Into<Value>) -> Result<u64> {
+    /// `InvalidKey`, `ReservedKey`, `ValueTooLarge`, `Limit`, `Left`, `Banned`, `IdTaken`;
+    /// `InvalidArgument`, as for an integer that does not fit an `i64`; `NoResources` if there is
+    /// no memory for a large value.
+    pub fn set(&self, key: &str, value: impl TryInto<Value, Error: Into<Error>>) -> Result<u64> {
         self.set_with(key, value, SetOptions::default())
     }
 
@@ -66,9 +68,13 @@ impl Node {
     ///
     /// # Errors
     /// Those of [`Node::set`].
-    pub fn set_with(&self, key: &str, value: impl Into<Value>, options: SetOptions) -> Result<u64> {
-        let value = value.into();
-        value.check()?;
+    pub fn set_with(
+        &self,
+        key: &str,
+        value: impl TryInto<Value, Error: Into<Error>>,
+        options: SetOptions,
+    ) -> Result<u64> {
+        let value = Value::checked(value)?;
         value.encoded(|type_url, bytes| self.set_encoded(key, type_url, bytes, options))
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Node;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::{clock, signals};
@@ -40,9 +40,13 @@ impl Node {
     ///
     /// # Errors
     /// Those of [`Node::set`]. The key of a journal has at most 240 bytes.
-    pub fn append(&self, key: &str, value: impl Into<Value>, keep: usize) -> Result<u64> {
-        let value = value.into();
-        value.check()?;
+    pub fn append(
+        &self,
+        key: &str,
+        value: impl TryInto<Value, Error: Into<Error>>,
+        keep: usize,
+    ) -> Result<u64> {
+        let value = Value::checked(value)?;
         value.encoded(|type_url, bytes| self.append_encoded(key, type_url, bytes, keep))
     }
 

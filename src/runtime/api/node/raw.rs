@@ -77,9 +77,4 @@ impl Node {
         self.shared().when_ended(Box::new(at_end));
         Ok(())
     }
-
-    /// Whether the node was closed, or is being closed.
-    pub(crate) fn is_closed(&self) -> bool {
-        self.shared().is_closing()
-    }
 }

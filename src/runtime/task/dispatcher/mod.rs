@@ -290,6 +290,7 @@ impl Dispatcher {
                     Status::NoResources,
                     format!("the thread for callbacks cannot be started: {e}"),
                 )
+                .caused_by(e)
             })?;
         *thread = Thread { started: true, handle: Some(handle), closed: false };
         Ok(())
