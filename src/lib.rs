@@ -21,9 +21,14 @@
 //! # Ok::<(), cluster_gossip::Error>(())
 //! ```
 //!
+//! # Threads and async
+//!
 //! Every call works from synchronous code. Calls that wait have a twin whose name ends in `_async`,
-//! which works with every async runtime. All nodes of the process share a pool of threads; a node
-//! with callbacks has one more thread.
+//! which works with every async runtime. Futures and streams yield to their executor now and then,
+//! also if results are ready. All nodes of the process share a pool of threads; a node with
+//! callbacks has one more thread.
+//!
+//! # Logging
 //!
 //! Log lines go to [`tracing`], and to subscriptions of [`EventKinds::LOG`]. The setting
 //! [`log_level`](Config::log_level) holds for both. A subscriber of `tracing` runs on a thread of
@@ -31,12 +36,22 @@
 //! and the metric `log_lines_dropped` counts them. [`Node::open`] and [`Node::close`] wait for it
 //! to take their lines: 1 s at most for one line, and 5 s for all.
 //!
-//! The feature `capi` adds the functions of the C ABI, for the package that links the shared
-//! library.
+//! # Features
+//!
+//! None is on by default.
+//!
+//! | feature | adds |
+//! | --- | --- |
+//! | `serde` | `Node::set_json`, `Node::get_json` and `Entry::parse` for your own types |
+//! | | `Deserialize` for [`Config`]; `Serialize` for entries, members, events and other records |
+//! | `messages` | `Value::message`, `Entry::to_message` and `Node::get_state` for `prost` 0.14 |
+//! | `metrics` | `Metrics::record`, which hands the metrics to the crate `metrics` 0.25 |
+//! | `capi` | the functions of the C ABI, for the package that links the shared library |
 // Without `internals`, code that only the C ABI, the simulator and tests use is dead.
 #![cfg_attr(not(feature = "internals"), allow(dead_code, unused_imports))]
 // Without the feature all modules are private, so the lint would reject most `pub` items.
 #![cfg_attr(feature = "internals", deny(unreachable_pub))]
+#![cfg_attr(not(feature = "internals"), warn(missing_debug_implementations))]
 // Clocks and randomness: see clippy.toml.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -59,7 +74,7 @@ mod error;
 #[doc(hidden)]
 pub mod error;
 #[cfg(feature = "capi")]
-#[allow(unsafe_code)] // the border to C
+#[allow(unsafe_code, missing_debug_implementations)] // the border to C
 #[doc(hidden)]
 pub mod ffi;
 mod lock;

@@ -6,6 +6,7 @@
 //! the layers below it. Nothing here locks or waits.
 
 pub mod address;
+pub(crate) mod dump;
 pub(crate) mod nearby;
 mod parse;
 pub mod ports;
@@ -175,7 +176,7 @@ impl fmt::Debug for Config {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = f.debug_struct("Config");
         for row in ROWS {
-            let value = value_of(&self.settings, row.name()).map_err(|_| fmt::Error)?;
+            let value = self.dumped(row);
             if value.as_bytes() != row.default.to_bytes() {
                 shown.field(row.name(), &value);
             }

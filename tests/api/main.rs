@@ -15,6 +15,7 @@ mod node;
 mod process;
 mod released;
 mod sealed;
+mod serde;
 mod views;
 mod waits;
 mod yielding;

@@ -28,6 +28,8 @@ pub(crate) mod node;
 mod prometheus;
 pub(in crate::runtime) mod query;
 pub(crate) mod report;
+#[cfg(feature = "serde")]
+mod serde;
 pub(in crate::runtime) mod subscription;
 pub(in crate::runtime) mod topology;
 mod turn;
