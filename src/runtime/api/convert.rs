@@ -16,9 +16,11 @@ macro_rules! from {
 }
 
 from! {
-    String, &str, &String, Cow<'_, str>, Box<str>, char => |v| Value::Text(v.into());
+    String => |v| Value::Text(v);
+    &str, &String, Cow<'_, str>, Box<str>, char => |v| Value::Text(v.into());
     &Cow<'_, str>, Arc<str>, &Arc<str>, Rc<str> => |v| Value::Text(v[..].into());
-    Vec<u8>, &[u8], Cow<'_, [u8]>, Box<[u8]> => |v| Value::Bytes(v.into());
+    Vec<u8> => |v| Value::Bytes(v);
+    &[u8], Cow<'_, [u8]>, Box<[u8]> => |v| Value::Bytes(v.into());
     &Vec<u8>, Arc<[u8]>, Rc<[u8]> => |v| Value::Bytes(v.to_vec());
     bool => |v| Value::Bool(v);
     i64 => |v| Value::Int(v);
@@ -100,7 +102,8 @@ macro_rules! try_into {
 }
 
 try_into! {
-    i128, i64, i32, i16, i8, isize, u128, u64, u32, u16, u8, usize
+    i128 => |v| whole(v);
+    i64, i32, i16, i8, isize, u128, u64, u32, u16, u8, usize
         => |v| whole(v).and_then(|number| number.try_into().ok());
     f64 => |v| v.as_double();
     f32 => |v| v.as_double().and_then(single);
