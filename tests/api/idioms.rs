@@ -63,7 +63,7 @@ fn owned_and_borrowed_forms_are_set() {
     for value in [stored(&node, &text), stored(&node, Cow::from("text")), stored(&node, shared)] {
         assert_eq!(String::try_from(stored(&node, &value)).unwrap(), text);
     }
-    for value in [stored(&node, &bytes), stored(&node, [1, 2]), stored(&node, vec![1, 2])] {
+    for value in [stored(&node, &bytes), stored(&node, &[1, 2]), stored(&node, vec![1, 2])] {
         assert_eq!(Vec::try_from(value).as_ref(), Ok(&bytes));
     }
     assert_eq!([stored(&node, &7u64), stored(&node, &7i32)], [Value::Int(7), Value::Int(7)]);

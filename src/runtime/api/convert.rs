@@ -37,12 +37,6 @@ impl<const N: usize> From<&[u8; N]> for Value {
     }
 }
 
-impl<const N: usize> From<[u8; N]> for Value {
-    fn from(bytes: [u8; N]) -> Value {
-        Value::Bytes(bytes.to_vec())
-    }
-}
-
 macro_rules! from_wide_integers {
     ($($type:ty),*) => {
         $(/// Fails with `InvalidArgument` beyond the range of `i64`, which all languages share.
