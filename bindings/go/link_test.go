@@ -2,8 +2,8 @@ package clustergossip
 
 import (
 	"go/build"
-	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -19,8 +19,8 @@ func TestStaticTagLinksOneLibraryOnEachPlatform(t *testing.T) {
 			}
 			var libraries []string
 			for _, flag := range found.CgoLDFLAGS {
-				if filepath.Ext(flag) == ".a" {
-					libraries = append(libraries, filepath.Base(flag))
+				if name, ok := strings.CutPrefix(flag, "-lcluster_gossip"); ok {
+					libraries = append(libraries, "libcluster_gossip"+name+".a")
 				}
 			}
 			// The name that static-lib.sh gives it.
