@@ -4,7 +4,8 @@
 #     target_link_libraries(shop PRIVATE cluster_gossip::cluster_gossip)
 #
 # The targets are those of the installed library: cluster_gossip::cluster_gossip (shared) and
-# cluster_gossip::static. On its own, this project also installs them.
+# cluster_gossip::static. On its own, this project installs them with their headers. In another
+# project it installs only the shared library, which that project's programs need to run.
 cmake_minimum_required(VERSION 3.18)
 
 file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/Cargo.toml" _cluster_gossip_version
@@ -18,6 +19,12 @@ endif()
 find_program(CLUSTER_GOSSIP_CARGO cargo PATHS "$ENV{HOME}/.cargo/bin")
 if(NOT CLUSTER_GOSSIP_CARGO)
   message(FATAL_ERROR "Cluster Gossip needs cargo to be built (https://rustup.rs).")
+endif()
+execute_process(
+  COMMAND "${CMAKE_CURRENT_LIST_DIR}/packaging/check-rust.sh" "${CLUSTER_GOSSIP_CARGO}"
+  RESULT_VARIABLE _cluster_gossip_failed ERROR_VARIABLE _cluster_gossip_why)
+if(_cluster_gossip_failed)
+  message(FATAL_ERROR "${_cluster_gossip_why}")
 endif()
 
 set(_cluster_gossip_built "${CMAKE_CURRENT_BINARY_DIR}/cargo/release")
@@ -44,7 +51,7 @@ add_library(cluster_gossip::static STATIC IMPORTED GLOBAL)
 set_target_properties(cluster_gossip::static PROPERTIES
   IMPORTED_LOCATION "${_cluster_gossip_static}"
   INTERFACE_INCLUDE_DIRECTORIES "${_cluster_gossip_include}"
-  INTERFACE_LINK_LIBRARIES "gcc_s;util;rt;pthread;m;dl")
+  INTERFACE_LINK_LIBRARIES "util;rt;pthread;m;dl")
 add_dependencies(cluster_gossip::cluster_gossip cluster_gossip_cargo)
 add_dependencies(cluster_gossip::static cluster_gossip_cargo)
 
@@ -54,4 +61,21 @@ if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
     COMMAND \"${CMAKE_CURRENT_SOURCE_DIR}/bindings/cpp/install.sh\"
       \"\${CMAKE_INSTALL_PREFIX}\" \"${_cluster_gossip_built}/libcluster_gossip.so\"
     COMMAND_ERROR_IS_FATAL ANY)")
+  return()
+endif()
+
+option(CLUSTER_GOSSIP_INSTALL "Install the shared library, and let installed programs find it" ON)
+if(CLUSTER_GOSSIP_INSTALL)
+  include(GNUInstallDirs)
+  # OPTIONAL, because nothing is built for a project that links neither target.
+  install(PROGRAMS "${_cluster_gossip_built}/libcluster_gossip.so" OPTIONAL
+    DESTINATION "${CMAKE_INSTALL_LIBDIR}" RENAME libcluster_gossip.so.1)
+  # CMake removes its own search path from a program that it installs. This one stays. It is in a
+  # file of options, because CMake's generators disagree on how to escape a dollar sign.
+  file(RELATIVE_PATH _cluster_gossip_way
+    "${CMAKE_INSTALL_FULL_BINDIR}" "${CMAKE_INSTALL_FULL_LIBDIR}")
+  set(_cluster_gossip_options "${CMAKE_CURRENT_BINARY_DIR}/rpath.txt")
+  file(WRITE "${_cluster_gossip_options}" "\"-Wl,-rpath,$ORIGIN/${_cluster_gossip_way}\"\n")
+  set_property(TARGET cluster_gossip::cluster_gossip PROPERTY
+    INTERFACE_LINK_OPTIONS "@${_cluster_gossip_options}")
 endif()

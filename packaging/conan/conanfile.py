@@ -54,4 +54,4 @@ class ClusterGossip(ConanFile):
         self.cpp_info.set_property("cmake_target_name", "cluster_gossip::cluster_gossip")
         self.cpp_info.set_property("pkg_config_name", "cluster_gossip")
         if not self.options.shared:
-            self.cpp_info.system_libs = ["gcc_s", "util", "rt", "pthread", "m", "dl"]
+            self.cpp_info.system_libs = ["util", "rt", "pthread", "m", "dl"]
