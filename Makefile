@@ -1,7 +1,7 @@
 # `make` alone lists the targets: the sentence after ## is what it shows.
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-all test-dotnet build check generate bench lint deny fuzz fmt install clean \
+.PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
 	bench-apart bench-costs bench-discovery plots sim-large soak sim-soak sim-coverage mutants
 
@@ -16,7 +16,7 @@ help:
 
 demo: ## Sets the machine up, builds, and runs one program per language as a cluster on this machine (DEMO_SECONDS=15).
 	@tools/setup.sh demo
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --no-print-directory library
 	@python3 examples/demo/run.py
 
 test: ## Sets the machine up, builds, and runs the tests that each change must pass; `tools/test.py NAME...` runs some.
@@ -29,10 +29,15 @@ test-all: ## The same with all slow tests: long seeds, figures, fuzzing, valgrin
 
 test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK. Not part of `make test-all`.
 	@tools/setup.sh test
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --no-print-directory library
 	@bindings/csharp/test-dotnet.sh
 
-build: ## Builds the release library: target/release/libcluster_gossip.so.1 and .a.
+build: ## Builds the libraries and the command in target/release: libcluster_gossip.so.1, .a and cluster-gossip.
+	@packaging/check-rust.sh
+	cargo build --release --locked -p cluster-gossip-capi -p cluster-gossip-cli
+	@ln -sfn libcluster_gossip.so target/release/libcluster_gossip.so.1
+
+library: ## Builds the libraries alone, as the tests and the demo use them.
 	@# Building an example too makes cargo resolve the same features as for tests and examples.
 	@# Otherwise each of them would rebuild the library.
 	cargo build --release --locked -p cluster-gossip-capi -p cluster-gossip --lib --example demo
@@ -52,7 +57,7 @@ generate: ## Writes the header, the bindings' declarations and the docs' tables 
 
 bench: ## Sets the machine up, builds, and runs the benchmarks; their figures are also in build/bench/*.json (BENCH=NAME: only these rows of the cluster).
 	@tools/setup.sh bench
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --no-print-directory library
 	@mkdir -p build/bench
 	benches/run.py $(BENCH)
 ifndef BENCH
@@ -69,17 +74,17 @@ ifndef BENCH
 		tools/dotnet.sh build/csharp/bench.exe --json build/bench/csharp.json
 endif
 
-bench-costs: build ## Measures calls beside unrelated state of two sizes (LIBRARY=FOLDER: with the library there).
+bench-costs: library ## Measures calls beside unrelated state of two sizes (LIBRARY=FOLDER: with the library there).
 	@mkdir -p build/bench
 	$(CC) -std=c11 -D_GNU_SOURCE -O2 -Iinclude benches/costs.c -o build/bench/costs -Ltarget/release -lcluster_gossip
 	LD_LIBRARY_PATH=$(or $(LIBRARY),target/release) build/bench/costs
 
-bench-discovery: build ## Measures how soon 20 processes meet without a running seed, beside Serf.
+bench-discovery: library ## Measures how soon 20 processes meet without a running seed, beside Serf.
 	benches/discovery/run.py --json build/bench/discovery.json
 
 bench-apart: ## Compares with Proto.Actor and zenoh, with one process for each member (MEMBERS=20).
 	@tools/setup.sh bench
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --no-print-directory library
 	bindings/go/repo-go build -C bindings/go/protoactor -o $(CURDIR)/build/protoactor/ ./bench/member
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 PYTHONPATH=bindings/python/src \
 		unshare --map-root-user --net build/venv-bench/bin/python benches/processes/run.py $(MEMBERS)
@@ -88,7 +93,7 @@ ROUNDS ?= 20
 
 soak: ## Programs of all languages exit, fail and fork in ROUNDS=20 rounds: 200 exits per language, six at a time.
 	@tools/setup.sh test
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --no-print-directory library
 	$(CC) -std=c11 -D_GNU_SOURCE -O1 -Iinclude tests/c/race.c -o build/race -Ltarget/release \
 		-lcluster_gossip -lpthread -Wl,-rpath,$(CURDIR)/target/release
 	ROUNDS=$(ROUNDS) build/race
@@ -135,23 +140,25 @@ fuzz: ## Runs all fuzz targets, SECONDS=300 in total (fuzz/README.md).
 fmt: ## Formats the Rust sources.
 	cargo fmt --all
 
-install: ## Installs what `make build` has built under PREFIX (/usr/local): headers, libraries, pkg-config and CMake files; DESTDIR is honoured.
+BUILT = target/release
+
+install: ## Installs the command, libraries, headers, pkg-config and CMake files under PREFIX (/usr/local); DESTDIR is honoured.
 	@# Does not call cargo in a built tree, because root often has none.
-	@test -e target/release/libcluster_gossip.so || $(MAKE) --no-print-directory build
-	@DESTDIR="$(DESTDIR)" bindings/cpp/install.sh "$(abspath $(PREFIX))"
+	@test -e "$(BUILT)/libcluster_gossip.so" -a -e "$(BUILT)/cluster-gossip" || $(MAKE) --no-print-directory build
+	@DESTDIR="$(DESTDIR)" packaging/install.sh "$(abspath $(patsubst ~/%,$(HOME)/%,$(PREFIX)))" "$(BUILT)"
 
 docs: ## Sets the machine up, builds the documentation site in build/docs/site, and checks its links.
 	@tools/setup.sh docs
-	@$(MAKE) --no-print-directory build
+	@$(MAKE) --no-print-directory library
 	@tools/docs.py
 
-dist: ## Sets the machine up and makes everything that a release has, in dist/ (PARTS="libraries python go c dotnet rust").
-	@tools/setup.sh dist
-	@build/venv-dist/bin/python packaging/dist.py $(PARTS)
+dist: ## Sets the machine up and makes the packages of a release in dist/ (PARTS=python: one, for this machine; PLATFORMS: see RELEASING.md).
+	@needs=$$(python3 packaging/dist.py --needs $(PARTS)) && NEEDS=$$needs tools/setup.sh dist
+	@PATH="$(CURDIR)/build/venv-dist/bin:$$PATH" python3 packaging/dist.py $(PARTS)
 
-dist-test: ## Installs each package of `make dist` in an empty folder, and runs programs with them as one cluster.
-	@tools/setup.sh dist-test
-	@build/venv-dist/bin/python packaging/test.py
+dist-test: ## Installs in each way of docs/install.md, and runs programs that share a value (WAYS=pip-git: only these).
+	@needs=$$(python3 packaging/test.py --needs $(WAYS)) && NEEDS=$$needs tools/setup.sh dist-test
+	@python3 packaging/test.py $(WAYS)
 
 clean: ## Removes everything that was built.
 	rm -rf target build dist tests/bindgen/target fuzz/target

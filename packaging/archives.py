@@ -11,7 +11,7 @@ import zipfile
 from pathlib import Path
 
 from notices import LICENSES
-from platforms import DIST, PLATFORMS, ROOT, VERSION, WORK, Platform, output, run
+from platforms import DIST, PLATFORMS, ROOT, VERSION, WORK, Platform, output, run, this_platform
 
 NAME = f"cluster-gossip-{VERSION}"
 MULTIARCH = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
@@ -59,7 +59,7 @@ def install(platform: Platform, folder: Path, prefix: str, libdir: str = "") -> 
     root = WORK / "root"
     shutil.rmtree(root, ignore_errors=True)
     run(
-        *("bindings/cpp/install.sh", prefix, platform.folder / "libcluster_gossip.so"),
+        *("bindings/cpp/install.sh", prefix, platform.folder / platform.shared),
         DESTDIR=str(root),
         LIBDIR=libdir,
         STRIP=platform.binutils + "strip",
@@ -70,7 +70,7 @@ def install(platform: Platform, folder: Path, prefix: str, libdir: str = "") -> 
 
 def install_for_windows(platform: Platform, folder: Path) -> None:
     """Headers and CMake files are the same as on Linux. pkg-config is not usual on Windows."""
-    install(PLATFORMS[0], folder, ANYWHERE)
+    install(platform, folder, ANYWHERE)
     shutil.rmtree(folder / "lib" / "pkgconfig")
     for old in (folder / "lib").glob("libcluster_gossip.*"):
         old.unlink()
@@ -160,8 +160,8 @@ def build_debian(platform: Platform) -> None:
 def install_command(platform: Platform, folder: Path) -> None:
     """Installs the command with its manual page and completions."""
     add_command(platform, folder / "bin")
-    # Each platform's command prints the same. This machine can run the first one's.
-    command = PLATFORMS[0].command
+    # Each platform's command prints the same. This machine can run its own.
+    command = this_platform().command
     page = output(command, "man").encode()
     files = {
         "share/man/man1/cluster-gossip.1.gz": gzip.compress(page, mtime=0),

@@ -1,6 +1,7 @@
-"""Makes everything that a release has, in dist/: dist.py [PART...]
+"""Makes everything that a release has, in dist/: dist.py [--needs] [PART...]
 
-Without arguments it makes all parts. The packages contain the libraries, so make these first.
+Without arguments it makes all parts. The variable PLATFORMS chooses platforms (RELEASING.md).
+With --needs it only prints what tools/setup.sh has to install.
 """
 
 from __future__ import annotations
@@ -16,10 +17,11 @@ import libraries
 import notices
 import nuget
 import python_packages
-from platforms import DIST
+from platforms import DIST, PLATFORMS, Platform, choose_platforms, this_platform
 
 PARTS = {
-    "libraries": libraries.build_all,
+    # They are built for each part that contains them. This one packs nothing.
+    "libraries": lambda: None,
     "python": python_packages.build_all,
     "go": go_module.build_all,
     "c": archives.build_all,
@@ -40,14 +42,31 @@ def write_checksums() -> None:
         print(f"{path.stat().st_size / 1e6:7.2f} MB  {path.relative_to(DIST)}")
 
 
-def main(names: list[str]) -> int:
+def to_compile(parts: list[str]) -> list[Platform]:
+    """Returns the platforms whose libraries these parts need."""
+    if set(parts) == {"rust"}:
+        return []
+    # Debian's packages have a manual page, which the command prints.
+    runs_command = "c" in parts and any(platform.debian for platform in PLATFORMS)
+    return list(dict.fromkeys(PLATFORMS + ([this_platform()] if runs_command else [])))
+
+
+def main(arguments: list[str]) -> int:
+    names = [name for name in arguments if name != "--needs"]
     if unknown := set(names) - set(PARTS):
         print(f"there is no part {', '.join(unknown)}, only {', '.join(PARTS)}", file=sys.stderr)
         return 2
-    # cargo-zigbuild and Zig are beside this Python.
-    os.environ["PATH"] = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
+    parts = names or list(PARTS)
+    default = "all" if "libraries" in parts else "here"
+    choose_platforms(os.environ.get("PLATFORMS", "").split() or [default])
+    compiled = to_compile(parts)
+    if "--needs" in arguments:
+        needs = [platform.target for platform in compiled] + (["zig"] if compiled else [])
+        print(*needs, *(["dotnet"] if "dotnet" in parts else []))
+        return 0
     notices.write_all()
-    for name in names or PARTS:
+    libraries.build_all(compiled)
+    for name in parts:
         print(f"--- {name}", flush=True)
         PARTS[name]()
     write_checksums()

@@ -11,7 +11,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from platforms import GLIBC, PLATFORMS, ROOT, WORK, Platform, output, run
+from platforms import GLIBC, ROOT, WORK, Platform, output, run
 
 # Libraries that each system of the platform has. libgcc_s is not among them, because musl systems
 # often lack it.
@@ -21,8 +21,8 @@ SYSTEM = {
 }
 
 
-def build_all() -> None:
-    for platform in PLATFORMS:
+def build_all(platforms: list[Platform]) -> None:
+    for platform in platforms:
         build(platform)
         check(platform)
 

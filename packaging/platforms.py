@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import subprocess
+import sysconfig
 from pathlib import Path
 from typing import NamedTuple
 
@@ -48,7 +49,7 @@ class Platform(NamedTuple):
         return "windows" in self.target
 
 
-PLATFORMS = [
+ALL_PLATFORMS = [
     Platform(
         name="linux-x86_64",
         target="x86_64-unknown-linux-gnu",
@@ -88,6 +89,31 @@ PLATFORMS = [
         nuget="win-x64",
     ),
 ]
+
+
+def this_platform() -> Platform:
+    musl = "musl-" if "musl" in (sysconfig.get_config_var("HOST_GNU_TYPE") or "") else ""
+    system = os.uname()
+    return platform_named(f"{system.sysname.lower()}-{musl}{system.machine}")
+
+
+def platform_named(name: str) -> Platform:
+    if name == "here":
+        return this_platform()
+    for platform in ALL_PLATFORMS:
+        if platform.name == name:
+            return platform
+    names = ", ".join(platform.name for platform in ALL_PLATFORMS)
+    raise SystemExit(f"there are no packages for {name}: PLATFORMS takes all, here, {names}")
+
+
+def choose_platforms(names: list[str]) -> None:
+    chosen = ALL_PLATFORMS if "all" in names else map(platform_named, names)
+    PLATFORMS[:] = dict.fromkeys(chosen)
+
+
+# Those for which this run makes packages.
+PLATFORMS = list(ALL_PLATFORMS)
 
 VERSION = re.search(r'^version = "(.+)"', (ROOT / "Cargo.toml").read_text(), re.M)[1]
 

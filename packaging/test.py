@@ -1,9 +1,13 @@
-"""Installs each package of dist/ in an empty folder and tests it: test.py [NAME...]
+"""Installs in each way, each in an empty folder, and tests the result: test.py [--needs] [NAME...]
 
-The client of each language installs from files, without a network. The program in test/ is then
-built with what was installed. At the end, all programs run as one cluster and must see each other.
-The installed commands `cluster-gossip` must see them too. The tests of the C interface run against
-the packaged libraries for Linux.
+This file has the ways for the packages of dist/, which install from files, without a network.
+source_ways.py has those from the repository. Without names, it skips packages that were not made.
+With --needs it only prints what tools/setup.sh has to install.
+
+Each way builds a program in test/ with what was installed, and two processes of it must share a
+value. At the end, all programs run as one cluster and must see each other. The installed commands
+`cluster-gossip` must see them too. The tests of the C interface run against the packaged libraries
+for Linux.
 
 The last line is "N passed, N failed, N skipped".
 """
@@ -16,47 +20,31 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
+import time
+import zipfile
 from pathlib import Path
-from typing import Callable
 
+import source_ways  # noqa: F401 (it registers its ways)
 from archives import MULTIARCH, NAME
 from go_module import PATH as GO_MODULE
 from libraries import check_library
 from nuget import DOTNET, ENVIRONMENT, LOCAL
 from platforms import DIST, PLATFORMS, ROOT, VERSION, WORK, output, run
+from ways import LOOKS, PROGRAMS, QUICK_BUILD, WAYS, Command, way
 
-PROGRAMS = ROOT / "packaging" / "test"
 VCPKG = ROOT / "build" / "vcpkg"
+# It has Zig and hatchling.
+PYTHON = str(ROOT / "build" / "venv-dist" / "bin" / "python")
 EMULATOR = ["qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu"]
-ZIG = f"{sys.executable} -m ziglang cc -target"
+ZIG = f"{PYTHON} -m ziglang cc -target"
 # Ends a test run that hangs. A machine under load needs a fraction of it for one cluster.
 PATIENCE_SECONDS = 300
-# Building from source shall show that nothing is missing, not give a fast library.
-QUICK_BUILD = {"CARGO_PROFILE_RELEASE_LTO": "off", "CARGO_PROFILE_RELEASE_OPT_LEVEL": "0"}
-QUICK_BUILD["CARGO_PROFILE_RELEASE_DEBUG"] = "0"
 C_TESTS = ["contract", "state", "events", "cluster", "agreement", "callbacks"]
-
-Command = list[str]
-MEMBERS: dict[str, Callable[[Path], Command]] = {}
-# Installed commands `cluster-gossip`, by the name of their package.
-LOOKS: dict[str, Command] = {}
-CHECKS: dict[str, Callable[[Path], None]] = {}
+GO_ZIP = f"go/{GO_MODULE}/@v/*.zip"
 
 
-def member(install: Callable[[Path], Command]) -> Callable[[Path], Command]:
-    """Registers a function that installs a package and builds a program. It gets an empty folder,
-    and returns the command that runs the program."""
-    MEMBERS[install.__name__.replace("_", "-")] = install
-    return install
-
-
-def check(test: Callable[[Path], None]) -> Callable[[Path], None]:
-    """Registers a test that adds no member to the cluster. It gets an empty folder."""
-    CHECKS[test.__name__.replace("_", "-")] = test
-    return test
-
-
-@check
+@way("SHA256SUMS")
 def checksums(_: Path) -> None:
     run("sha256sum", "--check", "--quiet", "SHA256SUMS", cwd=DIST)
 
@@ -75,7 +63,7 @@ def with_libraries(folder: Path) -> Command:
 # ---- C and C++
 
 
-@member
+@way("*-linux-x86_64.tar.gz")
 def c_archive(folder: Path) -> Command:
     root = unpacked(folder, "linux-x86_64")
     found = output(
@@ -86,13 +74,13 @@ def c_archive(folder: Path) -> Command:
     return [*with_libraries(root / "lib"), str(folder / "member")]
 
 
-@member
+@way("*-linux-x86_64.tar.gz", "cmake")
 def cpp_static(folder: Path) -> Command:
     root = unpacked(folder, "linux-x86_64")
     return cmake(folder, "find_package(cluster_gossip REQUIRED)", "static", CMAKE_PREFIX_PATH=root)
 
 
-@member
+@way("*-source.tar.gz", "cmake")
 def cpp_source(folder: Path) -> Command:
     """The source tree as a part of another project."""
     root = unpacked(folder, "source")
@@ -122,7 +110,7 @@ def cmake(folder: Path, find: str, target: str, **settings: Path) -> Command:
     return [str(build / "member")]
 
 
-@member
+@way("*_amd64.deb")
 def c_debian(folder: Path) -> Command:
     """dpkg installs into a system of its own, which has none of the other packages."""
     (folder / "var/lib/dpkg/info").mkdir(parents=True)
@@ -141,7 +129,7 @@ def c_debian(folder: Path) -> Command:
     return [*with_libraries(libraries), str(folder / "member")]
 
 
-@member
+@way("*-source.tar.gz", "conan")
 def c_conan(folder: Path) -> Command:
     """Conan builds from the source archive, and links the static library."""
     recipe = folder / "recipe"
@@ -150,7 +138,7 @@ def c_conan(folder: Path) -> Command:
     address = f"https://github.com/cluster-gossip/cluster-gossip/releases/download/v{VERSION}"
     data.write_text(data.read_text().replace(address, f"file://{DIST}"))
     home = {"CONAN_HOME": str(folder / "home"), **QUICK_BUILD}
-    conan = [Path(sys.executable).with_name("conan")]
+    conan = [ROOT / "build" / "venv-conan" / "bin" / "conan"]
     run(*conan, "profile", "detect", **home)
     shared = "--options=cluster-gossip/*:shared=False"
     run(*conan, "create", recipe, f"--version={VERSION}", shared, **home)
@@ -166,7 +154,7 @@ def c_conan(folder: Path) -> Command:
     return [str(folder / "member")]
 
 
-@member
+@way("*-source.tar.gz", "vcpkg")
 def cpp_vcpkg(folder: Path) -> Command:
     """vcpkg finds the source archive among its downloads."""
     shutil.copy(DIST / f"{NAME}-source.tar.gz", folder)
@@ -184,7 +172,7 @@ def cpp_vcpkg(folder: Path) -> Command:
     return cmake(folder, find, "cluster_gossip", CMAKE_PREFIX_PATH=root)
 
 
-@member
+@way("*-linux-aarch64.tar.gz", "zig qemu")
 def c_aarch64(folder: Path) -> Command:
     root = unpacked(folder, "linux-aarch64")
     compile_with(f"{ZIG} aarch64-linux-gnu.2.17", root, folder, "-lcluster_gossip")
@@ -192,7 +180,7 @@ def c_aarch64(folder: Path) -> Command:
     return [*EMULATOR, "-E", f"LD_LIBRARY_PATH={root}/lib", str(folder / "member")]
 
 
-@member
+@way("*-linux-musl-x86_64.tar.gz", "musl")
 def c_musl(folder: Path) -> Command:
     root = unpacked(folder, "linux-musl-x86_64")
     compile_with("musl-gcc", root, folder, "-lcluster_gossip")
@@ -200,7 +188,7 @@ def c_musl(folder: Path) -> Command:
     return [*with_libraries(root / "lib"), str(folder / "member")]
 
 
-@member
+@way("*-windows-x86_64.zip", "wine")
 def c_windows(folder: Path) -> Command:
     root = unpacked(folder, "windows-x86_64")
     compile_with("x86_64-w64-mingw32-gcc", root, folder, "-lcluster_gossip.dll")
@@ -215,17 +203,17 @@ def compile_with(compiler: str, root: Path, folder: Path, library: str) -> None:
     run(*compiler.split(), program, "-o", folder / "member", include, libraries, library)
 
 
-@check
+@way("*-linux-x86_64.tar.gz")
 def interface_glibc(folder: Path) -> None:
     run_c_tests(unpacked(folder, "linux-x86_64"), "cc", [])
 
 
-@check
+@way("*-linux-musl-x86_64.tar.gz", "musl")
 def interface_musl(folder: Path) -> None:
     run_c_tests(unpacked(folder, "linux-musl-x86_64"), "musl-gcc", [])
 
 
-@check
+@way("*-linux-aarch64.tar.gz", "zig qemu")
 def interface_aarch64(folder: Path) -> None:
     run_c_tests(unpacked(folder, "linux-aarch64"), f"{ZIG} aarch64-linux-gnu", EMULATOR)
 
@@ -269,7 +257,7 @@ def virtual_environment(folder: Path, *options: str) -> str:
     return str(folder / "bin" / "python")
 
 
-@member
+@way("*manylinux*_x86_64.whl")
 def python(folder: Path) -> Command:
     interpreter = virtual_environment(folder)
     pip = [interpreter, "-m", "pip", "install", "--no-index"]
@@ -278,31 +266,33 @@ def python(folder: Path) -> Command:
     return [interpreter, str(PROGRAMS / "member.py")]
 
 
-@member
+@way("cluster_gossip-*.tar.gz", "zig")
 def python_source(folder: Path) -> Command:
     """pip builds the library with cargo."""
     target = folder / "packages"
-    pip = [sys.executable, "-m", "pip", "install", "--no-index", "--no-build-isolation"]
+    pip = [PYTHON, "-m", "pip", "install", "--no-index", "--no-build-isolation"]
     (source,) = DIST.glob("cluster_gossip-*.tar.gz")
     run(*pip, "--target", target, source, **QUICK_BUILD)
     return ["env", f"PYTHONPATH={target}", "python3", str(PROGRAMS / "member.py")]
 
 
-@check
+@way("cluster_gossip-*.tar.gz", "zig")
 def python_without_cargo(folder: Path) -> None:
     """The source package names the missing tool."""
-    pip = [sys.executable, "-m", "pip", "wheel", "--no-index", "--no-build-isolation"]
+    pip = [PYTHON, "-m", "pip", "wheel", "--no-index", "--no-build-isolation"]
     command = [*pip, "--no-cache-dir", *DIST.glob("cluster_gossip-*.tar.gz")]
     done = subprocess.run(command, cwd=folder, env={"PATH": str(folder)}, capture_output=True)
     if not done.returncode or b"cargo was not found" not in done.stderr:
         raise SystemExit(f"pip does not miss cargo: {done.stderr.decode()}")
 
 
-@check
+@way("*.whl", "zig")
 def python_platforms(folder: Path) -> None:
     """pip chooses the wheel of each platform. This machine has no Python to run the others."""
-    pip = [sys.executable, "-m", "pip", "install", "--no-index", "--only-binary=:all:"]
+    pip = [PYTHON, "-m", "pip", "install", "--no-index", "--only-binary=:all:"]
     for platform in PLATFORMS:
+        if not any(DIST.glob(f"*-{platform.wheel}.whl")):
+            continue
         to, tag = folder / platform.name, platform.wheel.split(".")[-1]
         run(*pip, "--find-links", DIST, "--platform", tag, "--target", to, "cluster-gossip")
         run("cmp", platform.command, to / "bin" / platform.command.name)
@@ -314,23 +304,28 @@ def python_platforms(folder: Path) -> None:
 # ---- Go
 
 
-@member
+@way(f"{GO_ZIP}:_linux_amd64.a", "go")
 def go(folder: Path) -> Command:
     return go_program(folder)
 
 
-@member
+@way(f"{GO_ZIP}:_linux_amd64.a", "go")
+def go_static(folder: Path) -> Command:
+    return go_program(folder, "-ldflags=-extldflags -static")
+
+
+@way(f"{GO_ZIP}:_linux_arm64.a", "go zig qemu")
 def go_aarch64(folder: Path) -> Command:
     program = go_program(folder, GOARCH="arm64", CC=f"{ZIG} aarch64-linux-gnu.2.17")
     return [*EMULATOR, *program]
 
 
-@member
+@way(f"{GO_ZIP}:_musl.a", "go zig")
 def go_musl(folder: Path) -> Command:
     return go_program(folder, "-tags=musl", CC=f"{ZIG} x86_64-linux-musl")
 
 
-@member
+@way(f"{GO_ZIP}:_windows_amd64.a", "go wine")
 def go_windows(folder: Path) -> Command:
     program = go_program(folder, GOOS="windows", CC="x86_64-w64-mingw32-gcc")
     return [*wine(), *program]
@@ -358,7 +353,7 @@ def go_program(folder: Path, *flags: str, **environment: str) -> Command:
 # ---- C# and Rust
 
 
-@member
+@way("*.nupkg", "dotnet")
 def csharp(folder: Path) -> Command:
     """The packages come from dist/, and the folder for packages is a new one."""
     shutil.copy(PROGRAMS / "Member.cs", folder)
@@ -385,7 +380,7 @@ def csharp(folder: Path) -> Command:
     return [str(DOTNET), str(folder / "out" / "member.dll")]
 
 
-@member
+@way("*.crate")
 def rust(folder: Path) -> Command:
     """The crate as cargo unpacks it from a registry, in a project of its own."""
     shutil.unpack_archive(DIST / f"cluster-gossip-{VERSION}.crate", folder, "gztar")
@@ -405,7 +400,7 @@ def rust(folder: Path) -> Command:
 # ---- the cluster
 
 
-def run_cluster(commands: dict[str, Command]) -> list[str]:
+def run_cluster(commands: dict[str, Command], looks: dict[str, Command]) -> list[str]:
     """Runs all programs as one cluster. Returns what is wrong."""
 
     def give_up(*_: object) -> None:
@@ -437,7 +432,7 @@ def run_cluster(commands: dict[str, Command]) -> list[str]:
             seen = process.stdout.readline().split()
             if seen[:1] != ["sees"] or sorted(seen[1:]) != sorted(commands):
                 wrong.append(f"{name} {' '.join(seen)}")
-        for name, command in LOOKS.items():
+        for name, command in looks.items():
             waiting = f"the command of {name}"
             look = [*command, "--address", seeds, "get", "name", "--json"]
             done = subprocess.run(look, stdout=subprocess.PIPE, encoding="utf-8", env=environment)
@@ -460,30 +455,66 @@ def run_cluster(commands: dict[str, Command]) -> list[str]:
     return wrong
 
 
-def main(names: list[str]) -> int:
-    tests = {**MEMBERS, **CHECKS}
-    if unknown := set(names) - set(tests):
-        print(f"there is no {', '.join(unknown)}, only {', '.join(tests)}", file=sys.stderr)
+def is_made(package: str) -> bool:
+    """Whether dist/ has the package. After a colon comes the end of a name in that archive."""
+    pattern, _, inside = package.partition(":")
+    return not pattern or any(
+        not inside or any(name.endswith(inside) for name in zipfile.ZipFile(path).namelist())
+        for path in DIST.glob(pattern)
+    )
+
+
+def try_way(name: str, outside: Path) -> Command | None:
+    """Installs, and runs two processes of the program. Returns its command."""
+    # In the checkout, cargo and git would find this repository above the folder.
+    folder = (WORK / "test" if WAYS[name].package else outside) / name
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    command = WAYS[name].install(folder)
+    looks = {name: LOOKS[name]} if name in LOOKS else {}
+    if command and (wrong := run_cluster({"first": command, "second": command}, looks)):
+        raise SystemExit("; ".join(wrong))
+    return command
+
+
+def main(arguments: list[str]) -> int:
+    names = [name for name in arguments if name != "--needs"]
+    if unknown := set(names) - set(WAYS):
+        print(f"there is no way {', '.join(unknown)}, only {', '.join(WAYS)}", file=sys.stderr)
         return 2
-    os.environ.pop("CLUSTER_GOSSIP_LIBRARY", None)
+    chosen = [name for name in names or WAYS if is_made(WAYS[name].package)]
+    skipped = [name for name in names or WAYS if name not in chosen]
+    if names and skipped:
+        print(f"dist/ has no package for {', '.join(skipped)}: run make dist", file=sys.stderr)
+        return 2
+    if "--needs" in arguments:
+        print(*(WAYS[name].needs for name in chosen))
+        return 0
+    # The variables of the make that runs this must not reach those that the ways run.
+    for variable in ("CLUSTER_GOSSIP_LIBRARY", "LD_LIBRARY_PATH", "MAKEFLAGS"):
+        os.environ.pop(variable, None)
     commands, failed = {}, []
-    for name in names or tests:
-        print(f"--- {name}", flush=True)
-        folder = WORK / "test" / name
-        shutil.rmtree(folder, ignore_errors=True)
-        folder.mkdir(parents=True)
-        try:
-            if command := tests[name](folder):
-                commands[name] = command
-        except (OSError, SystemExit) as error:
-            failed.append(f"{name}: {error}")
-    print(f"--- one cluster of {' '.join(commands)}", flush=True)
-    wrong = run_cluster(commands) if commands else []
+    with tempfile.TemporaryDirectory(prefix="dist-test-") as outside:
+        for name in chosen:
+            print(f"--- {name}", flush=True)
+            start = time.monotonic()
+            try:
+                if command := try_way(name, Path(outside)):
+                    commands[name] = command
+            except (OSError, SystemExit) as error:
+                failed.append(f"{name}: {error}")
+                print(f"FAILED: {failed[-1]}")
+            print(f"--- {name} took {time.monotonic() - start:.0f} s", flush=True)
+        print(f"--- one cluster of {' '.join(commands)}", flush=True)
+        looks = {name: command for name, command in LOOKS.items() if name in commands}
+        wrong = run_cluster(commands, looks) if commands else []
+    if skipped:
+        print(f"skipped, because dist/ has no package for them: {' '.join(skipped)}")
     for text in [*failed, *wrong]:
         print(f"FAILED: {text}")
-    # Each package is a test, and so is the cluster.
-    count, failures = len(names or tests) + bool(commands), len(failed) + bool(wrong)
-    print(f"{count - failures} passed, {failures} failed, 0 skipped")
+    # Each way is a test, and so is the cluster.
+    count, failures = len(chosen) + bool(commands), len(failed) + bool(wrong)
+    print(f"{count - failures} passed, {failures} failed, {len(skipped)} skipped")
     return 1 if failed or wrong else 0
 
 

@@ -2,7 +2,8 @@
 # Installs the tools that a make target needs: tools/setup.sh SUITE
 #
 # The suites are build, demo, test, test-all, bench, lint, cargo, docs, check, dist and dist-test.
-# `cargo` is for make deny and fuzz, and `check` for the platforms in TARGETS.
+# `cargo` is for make deny and fuzz, and `check` for the platforms in TARGETS. For dist and
+# dist-test, NEEDS has the words for what the chosen packages or ways need.
 #
 # - Debian packages: installed with apt-get if run as root. Otherwise an error lists missing ones.
 #   If another program holds the lock of apt, this one waits.
@@ -41,16 +42,16 @@ test-all        | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v
 test-all        | bubblewrap            | command -v bwrap
 test-all        | python3               | test -x /usr/bin/python3
 test-all        | systemd               | command -v systemd-analyze
-dist            | binutils-aarch64-linux-gnu    | command -v aarch64-linux-gnu-strip
-dist dist-test  | gcc-mingw-w64-x86-64-win32    | command -v x86_64-w64-mingw32-gcc
+aarch64-unknown-linux-gnu | binutils-aarch64-linux-gnu | command -v aarch64-linux-gnu-strip
+x86_64-pc-windows-gnu wine | gcc-mingw-w64-x86-64-win32 | command -v x86_64-w64-mingw32-gcc
+dist dist-test  | git                   | command -v git
 dist-test       | pkg-config            | command -v pkg-config
-dist-test       | ninja-build           | command -v ninja
-dist-test       | git curl zip unzip    | type git curl zip unzip
-dist-test       | cmake                 | command -v cmake
-dist-test       | qemu-user-static      | command -v qemu-aarch64-static
-dist-test       | libc6-arm64-cross     | test -e /usr/aarch64-linux-gnu/lib/libc.so.6
-dist-test       | musl-tools            | command -v musl-gcc
-dist-test       | wine64                | test -e /usr/lib/wine/wine64
+cmake vcpkg     | cmake ninja-build     | type cmake ninja
+vcpkg           | curl zip unzip        | type curl zip unzip
+qemu            | qemu-user-static      | command -v qemu-aarch64-static
+qemu            | libc6-arm64-cross     | test -e /usr/aarch64-linux-gnu/lib/libc.so.6
+musl            | musl-tools            | command -v musl-gcc
+wine            | wine64                | test -e /usr/lib/wine/wine64
 TABLE
 }
 
@@ -64,7 +65,13 @@ build | demo | test | test-all | bench | lint | cargo | docs | check | dist | di
 esac
 
 # is_for SUITE...: succeeds if one of them is being set up. test-all needs all that test needs.
-is_for() { [[ " $* " == *" $suite "* || ($suite == test-all && " $* " == *" test "*) ]]; }
+is_for() {
+    local word
+    for word in "$suite" ${NEEDS:-}; do
+        [[ " $* " != *" $word "* ]] || return 0
+    done
+    [[ $suite == test-all && " $* " == *" test "* ]]
+}
 
 say() { printf '%s\n' "setup: $*"; }
 fail() {
@@ -128,7 +135,7 @@ go_wanted=$(sed -n 's/^go \([0-9.]*\)$/\1/p' bindings/go/go.mod)
 [[ $go_wanted ]] || fail "bindings/go/go.mod states no version of Go"
 go_have() { GOTOOLCHAIN=local go env GOVERSION 2>/dev/null | sed -n 's/^go\([0-9.]*\).*/\1/p'; }
 go_good() { at_least "$go_wanted" "$(go_have)" && command -v gofmt >/dev/null; }
-if ! is_for build cargo check dist && ! go_good; then
+if { is_for go || ! is_for build cargo check dist dist-test; } && ! go_good; then
     offered() {
         apt-cache policy golang-go 2>/dev/null |
             sed -n 's/^ *Candidate: *\([0-9]*:\)\{0,1\}\([0-9.]*\).*/\2/p'
@@ -194,7 +201,8 @@ dotnet_get() {
         tail -n 3 build/setup-dotnet.log >&2
     fi
 }
-if ! is_for build cargo docs check && ! dotnet_good build/dotnet/dotnet; then
+if { is_for dotnet || ! is_for build cargo docs check dist dist-test; } &&
+    ! dotnet_good build/dotnet/dotnet; then
     dotnet_get
     if ! dotnet_good build/dotnet/dotnet; then
         get="The .NET SDK $dotnet_wanted is missing, and could not be installed (the whole output:"
@@ -207,7 +215,7 @@ if ! is_for build cargo docs check && ! dotnet_good build/dotnet/dotnet; then
 fi
 
 # Tests and packages need .NET 8, the oldest supported version, which an installed SDK lacks.
-if is_for test dist && [[ -d build/dotnet/sdk && ! -d build/dotnet/net8 ]]; then
+if is_for test dotnet && [[ -d build/dotnet/sdk && ! -d build/dotnet/net8 ]]; then
     dotnet_get net8
 fi
 
@@ -236,8 +244,9 @@ case $suite in
 test | test-all | lint | cargo) python_tools build/venv tools/requirements.txt ;;
 bench) python_tools build/venv-bench benches/processes/requirements.txt ;;
 docs) python_tools build/venv-docs tools/requirements-docs.txt ;;
-check | dist | dist-test) python_tools build/venv-dist tools/requirements-dist.txt ;;
 esac
+! is_for check zig || python_tools build/venv-dist tools/requirements-dist.txt
+! is_for conan || python_tools build/venv-conan tools/requirements-conan.txt
 
 if is_for test-all; then
     python_tools build/venv-recipes tools/requirements-recipes.txt
@@ -259,7 +268,7 @@ conda_tools() {
 }
 case $suite in
 test | test-all | lint) conda_tools build/staticcheck "staticcheck 2026.1.*" ;;
-dist-test) conda_tools build/vcpkg "vcpkg 2023.*" ;;
+dist-test) ! is_for vcpkg || conda_tools build/vcpkg "vcpkg 2023.*" ;;
 docs)
     conda_tools build/docs-tools \
         "mdbook 0.5.*" "mdbook-mermaid 0.17.*" "doxygen 1.18.*" "lychee 0.23.*"
@@ -292,7 +301,7 @@ fi
 targets=
 case $suite in
 check) targets=${TARGETS:-} ;;
-dist) targets=$(sed -n 's/^ *target="\(.*\)",$/\1/p' packaging/platforms.py) ;;
+dist) targets=$(tr ' ' '\n' <<<"${NEEDS:-}" | sed -n '/-/p') ;;
 esac
 for target in $targets; do
     [[ ! -d $(rustc --print target-libdir --target "$target") ]] || continue

@@ -42,6 +42,10 @@ int main(void)
 }
 C
 version=$(sed -n 's/^version *= *"\(.*\)"/\1/p' Cargo.toml | head -n 1)
+# The unoptimised command saves a build.
+mkdir "$work/built"
+ln -s "$PWD"/target/{release/libcluster_gossip.{so,a},debug/cluster-gossip} "$work/built"
+export MAKEFLAGS="BUILT=build/install/built"
 # As root often has no cargo, "make install" must not need it.
 mkdir "$work/bin"
 printf '#!/bin/sh\necho "cargo was called" >&2\nexit 1\n' >"$work/bin/cargo"
@@ -53,6 +57,7 @@ for file in include/cluster_gossip.h include/cluster_gossip.hpp lib/libcluster_g
     lib/pkgconfig/cluster_gossip.pc; do
     check "$file is there" test -s "$prefix/$file"
 done
+check "the command runs" "$prefix/bin/cluster-gossip" --version
 has_no_debug_information() {
     local sections
     sections=$(readelf -S --wide "$1") && ! grep -q '\.debug_info' <<<"$sections"
@@ -87,6 +92,10 @@ export PKG_CONFIG_PATH=$prefix/lib/pkgconfig
         $(pkg-config --libs --static cluster_gossip | sed 's/-lcluster_gossip//')
 }
 check "C, the static library: runs" "$work/static"
+# shellcheck disable=SC2046 # the words of pkg-config are options
+check "C, a static program: links" cc -static "$work/src/program.c" -o "$work/all-static" \
+    $(pkg-config --cflags --libs --static cluster_gossip)
+check "C, a static program: runs" "$work/all-static"
 
 cat >"$work/src/CMakeLists.txt" <<'CMAKE'
 cmake_minimum_required(VERSION 3.16)

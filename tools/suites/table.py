@@ -28,7 +28,7 @@ def builds(everything: bool) -> list[Step]:
     csharp = "tests hosting demo peer guest standard" + (" mono" if everything else "")
     return [
         Step("setup", f"tools/setup.sh {'test-all' if everything else 'test'}"),
-        Step("build", "make build", computes=True, holds="release"),
+        Step("build", "make library", computes=True, holds="release"),
         Step("build-rust", f"{debug} {PROGRAMS} --no-run", computes=True, holds="debug"),
         Step("build-csharp", f"bindings/csharp/build.sh {csharp}", "setup", computes=True),
         Step("build-go", "bindings/go/test.sh -run '^$'", "setup build", computes=True),
@@ -82,6 +82,7 @@ def suites(everything: bool) -> list[Step]:
             "tests/hosts/test_readme.py tests/hosts/test_patterns.py tests/hosts/test_recipes.py",
         ),
         python("demo", "tests/hosts/test_demo.py", holds="release"),
+        python("packaging", "tests/repo/installing.py", "setup"),
         python("exports", "tests/repo/exports.py", "setup build"),
         python("monitoring", "tests/repo/monitoring.py", "setup build"),
         python("tools", "tests/repo/linters.py tests/repo/runner.py", "setup build"),
@@ -111,7 +112,7 @@ def suites(everything: bool) -> list[Step]:
         python("netns", "-rfEsP tests/hosts/test_netns.py", "build-hosts build-rust"),
         python("recipes", "tests/hosts/test_recipe_schemas.py", "setup"),
         python("generic-ffi", "tests/hosts/test_generic_ffi.py"),
-        Step("install", "tests/hosts/install.sh", "build-hosts", closing_line),
+        Step("install", "tests/hosts/install.sh", "build-hosts build-rust", closing_line),
         Step("bindgen", BINDGEN, "build build-bindgen", cargo),
         Step("fuzz", "tools/fuzz.sh 300", "build-fuzz", closing_line, computes=True),
     ]
