@@ -34,6 +34,11 @@ func chars(s string) *C.char {
 	return (*C.char)(unsafe.Pointer(unsafe.StringData(s)))
 }
 
+// byteChars returns the bytes for the shims; nil only for a nil slice.
+func byteChars(b []byte) *C.char {
+	return (*C.char)(unsafe.Pointer(unsafe.SliceData(b)))
+}
+
 // optional returns the pointer and length of a text for the shims; nil stands for no text.
 func optional(s *string) (*C.char, C.size_t) {
 	if s == nil {

@@ -19,12 +19,16 @@ package clustergossip
 // #include "shim.h"
 import "C"
 
-import "unsafe"
+import (
+	"fmt"
+	"reflect"
+	"unsafe"
+)
 
 // content is a value as the shims take it. It refers to the memory of the value.
 type content struct {
 	kind    C.int32_t
-	data    unsafe.Pointer
+	data    *C.char
 	size    C.size_t
 	bits    C.uint64_t
 	typeURL string
@@ -34,13 +38,13 @@ func contentOf(value Value) (c content, err error) {
 	switch value := value.(type) {
 	case Bytes:
 		c.kind, c.size = C.GOSSIP_VALUE_BYTES, C.size_t(len(value))
-		c.data = unsafe.Pointer(unsafe.SliceData(value))
+		c.data = byteChars(value)
 	case JSON:
 		c.kind, c.size = C.GOSSIP_VALUE_JSON, C.size_t(len(value))
-		c.data = unsafe.Pointer(unsafe.SliceData(value))
+		c.data = byteChars(value)
 	case Text:
 		c.kind, c.size = C.GOSSIP_VALUE_TEXT, C.size_t(len(value))
-		c.data = unsafe.Pointer(unsafe.StringData(string(value)))
+		c.data = chars(string(value))
 	case Bool:
 		c.kind = C.GOSSIP_VALUE_BOOL
 		if value {
@@ -56,10 +60,11 @@ func contentOf(value Value) (c content, err error) {
 				"a Message has no TypeURL; plain bytes are Bytes")
 		}
 		c.kind, c.size, c.typeURL = C.GOSSIP_VALUE_MESSAGE, C.size_t(len(value.Bytes)), value.TypeURL
-		c.data = unsafe.Pointer(unsafe.SliceData(value.Bytes))
+		c.data = byteChars(value.Bytes)
 	default:
-		return c, newError(ErrInvalidArgument,
-			"a value is Bytes, Text, Bool, Int, Float, JSON or Message, not nil")
+		return c, newError(ErrInvalidArgument, fmt.Sprintf(
+			"a value is Bytes, Text, Bool, Int, Float, JSON or Message, not %v",
+			reflect.TypeOf(value)))
 	}
 	return c, nil
 }

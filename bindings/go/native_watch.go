@@ -139,9 +139,7 @@ func (w watchID) answer(part func(Entry) []byte) error {
 	found, err := readEntries(packed(list), texts{})
 	for i, entry := range found {
 		answer := partOf(entry, part)
-		// NULL only for nil, which stands for no part.
-		data := unsafe.Pointer(unsafe.SliceData(answer))
-		C.gossip_watch_answer(w.c(), asked, C.size_t(i), data, C.size_t(len(answer)))
+		C.shim_answer(w.c(), asked, C.size_t(i), byteChars(answer), C.size_t(len(answer)))
 	}
 	return err
 }

@@ -1,6 +1,9 @@
 // C functions that native*.go call. Each combines several calls into one crossing from Go to C,
 // adds the NUL that Go's texts lack, and keeps its buffers on the C stack, so that Go allocates
 // nothing for a call.
+//
+// Go's memory comes as `const char *`. For a `void *`, cgo checks the whole object around the
+// bytes, and panics if that has a pointer too.
 #ifndef CLUSTERGOSSIP_SHIM_H
 #define CLUSTERGOSSIP_SHIM_H
 
@@ -65,15 +68,16 @@ static inline gossip_status shim_url_of(shim_text *out, const char *url, size_t 
 }
 
 // Sets an entry. kind is GOSSIP_VALUE_*. The value is in `bits` for BOOL, INT and DOUBLE, otherwise
-// in value and value_len. Only MESSAGE has a type_url.
+// in data and value_len. Only MESSAGE has a type_url.
 static inline shim_set_result shim_set(uint64_t node, const char *key, size_t key_len, int32_t kind,
-                                       const void *value, size_t value_len, uint64_t bits,
+                                       const char *data, size_t value_len, uint64_t bits,
                                        const char *type_url, size_t type_url_len, int64_t ttl_ms,
                                        uint32_t flags)
 {
     shim_set_result result = {GOSSIP_OK, 0, NULL};
     gossip_node id = {node};
     char errbuf[GOSSIP_ERRBUF];
+    const void *value = data;
     errbuf[0] = 0;
     if (kind == GOSSIP_VALUE_MESSAGE) {
         shim_text url;
@@ -92,13 +96,14 @@ static inline shim_set_result shim_set(uint64_t node, const char *key, size_t ke
 
 // Appends an entry to a journal, with a value as for shim_set; seq is its position.
 static inline shim_set_result shim_append(uint64_t node, const char *key, size_t key_len,
-                                          int32_t kind, const void *value, size_t value_len,
+                                          int32_t kind, const char *data, size_t value_len,
                                           uint64_t bits, const char *type_url, size_t type_url_len,
                                           size_t keep)
 {
     shim_set_result result = {GOSSIP_OK, 0, NULL};
     gossip_node id = {node};
     char errbuf[GOSSIP_ERRBUF];
+    const void *value = data;
     errbuf[0] = 0;
     if (kind == GOSSIP_VALUE_MESSAGE) {
         shim_text url;
@@ -135,6 +140,13 @@ static inline shim_set_result shim_delete(uint64_t node, const char *key, size_t
     result.status = gossip_delete_seq(id, key, key_len, &result.seq, errbuf, sizeof errbuf);
     if (result.status != GOSSIP_OK) result.message = shim_copy(errbuf);
     return result;
+}
+
+// Answers with the part of an entry; NULL stands for none.
+static inline void shim_answer(gossip_watch watch, const gossip_entries *asked, size_t index,
+                               const char *part, size_t part_len)
+{
+    gossip_watch_answer(watch, asked, index, part, part_len);
 }
 
 // A list in its packed form. Free `list` with the function of its type; packed is valid until then.
