@@ -3,9 +3,10 @@
 package clustergossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"log/slog"
+	"iter"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -61,8 +62,10 @@ type Subscription struct {
 	// Keeps a Consensus reachable whose changes these are, for the same reason.
 	consensus *Consensus
 	reader    changeReader
-	// Whether a goroutine takes. Guards reader and over.
+	// Whether a goroutine takes. Guards reader, awaited and over.
 	busy atomic.Bool
+	// Done of the last context that Take got before its end, until Take has reported that end.
+	awaited <-chan struct{}
 	// Why no more changes come; nil if Close was called first.
 	over    error
 	ended   atomic.Bool
@@ -146,7 +149,11 @@ func (n *Node) subscribe(call func(queueID) error) (*Subscription, error) {
 }
 
 // Take returns the waiting changes in their order, at most 256. If there are none, it waits for the
-// first. If the context is already done, it does not wait.
+// first.
+//
+// If a context ends after Take has got it, one call with it fails with its error, even if changes
+// wait. So a loop over Take with one context ends, however busy the node is. Otherwise a context
+// that is done polls: Take returns the waiting changes, and does not wait.
 //
 // It fails with the context's error; with ErrClosed if the subscription was closed; with ErrClosed,
 // ErrLeft or ErrFailed if all changes were taken and the node is in that state; with ErrBusy while
@@ -156,7 +163,37 @@ func (s *Subscription) Take(ctx context.Context) ([]Change, error) {
 	return s.take(ctx, batch)
 }
 
+// All iterates over the changes in their order, and waits for further ones:
+//
+//	for change, err := range subscription.All(ctx) {
+//		if err != nil {
+//			return err
+//		}
+//		fmt.Println(change.Key, change.Value)
+//	}
+//
+// The last pair has an error of [Subscription.Take] that says why no more changes come. No change
+// comes after the end of the context; the error then also wraps the context's cause. If you leave
+// the loop, the subscription stays open and continues with the next change.
+func (s *Subscription) All(ctx context.Context) iter.Seq2[Change, error] {
+	return func(yield func(Change, error) bool) {
+		err := contextError(ctx)
+		for err == nil {
+			// One at a time, so that the others stay in the queue if the loop ends.
+			var changes []Change
+			if changes, err = s.take(ctx, 1); err == nil && !yield(changes[0], nil) {
+				return
+			}
+			err = cmp.Or(contextError(ctx), err)
+		}
+		yield(Change{}, err)
+	}
+}
+
 func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
+	if ctx == nil {
+		return nil, nilArgument("context")
+	}
 	if !s.busy.CompareAndSwap(false, true) {
 		return nil, newError(ErrBusy, "")
 	}
@@ -170,6 +207,12 @@ func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
 			}
 			return nil, newError(ErrClosed, "")
 		}
+		if ctx.Err() == nil {
+			s.awaited = ctx.Done()
+		} else if s.awaited == ctx.Done() {
+			s.awaited = nil
+			return nil, ctx.Err()
+		}
 		timeout := int32(0)
 		if !rings && ctx.Err() == nil {
 			timeout = sliceMS
@@ -181,7 +224,7 @@ func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
 		case status == statusOK:
 			// The queue has one subscription, so nothing follows the end of that.
 			if last := len(changes) - 1; last >= 0 && changes[last].Kind == kindClosed {
-				s.over = newError(Status(changes[last].Code), changes[last].Text)
+				s.over = s.node.withReason(newError(Status(changes[last].Code), changes[last].Text))
 				changes = changes[:last]
 				s.Close()
 			}
@@ -197,6 +240,9 @@ func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
 			return nil, newError(status, "")
 		}
 		if err := ctx.Err(); err != nil {
+			if s.awaited == ctx.Done() {
+				s.awaited = nil
+			}
 			return nil, err
 		}
 		if !rings {
@@ -228,12 +274,16 @@ func (s *Subscription) Close() error {
 
 // Changes returns a channel that delivers the node's changes from this call on, in their order. The
 // channel is closed when the context is done, or after the last change when the node has left, has
-// failed or is closed.
+// failed or is closed. ctx.Err and [Node.Err] then say why. [Subscription.All] delivers the reason
+// together with the changes.
 //
 // A slow receiver loses no latest value and delays no other. Changes of one key are conflated (see
 // Change.Conflated), except for up to 128 that have already left the queue. To stop reading before
 // the node is closed, cancel the context: nothing else ends the goroutine that fills the channel.
 func (n *Node) Changes(ctx context.Context, filter Filter) (<-chan Change, error) {
+	if ctx == nil {
+		return nil, nilArgument("context")
+	}
 	subscription, err := n.Subscribe(filter)
 	if err != nil {
 		return nil, err
@@ -247,7 +297,7 @@ func (n *Node) Changes(ctx context.Context, filter Filter) (<-chan Change, error
 func (s *Subscription) fill(ctx context.Context, channel chan<- Change) {
 	defer close(channel)
 	defer s.Close()
-	for {
+	for ctx.Err() == nil {
 		changes, err := s.take(ctx, channelBatch)
 		if errors.Is(err, ErrNoResources) {
 			select {
@@ -258,10 +308,6 @@ func (s *Subscription) fill(ctx context.Context, channel chan<- Change) {
 			}
 		}
 		if err != nil {
-			if ctx.Err() == nil && !errors.Is(err, ErrClosed) && !errors.Is(err, ErrLeft) {
-				// A channel cannot deliver the error, so it is logged.
-				slog.Error("clustergossip: a channel of changes ends early", "error", err)
-			}
 			return
 		}
 		for _, change := range changes {

@@ -48,8 +48,6 @@ type Agreement struct {
 // nothing while nothing changes, and ends at once when this node sets another value.
 type Consensus struct {
 	watch
-	// asked delivers requests to compute parts; nil without a function for that.
-	asked *Subscription
 }
 
 // watch is a condition of a node that the library watches. It keeps the node reachable.
@@ -95,11 +93,12 @@ func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 		}
 	}
 	if on.Part != nil {
-		if c.asked, err = c.subscribe(kindAsked); err != nil {
+		asked, err := newWaiter(id.subscriber(kindAsked))
+		if err != nil {
 			c.Close()
 			return nil, err
 		}
-		go compute(c.asked, id, on.Part)
+		go compute(asked, id, on.Part)
 	}
 	return c, nil
 }
@@ -121,29 +120,15 @@ func partOf(entry Entry, part func(Entry) []byte) (answer []byte) {
 	return answer
 }
 
-// compute answers the requests for parts until the subscription ends. It must not refer to the
+// compute answers the requests for parts until the watch or the node ends. It must not refer to the
 // Consensus, so that an unused one is collected.
-func compute(asked *Subscription, id watchID, part func(Entry) []byte) {
-	for {
-		err := id.answer(part)
-		if err == nil {
-			_, err = asked.Take(context.Background())
-		}
-		if errors.Is(err, ErrNoResources) {
-			// The library keeps requests until they are answered.
-			time.Sleep(memoryPause)
-		} else if err != nil {
-			return
-		}
+func compute(asked *waiter, id watchID, part func(Entry) []byte) {
+	defer asked.close()
+	answer := func() (bool, error) { return false, id.answer(part) }
+	for errors.Is(asked.until(context.Background(), answer), ErrNoResources) {
+		// The library keeps requests until they are answered.
+		time.Sleep(memoryPause)
 	}
-}
-
-// subscribe subscribes to changes of the watch. Those of the node wake readers for whom no more
-// changes will come.
-func (w *watch) subscribe(kinds Kind) (*Subscription, error) {
-	return w.node.subscribe(func(queue queueID) error {
-		return w.id.subscribe(queue, kinds)
-	})
 }
 
 // Changes after which a watched condition may hold, or may have become impossible.
@@ -159,16 +144,7 @@ func (w *watch) wait(ctx context.Context, next bool) (entry Entry, err error) {
 		entry = found
 		return err == nil, err
 	}
-	done, err := look()
-	if !done && err == nil {
-		if err = ctx.Err(); err == nil {
-			var subscription *Subscription
-			if subscription, err = w.subscribe(wakes); err == nil {
-				err = subscription.lookUntil(ctx, look)
-			}
-		}
-	}
-	if err == nil {
+	if err = lookUntil(ctx, w.id.subscriber(wakes), look); err == nil {
 		return entry, nil
 	}
 	// Says what is missing, or why it will always be.
@@ -176,7 +152,7 @@ func (w *watch) wait(ctx context.Context, next bool) (entry Entry, err error) {
 	if explanation == nil {
 		return found, nil
 	}
-	return Entry{}, explained(ctx, err, explanation)
+	return Entry{}, w.node.withReason(explained(ctx, err, explanation))
 }
 
 // Entry returns an entry with the agreed value, this node's own if it counts; false if the members
@@ -210,7 +186,10 @@ func (c *Consensus) WaitNext(ctx context.Context) (Entry, error) {
 // Subscribe subscribes to changes of the agreement, of KindConsensus. [Change.Consensus] says what
 // has happened. A slow reader gets the latest one. The subscription ends when c is closed.
 func (c *Consensus) Subscribe() (*Subscription, error) {
-	subscription, err := c.subscribe(KindConsensus)
+	subscription, err := c.node.subscribe(func(queue queueID) error {
+		_, err := c.id.subscriber(KindConsensus)(queue, 0)
+		return err
+	})
 	if err == nil {
 		subscription.consensus = c
 	}
@@ -222,9 +201,6 @@ func (c *Consensus) Subscribe() (*Subscription, error) {
 func (c *Consensus) Close() error {
 	c.cleanup.Stop()
 	c.id.free()
-	if c.asked != nil {
-		c.asked.Close()
-	}
 	return nil
 }
 
@@ -274,7 +250,7 @@ func (n *Node) WaitHeld(ctx context.Context, seq uint64, holders Holders) error 
 	defer runtime.KeepAlive(n)
 	id, err := n.id.watchHeld(seq, holders)
 	if err != nil {
-		return err
+		return n.withReason(err)
 	}
 	defer id.free()
 	_, err = (&watch{id: id, node: n}).wait(ctx, false)
@@ -287,7 +263,7 @@ func (n *Node) SetAndWait(ctx context.Context, key string, value Value, holders 
 	uint64, error) {
 	seq, err := n.Set(key, value)
 	if err != nil {
-		return 0, err
+		return 0, n.withReason(err)
 	}
 	if err := n.WaitHeld(ctx, seq, holders); err != nil {
 		return seq, fmt.Errorf("the entry is set: %w", err)

@@ -3,10 +3,13 @@
 package clustergossip
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
+	"syscall"
 )
 
 // Status is the result of a call of the library. The constants Err... are statuses. Compare errors
@@ -24,8 +27,8 @@ func (s Status) Error() string {
 	return fmt.Sprintf("%s (%s)", statusText(s), s.Name())
 }
 
-// Name returns the name in the C header, as "GOSSIP_ERR_TIMEOUT"; "GOSSIP_ERR_UNKNOWN" for an
-// unknown number.
+// Name returns the name that the status has in all languages, as "GOSSIP_ERR_TIMEOUT";
+// "GOSSIP_ERR_UNKNOWN" for an unknown number.
 func (s Status) Name() string {
 	return statusName(s)
 }
@@ -52,13 +55,18 @@ func (s Status) Is(target error) bool {
 
 // Error is the error of a failed call. A call that its context ends returns the context's error
 // instead.
+//
+// errors.Is and errors.As find its status, and also its cause. An error of the operating system is
+// a [syscall.Errno]: [ErrBind] may be syscall.EADDRINUSE, and a missing file is fs.ErrNotExist.
 type Error struct {
 	// Status is the value to compare with errors.Is.
 	Status Status
-	// Name is the name of the status in the C header.
+	// Name is the result of [Status.Name].
 	Name string
 	// Message describes the problem.
 	Message string
+
+	cause error
 }
 
 // Error returns the message and the name of the status.
@@ -71,12 +79,54 @@ func (e *Error) Unwrap() error {
 	return e.Status
 }
 
+// Is reports whether the cause matches target, for errors.Is.
+func (e *Error) Is(target error) bool {
+	return errors.Is(e.cause, target)
+}
+
+// As finds target in the status or else in the cause, for errors.As.
+func (e *Error) As(target any) bool {
+	return errors.As(e.Status, target) || errors.As(e.cause, target)
+}
+
 // newError returns an Error. An empty message stands for the library's text of the status.
 func newError(status Status, message string) error {
+	return causedError(status, message, nil)
+}
+
+// causedError is newError with a cause, which may be nil.
+func causedError(status Status, message string, cause error) error {
 	if message == "" {
 		message = statusText(status)
 	}
-	return &Error{Status: status, Name: status.Name(), Message: message}
+	return &Error{Status: status, Name: status.Name(), Message: message, cause: cause}
+}
+
+// systemError returns the error of the operating system that a message of the library names, or
+// nil. The library passes its number in no other way.
+func systemError(message string) error {
+	_, rest, _ := strings.Cut(message, " (os error ")
+	var number syscall.Errno
+	if _, err := fmt.Sscanf(rest, "%d)", &number); err != nil {
+		return nil
+	}
+	return number
+}
+
+// contextError returns the error of a context that is done, together with its cause.
+func contextError(ctx context.Context) error {
+	if ctx == nil {
+		return nilArgument("context")
+	}
+	err := ctx.Err()
+	if err == nil || context.Cause(ctx) == err {
+		return err
+	}
+	return fmt.Errorf("%w: %w", err, context.Cause(ctx))
+}
+
+func nilArgument(what string) error {
+	return newError(ErrInvalidArgument, "the "+what+" is nil")
 }
 
 // check returns the error of a status; nil for success.

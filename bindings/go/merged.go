@@ -52,7 +52,7 @@ func Fold[T any](ctx context.Context, n *Node, key string,
 					}
 				}
 			}
-			// Take ignores the context as long as changes wait.
+			// Take only polls with a context that was done from the start.
 			if _, err = changes.Take(ctx); err == nil {
 				err = ctx.Err()
 			}

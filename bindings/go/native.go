@@ -145,7 +145,8 @@ func (b *errbuf) check(status C.gossip_status) error {
 	if status == C.GOSSIP_OK {
 		return nil
 	}
-	return newError(Status(status), C.GoString(&b[0]))
+	message := C.GoString(&b[0])
+	return causedError(Status(status), message, systemError(message))
 }
 
 // argumentError returns the error of a call without an errbuf. It names the argument that is wrong.

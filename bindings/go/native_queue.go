@@ -54,6 +54,41 @@ func (q queueID) subscribe(node nodeID, what Kind, member, key *string, flags ui
 	return nil
 }
 
+// subID is the id of a subscription in the library.
+type subID uint64
+
+func (s subID) end() {
+	C.gossip_unsubscribe_nowait(C.gossip_sub{id: C.uint64_t(s)})
+}
+
+// subscribeWaiter is the subscriber for changes of the members and of the node itself.
+func (n nodeID) subscribeWaiter(queue queueID, tag uint64) (subID, error) {
+	var sub C.gossip_sub
+	status := C.gossip_subscribe_queue(n.c(), C.uint32_t(KindMembers|KindNode), nil, nil, 0, 0,
+		queue.c(), C.uint64_t(tag), &sub)
+	return subID(sub.id), check(Status(status))
+}
+
+// takeTags waits for events, and passes the tag of each to a function. With the last event of a
+// subscription, it also passes the reason for that end.
+func (q queueID) takeTags(each func(tag uint64, end error)) Status {
+	var events *C.gossip_events
+	if status := C.gossip_queue_take(q.c(), batch, -1, &events); status != C.GOSSIP_OK {
+		return Status(status)
+	}
+	defer C.gossip_events_free(events)
+	for i := range C.gossip_events_len(events) {
+		event := C.gossip_events_at(events, i)
+		var end error
+		if Kind(C.gossip_event_kind(event)) == kindClosed {
+			end = newError(Status(C.gossip_event_code(event)),
+				C.GoString(C.gossip_event_text(event, nil)))
+		}
+		each(uint64(C.gossip_event_tag(event)), end)
+	}
+	return statusOK
+}
+
 // merge subscribes the queue to the merged value of a key.
 func (q queueID) merge(node nodeID, key string, merge Merge) error {
 	var buf errbuf

@@ -144,11 +144,14 @@ func (w watchID) answer(part func(Entry) []byte) error {
 	return err
 }
 
-// subscribe subscribes a queue to events of the watch.
-func (w watchID) subscribe(queue queueID, what Kind) error {
-	var sub C.gossip_sub
-	return check(Status(
-		C.gossip_watch_subscribe_queue(w.c(), C.uint32_t(what), queue.c(), 0, &sub)))
+// subscriber returns the subscriber for these events of the watch.
+func (w watchID) subscriber(what Kind) subscriber {
+	return func(queue queueID, tag uint64) (subID, error) {
+		var sub C.gossip_sub
+		status := C.gossip_watch_subscribe_queue(w.c(), C.uint32_t(what), queue.c(),
+			C.uint64_t(tag), &sub)
+		return subID(sub.id), check(Status(status))
+	}
 }
 
 func (w watchID) free() {

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -22,6 +23,7 @@ type Node struct {
 	id      nodeID
 	member  string
 	once    sync.Once
+	closing atomic.Bool
 	cleanup runtime.Cleanup
 }
 

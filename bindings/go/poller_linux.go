@@ -36,7 +36,7 @@ func thePoller() (*poller, error) {
 	if pollers.one == nil {
 		epoll, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
 		if err != nil {
-			return nil, newError(ErrNoResources, fmt.Sprintf("epoll_create1: %v", err))
+			return nil, causedError(ErrNoResources, fmt.Sprintf("epoll_create1: %v", err), err)
 		}
 		pollers.one = &poller{epoll: epoll, bells: map[int]*bell{}}
 		go pollers.one.run()
@@ -82,7 +82,7 @@ func newBell(queue queueID) (*bell, error) {
 	defer p.mu.Unlock()
 	event := syscall.EpollEvent{Events: oneShot, Fd: int32(fd)}
 	if err := syscall.EpollCtl(p.epoll, syscall.EPOLL_CTL_ADD, fd, &event); err != nil {
-		return nil, newError(ErrNoResources, fmt.Sprintf("epoll_ctl: %v", err))
+		return nil, causedError(ErrNoResources, fmt.Sprintf("epoll_ctl: %v", err), err)
 	}
 	p.bells[fd] = b
 	return b, nil

@@ -87,6 +87,9 @@ func (n *Node) Topology() (*Topology, error) {
 // WaitTopology waits until the present members differ from those of the topology. It fails like
 // [Node.WaitForMembers].
 func (n *Node) WaitTopology(ctx context.Context, topology *Topology) error {
+	if topology == nil {
+		return nilArgument("topology")
+	}
 	version := topology.Version
 	return n.await(ctx, waitTopology, int(version), func() (bool, error) {
 		return looked(n.id.topologyChanged(version))
@@ -96,13 +99,21 @@ func (n *Node) WaitTopology(ctx context.Context, topology *Topology) error {
 // TopologyContext returns a context for work that is only right for the members of the topology. It
 // is done when they have changed, when the parent is done, or when the node ends. Call cancel after
 // the work.
+//
+// If the members have not changed, context.Cause returns the error of [Node.WaitTopology]: for
+// example ErrClosed, or ErrInvalidArgument for a nil topology.
 func (n *Node) TopologyContext(parent context.Context, topology *Topology) (
 	ctx context.Context, cancel context.CancelFunc) {
-	ctx, cancel = context.WithCancel(parent)
-	go func() {
-		defer cancel()
-		// The result does not matter: the context ends in each case.
-		_ = n.WaitTopology(ctx, topology)
-	}()
-	return ctx, cancel
+	ctx, end := context.WithCancelCause(parent)
+	// No work may begin with an outdated topology, so the first look is not left to the goroutine.
+	if topology == nil {
+		end(nilArgument("topology"))
+	} else if changed, err := looked(n.id.topologyChanged(topology.Version)); changed || err != nil {
+		end(n.withReason(err))
+	} else {
+		// A copy, because the caller may change the topology.
+		seen := &Topology{Version: topology.Version}
+		go func() { end(n.WaitTopology(ctx, seen)) }()
+	}
+	return ctx, func() { end(nil) }
 }

@@ -154,7 +154,7 @@ func (v *View[K]) Close() error {
 }
 
 // Done returns a channel that is closed when no handler runs or will run: after [View.Close], or
-// after the last change of a node that has left, has failed or is closed.
+// after the last change of a node that has left, has failed or is closed. [Node.Err] says which.
 func (v *View[K]) Done() <-chan struct{} {
 	return v.done
 }

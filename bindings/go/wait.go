@@ -6,15 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"runtime"
 	"time"
 )
 
 // WaitForMembers waits until the node sees at least this number of living members, itself included.
 //
-// If the context ends first, it fails with an error that wraps the context's and says what is
-// missing. It fails with ErrClosed if the node is closed meanwhile, and at once with ErrLeft,
-// ErrBanned or ErrFailed if the node is in that state.
+// If the context ends first, it fails with an error that says what is missing, and wraps the
+// context's error and cause. It fails with ErrClosed if the node is closed meanwhile, and at once
+// with ErrLeft, ErrBanned or ErrFailed if the node is in that state.
 func (n *Node) WaitForMembers(ctx context.Context, alive int) error {
 	if alive < 0 {
 		return newError(ErrInvalidArgument, "a number of members is not negative")
@@ -69,11 +70,11 @@ func (n *Node) Leave(ctx context.Context) error {
 func (n *Node) await(ctx context.Context, wait int32, alive int, look func() (bool, error)) error {
 	defer runtime.KeepAlive(n)
 	start := time.Now()
-	err := n.lookUntil(ctx, look)
+	err := lookUntil(ctx, n.id.subscribeWaiter, look)
 	if err == nil {
 		return nil
 	}
-	return explained(ctx, err, n.id.explain(wait, alive, time.Since(start)))
+	return n.withReason(explained(ctx, err, n.id.explain(wait, alive, time.Since(start))))
 }
 
 // explained adds the explanation of a failed wait to its error, if it explains this error.
@@ -82,7 +83,7 @@ func explained(ctx context.Context, err, explanation error) error {
 	if !errors.As(explanation, &why) {
 		return err
 	}
-	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+	if ctx != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return fmt.Errorf("%w: %s", err, why.Message)
 	}
 	if errors.Is(err, why.Status) {
@@ -91,38 +92,42 @@ func explained(ctx context.Context, err, explanation error) error {
 	return err
 }
 
-func (n *Node) lookUntil(ctx context.Context, look func() (bool, error)) error {
-	if done, err := look(); done || err != nil {
+// withReason adds to the error of a wait why the node has left or failed.
+func (n *Node) withReason(err error) error {
+	var ended *Error
+	if !errors.As(err, &ended) {
 		return err
 	}
-	if err := ctx.Err(); err != nil {
-		return err
+	if ended.Status == ErrLeft && n.closing.Load() {
+		return causedError(ErrClosed, "the node was closed", ErrLeft)
 	}
-	subscription, err := n.Subscribe(Filter{Kinds: KindMembers | KindNode})
-	if err != nil {
-		return err
+	if ended.Status == ErrFailed {
+		if _, why := n.id.members(0); errors.Is(why, ErrIDTaken) {
+			return causedError(ErrFailed, ended.Message, ErrIDTaken)
+		}
 	}
-	return subscription.lookUntil(ctx, look)
+	return err
 }
 
-// lookUntil calls look until it reports true or an error, after each change. It closes the
-// subscription.
-func (s *Subscription) lookUntil(ctx context.Context, look func() (bool, error)) error {
-	defer s.Close()
-	for {
-		// Look again after subscribing, so that no change in between is missed.
-		if done, err := look(); done || err != nil {
-			return err
-		}
-		if _, err := s.Take(ctx); err != nil {
-			return err
-		}
+// Err returns why the node has ended: an error with ErrClosed, ErrLeft or ErrFailed. Until then it
+// returns nil. It explains why a channel of [Node.Changes] or a [View] has ended.
+func (n *Node) Err() error {
+	defer runtime.KeepAlive(n)
+	state, err := n.id.state()
+	switch state {
+	case StateLeft:
+		err = newError(ErrLeft, "")
+	case StateFailed:
+		err = explained(context.Background(), newError(ErrFailed, ""),
+			n.id.explain(waitMembers, math.MaxInt32, 0))
 	}
+	return n.withReason(err)
 }
 
 // Close leaves the cluster and closes the node. It waits for acknowledgements for at most the
 // setting leave_timeout. Subscriptions and channels of the node end after the last change, and
-// calls that wait for the node fail with ErrClosed. A second call only waits for the first one.
+// calls that wait for the node fail with ErrClosed. Because the node leaves first, that error may
+// match ErrLeft too. A second call only waits for the first one.
 func (n *Node) Close() error {
 	return n.end(true)
 }
@@ -135,6 +140,7 @@ func (n *Node) Kill() error {
 func (n *Node) end(leave bool) (err error) {
 	n.once.Do(func() {
 		n.cleanup.Stop()
+		n.closing.Store(true)
 		if leave {
 			// Ignore the error: the node must also be closed if nobody has acknowledged, or if it
 			// had left, was banned or has failed.
