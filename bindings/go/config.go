@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"time"
 )
 
 // Config has the settings of a node by name. [Settings] lists all settings. The library checks
@@ -20,10 +18,14 @@ import (
 //   - a bool, for a setting that is on or off
 //   - an integer or a float; a size is in bytes, and a duration in milliseconds
 //   - a [time.Duration]
-//   - a []string: a list, separated by commas
-//   - a map[string]string: a list of "name=value"
+//   - a slice or array, such as a []string or []any: a list
+//   - a map, such as a map[string]string or map[string]any: a list of "name=value"
 //   - anything with a String method, such as a netip.AddrPort
+//   - a pointer to one of these
 //   - nil: the default
+//
+// So a Config can be decoded from JSON, YAML or TOML. Printing it shows no secret; see
+// [Config.Redacted].
 //
 // [Options] has the same settings as fields with types.
 type Config map[string]any
@@ -47,9 +49,6 @@ func (o Options) settings() ([]setting, error) {
 	fields := reflect.ValueOf(o)
 	for i := range fields.NumField() {
 		if field := fields.Field(i); !field.IsZero() {
-			if field.Kind() == reflect.Pointer {
-				field = field.Elem()
-			}
 			config[fields.Type().Field(i).Tag.Get("gossip")] = field.Interface()
 		}
 	}
@@ -83,14 +82,10 @@ type setting struct {
 func (c Config) settings() ([]setting, error) {
 	list := make([]setting, 0, len(c))
 	for name, value := range c {
-		if value == nil {
+		if value = pointee(value); value == nil {
 			continue
 		}
-		text, err := settingText(value)
-		if kind := settingTypes()[name]; err == nil &&
-			reflect.TypeOf(value).Kind() == reflect.Bool && kind != "" && kind != "choice" {
-			err = fmt.Errorf("%v is a bool, but the value is of type %s", value, kind)
-		}
+		text, err := settingText(value, settingRows()[name])
 		if err != nil {
 			return nil, newError(ErrInvalidArgument, fmt.Sprintf("setting %s: %v", name, err))
 		}
@@ -100,76 +95,11 @@ func (c Config) settings() ([]setting, error) {
 	return list, nil
 }
 
-// settingTypes returns the type of each setting, as in [Setting].
-var settingTypes = sync.OnceValue(func() map[string]string {
-	types := map[string]string{}
+// settingRows returns the settings of the library by name.
+var settingRows = sync.OnceValue(func() map[string]Setting {
+	rows := map[string]Setting{}
 	for _, row := range Settings() {
-		types[row.Name] = row.Type
+		rows[row.Name] = row
 	}
-	return types
+	return rows
 })
-
-// settingText returns a value in the library's notation.
-func settingText(value any) (string, error) {
-	switch value := value.(type) {
-	case string:
-		return value, nil
-	case time.Duration:
-		return durationText(value), nil
-	case []string:
-		return joined(value)
-	case map[string]string:
-		items := make([]string, 0, len(value))
-		for name, each := range value {
-			if strings.Contains(name, "=") {
-				return "", fmt.Errorf("the name %q contains a '='", name)
-			}
-			items = append(items, name+"="+each)
-		}
-		slices.Sort(items)
-		return joined(items)
-	case fmt.Stringer:
-		return value.String(), nil
-	}
-	switch v := reflect.ValueOf(value); v.Kind() {
-	case reflect.String:
-		return v.String(), nil
-	case reflect.Bool:
-		if v.Bool() {
-			return "on", nil
-		}
-		return "off", nil
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return strconv.FormatInt(v.Int(), 10), nil
-	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return strconv.FormatUint(v.Uint(), 10), nil
-	case reflect.Float32, reflect.Float64:
-		return strconv.FormatFloat(v.Float(), 'f', -1, 64), nil
-	}
-	return "", fmt.Errorf("a value of type %T cannot be written as text", value)
-}
-
-func joined(items []string) (string, error) {
-	for _, item := range items {
-		if strings.Contains(item, ",") {
-			// The library would read it as two items.
-			return "", fmt.Errorf("%q contains a comma, which separates items", item)
-		}
-	}
-	return strings.Join(items, ","), nil
-}
-
-// durationText writes the exact duration in milliseconds, without rounding, so that the library can
-// reject a duration that is too fine.
-func durationText(d time.Duration) string {
-	sign := ""
-	ns := uint64(d)
-	if d < 0 {
-		sign, ns = "-", -ns
-	}
-	text := sign + strconv.FormatUint(ns/1e6, 10)
-	if rest := ns % 1e6; rest != 0 {
-		text += "." + strings.TrimRight(fmt.Sprintf("%06d", rest), "0")
-	}
-	return text + "ms"
-}

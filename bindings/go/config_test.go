@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"net/netip"
+	"net/url"
 	"reflect"
 	"strings"
 	"testing"
@@ -35,15 +36,23 @@ func TestSettingText(t *testing.T) {
 		{[]string{}, ""},
 		{map[string]string{"zone": "a", "role": "web"}, "role=web,zone=a"},
 		{netip.MustParseAddrPort("127.0.0.1:0"), "127.0.0.1:0"},
+		{[]any{"a:1", netip.MustParseAddrPort("[::1]:1")}, "a:1,[::1]:1"},
+		{[1]word{"a"}, "a"},
+		{map[string]any{"port": 8080.0, "canary": true}, "canary=true,port=8080"},
+		{map[any]any{1: float32(0.1)}, "1=0.1"},
+		{Ptr(false), "off"},
+		{Ptr(time.Microsecond), "0.001ms"},
+		{&url.URL{Path: "keys"}, "keys"},
 	} {
-		found, err := settingText(each.value)
+		found, err := settingText(pointee(each.value), Setting{})
 		if err != nil || found != each.expected {
 			t.Errorf("%v: %q, %v, not %q", each.value, found, err, each.expected)
 		}
 	}
 	for _, value := range []any{[]string{"a,b"}, map[string]string{"a": "b,c"},
-		map[string]string{"a=b": "c"}, []byte("bytes"), struct{}{}, []int{1}} {
-		if found, err := settingText(value); err == nil {
+		map[string]string{"a=b": "c"}, []byte("bytes"), struct{}{}, []any{nil},
+		[]any{[]any{"a"}}, map[string]any{"a": map[string]any{}}} {
+		if found, err := settingText(value, Setting{}); err == nil {
 			t.Errorf("%v is written as %q", value, found)
 		}
 		if _, err := Open(Config{"tags": value}); !errors.Is(err, ErrInvalidArgument) ||
@@ -169,6 +178,9 @@ func TestValuesOfTheWrongType(t *testing.T) {
 			!strings.Contains(err.Error(), name) {
 			t.Errorf("%s=true: %v", name, err)
 		}
+	}
+	if _, err := Open(Config{"cluster": []any{"a", "b"}}); !errors.Is(err, ErrInvalidArgument) {
+		t.Errorf("a list as a text: %v", err)
 	}
 	if _, err := Open(Config{"leave_timeout": 0.5}); !errors.Is(err, ErrBadSetting) ||
 		!strings.Contains(err.Error(), "unit") {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -15,10 +16,17 @@ import (
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
+// silentSeed returns an address at which nobody answers.
+func silentSeed(t *testing.T) string {
+	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { socket.Close() })
+	return socket.LocalAddr().String()
+}
+
 // endlessWaits returns a node, and each kind of wait with a condition that does not come to hold.
 func endlessWaits(t *testing.T) (*cg.Node, map[string]func(context.Context) error) {
-	// Nobody answers at the address of the seed.
-	node := open(t, cg.Config{"seeds": "127.0.0.1:9", "leave_timeout": "10ms"})
+	node := open(t, cg.Config{"seeds": silentSeed(t), "leave_timeout": "10ms"})
 	seq, vote := set(t, node, "key", cg.Int(1)), consensus(t, node, on("vote"))
 	topology, err := node.Topology()
 	must(t, err)

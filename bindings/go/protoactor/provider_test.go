@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -141,5 +142,12 @@ func TestProviderRefusesClientWithoutSeeds(t *testing.T) {
 	err := client.provider.StartClient(client.Cluster)
 	if !errors.Is(err, clustergossip.ErrBadSetting) {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestPrintedProviderShowsNoKey(t *testing.T) {
+	provider := NewProvider(clustergossip.Options{Keys: []string{"hush"}})
+	if text := fmt.Sprintf("%+v %#v", provider, provider); strings.Contains(text, "hush") {
+		t.Error(text)
 	}
 }
