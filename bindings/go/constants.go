@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// ABIVersion is the version of the C interface for which this package was compiled.
+// ABIVersion is the version of the library's interface for which this package was compiled.
 const ABIVersion = C.GOSSIP_ABI_VERSION
 
 // Kind is the kind of a [Change], or in a [Filter] a mask of kinds.

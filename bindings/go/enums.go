@@ -11,9 +11,9 @@ import "C"
 const (
 	// The call succeeded.
 	statusOK Status = C.GOSSIP_OK
-	// An argument is NULL but must not be, is not UTF-8, or is out of range.
+	// An argument is nil but must not be, is not UTF-8, or is out of range.
 	ErrInvalidArgument Status = C.GOSSIP_ERR_INVALID_ARGUMENT
-	// The id is 0, belongs to another kind of object, or never existed.
+	// The Node, Subscription or Consensus is a zero value, which no call has returned.
 	ErrInvalidHandle Status = C.GOSSIP_ERR_INVALID_HANDLE
 	// The object was closed before or during the call.
 	ErrClosed Status = C.GOSSIP_ERR_CLOSED
@@ -35,12 +35,11 @@ const (
 	ErrValueTooLarge Status = C.GOSSIP_ERR_VALUE_TOO_LARGE
 	// The node's state would exceed max_keys_per_member or max_state_size_per_member.
 	ErrLimit Status = C.GOSSIP_ERR_LIMIT
-	// Another thread is taking from this queue.
+	// Another goroutine takes from this subscription.
 	ErrBusy Status = C.GOSSIP_ERR_BUSY
-	// A blocking call inside a callback would wait for that callback; use the form that does not
-	// wait.
+	// Does not occur in Go, because the library calls no function of the program.
 	ErrWouldDeadlock Status = C.GOSSIP_ERR_WOULD_DEADLOCK
-	// The id was made before this process was forked.
+	// The node was opened before this process was forked.
 	ErrForked Status = C.GOSSIP_ERR_FORKED
 	// The address could not be bound.
 	ErrBind Status = C.GOSSIP_ERR_BIND
@@ -99,6 +98,21 @@ var statusNames = map[Status]string{
 	ErrObserver:        "GOSSIP_ERR_OBSERVER",
 }
 
+// MarshalText returns the name; a number for a value without one.
+func (s Status) MarshalText() ([]byte, error) {
+	return enumText(s, statusNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (s *Status) UnmarshalText(text []byte) error {
+	return parseEnum(s, string(text), statusNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (s *Status) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(s, data)
+}
+
 // The values of NodeState; a newer library may have others.
 const (
 	// The node is open and has not reached another member yet.
@@ -113,8 +127,8 @@ const (
 	StateLeft NodeState = C.GOSSIP_STATE_LEFT
 	// A member has banned the node.
 	StateBanned NodeState = C.GOSSIP_STATE_BANNED
-	// The node's task has died, or a later process has taken over its id; the event's text says
-	// which. Close the node.
+	// The node's task has died, or a later process has taken over its id; [Change.Text] says which.
+	// Close the node.
 	StateFailed NodeState = C.GOSSIP_STATE_FAILED
 )
 
@@ -126,6 +140,21 @@ var nodeStateNames = map[NodeState]string{
 	StateLeft:     "left",
 	StateBanned:   "banned",
 	StateFailed:   "failed",
+}
+
+// MarshalText returns the name; a number for a value without one.
+func (s NodeState) MarshalText() ([]byte, error) {
+	return enumText(s, nodeStateNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (s *NodeState) UnmarshalText(text []byte) error {
+	return parseEnum(s, string(text), nodeStateNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (s *NodeState) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(s, data)
 }
 
 // The values of MemberStatus; a newer library may have others.
@@ -151,6 +180,21 @@ var memberStatusNames = map[MemberStatus]string{
 	MemberLeaving: "leaving",
 	MemberLeft:    "left",
 	MemberBanned:  "banned",
+}
+
+// MarshalText returns the name; a number for a value without one.
+func (s MemberStatus) MarshalText() ([]byte, error) {
+	return enumText(s, memberStatusNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (s *MemberStatus) UnmarshalText(text []byte) error {
+	return parseEnum(s, string(text), memberStatusNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (s *MemberStatus) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(s, data)
 }
 
 // The values of Merge; a newer library may have others.
@@ -182,13 +226,29 @@ var mergeNames = map[Merge]string{
 	MergeVersion: "version",
 }
 
+// MarshalText returns the name; a number for a value without one.
+func (m Merge) MarshalText() ([]byte, error) {
+	return enumText(m, mergeNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (m *Merge) UnmarshalText(text []byte) error {
+	return parseEnum(m, string(text), mergeNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (m *Merge) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(m, data)
+}
+
 // The values of Kind; a newer library may have others.
 const (
 	// An entry was set, for the first time or again.
 	KindEntryChanged Kind = C.GOSSIP_EVENT_ENTRY_CHANGED
 	// An entry was deleted, or its time to live is over.
 	KindEntryDeleted Kind = C.GOSSIP_EVENT_ENTRY_DELETED
-	// A member's entry exceeds the limits of this node and is not stored here; the text says why.
+	// A member's entry exceeds the limits of this node and is not stored here; [Change.Text] says
+	// why.
 	KindEntryRefused Kind = C.GOSSIP_EVENT_ENTRY_REFUSED
 	// A member has joined. Comes before its first entry.
 	KindMemberJoined Kind = C.GOSSIP_EVENT_MEMBER_JOINED
@@ -204,13 +264,13 @@ const (
 	KindMemberRestarted Kind = C.GOSSIP_EVENT_MEMBER_RESTARTED
 	// A member's tags, name, address, seal mode or keys have changed.
 	KindMemberUpdated Kind = C.GOSSIP_EVENT_MEMBER_UPDATED
-	// A member was banned. No events of its entries come until the ban is lifted.
+	// A member was banned. No changes of its entries come until the ban is lifted.
 	KindMemberBanned Kind = C.GOSSIP_EVENT_MEMBER_BANNED
-	// A member is no longer banned. Events of its entries that have changed since the ban follow.
+	// A member is no longer banned. Changes of its entries that have changed since the ban follow.
 	KindMemberUnbanned Kind = C.GOSSIP_EVENT_MEMBER_UNBANNED
 	// This node has removed a member's state. Comes after its last entry.
 	KindMemberRemoved Kind = C.GOSSIP_EVENT_MEMBER_REMOVED
-	// The node's state has changed; the text says why.
+	// The node's state has changed; [Change.Text] says why.
 	KindNodeState Kind = C.GOSSIP_EVENT_NODE_STATE
 	// This node's view is complete: it has once equalled the view of a peer, or the node has no
 	// seeds, or has founded a cluster.
@@ -219,24 +279,24 @@ const (
 	KindConsensus Kind = C.GOSSIP_EVENT_CONSENSUS
 	// The set of present members has changed, and has then stayed the same for a second.
 	KindTopology Kind = C.GOSSIP_EVENT_TOPOLOGY
-	// Something is wrong that would otherwise go unnoticed; the text says what. Rate-limited.
+	// Something is wrong that would otherwise go unnoticed; [Change.Text] says what. Rate-limited.
 	KindWarning Kind = C.GOSSIP_EVENT_WARNING
 	// A log line, with target and text. See the setting log_level.
 	KindLog Kind = C.GOSSIP_EVENT_LOG
 	// A member has appended an entry to a journal.
 	KindAppended Kind = C.GOSSIP_EVENT_APPENDED
-	// The merged value of a key has changed; see gossip_merge_queue.
+	// The merged value of a key has changed; see [Node.MergedChanges].
 	KindMerged Kind = C.GOSSIP_EVENT_MERGED
 	// Everything that existed when the subscription began has been reported.
 	KindInitialDone Kind = C.GOSSIP_EVENT_INITIAL_DONE
-	// The last event of a subscription: its node has left, has failed or was closed, or its watch
+	// The last change of a subscription: its node has left, has failed or was closed, or its watch
 	// was freed. Comes unrequested.
 	kindClosed Kind = C.GOSSIP_EVENT_CLOSED
-	// Mask: all events of entries.
+	// Mask: all changes of entries.
 	KindEntries Kind = C.GOSSIP_EVENTS_ENTRIES
-	// Mask: all events of members.
+	// Mask: all changes of members.
 	KindMembers Kind = C.GOSSIP_EVENTS_MEMBERS
-	// Mask: all events of the node itself.
+	// Mask: all changes of the node itself.
 	KindNode Kind = C.GOSSIP_EVENTS_NODE
 	// Mask: entries, members and node, without warnings and log lines.
 	KindAll Kind = C.GOSSIP_EVENTS_ALL
@@ -268,6 +328,21 @@ var kindNames = map[Kind]string{
 	kindClosed:          "Closed",
 }
 
+// MarshalText returns the names, separated by |; a number for a value without one.
+func (k Kind) MarshalText() ([]byte, error) {
+	return maskText(k, kindNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (k *Kind) UnmarshalText(text []byte) error {
+	return parseMask(k, string(text), kindNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (k *Kind) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(k, data)
+}
+
 // The values of ConsensusChange; a newer library may have others.
 const (
 	// All members agree, and did not before.
@@ -284,13 +359,28 @@ var consensusChangeNames = map[ConsensusChange]string{
 	ConsensusLost:    "lost",
 }
 
+// MarshalText returns the name; a number for a value without one.
+func (c ConsensusChange) MarshalText() ([]byte, error) {
+	return enumText(c, consensusChangeNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (c *ConsensusChange) UnmarshalText(text []byte) error {
+	return parseEnum(c, string(text), consensusChangeNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (c *ConsensusChange) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(c, data)
+}
+
 // The values of ViewChange; a newer library may have others.
 const (
 	// The entry is new, or its owner is back.
 	ViewAdded ViewChange = C.GOSSIP_VIEW_ADDED
 	// The entry replaces the one of the same member id and key.
 	ViewChanged ViewChange = C.GOSSIP_VIEW_CHANGED
-	// The entry is gone. The event has the last one that was delivered, with its value.
+	// The entry is gone. The change has the last one that was delivered, with its value.
 	ViewRemoved ViewChange = C.GOSSIP_VIEW_REMOVED
 )
 
@@ -298,4 +388,19 @@ var viewChangeNames = map[ViewChange]string{
 	ViewAdded:   "added",
 	ViewChanged: "changed",
 	ViewRemoved: "removed",
+}
+
+// MarshalText returns the name; a number for a value without one.
+func (c ViewChange) MarshalText() ([]byte, error) {
+	return enumText(c, viewChangeNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (c *ViewChange) UnmarshalText(text []byte) error {
+	return parseEnum(c, string(text), viewChangeNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (c *ViewChange) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(c, data)
 }

@@ -9,14 +9,13 @@ import "time"
 // Options are the settings of a node as a struct, for [Open] and [Node.Reconfigure]. A
 // field with its zero value stands for the default in Open, and changes nothing in
 // Reconfigure. Fields for which zero, or false, is a value of its own are pointers; see
-// [Ptr].
+// [Ptr]. Printing Options shows no secret; see [Config.Redacted].
 type Options struct {
 	// Name of the cluster. Default: default. Allowed: 1 to 64 bytes.
 	Cluster string `gossip:"cluster"`
 	// Member id of this node, unique in the cluster. Default: none. Allowed: 0 to 255 bytes.
 	ID string `gossip:"id"`
-	// Tags that all members see, as name=value,name=value: a role, a rack, a port. Default: none.
-	// Allowed: 600 bytes in all.
+	// Tags that all members see: a role, a rack, a port. Default: none. Allowed: 600 bytes in all.
 	Tags map[string]string `gossip:"tags"`
 	// Address of this host for UDP and TCP, as :4711, 10.0.0.7:4711 or db1:4711; or an interface or
 	// a subnet, as eth0:4711 or 10.0.0.0/8:4711. Default: none. Allowed: IP, name, interface or
@@ -43,8 +42,8 @@ type Options struct {
 	// Minimum age of a change before the gossip interval sends it, so that members already being
 	// informed do not get it twice. Default: 50ms. Allowed: 0ms..10s.
 	GossipSettle *time.Duration `gossip:"gossip_settle"`
-	// On: new entries are sent at once, along a tree of all members; the gossip interval repairs
-	// losses. Default: on. Allowed: on off.
+	// If true, new entries are sent at once, along a tree of all members; the gossip interval
+	// repairs losses. Default: true.
 	Rumors *bool `gossip:"rumors"`
 	// Interval at which this node probes its next member on the hash ring. Default: 1s. Allowed:
 	// 100ms..1h.
@@ -57,7 +56,7 @@ type Options struct {
 	// Number of members that are requested to probe a member that does not acknowledge a direct
 	// probe. Default: 3. Allowed: 0..16.
 	IndirectProbes *int `gossip:"indirect_probes"`
-	// On: the extensions of Lifeguard. Default: on. Allowed: on off.
+	// If true, the extensions of Lifeguard. Default: true.
 	Lifeguard *bool `gossip:"lifeguard"`
 	// Maximum of this node's local health score. Default: 8. Allowed: 0..64.
 	HealthMax *int `gossip:"health_max"`
@@ -80,13 +79,13 @@ type Options struct {
 	// Interval at which this node contacts one of the dead members, which may be alive behind a
 	// partition that has healed. Default: 10s. Allowed: 100ms..24h.
 	DeadProbeInterval time.Duration `gossip:"dead_probe_interval"`
-	// Minimum interval between two publications of the host's statistics under cluster:heartbeat,
-	// if they have changed. Default: 10s. Allowed: 10ms..24h.
+	// Minimum interval between two publications of the program's statistics under
+	// cluster:heartbeat, if they have changed. Default: 10s. Allowed: 10ms..24h.
 	HeartbeatInterval time.Duration `gossip:"heartbeat_interval"`
 	// Time without a heartbeat after which a member is banned until its next one. Default: 0ms.
 	// Allowed: 0ms..24h.
 	HeartbeatExpiration time.Duration `gossip:"heartbeat_expiration"`
-	// Whether this node bans a member after heartbeat_expiration. Default: on. Allowed: on off.
+	// Whether this node bans a member after heartbeat_expiration. Default: true.
 	HeartbeatBans *bool `gossip:"heartbeat_bans"`
 	// Maximum size of a cluster in which this node publishes a hash of the present members under
 	// cluster:topology. Default: 50. Allowed: 0..1000000.
@@ -120,14 +119,14 @@ type Options struct {
 	MaxValueSize int `gossip:"max_value_size"`
 	// Time for which a deleted key is remembered. Default: 1h. Allowed: 10ms..720h.
 	TombstoneGrace time.Duration `gossip:"tombstone_grace"`
-	// Time for which the state of a dead or departed member is kept, for GOSSIP_GET_DEPARTED and
-	// for its return after a false alarm. Default: 10m. Allowed: 10ms..720h.
+	// Time for which the state of a dead or departed member is kept, for [Departed] and for its
+	// return after a false alarm. Default: 10m. Allowed: 10ms..720h.
 	DepartedGrace time.Duration `gossip:"departed_grace"`
 	// Time for which a departed member is remembered, so that a late packet or a member that was
 	// cut off does not revive it. Default: 24h. Allowed: 10ms..8760h.
 	DepartedRecord time.Duration `gossip:"departed_record"`
-	// Lowest level of the log lines made for subscriptions with GOSSIP_EVENT_LOG. Default: warn.
-	// Allowed: off error warn info debug trace.
+	// Lowest level of the log lines made for [Node.LogTo] and [KindLog]. Default: warn. Allowed:
+	// off error warn info debug trace.
 	LogLevel string `gossip:"log_level"`
 	// Number of threads that all nodes of this process share. Default: 2. Allowed: 1..64.
 	WorkerThreads int `gossip:"worker_threads"`
@@ -136,8 +135,8 @@ type Options struct {
 	ContentInterval time.Duration `gossip:"content_interval"`
 	// Name of this node for people. Default: none. Allowed: 0 to 64 bytes.
 	Name string `gossip:"name"`
-	// Secret keys of the cluster, separated by commas, from gossip_key_new. Default: none. Allowed:
-	// up to 8 keys of 44 characters.
+	// Secret keys of the cluster, from [NewKey]. Default: none. Allowed: up to 8 keys of 44
+	// characters.
 	Keys []string `gossip:"keys"`
 	// Require: packets are encrypted and authenticated, and plain ones are dropped. Default: off.
 	// Allowed: off accept require.
@@ -145,13 +144,13 @@ type Options struct {
 	// File with the keys of the cluster, one in each line, in place of keys. Default: none.
 	// Allowed: path of a file.
 	KeysFile string `gossip:"keys_file"`
-	// On: this node reads the state and the events of the cluster, but is no member. Default: off.
-	// Allowed: on off.
+	// If true, this node reads the state and the changes of the cluster, but is no member. Default:
+	// false.
 	Observer bool `gossip:"observer"`
 	// Maximum number of observers that this member serves. Default: 1000. Allowed: 0..100000.
 	MaxObservers *int `gossip:"max_observers"`
-	// Off: a change of keys or seal is refused if it would cut off a present member or an observer.
-	// Default: off. Allowed: on off.
+	// If false, a change of keys or seal is refused if it would cut off a present member or an
+	// observer. Default: false.
 	SealForce bool `gossip:"seal_force"`
 	// Name of the region or data center of this node. Default: none. Allowed: 0 to 64 bytes without
 	// comma.
@@ -159,13 +158,13 @@ type Options struct {
 	// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
 	// given count in any order. Default: lan. Allowed: local lan wan.
 	Profile string `gossip:"profile"`
-	// Form of the metrics for Prometheus. Default: off. Allowed: on off.
+	// Form of the metrics for Prometheus. Default: false.
 	PrometheusFlat bool `gossip:"prometheus_flat"`
 	// File in which this node keeps up to 32 addresses of members. Default: none. Allowed: path of
 	// a file.
 	StateFile string `gossip:"state_file"`
-	// On: a TCP connection shows whether a silent member is stopped, has ended, or has lost its
-	// host, unless the node notices a proxy on the way. Default: on. Allowed: on off.
+	// If true, a TCP connection shows whether a silent member is stopped, has ended, or has lost
+	// its host, unless the node notices a proxy on the way. Default: true.
 	TcpProbes *bool `gossip:"tcp_probes"`
 	// Second name of the cluster, to rename it while it runs. Default: none. Allowed: 0 to 64
 	// bytes.

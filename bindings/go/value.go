@@ -53,6 +53,26 @@ func (j JSON) Into(out any) error {
 	return json.Unmarshal(j, out)
 }
 
+// MarshalJSON returns the value itself, as json.RawMessage does; null for an empty one.
+func (j JSON) MarshalJSON() ([]byte, error) {
+	if len(j) == 0 {
+		return []byte("null"), nil
+	}
+	return j, nil
+}
+
+// UnmarshalJSON keeps a copy of the data. A text with an object or list in base64 stands for that
+// object or list, because earlier releases have stored values so.
+func (j *JSON) UnmarshalJSON(data []byte) error {
+	var stored []byte
+	if bytes.HasPrefix(data, []byte(`"`)) && json.Unmarshal(data, &stored) == nil &&
+		json.Valid(stored) && bytes.ContainsAny(bytes.TrimSpace(stored)[:1], "{[") {
+		data = stored
+	}
+	*j = bytes.Clone(data)
+	return nil
+}
+
 // Message is a value of any other type, as in google.protobuf.Any. The module clustergossip/pb
 // converts it from and to protobuf messages.
 type Message struct {

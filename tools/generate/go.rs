@@ -23,6 +23,41 @@ const ENUMS: [Row; 7] = [
 const NAMES: [(&str, &str); 3] =
     [("ErrOk", "statusOK"), ("ErrIdTaken", "ErrIDTaken"), ("KindClosed", "kindClosed")];
 
+/// Phrases of the C interface and of the settings text, and what they are in Go.
+const PHRASES: [(&str, &str); 19] = [
+    ("is NULL but", "is nil but"),
+    ("gossip_merge_queue", "[Node.MergedChanges]"),
+    (", separated by commas, from gossip_key_new", ", from [NewKey]"),
+    ("GOSSIP_GET_DEPARTED", "[Departed]"),
+    ("subscriptions with GOSSIP_EVENT_LOG", "[Node.LogTo] and [KindLog]"),
+    ("Another thread is taking from this queue", "Another goroutine takes from this subscription"),
+    (
+        "A blocking call inside a callback would wait for that callback; use the form that does \
+         not wait.",
+        "Does not occur in Go, because the library calls no function of the program.",
+    ),
+    (
+        "The id is 0, belongs to another kind of object, or never existed.",
+        "The Node, Subscription or Consensus is a zero value, which no call has returned.",
+    ),
+    ("The id was made", "The node was opened"),
+    ("the event's text", "[Change.Text]"),
+    ("; the text says", "; [Change.Text] says"),
+    (" event", " change"),
+    ("Events", "Changes"),
+    (", as name=value,name=value", ""),
+    ("On: ", "If true, "),
+    ("Off: ", "If false, "),
+    ("the host's statistics", "the program's statistics"),
+    ("Default: on. Allowed: on off.", "Default: true."),
+    ("Default: off. Allowed: on off.", "Default: false."),
+];
+
+/// A text of the core in the words of Go.
+pub fn in_go(text: &str) -> String {
+    PHRASES.iter().fold(text.to_owned(), |text, (of_c, of_go)| text.replace(of_c, of_go))
+}
+
 /// `enums.go`.
 pub fn enums(api: &Api) -> String {
     let all = ENUMS.map(|row| enumeration(api, row));
@@ -44,7 +79,7 @@ fn enumeration(api: &Api, (ty, prefix, each, word): Row) -> String {
     let constants = members.iter().map(|member| {
         format!(
             "{}\t{} {ty} = C.{}\n",
-            wrap(&member.doc, "\t// "),
+            wrap(&in_go(&member.doc), "\t// "),
             name(member),
             member.constant.name
         )
@@ -56,12 +91,31 @@ fn enumeration(api: &Api, (ty, prefix, each, word): Row) -> String {
     let width = named.iter().map(|(name, _)| name.len()).max().unwrap_or_default() + 1;
     let names =
         named.iter().map(|(name, word)| format!("\t{:width$} \"{word}\",\n", format!("{name}:")));
+    let table = format!("{}{}Names", ty[..1].to_lowercase(), &ty[1..]);
     format!(
         "// The values of {ty}; a newer library may have others.\nconst (\n{})\n\n\
-         var {}{}Names = map[{ty}]string{{\n{}}}\n",
+         var {table} = map[{ty}]string{{\n{}}}\n\n{}",
         constants.collect::<String>(),
-        ty[..1].to_lowercase(),
-        &ty[1..],
-        names.collect::<String>()
+        names.collect::<String>(),
+        text_methods(ty, &table, each.is_mask)
+    )
+}
+
+/// The methods that give an enumeration its names in JSON, flags and logs.
+fn text_methods(ty: &str, table: &str, is_mask: bool) -> String {
+    let this = if ty.ends_with("Change") { "c" } else { &table[..1] };
+    let this = if ty.ends_with("Status") || ty.ends_with("State") { "s" } else { this };
+    let (write, read) = if is_mask { ("maskText", "parseMask") } else { ("enumText", "parseEnum") };
+    let names = if is_mask { "names, separated by |" } else { "name" };
+    format!(
+        "// MarshalText returns the {names}; a number for a value without one.\n\
+         func ({this} {ty}) MarshalText() ([]byte, error) {{\n\
+         \treturn {write}({this}, {table}), nil\n}}\n\n\
+         // UnmarshalText reads what MarshalText returns, in upper or lower case.\n\
+         func ({this} *{ty}) UnmarshalText(text []byte) error {{\n\
+         \treturn {read}({this}, string(text), {table})\n}}\n\n\
+         // UnmarshalJSON reads a text as UnmarshalText does, or a number.\n\
+         func ({this} *{ty}) UnmarshalJSON(data []byte) error {{\n\
+         \treturn unmarshalEnum({this}, data)\n}}\n"
     )
 }
