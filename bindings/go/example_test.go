@@ -50,23 +50,25 @@ func Example() {
 }
 
 func ExampleOpen() {
+	seed := member("seed")
+	defer seed.Close()
 	node, err := cg.Open(cg.Config{
 		"cluster":         "shop",
 		"bind":            "127.0.0.1:0",
-		"seeds":           []string{"10.0.0.1:4711", "10.0.0.2:4711"},
+		"seeds":           []string{seed.Address()},
 		"tags":            map[string]string{"role": "web", "zone": "a"},
 		"gossip_interval": 300 * time.Millisecond,
 	})
 	if err != nil {
 		panic(err)
 	}
-	defer node.Kill() // Use Close in a real program.
-	fmt.Println(node.State())
+	defer node.Close()
+	fmt.Println(node.Setting("gossip_interval"))
 
 	_, err = cg.Open(cg.Config{"gossip_fanout": "many"})
 	fmt.Println(errors.Is(err, cg.ErrBadSetting))
 	// Output:
-	// starting <nil>
+	// 300ms <nil>
 	// true
 }
 
