@@ -742,8 +742,8 @@ size_t gossip_entries_len(const gossip_entries *entries);
 // The entry at an index; NULL past the end. Valid as long as the list.
 const gossip_entry *gossip_entries_at(const gossip_entries *entries, size_t index);
 
-// The whole list as packed bytes, for bindings; docs/events.md has the format. Valid as long as
-// the list. NULL if there is no memory for them; the list stays as it is.
+// The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid as
+// long as the list. NULL if there is no memory for them; the list stays as it is.
 const uint8_t *gossip_entries_packed(const gossip_entries *entries, size_t *len);
 
 // Frees the list. NULL is allowed.
@@ -951,8 +951,8 @@ size_t gossip_members_len(const gossip_members *members);
 // The member at an index; NULL past the end. Valid as long as the list.
 const gossip_member *gossip_members_at(const gossip_members *members, size_t index);
 
-// The whole list as packed bytes, for bindings; docs/events.md has the format. Valid as long as
-// the list. NULL if there is no memory for them; the list stays as it is.
+// The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid as
+// long as the list. NULL if there is no memory for them; the list stays as it is.
 const uint8_t *gossip_members_packed(const gossip_members *members, size_t *len);
 
 // Frees the list. NULL is allowed.
@@ -1031,8 +1031,8 @@ const gossip_members *gossip_topology_left(const gossip_topology *topology);
 // The banned members that this node knows, ordered by id.
 const gossip_members *gossip_topology_banned(const gossip_topology *topology);
 
-// The whole topology as packed bytes, for bindings; docs/events.md has the format. Valid as long
-// as the topology. NULL if there is no memory for them.
+// The whole topology as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid
+// as long as the topology. NULL if there is no memory for them.
 const uint8_t *gossip_topology_packed(const gossip_topology *topology, size_t *len);
 
 // Frees a topology from gossip_topology_get. NULL is allowed.
@@ -1321,8 +1321,8 @@ size_t gossip_events_len(const gossip_events *events);
 // The event at an index; NULL past the end. Valid as long as the batch.
 const gossip_event *gossip_events_at(const gossip_events *events, size_t index);
 
-// The whole batch as packed bytes, for bindings; docs/events.md has the format. Valid as long as
-// the batch. NULL if there is no memory for them; the batch stays as it is.
+// The whole batch as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid as
+// long as the batch. NULL if there is no memory for them; the batch stays as it is.
 const uint8_t *gossip_events_packed(const gossip_events *events, size_t *len);
 
 // Frees the batch. NULL is allowed.
@@ -1344,8 +1344,8 @@ uint64_t gossip_event_sub(const gossip_event *event);
 // taken in time become one event with the latest value. A set that expired untaken counts as two.
 //
 // Such an event keeps the place of its first change. So two entries may come in another order than
-// they were set in, and a lower sequence number after a higher one. docs/slow-readers.md has an
-// example, and says what a slow reader gets of members.
+// they were set in, and a lower sequence number after a higher one. docs/events.md has an example,
+// and says what a slow reader gets of members.
 uint64_t gossip_event_conflated(const gossip_event *event);
 
 // The code, for the kinds of event that have one: see GOSSIP_EVENT_NODE_STATE, _WARNING, _LOG,

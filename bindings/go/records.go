@@ -93,7 +93,7 @@ func (c *Change) View() ViewChange {
 	return ViewChange(c.Code)
 }
 
-// Offsets in bytes of the fields of a packed record; docs/events.md has the format.
+// Offsets in bytes of the fields of a packed record; docs/protocol/packed.md has the format.
 const (
 	atHead       = 4
 	atKind       = 8

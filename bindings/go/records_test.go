@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// packedRecord builds a record as docs/events.md describes it. extra lengthens its head, as a later
-// version may.
+// packedRecord builds a record as docs/protocol/packed.md describes it. extra lengthens its head,
+// as a later version may.
 type packedRecord struct {
 	kind, status                            uint32
 	conflated, seq, generation, age, number uint64

@@ -70,8 +70,8 @@ pub unsafe extern "C" fn gossip_entries_at(
     })
 }
 
-/// The whole list as packed bytes, for bindings; docs/events.md has the format. Valid as long as
-/// the list. NULL if there is no memory for them; the list stays as it is.
+/// The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid as
+/// long as the list. NULL if there is no memory for them; the list stays as it is.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_entries_packed(
     entries: *const gossip_entries,

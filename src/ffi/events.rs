@@ -188,8 +188,8 @@ pub unsafe extern "C" fn gossip_events_at(
     })
 }
 
-/// The whole batch as packed bytes, for bindings; docs/events.md has the format. Valid as long as
-/// the batch. NULL if there is no memory for them; the batch stays as it is.
+/// The whole batch as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid as
+/// long as the batch. NULL if there is no memory for them; the batch stays as it is.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_events_packed(
     events: *const gossip_events,
@@ -269,8 +269,8 @@ pub unsafe extern "C" fn gossip_event_sub(event: *const gossip_event) -> u64 {
 /// taken in time become one event with the latest value. A set that expired untaken counts as two.
 ///
 /// Such an event keeps the place of its first change. So two entries may come in another order than
-/// they were set in, and a lower sequence number after a higher one. docs/slow-readers.md has an
-/// example, and says what a slow reader gets of members.
+/// they were set in, and a lower sequence number after a higher one. docs/events.md has an example,
+/// and says what a slow reader gets of members.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_event_conflated(event: *const gossip_event) -> u64 {
     // SAFETY: as in gossip_event_kind.

@@ -108,8 +108,8 @@ pub unsafe extern "C" fn gossip_members_at(
     })
 }
 
-/// The whole list as packed bytes, for bindings; docs/events.md has the format. Valid as long as
-/// the list. NULL if there is no memory for them; the list stays as it is.
+/// The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid as
+/// long as the list. NULL if there is no memory for them; the list stays as it is.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_members_packed(
     members: *const gossip_members,

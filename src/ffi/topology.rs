@@ -152,8 +152,8 @@ pub unsafe extern "C" fn gossip_topology_banned(
     unsafe { list(topology, |t| &t.banned, |change| change.topology.banned.clone()) }
 }
 
-/// The whole topology as packed bytes, for bindings; docs/events.md has the format. Valid as long
-/// as the topology. NULL if there is no memory for them.
+/// The whole topology as packed bytes, for bindings; docs/protocol/packed.md has the format. Valid
+/// as long as the topology. NULL if there is no memory for them.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_topology_packed(
     topology: *const gossip_topology,

@@ -1,4 +1,4 @@
-/* Reads packed lists (docs/events.md) and compares each field with the accessors. */
+/* Reads packed lists (docs/protocol/packed.md) and compares each field with the accessors. */
 #ifndef PACKED_H
 #define PACKED_H
 

@@ -340,7 +340,8 @@ public:
     iterator end() const noexcept { return {raw_.get(), size()}; }
     /// Requires index < size().
     value_type operator[](std::size_t index) const noexcept { return C::at(raw_.get(), index); }
-    /// The whole list as packed bytes; docs/events.md has the format. Valid as long as the list.
+    /// The whole list as packed bytes; docs/protocol/packed.md has the format. Valid as long as the
+    /// list.
     bytes_view packed() const noexcept {
         if (!raw_) return {};
         std::size_t length = 0;

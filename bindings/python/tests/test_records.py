@@ -1,4 +1,4 @@
-"""Decoder of the packed form (docs/events.md), tested with records that are built by hand."""
+"""Decoder of the packed form (docs/protocol/packed.md), tested with records built by hand."""
 
 from __future__ import annotations
 

@@ -486,7 +486,7 @@ namespace ClusterGossip.Interop
         internal static extern IntPtr gossip_entries_at(IntPtr entries, UIntPtr index);
 
         /// <summary>
-        /// The whole list as packed bytes, for bindings; docs/events.md has the format.
+        /// The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern byte* gossip_entries_packed(IntPtr entries, UIntPtr* len);
@@ -639,7 +639,7 @@ namespace ClusterGossip.Interop
         internal static extern IntPtr gossip_members_at(IntPtr members, UIntPtr index);
 
         /// <summary>
-        /// The whole list as packed bytes, for bindings; docs/events.md has the format.
+        /// The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern byte* gossip_members_packed(IntPtr members, UIntPtr* len);
@@ -751,7 +751,8 @@ namespace ClusterGossip.Interop
         internal static extern IntPtr gossip_topology_banned(IntPtr topology);
 
         /// <summary>
-        /// The whole topology as packed bytes, for bindings; docs/events.md has the format.
+        /// The whole topology as packed bytes, for bindings; docs/protocol/packed.md has the
+        /// format.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern byte* gossip_topology_packed(IntPtr topology, UIntPtr* len);
@@ -839,7 +840,7 @@ namespace ClusterGossip.Interop
         internal static extern IntPtr gossip_events_at(IntPtr events, UIntPtr index);
 
         /// <summary>
-        /// The whole batch as packed bytes, for bindings; docs/events.md has the format.
+        /// The whole batch as packed bytes, for bindings; docs/protocol/packed.md has the format.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern byte* gossip_events_packed(IntPtr events, UIntPtr* len);

@@ -5,9 +5,9 @@ using System.Runtime.InteropServices;
 namespace ClusterGossip.Interop
 {
     /// <summary>
-    /// Reads the packed form of events, entries and members (<c>docs/events.md</c>). A record has a
-    /// head of little-endian numbers, followed by texts. Later versions may append fields to the
-    /// head, so the record itself gives the position of its texts.
+    /// Reads the packed form of events, entries and members (<c>docs/protocol/packed.md</c>). A
+    /// record has a head of little-endian numbers, followed by texts. Later versions may append
+    /// fields to the head, so the record itself gives the position of its texts.
     /// </summary>
     internal sealed unsafe class Packed
     {

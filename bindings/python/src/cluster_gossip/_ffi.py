@@ -196,7 +196,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_entries_len": (c_size_t, (c_void_p,)),
     # The entry at an index; NULL past the end.
     "gossip_entries_at": (c_void_p, (c_void_p, c_size_t)),
-    # The whole list as packed bytes, for bindings; docs/events.md has the format.
+    # The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format.
     "gossip_entries_packed": (c_void_p, (c_void_p, POINTER(c_size_t))),
     # Frees the list.
     "gossip_entries_free": (None, (c_void_p,)),
@@ -301,7 +301,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_members_len": (c_size_t, (c_void_p,)),
     # The member at an index; NULL past the end.
     "gossip_members_at": (c_void_p, (c_void_p, c_size_t)),
-    # The whole list as packed bytes, for bindings; docs/events.md has the format.
+    # The whole list as packed bytes, for bindings; docs/protocol/packed.md has the format.
     "gossip_members_packed": (c_void_p, (c_void_p, POINTER(c_size_t))),
     # Frees the list.
     "gossip_members_free": (None, (c_void_p,)),
@@ -348,7 +348,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_topology_left": (c_void_p, (c_void_p,)),
     # The banned members that this node knows, ordered by id.
     "gossip_topology_banned": (c_void_p, (c_void_p,)),
-    # The whole topology as packed bytes, for bindings; docs/events.md has the format.
+    # The whole topology as packed bytes, for bindings; docs/protocol/packed.md has the format.
     "gossip_topology_packed": (c_void_p, (c_void_p, POINTER(c_size_t))),
     # Frees a topology from gossip_topology_get.
     "gossip_topology_free": (None, (c_void_p,)),
@@ -428,7 +428,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_events_len": (c_size_t, (c_void_p,)),
     # The event at an index; NULL past the end.
     "gossip_events_at": (c_void_p, (c_void_p, c_size_t)),
-    # The whole batch as packed bytes, for bindings; docs/events.md has the format.
+    # The whole batch as packed bytes, for bindings; docs/protocol/packed.md has the format.
     "gossip_events_packed": (c_void_p, (c_void_p, POINTER(c_size_t))),
     # Frees the batch.
     "gossip_events_free": (None, (c_void_p,)),

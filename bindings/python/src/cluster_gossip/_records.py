@@ -1,4 +1,4 @@
-"""Entries, members and changes, and the decoder of their packed form (``docs/events.md``).
+"""Entries, members and changes, and the decoder of their packed form (``docs/protocol/packed.md``).
 
 All are named tuples: immutable, without an instance dictionary, and created by a single call. This
 keeps the cost of a change low.

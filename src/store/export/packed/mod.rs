@@ -1,9 +1,9 @@
 //! Events, entries and members as packed bytes for bindings, because reading them is faster than
 //! calling accessors.
 //!
-//! `docs/events.md` has the format: records with a head of fixed fields, little-endian, followed by
-//! texts. New fields are appended to the head, so that older readers skip them. Called by the C
-//! ABI; takes no lock.
+//! `docs/protocol/packed.md` has the format: records with a head of fixed fields, little-endian,
+//! followed by texts. New fields are appended to the head, so that older readers skip them. Called
+//! by the C ABI; takes no lock.
 
 use std::collections::HashSet;
 
@@ -135,7 +135,7 @@ fn reserve(out: &mut Vec<u8>, more: usize) -> Option<()> {
     out.try_reserve(more).or_else(|_| out.try_reserve_exact(more)).ok()
 }
 
-/// One record; the fields are those of `docs/events.md`.
+/// One record; the fields are those of `docs/protocol/packed.md`.
 #[derive(Default)]
 struct Record<'a> {
     kind: u32,

@@ -212,7 +212,8 @@ fn each_golden_file_is_used() {
     assert_eq!(files, samples);
 }
 
-/// A record as a binding reads it: by the offsets of `docs/events.md`, without code of the writer.
+/// A record as a binding reads it: by the offsets of `docs/protocol/packed.md`, without code of the
+/// writer.
 #[derive(Debug)]
 struct Read<'a> {
     kind: u32,
