@@ -8,7 +8,10 @@ use crate::seal::key::Key;
 pub(crate) fn has_key(text: &str) -> bool {
     let is_base64 = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '=');
     let mut words = text.split(|c| !is_base64(c)).flat_map(|word| word.split_inclusive('='));
-    words.any(|word| Key::parse(word).is_some())
+    // Splitting at `=` takes it from a key.
+    let padded = |word: &str| zeroize::Zeroizing::new(format!("{}=", word.trim_end_matches('=')));
+    let is_mixed = |word: &str| word.bytes().any(|b| b.is_ascii_uppercase());
+    words.any(|word| is_mixed(word) && Key::parse(&padded(word)).is_some())
 }
 
 impl Config {

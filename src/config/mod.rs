@@ -7,6 +7,7 @@
 
 pub mod address;
 pub(crate) mod dump;
+mod list;
 pub(crate) mod nearby;
 mod parse;
 pub mod ports;
@@ -16,6 +17,7 @@ pub mod seed;
 pub mod settings;
 mod similar;
 pub mod table;
+pub(crate) mod text;
 mod typed;
 
 use std::collections::BTreeSet;
@@ -26,7 +28,6 @@ use zeroize::Zeroizing;
 use crate::error::{Error, Result, Status, shown};
 pub use crate::model::TAGS_MAX;
 use crate::model::{SealMode, ZONE_TAG};
-use crate::seal::key::KeyRing;
 pub use profile::Profile;
 use settings::Settings;
 use table::{ROWS, Setting};
@@ -61,6 +62,8 @@ pub struct Config {
     settings: Settings,
     /// Names of settings that were set, so that a profile leaves them alone.
     given: BTreeSet<&'static str>,
+    /// Doubts about the texts that were read.
+    warnings: Vec<String>,
 }
 
 impl Config {
@@ -69,36 +72,7 @@ impl Config {
         Config::default()
     }
 
-    /// Reads settings from a text with one `name=value` in each line. Ignores blank lines, lines
-    /// that begin with `#`, and spaces around names and values. If a name comes twice, the later
-    /// value counts.
-    ///
-    /// # Errors
-    /// As [`Config::set`]; the message begins with the number of the line.
-    pub fn from_text(text: &str) -> Result<Config> {
-        let mut config = Config::new();
-        // Some editors write a byte order mark.
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        for (index, line) in text.lines().enumerate() {
-            let line = line.trim();
-            if line.is_empty() || line.starts_with('#') {
-                continue;
-            }
-            let set = match line.split_once('=') {
-                Some((name, value)) => config.set(name.trim_end(), value.trim_start()),
-                None => Err(Error::new(
-                    Status::BadSetting,
-                    format!("{} is not of the form name=value", shown_name(line)),
-                )),
-            };
-            set.map_err(|e| {
-                Error::new(e.status(), format!("line {}: {}", index + 1, e.message()))
-            })?;
-        }
-        Ok(config)
-    }
-
-    /// Sets a setting.
+    /// Sets a setting. Unlike in a file, quotes, `#` and `$` are part of the value.
     ///
     /// # Errors
     /// `UnknownSetting`, with the most similar name; `BadSetting`, with the allowed values. A
@@ -267,12 +241,21 @@ fn write(settings: &mut Settings, row: &Setting, value: &str) -> Result<()> {
             value.len()
         )));
     }
-    row.write(settings, value).map_err(|why| {
-        // A key may stand in place of another value.
-        let is_key = || KeyRing::parse(value).is_ok_and(|keys| !keys.is_empty());
-        let shown = if row.secret || is_key() { "the value".into() } else { shown(value) };
-        bad(format!("{shown} {why}"))
-    })
+    row.write(settings, value).map_err(|why| refusal(row, value, &why))
+}
+
+/// The error for a value. `why` is the end of a sentence that begins with it.
+fn refusal(row: &Setting, value: &str, why: &str) -> Error {
+    let name = row.name();
+    let text = if row.secret {
+        format!("{name}: the value {why}")
+    } else if dump::has_key(value) {
+        // `why` may repeat a part of the value.
+        format!("{name}: the value has a key, so it is not shown; use the setting keys for keys")
+    } else {
+        format!("{name}: {} {why}", shown(value))
+    };
+    Error::new(Status::BadSetting, text)
 }
 
 /// Checks the settings that depend on each other.

@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use zeroize::Zeroizing;
+
 use crate::config::address::{Host, HostPort};
+use crate::config::list;
 use crate::config::ports::Ports;
 use crate::config::seed::SeedSource;
 use crate::error::shown;
 use crate::model::{TAGS_MAX, Tags};
+use crate::seal::key::KeyRing;
 
 /// A parsed value. The error is the end of a sentence that begins with the setting's name and the
 /// value.
@@ -41,11 +45,24 @@ fn scaled(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     whole.checked_add(u64::try_from(part).ok()?)
 }
 
-/// Reads a duration in whole milliseconds: "300ms", "1.5s", "10m", "2h". A number without a unit
-/// is milliseconds, like every time in the C interface.
+/// Whether a blank stands between two digits. The libraries would read `1 5s` as `15s`.
+fn has_split_number(text: &str) -> bool {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    let is_digit = |c: char| c.is_ascii_digit() || c == '.';
+    words.windows(2).any(|pair| pair[0].ends_with(is_digit) && pair[1].starts_with(is_digit))
+}
+
+/// Reads a duration in whole milliseconds: "300ms", "1.5s", "1m30s", "7 days". A number without a
+/// unit is milliseconds, like every time in the C interface.
 pub(super) fn duration(text: &str) -> Option<Duration> {
-    scaled(text, &[("", 1), ("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)])
-        .map(Duration::from_millis)
+    // `humantime` refuses a bare number, and fractions of an hour that are no whole seconds.
+    let units = [("", 1), ("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000)];
+    scaled(text, &units).map(Duration::from_millis).or_else(|| {
+        // In lower case, because `M` would be a month.
+        let text = text.to_ascii_lowercase().replace("milliseconds", "ms");
+        let time = humantime::parse_duration(&text).ok().filter(|_| !has_split_number(&text))?;
+        time.subsec_nanos().is_multiple_of(1_000_000).then_some(time)
+    })
 }
 
 /// The shortest text that [`duration`] reads as `d`.
@@ -59,21 +76,14 @@ pub(super) fn show_duration(d: Duration) -> String {
     format!("{ms}ms")
 }
 
-/// Reads a size in bytes: "1400", "64KiB", "16MiB", "10MB".
+/// Reads a size, rounded to bytes: "1400", "64KiB", "1.2GiB", "512Mi", "10MB", "1G".
 pub(super) fn size(text: &str) -> Option<u64> {
-    scaled(
-        text,
-        &[
-            ("", 1),
-            ("B", 1),
-            ("KiB", 1 << 10),
-            ("MiB", 1 << 20),
-            ("GiB", 1 << 30),
-            ("kB", 1000),
-            ("MB", 1_000_000),
-            ("GB", 1_000_000_000),
-        ],
-    )
+    let number = text.trim_end_matches(['b', 'B', ' ']);
+    // "1.400" may mean 1400, so it must not be rounded to 1.
+    if number.ends_with(|c: char| c.is_ascii_digit() || c == '.') {
+        return scaled(&number.replace('_', ""), &[("", 1)]);
+    }
+    parse_size::parse_size(text).ok().filter(|_| !has_split_number(text))
 }
 
 /// The shortest text that [`size`] reads as `bytes`.
@@ -103,7 +113,45 @@ pub(super) fn name(text: &str, max: usize) -> Parsed<String> {
 /// The trimmed items of a comma-separated list. An empty text is an empty list.
 fn items(text: &str) -> impl Iterator<Item = &str> {
     let text = text.trim();
-    text.split(',').map(str::trim).filter(move |_| !text.is_empty())
+    let list = text.strip_suffix(',').unwrap_or(text);
+    list.split(',').map(str::trim).filter(move |_| !text.is_empty())
+}
+
+/// Reads a list of keys.
+pub(super) fn keys(text: &str) -> Parsed<KeyRing> {
+    let items = list::items(text);
+    if items == [""] {
+        return Err("has a separator without a key".into());
+    }
+    KeyRing::parse(&Zeroizing::new(items.join(",")))
+}
+
+/// The word of a choice that people mean by this one, as other programs have it.
+pub(super) fn word(text: &str) -> String {
+    let word = text.trim().to_ascii_lowercase();
+    match word.as_str() {
+        "true" | "yes" | "1" | "enabled" => "on".into(),
+        "false" | "no" | "0" | "disabled" | "none" => "off".into(),
+        "warning" => "warn".into(),
+        "information" => "info".into(),
+        "required" => "require".into(),
+        _ => word,
+    }
+}
+
+/// The address in `udp://host:port`; any other text as it is.
+fn without_scheme(text: &str) -> &str {
+    match text.split_once("://") {
+        Some((scheme, rest)) if scheme.eq_ignore_ascii_case("udp") && rest.len() > 1 => {
+            rest.strip_suffix('/').unwrap_or(rest)
+        }
+        _ => text,
+    }
+}
+
+/// Whether the name of a tag may have this character.
+pub(super) fn is_in_tag_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-' | '/')
 }
 
 /// Reads tags: "name=value,name=value".
@@ -114,8 +162,7 @@ pub(super) fn tags(text: &str) -> Parsed<Tags> {
             return Err(format!("has the item {}; tags are name=value,name=value", shown(item)));
         };
         let (name, value) = (name.trim_end(), value.trim_start());
-        let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-' | '/');
-        if name.is_empty() || name.len() > TAG_NAME_MAX || !name.chars().all(legal) {
+        if name.is_empty() || name.len() > TAG_NAME_MAX || !name.chars().all(is_in_tag_name) {
             return Err(format!(
                 "has the tag name {}; names are 1 to {TAG_NAME_MAX} of A-Z a-z 0-9 _ . - /",
                 shown(name)
@@ -154,7 +201,7 @@ pub(super) fn show_tags(tags: &Tags) -> String {
 /// Reads a list of seeds, and keeps the text of each. Removes duplicates.
 pub(super) fn seeds(text: &str) -> Parsed<Vec<String>> {
     let mut seeds: Vec<String> = Vec::new();
-    for item in items(text) {
+    for item in list::items(text).into_iter().map(without_scheme) {
         SeedSource::parse(item)?;
         if !seeds.iter().any(|s| s == item) {
             seeds.push(item.into());
@@ -168,7 +215,7 @@ pub(super) fn seeds(text: &str) -> Parsed<Vec<String>> {
 
 /// Checks an address to bind: an address of this host, ports, both, or nothing.
 pub(super) fn bind(text: &str) -> Parsed<String> {
-    let text = text.trim();
+    let text = without_scheme(text.trim());
     if text.is_empty() {
         return Ok(String::new());
     }
@@ -183,7 +230,7 @@ pub(super) fn bind(text: &str) -> Parsed<String> {
 
 /// Checks an address to advertise: a host, with or without a port, or nothing.
 pub(super) fn advertise(text: &str) -> Parsed<String> {
-    let text = text.trim();
+    let text = without_scheme(text.trim());
     if text.is_empty() {
         return Ok(String::new());
     }
@@ -224,6 +271,12 @@ mod tests {
             ("0", 0),
             ("3 s", 3000),
             ("3S", 3000),
+            ("1m30s", 90_000),
+            ("1M 30S", 90_000),
+            ("2min", 120_000),
+            ("7d", 604_800_000),
+            ("250 milliseconds", 250),
+            ("0.0001h", 360),
         ] {
             assert_eq!(duration(text), Some(Duration::from_millis(ms)), "{text}");
         }
@@ -237,7 +290,9 @@ mod tests {
             "1.5.5s",
             "1.0005s",
             "0.5ms",
-            "1d",
+            "1 5s",
+            "1m30",
+            "1,5s",
             "1e3",
             "99999999999999999999h",
         ] {
@@ -272,11 +327,14 @@ mod tests {
             ("2GiB", 2 << 30),
             ("1.25 kB", 1250),
             ("1.25KiB", 1280),
+            ("1.2GiB", 1_288_490_189),
+            ("512Mi", 512 << 20),
+            ("1G", 1_000_000_000),
         ] {
             assert_eq!(size(text), Some(bytes), "{text}");
         }
         for text in
-            ["", "KiB", "1K", "-1", "1.0005kB", "0.3KiB", "1.55KiB", "1.2.5KiB", "17179869184GiB"]
+            ["", "KiB", "-1", "1.400", "1.400 B", "1,5MiB", "1 5MiB", "1.2.5KiB", "17179869184GiB"]
         {
             assert_eq!(size(text), None, "{text}");
         }

@@ -16,7 +16,7 @@ pub enum Type {
     List,
     /// A whole number.
     Integer,
-    /// A number with a unit: ms, s, m, h. Without a unit: milliseconds.
+    /// Numbers with units: ms, s, m, h, d. Without a unit: milliseconds.
     Duration,
     /// A number with a unit: KiB, MiB, GiB, kB, MB, GB. Without a unit: bytes.
     Size,
@@ -125,13 +125,13 @@ impl Setting {
                 let millis = |text: &str| u64::try_from(parse::duration(text)?.as_millis()).ok();
                 *field(settings) = Duration::from_millis(self.within(value, what, millis)?);
             }
-            Access::Switch(field) => match value.trim().to_ascii_lowercase().as_str() {
+            Access::Switch(field) => match parse::word(value).as_str() {
                 "on" => *field(settings) = true,
                 "off" => *field(settings) = false,
                 _ => return Err(format!("is none of: {}", self.bounds())),
             },
             Access::Choice(_, set) => {
-                if !set(settings, &value.trim().to_ascii_lowercase()) {
+                if !set(settings, &parse::word(value)) {
                     return Err(format!("is none of: {}", self.bounds()));
                 }
             }

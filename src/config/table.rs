@@ -9,7 +9,6 @@ use super::row::Access;
 pub use super::row::{Setting, Type};
 use crate::model::event::Level;
 use crate::model::{NAME_MAX, SealMode};
-use crate::seal::key::KeyRing;
 
 /// The setting with this name.
 pub fn find(name: &str) -> Option<&'static Setting> {
@@ -586,7 +585,7 @@ pub static ROWS: &[Setting] = &[
             Access::List(
                 |s| s.keys.to_text(),
                 |s, v| {
-                    s.keys = KeyRing::parse(v)?;
+                    s.keys = parse::keys(v)?;
                     Ok(())
                 },
             ),
@@ -626,7 +625,7 @@ pub static ROWS: &[Setting] = &[
             Access::Text(
                 |s| s.keys_file.clone(),
                 |s, v| {
-                    if KeyRing::parse(v).is_ok_and(|keys| !keys.is_empty()) {
+                    if parse::keys(v).is_ok_and(|keys| !keys.is_empty()) {
                         return Err("is a key, not the path of a file; use the setting keys".into());
                     }
                     s.keys_file = parse::name(v, 4096)?;

@@ -7,7 +7,7 @@ use super::types::{gossip_bytes, gossip_config, gossip_status};
 use crate::config::{Config, VALUE_LEN_MAX};
 use crate::ffi::support::guard::{guard, guard_err};
 use crate::ffi::support::handle;
-use crate::ffi::support::input::{SHORT_TEXT_MAX, out, text};
+use crate::ffi::support::input::{SETTINGS_MAX, SHORT_TEXT_MAX, bytes, invalid, out, text};
 use crate::lock::Mutex;
 use crate::runtime::api::new_key;
 
@@ -22,7 +22,8 @@ pub unsafe extern "C" fn gossip_config_new(out: *mut gossip_config) -> gossip_st
     })
 }
 
-/// Sets a setting. Name and value end at their NUL. A failure changes nothing.
+/// Sets a setting. Name and value end at their NUL. Unlike in a file, quotes, # and $ are part of
+/// the value. A failure changes nothing.
 ///
 /// GOSSIP_ERR_UNKNOWN_SETTING (errbuf suggests a similar name), GOSSIP_ERR_BAD_SETTING (errbuf has
 /// the allowed values).
@@ -42,6 +43,81 @@ pub unsafe extern "C" fn gossip_config_set(
             let (name, value) =
                 (text("name", name, SHORT_TEXT_MAX)?, text("value", value, VALUE_LEN_MAX)?);
             config.0.lock().set(name, value)
+        })
+    }
+}
+
+/// Lays the settings of a text over those of the configuration. The text ends at its NUL, and has
+/// the form of gossip_open_text. A failure changes nothing.
+///
+/// As gossip_config_set; errbuf begins with the number of the line.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_config_read_text(
+    config: gossip_config,
+    text: *const c_char,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes the text as described, and an errbuf with room for errbuf_len
+    // bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let config = handle::get::<ConfigObject>(config.id)?;
+            config.0.lock().read_text(self::text("text", text, SETTINGS_MAX)?)
+        })
+    }
+}
+
+/// Lays the settings of a file over those of the configuration. The path is UTF-8 and ends at its
+/// NUL. The file has the form of gossip_open_text, and ${NAME} in it stands for an environment
+/// variable. A failure changes nothing.
+///
+/// As gossip_config_set; errbuf begins with the file and the line. GOSSIP_ERR_BAD_SETTING if the
+/// file cannot be read.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_config_read_file(
+    config: gossip_config,
+    path: *const c_char,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes the text as described, and an errbuf with room for errbuf_len
+    // bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let config = handle::get::<ConfigObject>(config.id)?;
+            config.0.lock().read_file(text("path", path, VALUE_LEN_MAX)?)
+        })
+    }
+}
+
+/// Lays environment variables over the settings of the configuration: CLUSTER_GOSSIP_SEEDS for
+/// seeds, and so on. A failure changes nothing.
+///
+/// With variables NULL, it reads those of the process; no other thread may change them meanwhile.
+/// A host with an environment of its own passes variables_len bytes: texts NAME=VALUE, each ended
+/// by a NUL.
+///
+/// As gossip_config_set; errbuf begins with the variable.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_config_read_env(
+    config: gossip_config,
+    variables: *const c_char,
+    variables_len: usize,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes the text as described, and an errbuf with room for errbuf_len
+    // bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let config = handle::get::<ConfigObject>(config.id)?;
+            if variables.is_null() {
+                return config.0.lock().read_env();
+            }
+            let block = bytes("variables", variables.cast(), variables_len)?;
+            let block = std::str::from_utf8(block).map_err(|_| invalid("variables is no UTF-8"))?;
+            config.0.lock().read_variables(block.split('\0').filter_map(|v| v.split_once('=')))
         })
     }
 }

@@ -80,8 +80,8 @@ pub unsafe extern "C" fn gossip_open(
 
 /// Opens a node like gossip_open, with settings from a text that ends at its NUL.
 ///
-/// Each line is "name=value"; blank lines and lines that begin with # are ignored. If a setting is
-/// wrong, errbuf begins with the number of its line. Also GOSSIP_ERR_UNKNOWN_SETTING.
+/// Each line is "name=value", with comments and quotes as docs/configuration.md describes. If a
+/// setting is wrong, errbuf begins with the number of its line. Also GOSSIP_ERR_UNKNOWN_SETTING.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_open_text(
     settings: *const c_char,

@@ -7,6 +7,7 @@
 #![warn(missing_debug_implementations)]
 
 pub(in crate::runtime) mod change_stream;
+mod config;
 pub(in crate::runtime) mod consensus;
 mod convert;
 pub(in crate::runtime) mod delivery;

@@ -29,4 +29,5 @@ pub mod panics;
 pub(crate) mod pool;
 #[allow(unsafe_code)] // pthread_sigmask
 pub(crate) mod signals;
+pub(crate) mod text_file;
 pub(crate) mod waker;

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::sleep;
-use zeroize::Zeroizing;
 
+use crate::config::text::keys_of_file;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::Level;
 use crate::runtime::host::blocking::Jobs;
+use crate::runtime::host::text_file;
 use crate::runtime::task::node_core::{Shared, TARGET};
 use crate::seal::key::KeyRing;
 
@@ -19,21 +20,13 @@ const INTERVAL: Duration = Duration::from_secs(2);
 
 static READS: Jobs<Result<KeyRing>> = Jobs::new();
 
-/// Reads the keys in the file `path`, one in each line. Blank lines and lines with `#` at
-/// the begin do not count.
+/// Reads the keys in the file `path`.
 pub(crate) fn read(path: &str) -> Result<KeyRing> {
     let bad =
         |why: String| Error::new(Status::BadSetting, format!("keys_file: {} {why}", shown(path)));
-    let bytes =
-        std::fs::read(path).map_err(|e| bad(format!("cannot be read: {e}")).caused_by(e))?;
-    let bytes = Zeroizing::new(bytes);
-    let text = std::str::from_utf8(&bytes).map_err(|_| bad("is no text".into()))?;
-    let lines = text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
-    let keys = Zeroizing::new(lines.collect::<Vec<_>>().join(","));
-    match KeyRing::parse(&keys).map_err(bad)? {
-        keys if keys.is_empty() => Err(bad("has no key".into())),
-        keys => Ok(keys),
-    }
+    let text = text_file::read(path.as_ref())
+        .map_err(|e| bad(format!("cannot be read: {e}")).caused_by(e))?;
+    keys_of_file(&text).map_err(bad)
 }
 
 /// Adopts the keys in the file whenever they change. Keys that would cut off a member are tried

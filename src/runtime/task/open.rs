@@ -47,10 +47,16 @@ pub(crate) fn open(config: &Config, id: u64) -> Result<Arc<Shared>> {
     let settings = config.settings()?;
     // A host may have a subscriber of `tracing` for this thread alone.
     let subscriber = tracer::subscriber();
+    let warnings = config.warnings().to_vec();
     let open = move || {
         // Setting even an empty one would end the host's forwarding from `tracing` to `log`.
         let _default = subscriber.as_ref().map(tracing::dispatcher::set_default);
-        open_here(settings, id).inspect(|shared| shared.tracer.flush())
+        open_here(settings, id).inspect(|shared| {
+            for text in &warnings {
+                shared.store.warn("settings", Level::Warn, Status::BadSetting, TARGET, text);
+            }
+            shared.tracer.flush();
+        })
     };
     let thread = std::thread::Builder::new().name("gossip-open".into()).stack_size(STACK);
     let opening = signals::with_quiet_mask(|| thread.spawn(open));

@@ -1,0 +1,199 @@
+//! Reads settings as people write them, in a text, a file or environment variables.
+//!
+//! [`lines`] finds names and values, [`value`] removes quotes and fills in variables, and
+//! [`Config::set`] checks the result. docs/configuration.md has the grammar, and
+//! docs/adr/0025-settings-text.md why no library reads it.
+
+mod keys;
+mod lines;
+mod tags;
+mod value;
+
+use std::collections::BTreeMap;
+
+use zeroize::Zeroizing;
+
+use super::table::{ROWS, Setting};
+use super::{Config, find, parse};
+use crate::error::{Error, Result, Status};
+pub(crate) use keys::keys_of_file;
+pub(crate) use value::Variables;
+
+/// The begin of the name of each variable with a setting.
+pub(crate) const PREFIX: &str = "CLUSTER_GOSSIP_";
+
+/// Names with the prefix that tell bindings and builds where the library, the command or cargo is.
+const NO_SETTINGS: [&str; 5] = ["LIBRARY", "COMMAND", "CARGO", "WHEEL_PLATFORM", "SBOM"];
+
+fn bad(why: impl Into<String>) -> Error {
+    Error::new(Status::BadSetting, why)
+}
+
+/// The name without [`PREFIX`], in any case.
+fn without_prefix(name: &str) -> Option<&str> {
+    let (begin, rest) = name.split_at_checked(PREFIX.len())?;
+    begin.eq_ignore_ascii_case(PREFIX).then_some(rest)
+}
+
+/// The setting that a name stands for: `log_level`, `log-level`, `logLevel` or its variable.
+fn setting(name: &str) -> Option<&'static Setting> {
+    fn letters(name: &str) -> impl Iterator<Item = u8> {
+        name.bytes().filter(|b| !b"_-".contains(b)).map(|b| b.to_ascii_lowercase())
+    }
+    let name = without_prefix(name).unwrap_or(name);
+    ROWS.iter().find(|row| letters(row.name()).eq(letters(name)))
+}
+
+/// The setting of a name in a text or of a variable; `None` for a variable with another purpose.
+fn named(name: &str) -> Result<Option<&'static Setting>> {
+    match (setting(name), without_prefix(name)) {
+        (Some(row), _) => Ok(Some(row)),
+        (None, Some(rest)) if NO_SETTINGS.contains(&rest) => Ok(None),
+        (None, rest) => find(rest.unwrap_or(name)).map(Some),
+    }
+}
+
+/// Whether Kubernetes makes such a variable for a Service whose name begins with `cluster-gossip`.
+fn is_service_link(name: &str, value: &str) -> bool {
+    let numbered = |rest: &str| rest.starts_with(|c: char| c.is_ascii_digit());
+    name.ends_with("_SERVICE_HOST")
+        || name.contains("_SERVICE_PORT")
+        || name.ends_with("_PORT") && value.contains("://")
+        || name.split("_PORT_").skip(1).any(numbered)
+}
+
+/// A setting that an earlier line of the same text has set.
+struct Earlier {
+    line: usize,
+    section: usize,
+    value: Zeroizing<String>,
+}
+
+impl Config {
+    /// Reads settings from a text with one `name = value` in each line. It may have comments,
+    /// quotes and sections, as `.env` and `.ini` files do. Further lines for `seeds` or `tags` add
+    /// to the list; of other names the later value counts.
+    ///
+    /// # Errors
+    /// As [`Config::set`]; the message begins with the number of the line.
+    pub fn from_text(text: &str) -> Result<Config> {
+        let mut config = Config::new();
+        config.read_text(text)?;
+        Ok(config)
+    }
+
+    /// Lays the settings of a text over these. A failure changes nothing.
+    ///
+    /// # Errors
+    /// As [`Config::from_text`].
+    pub fn read_text(&mut self, text: &str) -> Result<()> {
+        self.read_lines(text, None)
+    }
+
+    /// Doubts about the texts and variables that were read. A node reports them when it opens.
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
+    }
+
+    /// Reads a duration as settings have it: `300ms`, `1m30s`, `7d`. A bare number is milliseconds.
+    pub fn parse_duration(text: &str) -> Option<std::time::Duration> {
+        parse::duration(text.trim())
+    }
+
+    /// Reads a text. That of a file comes with the file's name, and may refer to variables.
+    pub(crate) fn read_lines(&mut self, text: &str, file: Option<(&str, Variables)>) -> Result<()> {
+        let place = |line: usize| match file {
+            Some((name, _)) => format!("{name}: line {line}"),
+            None => format!("line {line}"),
+        };
+        let mut config = self.clone();
+        let mut earlier = BTreeMap::new();
+        let lines = lines::read(text).map_err(|(line, error)| error.within(place(line)))?;
+        for line in &lines {
+            let warnings = config.read_line(line, &mut earlier, file.map(|file| file.1));
+            let warnings = warnings.map_err(|error| error.within(place(line.number)))?;
+            config.note(&place(line.number), warnings);
+        }
+        *self = config;
+        Ok(())
+    }
+
+    /// Returns the doubts about the line.
+    fn read_line(
+        &mut self,
+        line: &lines::Line,
+        earlier: &mut BTreeMap<&'static str, Earlier>,
+        variables: Option<Variables>,
+    ) -> Result<Vec<String>> {
+        let name = line.row.name();
+        let mut warnings = Vec::new();
+        let mut value = value::read(line.row, &line.value, variables, &mut warnings)?;
+        let first = earlier.get(name).filter(|first| first.value != value);
+        if let Some(first) = first.filter(|first| first.section != line.section) {
+            return Err(bad(format!(
+                "{name} has another value in line {}; all sections count, so keep one of the two",
+                first.line
+            )));
+        }
+        match first.filter(|first| !first.value.is_empty() && !value.is_empty()) {
+            Some(_) if name == "seeds" || name == "tags" => {
+                let before = Zeroizing::new(line.row.read(&self.settings));
+                self.set(name, &value)?;
+                let added = line.row.read(&self.settings);
+                *value = if name == "tags" {
+                    tags::joined(&before, &added)
+                } else {
+                    let lists = [before.as_str(), &added];
+                    lists.join(",").trim_matches(',').to_owned()
+                };
+            }
+            // Programs append lines to a text to override it; in a file, this is mostly a slip.
+            Some(first) if variables.is_some() || line.row.secret => {
+                warnings.push(format!("{name} replaces the value of line {}", first.line));
+            }
+            _ => {}
+        }
+        self.set(name, &value)?;
+        earlier.insert(name, Earlier { line: line.number, section: line.section, value });
+        Ok(warnings)
+    }
+
+    /// Reads the variables with [`PREFIX`] among `all`. Their values may refer to `variables`.
+    pub(crate) fn read_pairs(&mut self, all: &[(&str, &str)], variables: Variables) -> Result<()> {
+        let mut config = self.clone();
+        let mut seen = BTreeMap::new();
+        for (name, text) in all.iter().filter(|(name, _)| without_prefix(name).is_some()) {
+            let row = match named(name) {
+                Ok(Some(row)) => row,
+                Ok(None) => continue,
+                Err(_) if is_service_link(name, text) => continue,
+                Err(error) => return Err(error.within(shown_variable(name))),
+            };
+            if let Some((other, _)) = seen.insert(row.name(), (name, text)).filter(|s| s.1 != text)
+            {
+                return Err(bad(format!("{other} and {name} are one setting; remove one of them")));
+            }
+            let mut warnings = Vec::new();
+            lines::without_comment(row, text)
+                .and_then(|text| value::read(row, text, Some(variables), &mut warnings))
+                .and_then(|value| config.set(row.name(), &value))
+                .map_err(|error| error.within(name))?;
+            config.note(name, warnings);
+        }
+        *self = config;
+        Ok(())
+    }
+
+    fn note(&mut self, place: &str, warnings: Vec<String>) {
+        self.warnings.extend(warnings.iter().map(|text| format!("{place}: {text}")));
+    }
+}
+
+/// The name of an unknown variable, for the begin of a message.
+fn shown_variable(name: &str) -> &str {
+    let is_plain = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
+    if is_plain && name.len() <= PREFIX.len() + super::NAME_SHOWN_MAX { name } else { "a variable" }
+}
+
+#[cfg(test)]
+mod tests;

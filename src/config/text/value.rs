@@ -1,0 +1,156 @@
+//! Turns a written value into the one that it means: removes quotes, fills in variables, and
+//! refuses what a shell or a template should have replaced.
+
+use zeroize::Zeroizing;
+
+use super::{bad, setting, tags};
+use crate::config::list::closing_quote;
+use crate::config::parse::Parsed;
+use crate::config::table::{Setting, Type};
+use crate::config::{VALUE_LEN_MAX, refusal};
+use crate::error::Result;
+
+/// Looks up an environment variable.
+pub(crate) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// Characters without width, which come along when a value is copied from a page.
+const INVISIBLE: [char; 3] = ['\u{200b}', '\u{2060}', '\u{feff}'];
+
+/// Maximum length in bytes of a variable's name in a message. Keys are longer.
+const NAME_MAX: usize = 40;
+
+/// The value that `text` means. `text` is trimmed, and has no comment.
+pub(super) fn read(
+    row: &Setting,
+    text: &str,
+    variables: Option<Variables>,
+    warnings: &mut Vec<String>,
+) -> Result<Zeroizing<String>> {
+    if text.len() > VALUE_LEN_MAX {
+        return Err(bad(format!("{}: the value has more than {VALUE_LEN_MAX} bytes", row.name())));
+    }
+    let value = unwrapped(row, text, variables).and_then(|value| match row.name() {
+        "tags" => tags::read(&value, warnings).map(Zeroizing::new),
+        _ => Ok(value),
+    });
+    value.map_err(|why| refusal(row, text, &why))
+}
+
+fn unwrapped(row: &Setting, text: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
+    let is_list = row.kind() == Type::List;
+    let value = match quoted(text) {
+        Some((inner, "")) if text.starts_with('\'') => return Ok(inner),
+        Some((inner, "")) => inner,
+        _ if is_list => Zeroizing::new(text.to_owned()),
+        _ => Zeroizing::new(check_bare(text)?.to_owned()),
+    };
+    if let Some(c) = value.chars().find(|c| INVISIBLE.contains(c)) {
+        return Err(format!("has the invisible character U+{:04X}; remove it", u32::from(c)));
+    }
+    if is_template(&value) {
+        return Err("has a placeholder that no shell or template has filled in; if it is meant \
+                    as it stands, put the value in single quotes"
+            .into());
+    }
+    filled(&value, variables)
+}
+
+/// What is in the quotes at the begin of the text, and the rest. In double quotes, a backslash
+/// escapes only itself and the quote, so that Windows paths need no care.
+pub(super) fn quoted(text: &str) -> Option<(Zeroizing<String>, &str)> {
+    let mut chars = text.chars();
+    let closing = closing_quote(chars.next()?)?;
+    let mut inner = Zeroizing::new(String::with_capacity(text.len()));
+    loop {
+        match chars.next()? {
+            '\\' if closing == '"' && chars.as_str().starts_with(['"', '\\']) => {
+                inner.push(chars.next()?);
+            }
+            c if c == closing => return Some((inner, chars.as_str())),
+            c => inner.push(c),
+        }
+    }
+}
+
+/// Refuses a single value without quotes that has a part of another syntax.
+fn check_bare(text: &str) -> Parsed<&str> {
+    let remedy = "if it is part of the value, put the whole value in quotes";
+    let odd = |quote: char| text.ends_with(quote) && text.matches(quote).count() == 1;
+    if text.starts_with(|c| closing_quote(c).is_some()) || odd('"') {
+        return Err(format!("has a quote that does not enclose it; {remedy}"));
+    }
+    if text.starts_with('=') || text.ends_with([',', ';']) {
+        return Err(format!("has a separator at one end; {remedy}"));
+    }
+    let mut words = text.split([' ', '\t', ',', ';']).skip(1);
+    match words.find_map(|word| setting(word.split_once('=')?.0)) {
+        Some(other) => Err(format!("has the setting {}, which needs its own line", other.name())),
+        None => Ok(text),
+    }
+}
+
+/// Whether the text has a form like `$(hostname)`, `{{ name }}` or `%COMPUTERNAME%`.
+fn is_template(text: &str) -> bool {
+    let has = |opening: &str, closing: &str| {
+        text.split_once(opening).is_some_and(|(_, rest)| rest.contains(closing))
+    };
+    // Two hex digits between percent signs are part of a URL.
+    let is_name = |part: &&str| part.len() > 2 && name_length(part) == part.len();
+    let parts: Vec<&str> = text.split('%').collect();
+    let windows = parts.len() > 2 && parts[1..parts.len() - 1].iter().any(is_name);
+    has("$(", ")") || has("{{", "}}") || has("`", "`") || windows
+}
+
+/// Length of the name in capitals at the begin of the text.
+fn name_length(text: &str) -> usize {
+    if text.starts_with(|c: char| c.is_ascii_digit()) {
+        return 0;
+    }
+    text.bytes().take_while(|b| b.is_ascii_uppercase() || b.is_ascii_digit() || *b == b'_').count()
+}
+
+/// Replaces `${NAME}`, `${NAME:-default}` and `$NAME`.
+fn filled(mut text: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
+    let mut value = Zeroizing::new(String::with_capacity(text.len()));
+    while let Some((before, rest)) = text.split_once('$') {
+        value.push_str(before);
+        let (reference, after) = match rest.strip_prefix('{') {
+            Some(inner) => inner.split_once('}').ok_or("has a ${ without its }")?,
+            None => rest.split_at(name_length(rest)),
+        };
+        let is_word = !rest.starts_with('{') && after.starts_with(char::is_alphabetic);
+        if reference.is_empty() || is_word {
+            value.push('$');
+            text = rest;
+        } else {
+            value.push_str(&variable(reference, variables)?);
+            text = after;
+        }
+        if value.len() > VALUE_LEN_MAX {
+            return Err(format!("has more than {VALUE_LEN_MAX} bytes with its variables"));
+        }
+    }
+    value.push_str(text);
+    Ok(value)
+}
+
+fn variable(reference: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
+    let (name, default) = match reference.split_once(":-") {
+        Some((name, default)) => (name, Some(default)),
+        None => (reference, None),
+    };
+    let is_name = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
+    if !is_name || name.len() > NAME_MAX || default.is_some_and(|text| text.contains('$')) {
+        return Err("has a variable in a form other than ${NAME} or ${NAME:-default}".into());
+    }
+    let Some(variables) = variables else {
+        return Err(format!(
+            "has the variable {name}, which is filled in only in a settings file; open from a \
+             file, or put the value in single quotes to keep it as it stands"
+        ));
+    };
+    let value = variables(name).filter(|value| !value.is_empty());
+    value.or(default.map(str::to_owned)).map(Zeroizing::new).ok_or_else(|| {
+        format!("has the variable {name}, which is not set; export it, or write ${{NAME:-default}}")
+    })
+}

@@ -1,0 +1,103 @@
+//! Reads settings from a file and from the environment.
+
+use std::path::Path;
+
+use zeroize::Zeroizing;
+
+use crate::config::Config;
+use crate::config::text::PREFIX;
+use crate::error::{Error, Result, Status, shown};
+use crate::runtime::host::name::host_name;
+use crate::runtime::host::text_file;
+
+/// The value of a variable of this process. Shells have `HOSTNAME` without exporting it.
+fn variable(name: &str) -> Option<String> {
+    std::env::var(name).ok().or_else(|| (name == "HOSTNAME").then(host_name).flatten())
+}
+
+impl Config {
+    /// Reads a settings file; see [`Config::read_file`].
+    ///
+    /// ```no_run
+    /// use cluster_gossip::{Config, Node};
+    ///
+    /// let mut config = Config::from_file("cluster-gossip.conf")?;
+    /// config.read_env()?;
+    /// let node = Node::open(&config.name("till 7"))?;
+    /// # Ok::<(), cluster_gossip::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Config::read_file`].
+    pub fn from_file(path: impl AsRef<Path>) -> Result<Config> {
+        let mut config = Config::new();
+        config.read_file(path)?;
+        Ok(config)
+    }
+
+    /// Reads the variables `CLUSTER_GOSSIP_*`; see [`Config::read_env`].
+    ///
+    /// # Errors
+    /// As [`Config::read_env`].
+    pub fn from_env() -> Result<Config> {
+        let mut config = Config::new();
+        config.read_env()?;
+        Ok(config)
+    }
+
+    /// Lays the settings of a file over these. It has the form of [`Config::from_text`], and
+    /// `${NAME}` in it stands for an environment variable. A failure changes nothing.
+    ///
+    /// # Errors
+    /// As [`Config::set`]; the message begins with the file and the line. `BadSetting` if the file
+    /// cannot be read.
+    pub fn read_file(&mut self, path: impl AsRef<Path>) -> Result<()> {
+        let name = shown_path(path.as_ref());
+        let text = text_file::read(path.as_ref()).map_err(|e| {
+            let text = format!("the settings file {name} cannot be read: {e}");
+            Error::new(Status::BadSetting, text).caused_by(e)
+        })?;
+        self.read_lines(&text, Some((&name, &variable)))
+    }
+
+    /// Lays the environment variables over these settings: `CLUSTER_GOSSIP_SEEDS` for `seeds`, and
+    /// so on. Their values have the form of those in a file. A failure changes nothing.
+    ///
+    /// # Errors
+    /// As [`Config::set`]; the message begins with the variable.
+    pub fn read_env(&mut self) -> Result<()> {
+        let mut all = Vec::new();
+        for (name, value) in std::env::vars_os() {
+            let name = name.to_string_lossy().into_owned();
+            match value.into_string() {
+                Ok(value) => all.push((name, Zeroizing::new(value))),
+                Err(_) if name.starts_with(PREFIX) => {
+                    let text = format!("the value of {} is no UTF-8", shown(&name));
+                    return Err(Error::new(Status::BadSetting, text));
+                }
+                Err(_) => {}
+            }
+        }
+        self.read_variables(all.iter().map(|(name, value)| (name, value.as_str())))
+    }
+
+    /// Like [`Config::read_env`], with these names and values in place of the environment.
+    ///
+    /// # Errors
+    /// As [`Config::read_env`].
+    pub fn read_variables(
+        &mut self,
+        variables: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>,
+    ) -> Result<()> {
+        let owned: Vec<_> = variables.into_iter().collect();
+        let all: Vec<_> = owned.iter().map(|(n, value)| (n.as_ref(), value.as_ref())).collect();
+        let given = |name: &str| all.iter().find(|(n, _)| *n == name).map(|(_, v)| v.to_string());
+        self.read_pairs(&all, &|name| given(name).or_else(|| variable(name)))
+    }
+}
+
+/// A path for a message. It may be the settings themselves, given by mistake, with their keys.
+fn shown_path(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    if crate::config::dump::has_key(&text) { "(a text with a key)".into() } else { shown(&text) }
+}
