@@ -288,7 +288,8 @@ uint32_t gossip_setting_flags(size_t index);
 // Makes a configuration with all settings at their defaults. Free it with gossip_config_free.
 gossip_status gossip_config_new(gossip_config *out);
 
-// Sets a setting. Name and value end at their NUL. A failure changes nothing.
+// Sets a setting. Name and value end at their NUL. Unlike in a file, quotes, # and $ are part of
+// the value. A failure changes nothing.
 //
 // GOSSIP_ERR_UNKNOWN_SETTING (errbuf suggests a similar name), GOSSIP_ERR_BAD_SETTING (errbuf has
 // the allowed values).
@@ -297,6 +298,40 @@ gossip_status gossip_config_set(gossip_config config,
                                 const char *value,
                                 char *errbuf,
                                 size_t errbuf_len);
+
+// Lays the settings of a text over those of the configuration. The text ends at its NUL, and has
+// the form of gossip_open_text. A failure changes nothing.
+//
+// As gossip_config_set; errbuf begins with the number of the line.
+gossip_status gossip_config_read_text(gossip_config config,
+                                      const char *text,
+                                      char *errbuf,
+                                      size_t errbuf_len);
+
+// Lays the settings of a file over those of the configuration. The path is UTF-8 and ends at its
+// NUL. The file has the form of gossip_open_text, and ${NAME} in it stands for an environment
+// variable. A failure changes nothing.
+//
+// As gossip_config_set; errbuf begins with the file and the line. GOSSIP_ERR_BAD_SETTING if the
+// file cannot be read.
+gossip_status gossip_config_read_file(gossip_config config,
+                                      const char *path,
+                                      char *errbuf,
+                                      size_t errbuf_len);
+
+// Lays environment variables over the settings of the configuration: CLUSTER_GOSSIP_SEEDS for
+// seeds, and so on. A failure changes nothing.
+//
+// With variables NULL, it reads those of the process; no other thread may change them meanwhile.
+// A host with an environment of its own passes variables_len bytes: texts NAME=VALUE, each ended
+// by a NUL.
+//
+// As gossip_config_set; errbuf begins with the variable.
+gossip_status gossip_config_read_env(gossip_config config,
+                                     const char *variables,
+                                     size_t variables_len,
+                                     char *errbuf,
+                                     size_t errbuf_len);
 
 // Reads the value of a setting; "(secret)" for a secret that is set. Free *out with
 // gossip_bytes_free.
@@ -358,8 +393,8 @@ gossip_status gossip_open(gossip_config config, gossip_node *out, char *errbuf, 
 
 // Opens a node like gossip_open, with settings from a text that ends at its NUL.
 //
-// Each line is "name=value"; blank lines and lines that begin with # are ignored. If a setting is
-// wrong, errbuf begins with the number of its line. Also GOSSIP_ERR_UNKNOWN_SETTING.
+// Each line is "name=value", with comments and quotes as docs/configuration.md describes. If a
+// setting is wrong, errbuf begins with the number of its line. Also GOSSIP_ERR_UNKNOWN_SETTING.
 gossip_status gossip_open_text(const char *settings,
                                gossip_node *out,
                                char *errbuf,

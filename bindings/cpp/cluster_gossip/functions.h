@@ -22,6 +22,9 @@
     X(gossip_setting_flags) \
     X(gossip_config_new) \
     X(gossip_config_set) \
+    X(gossip_config_read_text) \
+    X(gossip_config_read_file) \
+    X(gossip_config_read_env) \
     X(gossip_config_get) \
     X(gossip_config_free) \
     X(gossip_key_new) \

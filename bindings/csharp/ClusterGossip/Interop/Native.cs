@@ -218,6 +218,24 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_config_set(
             ulong config, byte* name, byte* value, byte* errbuf, UIntPtr errbufLen);
 
+        /// <summary>Lays the settings of a text over those of the configuration.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_config_read_text(
+            ulong config, byte* text, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Lays the settings of a file over those of the configuration.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_config_read_file(
+            ulong config, byte* path, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Lays environment variables over the settings of the configuration: CLUSTER_GOSSIP_SEEDS
+        /// for seeds, and so on.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_config_read_env(
+            ulong config, byte* variables, UIntPtr variablesLen, byte* errbuf, UIntPtr errbufLen);
+
         /// <summary>Reads the value of a setting; "(secret)" for a secret that is set.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_config_get(ulong config, byte* name, IntPtr* @out);

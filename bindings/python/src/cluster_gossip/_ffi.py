@@ -57,6 +57,13 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_config_new": (c_int32, (POINTER(c_uint64),)),
     # Sets a setting.
     "gossip_config_set": (c_int32, (c_uint64, c_char_p, c_char_p, c_void_p, c_size_t)),
+    # Lays the settings of a text over those of the configuration.
+    "gossip_config_read_text": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
+    # Lays the settings of a file over those of the configuration.
+    "gossip_config_read_file": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
+    # Lays environment variables over the settings of the configuration: CLUSTER_GOSSIP_SEEDS for
+    # seeds, and so on.
+    "gossip_config_read_env": (c_int32, (c_uint64, c_char_p, c_size_t, c_void_p, c_size_t)),
     # Reads the value of a setting; "(secret)" for a secret that is set.
     "gossip_config_get": (c_int32, (c_uint64, c_char_p, POINTER(c_void_p))),
     # Frees the configuration.
