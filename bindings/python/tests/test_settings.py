@@ -121,6 +121,38 @@ def test_from_text() -> None:
         assert node.me.tags == {"a": "1", "b": "2"}
 
 
+def test_variables_override_the_file_and_arguments_both(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    path = tmp_path / "gössip.conf"
+    path.write_text('bind=127.0.0.1:0\ncluster="file" # a comment\nzone=file\nname=file\n')
+    for name, value in {"BIND": "127.0.0.1:0", "ZONE": "variable", "NAME": "variable"}.items():
+        monkeypatch.setenv(f"CLUSTER_GOSSIP_{name}", value)
+
+    def read(node: Node) -> str:
+        with node:
+            return " ".join(node.setting(name) for name in ("cluster", "zone", "name"))
+
+    assert read(Node.from_file(str(path))) == "file file file"
+    assert read(Node.from_file(path, env=True, name='"given"')) == 'file variable "given"'
+    assert read(Node.from_env(name="given", zone=None)) == "default variable given"
+    assert "variable" not in read(Node(bind="127.0.0.1:0"))
+
+
+def test_wrong_file_or_variable_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path = tmp_path / "gossip.conf"
+    with pytest.raises(cg.GossipError, match="gossip.conf"):
+        Node.from_file(path)
+    path.write_text("cluster=shop\ngossip_fanout=many\n")
+    with pytest.raises(cg.BadSettingError, match=r"gossip.conf\D+2"):
+        Node.from_file(path)
+    with pytest.raises(cg.InvalidArgumentError, match="zero byte"):
+        Node.from_file(f"{path}\0.old")
+    monkeypatch.setenv("CLUSTER_GOSSIP_SEDS", "db1")
+    with pytest.raises(cg.UnknownSettingError, match="CLUSTER_GOSSIP_SEDS"):
+        Node.from_env()
+
+
 def test_reconfigure(node: Node) -> None:
     node.reconfigure(tags={"role": "db"}, gossip_interval="200ms")
     until("the tags are the new ones", lambda: node.me.tags == {"role": "db"})

@@ -7,20 +7,21 @@ from __future__ import annotations
 
 import ctypes
 import json
+import os
 import time
 import weakref
 from ctypes import byref, c_int32, c_size_t, c_uint64
 from types import TracebackType
-from typing import TYPE_CHECKING, Dict, Optional, Type, cast
+from typing import TYPE_CHECKING, Dict, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _constants, _loader, errors
+from . import _constants, _exit, _green, _loader, errors
 from ._constants import NodeState
 from ._dispatch import dispatcher_thread, end_callbacks
 from ._members import Members
 from ._native import check, survivors, take_bytes
 from ._records import Member
-from ._settings import SettingValue, as_text, c_text
+from ._settings import c_text, encode, takes_secrets
 from ._threads import on_own_thread
 from ._times import Seconds, deadline, wait_slice
 
@@ -56,26 +57,78 @@ class Node(Members):
     raise :class:`ForkedError`.
 
     Close the node with :meth:`close`, ``with`` or ``async with``. A node that is collected, or
-    still open at exit, announces that it leaves, without waiting for acknowledgements. A node is
-    not collected while it has callbacks. A signal without a handler, such as SIGTERM, ends Python
-    without an exit: to other members the node has crashed.
+    still open at exit, announces that it leaves, without waiting for acknowledgements. A node also
+    leaves when its child of ``multiprocessing`` ends. It is not collected while it has callbacks. A
+    signal without a handler, such as SIGTERM, ends Python without an exit: to other members the
+    node has crashed.
     """
 
     _name: Optional[str] = None
     # Also true before the node is open, and for ever if it cannot be opened.
     _is_closing = True
 
+    @takes_secrets
     def __init__(self, **settings: Unpack[Settings]) -> None:
+        self._open(encode(settings))
+
+    @classmethod
+    @takes_secrets
+    def from_text(cls, settings: str) -> Node:
+        """Opens a node with settings from a text, which has the form of a settings file."""
+        node = cls.__new__(cls)
+        node._open([], text=c_text("the settings", settings))
+        return node
+
+    @classmethod
+    @takes_secrets
+    def from_file(
+        cls, path: Union[str, os.PathLike[str]], env: bool = False, **settings: Unpack[Settings]
+    ) -> Node:
+        """Opens a node with the settings of a file, whose lines are ``name=value``.
+
+        With ``env``, the variables of :meth:`from_env` override the file. The other arguments
+        override both. An error names the file and the line.
+        """
+        encoded = os.fsencode(path)
+        if b"\0" in encoded:
+            raise errors.make(_constants.ERR_INVALID_ARGUMENT, "the path contains a zero byte")
+        node = cls.__new__(cls)
+        node._open(encode(settings), path=encoded, env=env)
+        return node
+
+    @classmethod
+    @takes_secrets
+    def from_env(cls, **settings: Unpack[Settings]) -> Node:
+        """Opens a node with settings from the environment: ``CLUSTER_GOSSIP_SEEDS`` is ``seeds``.
+
+        The arguments override the variables. An error names the variable.
+        """
+        node = cls.__new__(cls)
+        node._open(encode(settings), env=True)
+        return node
+
+    def _open(
+        self,
+        settings: List[Tuple[bytes, bytes]],
+        text: Optional[bytes] = None,
+        path: Optional[bytes] = None,
+        env: bool = False,
+    ) -> None:
         self._prepare()
         library, config = self._library, c_uint64()
         try:
             try:
                 check(library.gossip_config_new(byref(config)))
-                for name, value in settings.items():
-                    if value is not None:
-                        text = c_text(f"setting {name}", as_text(name, cast(SettingValue, value)))
-                        option = c_text("a setting's name", name)
-                        self._open_call(library.gossip_config_set, config, option, text)
+                if text is not None:
+                    self._open_call(library.gossip_config_read_text, config, text)
+                if path is not None:
+                    self._open_call(library.gossip_config_read_file, config, path)
+                if env:
+                    # A copy, because another thread may change the environment during the call.
+                    block = os.fsencode("".join(f"{n}={v}\0" for n, v in os.environ.copy().items()))
+                    self._open_call(library.gossip_config_read_env, config, block, len(block))
+                for name, value in settings:
+                    self._open_call(library.gossip_config_set, config, name, value)
                 self._open_call(library.gossip_open, config, byref(self._handle))
             finally:
                 library.gossip_config_free(config)
@@ -83,23 +136,6 @@ class Node(Members):
         except BaseException:
             self._give_up()
             raise
-
-    @classmethod
-    def from_text(cls, settings: str) -> Node:
-        """Opens a node with settings from a text.
-
-        Each line is ``name=value``. Blank lines and lines that begin with ``#`` are ignored.
-        """
-        node = cls.__new__(cls)
-        node._prepare()
-        try:
-            text = c_text("the settings", settings)
-            cls._open_call(node._library.gossip_open_text, text, byref(node._handle))
-            node._begin()
-        except BaseException:
-            node._give_up()
-            raise
-        return node
 
     def _prepare(self) -> None:
         self._library = _loader.load()
@@ -110,6 +146,7 @@ class Node(Members):
     def _begin(self) -> None:
         self._id = self._handle.value
         survivors.add(self)
+        _exit.nodes.add(self)
         self._is_closing = False
 
     def _give_up(self) -> None:
@@ -174,6 +211,7 @@ class Node(Members):
         )
         return value.decode()
 
+    @takes_secrets
     def reconfigure(self, **settings: Unpack[LiveSettings]) -> None:
         """Changes settings of the open node, in the given order.
 
@@ -183,12 +221,7 @@ class Node(Members):
         for name, value in settings.items():
             if value is None:
                 raise TypeError(f"setting {name}: None is no value")
-            self._open_call(
-                self._library.gossip_reconfigure,
-                self._id,
-                c_text("a setting's name", name),
-                c_text(f"setting {name}", as_text(name, cast(SettingValue, value))),
-            )
+            self._open_call(self._library.gossip_reconfigure, self._id, *encode({name: value})[0])
 
     def describe(self) -> str:
         """Describes the node in a page of text for people. The form may change in any version.
@@ -261,7 +294,9 @@ class Node(Members):
             # The library stops waiting after leave_timeout. Read the state first: once the node has
             # left, the status that follows is final.
             self._library.gossip_state(self._id, byref(state))
-            status: int = self._library.gossip_leave(self._id, wait_slice(end))
+            status = _green.wait(
+                lambda ms: self._library.gossip_leave(self._id, ms), wait_slice(end)
+            )
             has_left = state.value == NodeState.LEFT
             has_passed = end is not None and time.monotonic() >= end
             if status != _constants.ERR_TIMEOUT or has_left or has_passed:

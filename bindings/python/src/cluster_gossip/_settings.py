@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import functools
 import os
+import traceback
 import warnings
 from datetime import timedelta
 from typing import Any as AnyType
-from typing import Dict, Mapping, NamedTuple, Sequence, Tuple, Union
+from typing import Callable, Dict, List, Mapping, NamedTuple, Sequence, Tuple, TypeVar, Union, cast
 
 from . import _constants, _loader, errors
 
@@ -23,6 +24,8 @@ SettingValue = Union[
     Mapping[str, Union[str, int]],
     None,
 ]
+
+F = TypeVar("F", bound=Callable[..., object])
 
 #: From this number on, an interval or timeout was probably meant as milliseconds: most of them
 #: have a default of at least 100 ms, and a cluster hardly works with as many seconds.
@@ -81,6 +84,31 @@ def _types() -> Dict[str, str]:
     return {setting.name: setting.type for setting in settings()}
 
 
+def takes_secrets(function: F) -> F:
+    """Removes the variables from a function's tracebacks, which error trackers would show."""
+
+    @functools.wraps(function)
+    def call(*arguments: object, **named: object) -> object:
+        try:
+            return function(*arguments, **named)
+        except BaseException as error:
+            del arguments, named
+            traceback.clear_frames(error.__traceback__)
+            raise
+
+    return cast(F, call)
+
+
+def encode(values: Mapping[str, object]) -> List[Tuple[bytes, bytes]]:
+    """Converts the names and values of settings for the library. Leaves out None."""
+    pairs = []
+    for name, value in values.items():
+        if value is not None:
+            text = c_text(f"setting {name}", as_text(name, cast(SettingValue, value)))
+            pairs.append((c_text("a setting's name", name), text))
+    return pairs
+
+
 def as_text(name: str, value: SettingValue) -> str:
     """Converts the value of a setting to the text that the library reads.
 
@@ -109,9 +137,12 @@ def as_text(name: str, value: SettingValue) -> str:
     if isinstance(value, os.PathLike):
         return os.fspath(value)
     if isinstance(value, Mapping):
-        return ",".join(f"{_key(name, key)}={_item(name, item)}" for key, item in value.items())
+        pairs = enumerate(value.items(), 1)
+        return ",".join(
+            f"{_key(name, at, key)}={_item(name, at, item)}" for at, (key, item) in pairs
+        )
     if isinstance(value, Sequence) and not isinstance(value, (bytes, bytearray, memoryview)):
-        return ",".join(_item(name, item) for item in value)
+        return ",".join(_item(name, at, item) for at, item in enumerate(value, 1))
     raise TypeError(
         f"setting {name}: a value of type {type(value).__name__} cannot be written as text"
     )
@@ -130,27 +161,30 @@ def _duration(name: str, seconds: float) -> timedelta:
         warnings.warn(
             f"setting {name}: the number {number} means {number} seconds. "
             f'Write "{number}ms" for milliseconds, or "{number}s" or a timedelta for seconds.',
-            # The line of the program: above as_text and the method of Node.
-            stacklevel=4,
+            # The line of the program: above as_text, encode, the method of Node and takes_secrets.
+            stacklevel=6,
         )
     return duration
 
 
-def _item(name: str, item: object) -> str:
+def _item(name: str, at: int, item: object) -> str:
+    """Errors give the place and not the item, which may be a secret, also under a wrong name."""
     if isinstance(item, bool) or not isinstance(item, (str, int)):
-        raise TypeError(f"setting {name}: {item!r} in a list or mapping is neither str nor int")
+        raise TypeError(
+            f"setting {name}: item {at} is of type {type(item).__name__}, not str or int"
+        )
     text = str.__str__(item) if isinstance(item, str) else _number(item)
     if "," in text:
         # The library would read two items.
-        raise ValueError(f"setting {name}: {text!r} contains a comma, which separates items")
+        raise ValueError(f"setting {name}: item {at} contains a comma, which separates items")
     return text
 
 
-def _key(name: str, key: object) -> str:
-    text = _item(name, key)
+def _key(name: str, at: int, key: object) -> str:
+    text = _item(name, at, key)
     if "=" in text:
         # The library would read a shorter name, and the rest as part of the value.
-        raise ValueError(f"setting {name}: the name {text!r} contains =, which ends a name")
+        raise ValueError(f"setting {name}: the name of item {at} contains =, which ends a name")
     return text
 
 
@@ -163,7 +197,13 @@ def c_text(what: str, text: str) -> bytes:
     """Encodes a text that ends at its NUL in C. Raises InvalidArgumentError if it contains one."""
     if not isinstance(text, str):
         raise TypeError(f"{what} is str, not {type(text).__name__}")
-    encoded = text.encode()
+    try:
+        encoded = text.encode()
+    except UnicodeEncodeError as error:
+        # The error holds the whole text, which may be a secret.
+        reason = f"{what} has this surrogate at index {error.start}"
+        UnicodeEncodeError.__init__(error, "utf-8", text[error.start], 0, 1, reason)
+        raise
     if b"\0" in encoded:
         raise errors.make(_constants.ERR_INVALID_ARGUMENT, f"{what} contains a zero byte")
     return encoded
