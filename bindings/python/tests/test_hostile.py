@@ -485,7 +485,11 @@ def test_feed_can_be_closed_after_its_loop(node: Node) -> None:
         task._log_destroy_pending = False  # type: ignore[attr-defined]
 
 
-@pytest.mark.parametrize("end", ["task.cancel(); await asyncio.sleep(0)", "sys.exit()"])
+# From Python 3.14 on, a loop of asyncio that goes on in a forked child hangs, also without a node.
+IN_LOOP = ["task.cancel(); await asyncio.sleep(0)", "sys.exit()"] * (sys.version_info < (3, 14))
+
+
+@pytest.mark.parametrize("end", ["task.get_coro().close()", *IN_LOOP])
 def test_forked_child_does_not_stop_the_feed_of_its_parent(end: str) -> None:
     out = run(
         f"""
