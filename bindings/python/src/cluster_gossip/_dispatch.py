@@ -12,13 +12,14 @@ import logging
 import threading
 import time
 import traceback
+import weakref
 from collections import deque
 from contextvars import copy_context
 from ctypes import c_uint64
 from types import CoroutineType
 from typing import Callable, Deque, Dict, Optional
 
-from . import _constants, errors
+from . import _constants, _green, errors
 from ._constants import Kind
 from ._native import Queue, Subscribe, Unique, survivors
 from ._records import Change
@@ -27,6 +28,8 @@ logger = logging.getLogger("cluster_gossip")
 #: Pause in seconds after each failure to read the queue, so that lasting ones do not keep a
 #: processor busy.
 _PAUSE = 0.1
+#: Longest time in seconds that the exit waits for a callback, which may never return.
+_EXIT_WAIT = 1.0
 
 Callback = Callable[[Change], object]
 
@@ -34,7 +37,8 @@ Callback = Callable[[Change], object]
 def _report(text: str, *arguments: object) -> None:
     """Logs the present exception. Raises nothing, because the callbacks must go on."""
     try:
-        logger.exception(text, *arguments)
+        if not _green.pass_exit_on():
+            logger.exception(text, *arguments)
     except BaseException:
         try:
             # The logger has failed, and this shows both exceptions.
@@ -99,8 +103,7 @@ class Subscription(Unique):
         self._callback = None
         self._source = None
         self._dispatcher.forget(self.tag)
-        # In a forked child, the thread that runs the callback does not exist.
-        if wait and self._dispatcher.is_current() and not self._dispatcher.is_current_thread():
+        if wait and self._dispatcher.can_be_awaited():
             with self._running:
                 pass
 
@@ -125,16 +128,29 @@ class Dispatcher:
     """The queue of all callbacks, the thread that reads it, and the subscriptions by tag."""
 
     def __init__(self) -> None:
+        # Before the queue, because the exit runs the latest finalizer first.
+        weakref.finalize(self, Dispatcher._join, weakref.ref(self))
         self.queue = Queue()
+        # Marks the thread. Its identity would not do, because a later patch of gevent changes it.
+        self._local = threading.local()
         self._subscriptions: Dict[int, Subscription] = {}
         self._taken: Deque[Change] = deque()
         self._tags = itertools.count(1)
-        # A daemon, so that it does not keep the process alive. At exit, freeing the queue ends its
-        # wait.
-        self._thread = threading.Thread(
-            target=self._run, name="cluster-gossip-changes", daemon=True
-        )
+        self._thread = threading.Thread(target=self._run, name="cluster-gossip-changes")
+        try:
+            # So that it does not keep the process alive. At exit, freeing the queue ends its wait.
+            self._thread.daemon = True
+        except RuntimeError:
+            # An isolated sub-interpreter has no daemons, and joins its threads before atexit.
+            getattr(threading, "_register_atexit")(self.queue.free)
         self._thread.start()
+
+    @staticmethod
+    def _join(reference: Callable[[], Optional[Dispatcher]]) -> None:
+        """Waits for the thread at exit: a sub-interpreter that ends with one aborts the process."""
+        current = reference()
+        if current is not None and current.can_be_awaited():
+            current._thread.join(_EXIT_WAIT)
 
     def subscribe(
         self, node: int, callback: Callback, subscribe: Subscribe, source: object
@@ -165,13 +181,14 @@ class Dispatcher:
             if subscription._node == node:
                 subscription._end(wait=True)
 
-    def is_current(self) -> bool:
-        """True if this is the dispatcher of the process, and not that of its parent."""
-        return _started.get("dispatcher") is self
+    def can_be_awaited(self) -> bool:
+        """True if the thread exists in this process, and can go on while the caller waits."""
+        is_current = _started.get("dispatcher") is self
+        return is_current and not self.is_current_thread() and not _green.is_in_loop()
 
     def is_current_thread(self) -> bool:
         """True inside a callback."""
-        return threading.current_thread() is self._thread
+        return hasattr(self._local, "is_dispatcher")
 
     def after_fork(self) -> None:
         """Ends the work in a forked child, which may run in a callback."""
@@ -179,6 +196,7 @@ class Dispatcher:
         self._taken = deque()
 
     def _run(self) -> None:
+        self._local.is_dispatcher = True
         has_failed = False
         while True:
             try:

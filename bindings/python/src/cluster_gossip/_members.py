@@ -9,7 +9,7 @@ import time
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional
 
-from . import _constants, _heartbeat, _records, errors
+from . import _constants, _green, _heartbeat, _records, errors
 from ._constants import Kind
 from ._native import Key, take, take_bytes
 from ._open_node import COUNT_MAX
@@ -68,7 +68,10 @@ class Members(State):
     @property
     def is_synced(self) -> bool:
         """True if the node is synced and can take part: :meth:`wait_synced` would succeed now."""
-        return self._look(_constants.WAIT_SYNCED, 0, 0) == _constants.OK
+        status = self._look(_constants.WAIT_SYNCED, 0, 0)
+        if status == _constants.ERR_FORKED:
+            raise errors.make(status)
+        return status == _constants.OK
 
     async def wait_for_members_async(self, alive: int, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_for_members`, for asyncio."""
@@ -127,7 +130,7 @@ class Members(State):
         start = time.monotonic()
         end = deadline(timeout)
         while True:
-            status = self._look(wait, alive, wait_slice(end))
+            status = _green.wait(lambda ms: self._look(wait, alive, ms), wait_slice(end))
             if status == _constants.OK:
                 return
             if status != _constants.ERR_TIMEOUT or (end is not None and time.monotonic() >= end):

@@ -17,7 +17,7 @@ from ctypes import byref, c_int32, c_size_t, c_uint64, c_void_p
 from typing import Any as AnyType
 from typing import Callable, Deque, Dict, Iterator, List, Mapping, NoReturn, Optional, Union
 
-from . import _constants, _loader, _records, errors
+from . import _constants, _green, _loader, _records, errors
 from ._constants import Kind
 from ._settings import c_text
 
@@ -107,7 +107,9 @@ class Unique:
 
     def __reduce_ex__(self, protocol: object) -> NoReturn:
         """Refuses ``copy`` and ``pickle``: a copy would free the resources of the original."""
-        raise TypeError(f"a {type(self).__name__} cannot be copied or pickled")
+        raise TypeError(
+            f"a {type(self).__name__} cannot be copied or pickled: each process opens its own node"
+        )
 
 
 class _Batch:
@@ -215,7 +217,7 @@ class Queue(Unique):
     def take(self, buffer: Deque[_records.Change], timeout_ms: int, most: int = BATCH) -> bool:
         """Moves up to ``most`` changes to a buffer. Waits up to ``timeout_ms`` for the first.
 
-        Returns False if none came in time, or if :meth:`wake` ended the wait. If an exception comes
+        Returns False if none came in time, or if the wait ended early. If an exception comes
         meanwhile, the changes are in the buffer already, or the next call moves them.
         """
         library, batches = self.library, self._batches
@@ -227,7 +229,10 @@ class Queue(Unique):
             batch = _Batch(library)
             try:
                 batches[batch] = None
-                status = library.gossip_queue_take(self.id, most, timeout_ms, byref(batch.pointer))
+                status = _green.wait(
+                    lambda ms: library.gossip_queue_take(self.id, most, ms, byref(batch.pointer)),
+                    timeout_ms,
+                )
             finally:
                 if not batch.pointer:
                     batches.pop(batch, None)

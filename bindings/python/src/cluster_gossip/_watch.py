@@ -11,7 +11,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Callable, Mapping, NoReturn, Optional, Sequence, Type, Union
 from typing import Any as AnyType
 
-from . import _constants, _records, errors
+from . import _constants, _green, _records, errors
 from ._constants import Kind
 from ._dispatch import Callback, Subscription, dispatcher, dispatcher_thread
 from ._feeds import AsyncChanges, Changes
@@ -68,8 +68,9 @@ class Watch(Unique):
         errbuf = ErrBuf.lend()
         try:
             address, size = (errbuf.address, _constants.ERRBUF) if explain else (None, 0)
-            status = self.library.gossip_watch_wait(
-                self.id, flags, timeout_ms, byref(out), address, size
+            wait = self.library.gossip_watch_wait
+            status = _green.wait(
+                lambda ms: wait(self.id, flags, ms, byref(out), address, size), timeout_ms
             )
             if status:
                 raise errbuf.error(status) if explain else errors.make(status)

@@ -66,6 +66,13 @@ _BUILTINS: Dict[str, Type[Exception]] = {
     "GOSSIP_ERR_FAILED": RuntimeError,
 }
 
+# The library cannot know where a Python program should open its node.
+_FORKED = (
+    "The node was opened before this process was forked, and belongs to the parent. Open a node in "
+    "each worker, after the fork: in post_worker_init of gunicorn, the lifespan of an ASGI app, or "
+    "the target or initializer of multiprocessing. See docs/python-servers.md."
+)
+
 
 class _Table(NamedTuple):
     """The subclasses of all statuses."""
@@ -123,7 +130,9 @@ def make(status: int, message: str = "") -> GossipError:
     """Creates the error of a status. Without a message, it has the library's text of the status."""
     library = _loader.load()
     name = _name(library, status)
-    if not message:
+    if status == _constants.ERR_FORKED:
+        message = _FORKED
+    elif not message:
         message = _sentence(library, status)
     can_retry = bool(library.gossip_status_can_retry(status))
     return _table().by_status.get(status, GossipError)(status, name, message, can_retry)
