@@ -21,6 +21,24 @@
 //! # Ok::<(), cluster_gossip::Error>(())
 //! ```
 //!
+//! # Settings
+//!
+//! [`Config`] has a method for each setting. It also reads a file, and variables such as
+//! `CLUSTER_GOSSIP_SEEDS`, but only in a call that asks for it. The later call wins:
+//!
+//! ```no_run
+//! use cluster_gossip::{Config, Node};
+//!
+//! let from_variables = Node::open(&Config::from_env()?)?;
+//!
+//! let mut config = Config::from_file("cluster-gossip.conf")?;
+//! config.read_env()?;
+//! let from_all = Node::open(&config.tag("role", "web"))?;
+//! # Ok::<(), cluster_gossip::Error>(())
+//! ```
+//!
+//! With the feature `serde`, a `Config` can be a section of your own configuration.
+//!
 //! # Threads and async
 //!
 //! Every call works from synchronous code. Calls that wait have a twin whose name ends in `_async`,
