@@ -1,7 +1,8 @@
 //! Finds the addresses of a seed, whatever its form.
 //!
-//! Each form gives a [`List`] of hosts: the seed itself, the lines of a [`file`], or the targets of
-//! [`srv`] records. [`names`] looks up those that are names. Only calls of `host::blocking` block.
+//! Each form gives a [`List`] of hosts: the seed itself, the lines of a [`mod@file`], or the
+//! targets of [`srv`] records. [`names`] looks up those that are names. Only calls of
+//! `host::blocking` block.
 
 #![allow(clippy::disallowed_methods, reason = "waits for look-ups, and repeats warnings")]
 
