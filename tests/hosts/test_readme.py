@@ -1,15 +1,18 @@
 """The pages: their programs compile and run, their links lead somewhere, and make targets exist.
 
 A fenced block whose info string names a file, such as ```c file=hello.c, is a program. It is
-compiled with warnings as errors. Those in docs/start.md must print something and end by themselves
-with status 0. Those in docs/operations.md are servers: they must be ready exactly when their node
-knows the cluster.
+compiled with warnings as errors. Those of the first pages run in terminals, with the commands of
+their page, and must print what it shows. Those in docs/operations.md are servers: they must be
+ready exactly when their node knows the cluster.
 """
 
+import contextlib
 import http.client
+import os
 import re
 import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -18,7 +21,8 @@ import urllib.parse
 
 import pytest
 
-from driver import INCLUDE, LIMIT_SECONDS, LINK, ROOT
+from driver import INCLUDE, LIMIT_SECONDS, LINK, RELEASE, ROOT
+from terminals import Desk
 
 import cluster_gossip
 
@@ -28,7 +32,11 @@ LANGUAGES = {"c", "cpp", "python", "go", "csharp", "rust"}
 README = ROOT / "README.md"
 TEXT = README.read_text(encoding="utf-8")
 PROGRAM = re.compile(r"^```(\w+) file=(\S+)\n(.*?)^```$", re.M | re.S)
-PROGRAMS = PROGRAM.findall((ROOT / "docs" / "start.md").read_text(encoding="utf-8"))
+START = (ROOT / "docs" / "start.md").read_text(encoding="utf-8")
+# Alice's program in all languages.
+PROGRAMS = [program for program in PROGRAM.findall(START) if "greeting" in program[2]]
+# Ends a build that hangs.
+BUILD_SECONDS = 3600
 # They answer the readiness probes of Kubernetes.
 SERVERS = PROGRAM.findall((ROOT / "docs" / "operations.md").read_text(encoding="utf-8"))
 FOLDERS = [ROOT / "docs", ROOT / "bindings", ROOT / "tests" / "hosts"]
@@ -129,13 +137,174 @@ def cases(programs):
     ]
 
 
-@pytest.mark.parametrize("language, file, code", cases(PROGRAMS))
-def test_program_compiles_and_runs(language, file, code):
+@pytest.fixture
+def desk(tmp_path):
+    with contextlib.closing(Desk(tmp_path)) as opened:
+        yield opened
+
+
+def built(page, language, file):
+    """Compiles a program of a page, and returns the command that runs it."""
     path = BUILD / language / file
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(code, encoding="utf-8")
-    # The limit ends a program that hangs.
-    assert run(compiled(language, path), cwd=BUILD, timeout=120).strip(), "it prints nothing"
+    path.write_text(page.blocks[file], encoding="utf-8")
+    return compiled(language, path)
+
+
+def play_readme(desk, page):
+    ((command, lines),) = page.transcript("load")
+    first = desk.start(command)
+    first.shows(lines[:1])
+    second = desk.start(command)
+    second.shows(lines[:2])
+    first.shows(lines[:2])
+    second.press_ctrl_c()
+    first.shows(lines)
+
+
+def test_readme_program_runs_in_two_terminals(desk):
+    play_readme(desk, desk.open("README.md"))
+
+
+@pytest.mark.slow
+def test_readme_installs_what_its_program_needs(desk):
+    shutil.rmtree(desk.folder / "venv")
+    for name in run("git ls-files", cwd=ROOT).splitlines():
+        (desk.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, desk.folder / name, follow_symlinks=False)
+    del desk.env["PYTHONPATH"], desk.env["CLUSTER_GOSSIP_LIBRARY"]
+    # It shall show that nothing is missing, not give a fast library.
+    desk.env.update(CARGO_PROFILE_RELEASE_LTO="off", CARGO_PROFILE_RELEASE_OPT_LEVEL="0")
+    page = desk.open("README.md")
+    desk.start(page.blocks["install"]).ends(BUILD_SECONDS)
+    play_readme(desk, page)
+    desk.start("venv/bin/cluster-gossip --version").ends()
+
+
+@pytest.mark.slow
+def test_readme_rust_program_joins_the_python_one(desk):
+    page = desk.open("README.md")
+    command = built(page, "rust", "load.rs")
+    python = desk.start(page.transcript("load")[0][0])
+    desk.start(command).prints("ID has 0.7")
+    python.prints("ADDED ID 0.3")
+
+
+def test_two_terminals_print_what_the_page_shows(desk):
+    page = desk.open("docs/start.md")
+    alice, bob = desk.begin(page, "alice"), desk.begin(page, "bob")
+    desk.play(page, "look")
+    rows = re.findall(r"^\| .* \| `(bob .*)` \|", page.text, re.M)
+    started, left, restarted, killed = (["alice says hello", *rows[:n]] for n in (1, 2, 3, 4))
+    alice.shows(started)
+    bob.press_ctrl_c()
+    bob.ends()
+    alice.shows(left)
+    bob = desk.begin(page, "bob")
+    alice.shows(restarted)
+    bob.send(signal.SIGKILL)
+    alice.shows(killed)
+
+
+@pytest.mark.parametrize("language, file, code", cases(PROGRAMS[1:]))
+def test_program_of_each_language_joins(desk, language, file, code):
+    page = desk.open("docs/start.md")
+    alice = desk.begin(page, "alice")
+    carol = desk.start(f"{built(page, language, file)} carol")
+    alice.prints("carol says hello")
+    carol.shows(["alice says hello", "carol says hello"], in_order=False)
+    alice.press_ctrl_c()
+    carol.prints("alice has left")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("language, file", [program[:2] for program in PROGRAMS[1:]])
+def test_commands_of_each_language_build_its_program(desk, language, file):
+    page = desk.open("docs/start.md")
+    prefix, folder = desk.folder / "prefix", desk.folder / "empty"
+    folder.mkdir()
+    shutil.copy(desk.folder / file, folder)
+    run(f"{ROOT}/bindings/cpp/install.sh {prefix} {RELEASE}/libcluster_gossip.so")
+    desk.env.update(
+        CLONE=str(ROOT),
+        PATH=f"{prefix}/bin:{os.environ['PATH']}",
+        PKG_CONFIG_PATH=f"{prefix}/lib/pkgconfig",
+        CPATH=f"{prefix}/include",
+        LIBRARY_PATH=f"{prefix}/lib",
+        LD_LIBRARY_PATH=f"{prefix}/lib",
+        CARGO_TARGET_DIR=f"{BUILD}/rust-target",
+    )
+    if language == "csharp":
+        dotnet = f"{ROOT}/tools/dotnet.sh"
+        desk.script("prefix/bin/dotnet", dotnet)
+        desk.env.update(CLONE=str(prefix), NUGET_PACKAGES=f"{prefix}/packages")
+        project = f"{ROOT}/bindings/csharp/ClusterGossip"
+        run(f"{dotnet} pack {project} --disable-build-servers --output {prefix}/dist")
+    alice, bob = desk.begin(page, "alice"), desk.begin(page, "bob")
+    carol = desk.start(f"cd empty\n{page.blocks[language]}")
+    carol.prints("carol says hello", BUILD_SECONDS)
+    carol.prints("bob says hello")
+    bob.send(signal.SIGKILL)
+    carol.prints("bob is dead")
+    alice.prints("carol says hello")
+    carol.press_ctrl_c()
+    alice.prints("carol is dead" if language == "rust" else "carol has left")
+
+
+def test_two_hosts_meet_with_the_same_settings(desk):
+    page = desk.open("docs/start.md")
+    hosts = {"alice": "127.0.0.2", "bob": "127.0.0.3"}
+    call = page.blocks["hosts"].strip().replace("db1", hosts["alice"]).replace("db2", hosts["bob"])
+    for name, host in hosts.items():
+        here = call.replace('bind=":', f'bind="{host}:')
+        code, count = re.subn(r"Node\(.*?\)", here, page.blocks["hello.py"])
+        assert count == 1 and here != call
+        (desk.folder / "hello.py").write_text(code)
+        desk.begin(page, name)
+    desk.start(f"venv/bin/cluster-gossip -a {hosts['alice']}:{desk.port} check").ends()
+
+
+def test_settings_come_from_file_and_variables(desk):
+    desk.play(desk.open("docs/start.md"), "shop")
+
+
+def test_broadcast_reaches_early_and_late_subscribers(desk):
+    page = desk.open("docs/broadcast.md")
+    ((command, lines),) = page.transcript("subscribe")
+    early = desk.start(command)
+    desk.play(page, "publish")
+    early.shows(lines)
+    desk.start(command).shows(lines)
+
+
+def test_subscription_without_initial_leaves_out_kept_messages():
+    with cluster_gossip.Node(bind="127.0.0.1:0") as node:
+        node.append("deploys:shop", "kept")
+        messages = node.changes(kinds=cluster_gossip.Kind.APPENDED, prefix="deploys:")
+        node.append("deploys:shop", "new")
+        assert [message.value for message in messages.take(LIMIT_SECONDS)] == ["new"]
+
+
+def test_events_come_as_their_page_shows(desk):
+    desk.play(desk.open("docs/events.md"), "events")
+
+
+def test_page_of_events_has_each_kind_by_the_rule_of_each_language():
+    def text(*path):
+        return ROOT.joinpath(*path).read_text(encoding="utf-8")
+
+    page = text("docs", "events.md")
+    kinds = set(re.findall(r"^#define GOSSIP_EVENT_(\w+)", text("include/cluster_gossip.h"), re.M))
+    rows = set(re.findall(r"^\| `([A-Z_]+)` \|", page, re.M))
+    assert rows == kinds - {"HELD", "ASKED"}
+    go = "".join(map(text, (ROOT / "bindings" / "go").glob("*.go")))
+    for kind in rows:
+        camel = kind.title().replace("_", "")
+        assert kind in cluster_gossip.Kind.__members__
+        assert f" {kind.lower()} = " in text("bindings/cpp/cluster_gossip/enums.hpp")
+        assert f" {camel} = 0x" in text("bindings/csharp/ClusterGossip/Enums.cs")
+        assert f"\tKind{camel} " in go or kind == "CLOSED"
+        assert f"\n    {camel}" in text("src/runtime/api/event.rs")
 
 
 def free_port():

@@ -80,6 +80,7 @@ def suites(everything: bool) -> list[Step]:
         python(
             "readme",
             "tests/hosts/test_readme.py tests/hosts/test_patterns.py tests/hosts/test_recipes.py",
+            "build-hosts build-rust",
         ),
         python("demo", "tests/hosts/test_demo.py", holds="release"),
         python("packaging", "tests/repo/installing.py", "setup"),
