@@ -127,6 +127,7 @@ mod wire;
 #[doc(hidden)]
 pub mod wire;
 
+pub use config::reload::Reloaded;
 pub use config::{Config, Profile};
 pub use engine::{Accusation, Metric};
 pub use error::{Error, ErrorKind, Result, Status};

@@ -12,6 +12,7 @@ pub(crate) mod nearby;
 mod parse;
 pub mod ports;
 mod profile;
+pub(crate) mod reload;
 mod row;
 pub mod seed;
 pub mod settings;

@@ -9,6 +9,7 @@ mod entries;
 mod events;
 mod journals;
 pub(crate) mod raw;
+mod reloading;
 mod reports;
 #[cfg(test)]
 mod tests;
