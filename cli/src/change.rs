@@ -8,7 +8,7 @@ use cluster_gossip::{BanOptions, EventKinds, Node, Value};
 use serde_json::json;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
-use crate::access::{member, observer};
+use crate::access::{member, witness};
 use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Kind, NewBan, NewEntry, Options, Target};
@@ -53,7 +53,7 @@ pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
 
 /// Bans a member, or lifts its bans if `ban` is `None`.
 pub fn ban(options: &Options, out: &mut Output, target: &Target, ban: Option<&NewBan>) -> Outcome {
-    let witness = observer(&options.access)?;
+    let witness = witness(&options.access)?;
     let directory = Directory::read(&witness)?;
     let meant = match ban {
         _ if target.exact_id => target.member.clone(),

@@ -31,7 +31,7 @@ fn word(event: &Event) -> Option<&'static str> {
 }
 
 /// The present time in UTC: `2030-01-31T12:00:00.000Z`.
-fn now() -> String {
+pub fn now() -> String {
     // The format has no earlier times.
     humantime::format_rfc3339_millis(SystemTime::now().max(UNIX_EPOCH)).to_string()
 }

@@ -2,20 +2,25 @@
 //!
 //! The command needs the address of one member. It joins as an observer, so that no member notices
 //! it, reads the state, and prints it. `set` and `ban` change the state, so they join as a member.
+//! `agent` is a member that stays.
 
 mod access;
 mod activity;
+mod agent;
 mod change;
 mod check;
 mod directory;
 mod events;
 mod failure;
+mod guest;
 mod look;
 mod members;
+mod no_access;
 mod options;
 mod output;
 mod progress;
 mod serve;
+mod sources;
 mod text;
 mod top;
 
@@ -56,6 +61,7 @@ fn run(options: &Options) -> Outcome {
         Command::Set(entry) => change::set(options, &mut out, entry),
         Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
         Command::Unban(target) => change::ban(options, &mut out, target, None),
+        Command::Agent(agent) => agent::run(options, agent),
         Command::Settings { name } => settings(&mut out, name.as_deref()),
         Command::Keygen => {
             let key = new_key()?;

@@ -6,18 +6,23 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use cluster_gossip::Config;
 
+use crate::agent::Agent;
 use crate::members::MemberFilter;
 
 const AFTER_HELP: &str = "\
 Settings of a node come from --config, then from environment variables such as
 CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_KEYS_FILE, then from the options above.
-A later one replaces an earlier one.
+A later one replaces an earlier one. Only `agent` takes id, name, tags, zone,
+port, advertise and state_file from the first two: they belong to a service.
+
+A TIME has a unit, as in 500ms, 5s or 1h30m. A bare number is seconds.
 
 Exit status: 0 success, 1 nothing found, 2 wrong arguments or settings,
 3 no access to the cluster, 4 another failure, 5 `check` has found a problem.";
 
-/// Looks into a running Cluster Gossip cluster.
+/// Looks into a running Cluster Gossip cluster, or runs a member of one.
 ///
 /// The address of one member is enough. The command reads as an observer, which no member notices.
 #[derive(Debug, Parser)]
@@ -25,7 +30,7 @@ Exit status: 0 success, 1 nothing found, 2 wrong arguments or settings,
 pub struct Options {
     #[command(flatten)]
     pub access: Access,
-    /// Print JSON: one value, or one in each line for `watch`.
+    /// Print JSON: one value, or one in each line for `watch` and `agent`.
     #[arg(long, global = true)]
     pub json: bool,
     #[command(subcommand)]
@@ -50,15 +55,19 @@ pub struct Access {
     /// Any other setting; `cluster-gossip settings` lists them.
     #[arg(short = 'o', long = "setting", value_name = "NAME=VALUE", global = true)]
     pub settings: Vec<String>,
-    /// Give up after this time without progress, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    /// Give up after this time without progress.
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
     #[arg(global = true)]
     pub timeout: Duration,
 }
 
-fn seconds(text: &str) -> Result<Duration, String> {
-    let time = text.parse().map_err(|_| "not a number of seconds".to_owned())?;
-    Duration::try_from_secs_f64(time).map_err(|e| e.to_string())
+/// Reads a time with a unit, or a number of seconds.
+pub fn duration(text: &str) -> Result<Duration, String> {
+    let time = match text.trim().parse() {
+        Ok(seconds) => Duration::try_from_secs_f64(seconds).ok(),
+        Err(_) => Config::parse_duration(text),
+    };
+    time.ok_or_else(|| "write a time such as 500ms, 5s or 1h30m, or a number of seconds".into())
 }
 
 #[derive(Debug, Subcommand)]
@@ -106,6 +115,11 @@ pub enum Command {
     Ban(NewBan),
     /// Lift the ban of a member.
     Unban(Target),
+    /// Run a member without a program: as a seed, or beside a program in any language.
+    ///
+    /// It listens at port 4711 unless the setting bind has another, and needs no address. It logs
+    /// events, reloads its settings on SIGHUP, and leaves on SIGTERM and SIGINT.
+    Agent(Agent),
     /// List the settings, with their defaults.
     Settings {
         /// Only this one.
@@ -157,8 +171,8 @@ pub struct NewEntry {
     /// Type of the value, as programs in all languages read it.
     #[arg(short = 't', long = "type", value_enum, default_value = "text")]
     pub kind: Kind,
-    /// End after this time, in seconds.
-    #[arg(long = "for", value_name = "SECONDS", value_parser = seconds)]
+    /// End after this time, such as 90s or 1h.
+    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub time: Option<Duration>,
 }
 
@@ -170,8 +184,8 @@ pub struct NewBan {
     /// A text for people, which all members can read.
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
-    /// End the ban after this time, in seconds.
-    #[arg(long = "for", value_name = "SECONDS", value_parser = seconds)]
+    /// End the ban after this time, such as 90s or 1h.
+    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub time: Option<Duration>,
 }
 
@@ -194,5 +208,15 @@ mod tests {
     #[test]
     fn definition_is_consistent() {
         Options::command().debug_assert();
+    }
+
+    #[test]
+    fn time_has_a_unit_or_is_seconds() {
+        let times = ["5", "0.25", "1e1", "5s", "250ms", "1.5s", "1m30s", "2min", "1H", "7d"];
+        let millis = [5000, 250, 10_000, 5000, 250, 1500, 90_000, 120_000, 3_600_000, 604_800_000];
+        assert_eq!(times.map(|text| duration(text).unwrap().as_millis()), millis);
+        for text in ["", "-1", "-1s", "nan", "inf", "soon", "5x"] {
+            assert!(duration(text).unwrap_err().contains("such as"), "{text}");
+        }
     }
 }

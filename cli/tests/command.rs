@@ -1,5 +1,9 @@
 //! Runs the command against clusters on the loopback interface.
 
+#[path = "command/agent.rs"]
+mod agent;
+#[path = "command/guests.rs"]
+mod guests;
 #[path = "command/looks.rs"]
 mod looks;
 
@@ -68,6 +72,33 @@ impl Drop for Running {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
+    }
+}
+
+/// A directory of one test, which goes with it.
+struct Folder(String);
+
+impl Folder {
+    fn new(name: &str) -> Folder {
+        let path = format!("{}/{name}-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
+        std::fs::create_dir_all(&path).unwrap();
+        Folder(path)
+    }
+
+    fn path(&self, name: &str) -> String {
+        format!("{}/{name}", self.0)
+    }
+
+    /// Returns the path of the file.
+    fn write(&self, name: &str, text: &str) -> String {
+        std::fs::write(self.path(name), text).unwrap();
+        self.path(name)
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 

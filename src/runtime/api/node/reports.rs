@@ -20,6 +20,12 @@ impl Node {
         shared.reconfigure(|settings| config::apply_live(settings, name, value))
     }
 
+    /// What each seed has answered so far, for people. The command explains a timeout with it.
+    #[doc(hidden)]
+    pub fn seed_results(&self) -> Result<Vec<String>> {
+        self.open_shared()?.with_engine(|engine, now| engine.seed_results(now))
+    }
+
     /// Value of a setting as text. For `id`, `name`, `bind`, `advertise` and `max_state_size` the
     /// value that the node has chosen.
     ///

@@ -1,0 +1,160 @@
+//! Publishes entries from lines of JSON on the standard input.
+
+use std::io::{self, BufRead, Read};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use cluster_gossip::{ErrorKind, Node, SetOptions, Value};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use super::log::Notes;
+
+/// Maximum length of a line in bytes: four times the default of `max_value_size`, for escapes.
+const LINE_MAX: u64 = 64 << 20;
+
+const FORM: &str = r#"write one object in each line, as {"key":"load","value":0.7}"#;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Line {
+    key: String,
+    /// Stays text, so that numbers keep all their digits.
+    value: Box<RawValue>,
+    #[serde(rename = "type")]
+    kind: Option<String>,
+    /// In seconds.
+    ttl: Option<f64>,
+}
+
+/// Bytes or a message, as the command prints them.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Binary {
+    base64: String,
+    #[serde(rename = "type")]
+    type_url: Option<String>,
+}
+
+/// Starts a thread that ends with the input. A bad line causes a warning and changes nothing.
+pub fn start(node: Node, notes: Notes) -> JoinHandle<()> {
+    std::thread::spawn(move || {
+        if let Err(error) = read(&node, &notes) {
+            notes.warn(&format!("the standard input cannot be read: {error}"));
+        }
+    })
+}
+
+fn read(node: &Node, notes: &Notes) -> io::Result<()> {
+    let mut input = io::stdin().lock();
+    for number in 1_u64.. {
+        let mut line = Vec::new();
+        let length = input.by_ref().take(LINE_MAX).read_until(b'\n', &mut line)? as u64;
+        let result = match length {
+            0 => break,
+            LINE_MAX if !line.ends_with(b"\n") => {
+                input.skip_until(b'\n')?;
+                Err(format!("it has more than {} MiB", LINE_MAX >> 20))
+            }
+            _ => publish(node, &line),
+        };
+        if let Err(why) = result {
+            notes.warn(&format!("line {number} of the standard input is ignored: {why}"));
+        }
+    }
+    Ok(())
+}
+
+fn publish(node: &Node, line: &[u8]) -> Result<(), String> {
+    // Some shells begin their output with a byte order mark.
+    let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line).trim_ascii();
+    if line.is_empty() {
+        return Ok(());
+    }
+    let line: Line = serde_json::from_slice(line)
+        .map_err(|e| format!("{}; {FORM}", e.to_string().replace(" line 1", "")))?;
+    let mut options = SetOptions::new();
+    if let Some(ttl) = line.ttl {
+        let ttl = Duration::try_from_secs_f64(ttl).map_err(|_| "ttl is no number of seconds")?;
+        options = options.ttl(ttl);
+    }
+    let result = match value(line.value.get(), line.kind.as_deref())? {
+        Some(value) => node.set_with(&line.key, value, options),
+        None => node.delete(&line.key),
+    };
+    match result {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error.message().to_owned()),
+        _ => Ok(()),
+    }
+}
+
+/// The value that a JSON text stands for; `None` for a deletion.
+fn value(json: &str, kind: Option<&str>) -> Result<Option<Value>, String> {
+    let kind = match (kind, json.as_bytes().first()) {
+        (Some(kind), _) => kind,
+        (None, Some(b'n')) => return Ok(None),
+        (None, Some(b'"')) => "text",
+        (None, Some(b't' | b'f')) => "bool",
+        (None, Some(b'{' | b'[')) => "json",
+        (None, _) if json.contains(['.', 'e', 'E']) => "double",
+        (None, _) => "int",
+    };
+    let binary = || {
+        let Binary { base64, type_url } = serde_json::from_str(json).ok()?;
+        Some((type_url, STANDARD.decode(base64).ok()?))
+    };
+    let (value, form) = match kind {
+        "text" => (serde_json::from_str(json).ok().map(Value::Text), "a string of Unicode"),
+        "bool" => (json.parse().ok().map(Value::Bool), "true or false"),
+        "int" => (json.parse().ok().map(Value::Int), "a whole number of 64 bits with a sign"),
+        // The quotes are those of "NaN" and "Infinity".
+        "double" => (json.trim_matches('"').parse().ok().map(Value::Double), "a number"),
+        "json" => return Ok(Some(Value::Json(json.to_owned()))),
+        "bytes" => (binary().map(|(_, bytes)| Value::Bytes(bytes)), r#"{"base64":"..."}"#),
+        "message" => (
+            binary().and_then(|(url, bytes)| Some(Value::Message { type_url: url?, bytes })),
+            r#"{"type":"URL","base64":"..."}"#,
+        ),
+        _ => {
+            let types = "text int double bool json bytes message";
+            return Err(format!("the type {kind:?} is none of: {types}"));
+        }
+    };
+    value.map(Some).ok_or_else(|| format!("a value of the type {kind} must be {form}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::output::value_json;
+
+    #[test]
+    fn printed_values_are_read_back() {
+        let message = Value::Message { type_url: "a/b.C".into(), bytes: vec![8, 1] };
+        for (kind, printed) in [
+            (None, Value::from("null")),
+            (None, Value::Bool(false)),
+            (None, Value::Int(i64::MIN)),
+            (None, Value::Double(1.0)),
+            (None, Value::Json(r#"{"base64":"AA=="}"#.into())),
+            (Some("json"), Value::Json("null".into())),
+            (Some("double"), Value::Double(f64::NEG_INFINITY)),
+            (Some("bytes"), Value::Bytes(vec![0, 255])),
+            (Some("message"), message),
+        ] {
+            let json = value_json(Some(&printed)).to_string();
+            assert_eq!(value(&json, kind), Ok(Some(printed)));
+        }
+        assert_eq!(value("null", None), Ok(None));
+    }
+
+    #[test]
+    fn value_that_does_not_fit_its_type_is_refused() {
+        assert!(value("9223372036854775808", None).unwrap_err().contains("64 bits"));
+        assert!(value("1.5", Some("int")).is_err());
+        assert!(value(r#"{"base64":"?"}"#, Some("bytes")).is_err());
+        assert!(value("1", Some("number")).unwrap_err().contains("none of"));
+    }
+}

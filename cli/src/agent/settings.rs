@@ -1,0 +1,110 @@
+//! The settings of the agent: its defaults, and reading them again.
+
+use cluster_gossip::{Config, ErrorKind, Node, Reloaded};
+use serde_json::json;
+
+use super::log::Notes;
+use crate::access::missing_name;
+use crate::failure::{Failure, Outcome};
+use crate::options::Access;
+use crate::output::note;
+use crate::sources::{self, is_option};
+
+/// Every address, and the port that a seed without a port means.
+const BIND: &str = ":4711";
+
+pub struct Settings<'a> {
+    access: &'a Access,
+    /// The settings at the start.
+    first: Config,
+    /// Settings that the agent has chosen because nobody gave them. A reload keeps them.
+    chosen: Vec<(&'static str, String)>,
+}
+
+/// File, variables and options.
+fn given(access: &Access) -> Outcome<Config> {
+    let mut config = sources::read(access)?;
+    sources::apply_options(&mut config, access)?;
+    // The option means a sealed cluster, as it does for the other subcommands.
+    if access.keys_file.is_some() && config.get("seal")? == "off" && !is_option(access, "seal") {
+        config.set("seal", "require")?;
+    }
+    Ok(config)
+}
+
+impl Settings<'_> {
+    pub fn read(access: &Access) -> Outcome<Settings<'_>> {
+        let (first, mut chosen) = (given(access)?, Vec::new());
+        // Seeds in a file or variable mean the same cluster as they do for a program.
+        if !access.address.is_empty() {
+            chosen.extend(missing_name(&first, access)?.map(|name| ("cluster", name)));
+        }
+        Ok(Settings { access, first, chosen })
+    }
+
+    fn with_chosen(&self, mut config: Config) -> Outcome<Config> {
+        for (name, value) in &self.chosen {
+            if config.get(name)? == Config::new().get(name)? {
+                config.set(name, value)?;
+            }
+        }
+        Ok(config)
+    }
+
+    pub fn open(&mut self) -> Outcome<Node> {
+        let config = self.with_chosen(self.first.clone())?;
+        if !config.get("bind")?.is_empty() || config.get("observer")? == "on" {
+            return Ok(Node::open(&config)?);
+        }
+        match Node::open(&config.clone().bind(BIND)) {
+            Ok(node) => {
+                self.chosen.push(("bind", BIND.to_owned()));
+                Ok(node)
+            }
+            Err(e) if e.kind() != ErrorKind::Bind => Err(e.into()),
+            Err(e) if config.get("seeds")?.is_empty() => Err(Failure::Other(format!(
+                "{}\nTo join a member at that port, add --address 127.0.0.1{BIND}. \
+                 For another port, add --setting bind=:PORT.",
+                e.message()
+            ))),
+            // An agent that joins others is found at any port.
+            Err(_) => {
+                note(&format!("{BIND} is not free, so the system chooses the port"));
+                Ok(Node::open(&config)?)
+            }
+        }
+    }
+
+    /// Gives the node the live settings as they are now, and logs the result.
+    pub fn reload(&self, node: &Node, notes: &Notes) {
+        match self.read_again(node, notes) {
+            Ok(Reloaded { changed, not_live, .. }) => {
+                let mut text = match changed.is_empty() {
+                    true => "no live setting has changed".to_owned(),
+                    false => format!("changed {}", changed.join(", ")),
+                };
+                if !not_live.is_empty() {
+                    text += &format!("; a restart is needed for {}", not_live.join(", "));
+                }
+                notes.add("reloaded", &text, json!({ "changed": changed, "not_live": not_live }));
+            }
+            Err(failure) => {
+                let text = format!("{}; all settings stay", failure.text().unwrap_or_default());
+                notes.add("reload_failed", &text, json!({}));
+            }
+        }
+    }
+
+    fn read_again(&self, node: &Node, notes: &Notes) -> Outcome<Reloaded> {
+        // A pipe would block, or seem empty and reset all settings.
+        if let Some(path) = &self.access.config
+            && path.metadata().is_ok_and(|file| !file.is_file())
+        {
+            let text = format!("{} is no regular file, so it is read only once", path.display());
+            return Err(Failure::Usage(text));
+        }
+        let config = self.with_chosen(given(self.access)?)?;
+        config.warnings().iter().for_each(|text| notes.warn(text));
+        Ok(node.reload(&config)?)
+    }
+}

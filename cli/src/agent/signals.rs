@@ -1,0 +1,38 @@
+//! The signals of the agent. Each has a handler, because process 1 ignores those that have none.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::flag;
+
+use crate::failure::{Failure, Outcome};
+
+pub struct Signals {
+    /// SIGTERM or SIGINT has come.
+    pub stop: Arc<AtomicBool>,
+    /// SIGHUP has come.
+    pub reload: Arc<AtomicBool>,
+    /// SIGTERM and SIGINT end the process at once, because it has no cluster to leave.
+    pub ends_at_once: Arc<AtomicBool>,
+}
+
+impl Signals {
+    pub fn catch() -> Outcome<Signals> {
+        let [stop, reload, ends_at_once] = [false, false, true].map(|is_on| Arc::new(is_on.into()));
+        let signals = Signals { stop, reload, ends_at_once };
+        signals.register().map_err(|e| Failure::Other(format!("signals cannot be caught: {e}")))?;
+        Ok(signals)
+    }
+
+    fn register(&self) -> io::Result<()> {
+        for signal in [SIGTERM, SIGINT] {
+            flag::register_conditional_shutdown(signal, 0, self.ends_at_once.clone())?;
+            flag::register(signal, self.stop.clone())?;
+        }
+        #[cfg(unix)]
+        flag::register(signal_hook::consts::SIGHUP, self.reload.clone())?;
+        Ok(())
+    }
+}

@@ -1,0 +1,77 @@
+//! Reads the settings of a node from file, variables and options.
+
+use std::sync::Once;
+
+use cluster_gossip::{Config, ErrorKind};
+
+use crate::failure::{Failure, Outcome};
+use crate::options::Access;
+use crate::output::note;
+
+fn read_file(access: &Access) -> Outcome<Config> {
+    Ok(access.config.as_ref().map(Config::from_file).transpose()?.unwrap_or_default())
+}
+
+/// The settings of the file, and over them those of the variables.
+pub fn read(access: &Access) -> Outcome<Config> {
+    let mut config = read_file(access)?;
+    config.read_env()?;
+    Ok(config)
+}
+
+/// As [`read`], but prints the doubts about what it has read. A variable that is no setting is
+/// only such a doubt, because scripts with one must keep working.
+pub fn read_leniently(access: &Access) -> Outcome<Config> {
+    // Some subcommands open several nodes.
+    static DOUBTS: Once = Once::new();
+    let (mut config, mut doubts, mut variables) = (read_file(access)?, Vec::new(), Vec::new());
+    for (name, value) in std::env::vars_os() {
+        let [name, value] = [name, value].map(|text| text.to_string_lossy().into_owned());
+        match Config::new().read_variables([(&name, &value)]) {
+            Err(error) if error.kind() == ErrorKind::UnknownSetting => {
+                doubts.push(format!("ignored: {}", error.message()));
+            }
+            _ => variables.push((name, value)),
+        }
+    }
+    config.read_variables(variables)?;
+    doubts.extend_from_slice(config.warnings());
+    DOUBTS.call_once(|| doubts.iter().for_each(|text| note(text)));
+    Ok(config)
+}
+
+/// Lays the options over `config`.
+pub fn apply_options(config: &mut Config, access: &Access) -> Outcome {
+    if !access.address.is_empty() {
+        config.set("seeds", &access.address.join(","))?;
+    }
+    if let Some(name) = &access.cluster {
+        config.set("cluster", name)?;
+    }
+    if let Some(path) = &access.keys_file {
+        config.set("keys_file", path)?;
+    }
+    for (index, setting) in access.settings.iter().enumerate() {
+        // The text is not shown, because it may be a key.
+        let wrong = || format!("--setting number {} is not of the form NAME=VALUE", index + 1);
+        let (name, value) = setting.split_once('=').ok_or_else(|| Failure::Usage(wrong()))?;
+        config.set(name.trim(), value)?;
+    }
+    Ok(())
+}
+
+/// Whether `--setting` gives this setting.
+pub fn is_option(access: &Access, name: &str) -> bool {
+    access.settings.iter().any(|text| text.split('=').next().map(str::trim) == Some(name))
+}
+
+pub fn has_keys(config: &Config) -> Outcome<bool> {
+    Ok(!config.get("keys")?.is_empty() || !config.get("keys_file")?.is_empty())
+}
+
+/// Whether a member must be asked for the name of the cluster. A sealed cluster does not answer
+/// that, and the default name was not chosen by the user.
+pub fn lacks_name(config: &Config, access: &Access) -> Outcome<bool> {
+    let is_given = access.cluster.is_some() || is_option(access, "cluster");
+    Ok(!is_given && !has_keys(config)? && config.get("cluster")? == Config::new().get("cluster")?)
+}
