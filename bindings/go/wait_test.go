@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -191,11 +192,27 @@ func TestErrSaysWhyAChannelHasEnded(t *testing.T) {
 	}
 }
 
+// takenRange returns an address with a range of two ports, which the test has both taken.
+func takenRange(t *testing.T) string {
+	for {
+		first := netip.MustParseAddrPort(silentSeed(t))
+		next := netip.AddrPortFrom(first.Addr(), max(first.Port(), first.Port()+1))
+		if socket, err := net.ListenPacket("udp", next.String()); err == nil {
+			t.Cleanup(func() { socket.Close() })
+			return fmt.Sprintf("%v-%d", first, next.Port())
+		}
+	}
+}
+
 func TestErrorsHaveTheCauseOfTheSystem(t *testing.T) {
 	_, err := cg.Open(cg.Config{"bind": open(t, nil).Address()})
 	fails(t, "a port in use", err, cg.ErrBind)
 	if number := syscall.Errno(0); !errors.Is(err, syscall.EADDRINUSE) || !errors.As(err, &number) {
 		t.Errorf("a port in use: %v", err)
+	}
+	_, err = cg.Open(cg.Config{"bind": takenRange(t)})
+	if !errors.Is(err, syscall.EADDRINUSE) {
+		t.Errorf("a range in use: %v", err)
 	}
 	_, err = cg.Open(cg.Config{"bind": "127.0.0.1:0", "keys_file": filepath.Join(t.TempDir(), "no")})
 	if !errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {

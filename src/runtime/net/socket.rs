@@ -202,7 +202,8 @@ fn first_bound(candidates: &[SocketAddr], ports: Ports, host: &[HostAddress]) ->
         io::ErrorKind::AddrNotAvailable => text += &format!("; {}", local::listed(host)),
         io::ErrorKind::AddrInUse if ports.is_range() => {
             text = format!(
-                "bind: each of the ports {ports} at {} is in use for UDP or TCP; widen the range",
+                "bind: each of the ports {ports} at {} is in use for UDP or TCP: {e}; \
+                 widen the range",
                 address.ip()
             );
         }
@@ -217,19 +218,20 @@ fn first_bound(candidates: &[SocketAddr], ports: Ports, host: &[HostAddress]) ->
 /// Binds the sockets to the first port of a range that is free for both.
 #[allow(clippy::disallowed_methods, reason = "waits for other processes")]
 fn bind_within(mut address: SocketAddr, ports: Ports) -> io::Result<Bound> {
+    let mut last = io::Error::from(io::ErrorKind::AddrInUse);
     for pause in [Duration::ZERO, IN_USE_MAX] {
         std::thread::sleep(pause);
         for port in ports.all() {
             address.set_port(port);
             match bind_pair(address) {
-                Err(e) if e.kind() == io::ErrorKind::AddrInUse => {}
+                Err(e) if e.kind() == io::ErrorKind::AddrInUse => last = e,
                 // Windows reports so the ports that it has reserved.
                 Err(e) if cfg!(windows) && e.kind() == io::ErrorKind::PermissionDenied => {}
                 result => return result,
             }
         }
     }
-    Err(io::ErrorKind::AddrInUse.into())
+    Err(last)
 }
 
 /// Whether file descriptors are used up.
