@@ -7,7 +7,7 @@ use super::types::{gossip_bytes, gossip_config, gossip_status};
 use crate::config::{Config, VALUE_LEN_MAX};
 use crate::ffi::support::guard::{guard, guard_err};
 use crate::ffi::support::handle;
-use crate::ffi::support::input::{SETTINGS_MAX, SHORT_TEXT_MAX, bytes, invalid, out, text};
+use crate::ffi::support::input::{SETTINGS_MAX, SHORT_TEXT_MAX, bytes, out, text};
 use crate::lock::Mutex;
 use crate::runtime::api::new_key;
 
@@ -116,8 +116,11 @@ pub unsafe extern "C" fn gossip_config_read_env(
                 return config.0.lock().read_env();
             }
             let block = bytes("variables", variables.cast(), variables_len)?;
-            let block = std::str::from_utf8(block).map_err(|_| invalid("variables is no UTF-8"))?;
-            config.0.lock().read_variables(block.split('\0').filter_map(|v| v.split_once('=')))
+            let pairs = block.split(|byte| *byte == 0).filter_map(|variable| {
+                let at = variable.iter().position(|byte| *byte == b'=')?;
+                Some((variable[..at].to_vec(), variable[at + 1..].to_vec()))
+            });
+            config.0.lock().read_raw_variables(pairs)
         })
     }
 }

@@ -66,10 +66,19 @@ impl Config {
     /// # Errors
     /// As [`Config::set`]; the message begins with the variable.
     pub fn read_env(&mut self) -> Result<()> {
+        let bytes = std::ffi::OsString::into_encoded_bytes;
+        self.read_raw_variables(std::env::vars_os().map(|(n, value)| (bytes(n), bytes(value))))
+    }
+
+    /// Like [`Config::read_variables`]. The variables of other programs need not be UTF-8.
+    pub(crate) fn read_raw_variables(
+        &mut self,
+        variables: impl Iterator<Item = (Vec<u8>, Vec<u8>)>,
+    ) -> Result<()> {
         let mut all = Vec::new();
-        for (name, value) in std::env::vars_os() {
-            let name = name.to_string_lossy().into_owned();
-            match value.into_string() {
+        for (name, value) in variables {
+            let name = String::from_utf8_lossy(&name).into_owned();
+            match String::from_utf8(value) {
                 Ok(value) => all.push((name, Zeroizing::new(value))),
                 Err(_) if name.starts_with(PREFIX) => {
                     let text = format!("the value of {} is no UTF-8", shown(&name));
