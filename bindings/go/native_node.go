@@ -8,25 +8,56 @@ package clustergossip
 import "C"
 
 import (
+	"strings"
 	"time"
 	"unsafe"
 )
 
-func openNode(settings []setting) (uint64, error) {
+// source lays settings over those that a configuration has.
+type source func(config C.gossip_config) error
+
+func (s setting) apply(config C.gossip_config) error {
+	name, value, free, err := cPair(s.name, s.value)
+	if err != nil {
+		return err
+	}
+	defer free()
+	var buf errbuf
+	return buf.check(C.gossip_config_set(config, name, value, &buf[0], C.GOSSIP_ERRBUF))
+}
+
+func readFile(path string) source {
+	return func(config C.gossip_config) error {
+		cPath, err := cText("the path", path)
+		if err != nil {
+			return err
+		}
+		defer C.free(unsafe.Pointer(cPath))
+		var buf errbuf
+		return buf.check(C.gossip_config_read_file(config, cPath, &buf[0], C.GOSSIP_ERRBUF))
+	}
+}
+
+// readEnv takes Go's copy of the environment, because os.Setenv may change that of C meanwhile.
+func readEnv(variables []string) source {
+	return func(config C.gossip_config) error {
+		// Never empty, because nil stands for the environment of C.
+		text := strings.Join(variables, "\x00") + "\x00"
+		var buf errbuf
+		return buf.check(C.gossip_config_read_env(config, chars(text), C.size_t(len(text)), &buf[0],
+			C.GOSSIP_ERRBUF))
+	}
+}
+
+func openNode(sources []source) (uint64, error) {
 	var buf errbuf
 	var config C.gossip_config
 	if err := check(Status(C.gossip_config_new(&config))); err != nil {
 		return 0, err
 	}
 	defer C.gossip_config_free(config)
-	for _, each := range settings {
-		name, value, free, err := cPair(each.name, each.value)
-		if err != nil {
-			return 0, err
-		}
-		err = buf.check(C.gossip_config_set(config, name, value, &buf[0], C.GOSSIP_ERRBUF))
-		free()
-		if err != nil {
+	for _, apply := range sources {
+		if err := apply(config); err != nil {
 			return 0, err
 		}
 	}

@@ -27,56 +27,6 @@ type Node struct {
 	cleanup runtime.Cleanup
 }
 
-// Open opens a node with the settings of a [Config] or [Options]. It binds the sockets and starts
-// to join the cluster, without waiting for a peer. Use [Node.WaitSynced] or [Node.WaitForMembers]
-// to wait.
-//
-// It fails with ErrUnknownSetting or ErrBadSetting (the message names the problem), ErrBind,
-// ErrAdvertise or ErrNoResources.
-func Open(config Configuration) (*Node, error) {
-	if libraryError != nil {
-		return nil, libraryError
-	}
-	if config == nil {
-		config = Config{}
-	}
-	settings, err := config.settings()
-	if err != nil {
-		return nil, err
-	}
-	id, err := openNode(settings)
-	if err != nil {
-		return nil, err
-	}
-	return adopt(id)
-}
-
-// OpenText opens a node like [Open], with settings from a text. Each line is "name=value"; blank
-// lines and lines that begin with # are ignored. If a setting is wrong, the message begins with the
-// number of its line.
-func OpenText(settings string) (*Node, error) {
-	if libraryError != nil {
-		return nil, libraryError
-	}
-	id, err := openNodeText(settings)
-	if err != nil {
-		return nil, err
-	}
-	return adopt(id)
-}
-
-func adopt(id uint64) (*Node, error) {
-	n := &Node{id: nodeID(id)}
-	self, err := n.id.self()
-	if err != nil {
-		_ = n.id.close()
-		return nil, err
-	}
-	n.member = self.ID
-	n.cleanup = runtime.AddCleanup(n, nodeID.abandon, n.id)
-	return n, nil
-}
-
 // ---- this node
 
 // ID returns the node's member id.

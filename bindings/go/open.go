@@ -1,0 +1,91 @@
+//go:build cgo
+
+package clustergossip
+
+import (
+	"os"
+	"runtime"
+)
+
+// Open opens a node with the settings of a [Config] or [Options]. It binds the sockets and starts
+// to join the cluster, without waiting for a peer. Use [Node.WaitSynced] or [Node.WaitForMembers]
+// to wait.
+//
+// It fails with ErrUnknownSetting or ErrBadSetting (the message names the problem), ErrBind,
+// ErrAdvertise or ErrNoResources.
+func Open(config Configuration) (*Node, error) {
+	return openWith([]Configuration{config})
+}
+
+// OpenFile opens a node like [Open], with the settings of a file. Each line is "name=value". The
+// overrides take precedence over the file, and later ones over earlier ones:
+//
+//	node, err := clustergossip.OpenFile("gossip.conf", clustergossip.Options{Name: "till-7"})
+//
+// An error names the file and the line. If there is no such file, it matches fs.ErrNotExist.
+func OpenFile(path string, overrides ...Configuration) (*Node, error) {
+	return openWith(overrides, readFile(path))
+}
+
+// OpenEnv opens a node like [OpenFile], with the settings of environment variables, such as
+// CLUSTER_GOSSIP_SEEDS for the setting seeds. An error names the variable. A variable with this
+// prefix that is no setting causes ErrUnknownSetting.
+func OpenEnv(overrides ...Configuration) (*Node, error) {
+	return openWith(overrides, readEnv(os.Environ()))
+}
+
+// OpenFileAndEnv combines [OpenFile] and [OpenEnv]. Variables take precedence over the file, and
+// the overrides over both.
+func OpenFileAndEnv(path string, overrides ...Configuration) (*Node, error) {
+	return openWith(overrides, readFile(path), readEnv(os.Environ()))
+}
+
+// openWith opens a node with the settings of the sources, and then those of the program.
+func openWith(configs []Configuration, sources ...source) (*Node, error) {
+	if libraryError != nil {
+		return nil, libraryError
+	}
+	for _, config := range configs {
+		if config == nil {
+			continue
+		}
+		settings, err := config.settings()
+		if err != nil {
+			return nil, err
+		}
+		for _, each := range settings {
+			sources = append(sources, each.apply)
+		}
+	}
+	id, err := openNode(sources)
+	if err != nil {
+		return nil, err
+	}
+	return adopt(id)
+}
+
+// OpenText opens a node like [Open], with settings from a text. Each line is "name=value"; blank
+// lines and lines that begin with # are ignored. If a setting is wrong, the message begins with the
+// number of its line.
+func OpenText(settings string) (*Node, error) {
+	if libraryError != nil {
+		return nil, libraryError
+	}
+	id, err := openNodeText(settings)
+	if err != nil {
+		return nil, err
+	}
+	return adopt(id)
+}
+
+func adopt(id uint64) (*Node, error) {
+	n := &Node{id: nodeID(id)}
+	self, err := n.id.self()
+	if err != nil {
+		_ = n.id.close()
+		return nil, err
+	}
+	n.member = self.ID
+	n.cleanup = runtime.AddCleanup(n, nodeID.abandon, n.id)
+	return n, nil
+}
