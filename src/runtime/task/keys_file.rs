@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
+use crate::config::dump::has_key;
 use crate::config::text::keys_of_file;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::Level;
@@ -22,8 +23,10 @@ static READS: Jobs<Result<KeyRing>> = Jobs::new();
 
 /// Reads the keys in the file `path`.
 pub(crate) fn read(path: &str) -> Result<KeyRing> {
-    let bad =
-        |why: String| Error::new(Status::BadSetting, format!("keys_file: {} {why}", shown(path)));
+    let bad = |why: String| {
+        let name = if has_key(path) { "a key in place of the path".into() } else { shown(path) };
+        Error::new(Status::BadSetting, format!("keys_file: {name} {why}"))
+    };
     let text = text_file::read(path.as_ref())
         .map_err(|e| bad(format!("cannot be read: {e}")).caused_by(e))?;
     keys_of_file(&text).map_err(bad)
