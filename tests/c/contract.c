@@ -79,6 +79,59 @@ TEST(every_setting_is_described_and_takes_its_default) {
     CHECK_OK(gossip_config_free(config));
 }
 
+static int has_value(gossip_config config, const char *name, const char *wanted) {
+    gossip_bytes *value = NULL;
+    const int is_equal = gossip_config_get(config, name, &value) == GOSSIP_OK &&
+                         strcmp((const char *)gossip_bytes_data(value, NULL), wanted) == 0;
+    gossip_bytes_free(value);
+    return is_equal;
+}
+
+TEST(text_file_and_variables_are_laid_over_each_other) {
+    static const char text[] = "id = \"file\" # quoted\nname = file\n";
+    static const char variables[] = "PATH=/bin\0CLUSTER_GOSSIP_NAME=given";
+    char message[GOSSIP_ERRBUF], path[] = "/tmp/gossip-settings-XXXXXX";
+    gossip_config config = {0};
+    gossip_status status;
+    const int file = mkstemp(path);
+    CHECK_EQ(write(file, text, sizeof text - 1), sizeof text - 1);
+    close(file);
+    CHECK_OK(gossip_config_new(&config));
+    CHECK_OK(gossip_config_read_text(config, "cluster = text\nid = text", NULL, 0));
+    status = gossip_config_read_file(config, path, NULL, 0);
+    unlink(path);
+    CHECK_OK(status);
+    CHECK_OK(gossip_config_read_env(config, variables, sizeof variables, NULL, 0));
+    CHECK(has_value(config, "cluster", "text") && has_value(config, "id", "file"));
+    CHECK(has_value(config, "name", "given"));
+    setenv("CLUSTER_GOSSIP_NAME", "process", 1);
+    status = gossip_config_read_env(config, NULL, 0, NULL, 0);
+    unsetenv("CLUSTER_GOSSIP_NAME");
+    CHECK_OK(status);
+    CHECK(has_value(config, "name", "process"));
+    CHECK(gossip_config_read_file(config, path, message, sizeof message) != GOSSIP_OK);
+    CHECK(strstr(message, path) != NULL);
+    CHECK_OK(gossip_config_free(config));
+}
+
+TEST(a_failed_read_names_its_place_and_changes_nothing) {
+    static const char variables[] = "CLUSTER_GOSSIP_ID=new\0CLUSTER_GOSSIP_SEDS=db1";
+    char message[GOSSIP_ERRBUF];
+    gossip_config config = {0};
+    CHECK_OK(gossip_config_new(&config));
+    CHECK_STATUS(gossip_config_read_text(config, "id=new\nseal=maybe", message, sizeof message),
+                 GOSSIP_ERR_BAD_SETTING);
+    CHECK(strstr(message, "line 2") != NULL);
+    CHECK_STATUS(
+        gossip_config_read_env(config, variables, sizeof variables, message, sizeof message),
+        GOSSIP_ERR_UNKNOWN_SETTING);
+    CHECK(strstr(message, "CLUSTER_GOSSIP_SEDS") != NULL);
+    CHECK(has_value(config, "id", ""));
+    CHECK_STATUS(gossip_config_read_text(config, NULL, NULL, 0), GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_STATUS(gossip_config_read_file(config, NULL, NULL, 0), GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_OK(gossip_config_free(config));
+}
+
 /* ---- ids ---- */
 
 TEST(zero_foreign_and_made_up_ids_are_answered) {
@@ -650,6 +703,8 @@ int main(void) {
     RUN(numbers_that_are_no_status_are_told_apart);
     RUN(trying_again_helps_where_time_may_help);
     RUN(every_setting_is_described_and_takes_its_default);
+    RUN(text_file_and_variables_are_laid_over_each_other);
+    RUN(a_failed_read_names_its_place_and_changes_nothing);
     RUN(zero_foreign_and_made_up_ids_are_answered);
     RUN(what_was_closed_stays_closed);
     RUN(an_id_is_not_used_again_for_the_next_object);
