@@ -136,6 +136,44 @@ static bool round_trip(cg::node &node, const V &v, cg::value_kind kind, const T 
     return as != nullptr && *as == want && cg::copy(view).index() == view.index();
 }
 
+TEST(settings_come_from_text_file_and_variables) {
+    char path[] = "/tmp/gossip-settings-XXXXXX";
+    const auto text = "id = file\nname = file\n"sv;
+    const int file = mkstemp(path);
+    CHECK_EQ(write(file, text.data(), text.size()), text.size());
+    close(file);
+    setenv("CLUSTER_GOSSIP_NAME", "variable", 1);
+    auto config = cg::config::try_create();
+    const bool is_read = config->try_read_text("cluster = text\nid = text") &&
+                         config->try_read_file(path) && config->try_read_env();
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    CHECK(cg::config::create().read_env().read_file(path).read_text("id=x").get("name") == "file");
+#endif
+    unsetenv("CLUSTER_GOSSIP_NAME");
+    unlink(path);
+    CHECK(is_read);
+    CHECK(*config->try_get("cluster") == "text");
+    CHECK(*config->try_get("id") == "file");
+    CHECK(*config->try_get("name") == "variable");
+    const auto missing = config->try_read_file(path);
+    CHECK(!missing && missing.error().message().find(path) != std::string_view::npos);
+    CHECK_STATUS(config->try_read_file("a\0b"sv).status(), GOSSIP_ERR_INVALID_ARGUMENT);
+}
+
+TEST(errors_show_no_key) {
+    const auto key = *cg::try_new_key();
+    auto config = cg::config::try_create();
+    for (const auto &done :
+         {config->try_keys({key, key + "," + key}), config->try_keys({key + "x"}),
+          config->try_keys({key + '\0'}), config->try_seeds({key + "," + key}),
+          config->try_tags({{key, "1"}}), config->try_tags({{"new", key + "," + key}}),
+          config->try_set("seal", key), config->try_set(key, "1"), config->try_read_text(key)}) {
+        CHECK(!done);
+        CHECK(done.error().message().find(key.substr(10, 12)) == std::string_view::npos);
+    }
+    CHECK(config->try_keys({key, "a,b"}).error().message().find("item 2 ") == 0);
+}
+
 TEST(values_keep_their_types) {
     OPEN(node, "values");
     using kind = cg::value_kind;
@@ -977,6 +1015,8 @@ int main() {
     RUN(tables_of_statuses_and_settings_are_whole);
     RUN(configuration_is_checked_and_kept);
     RUN(settings_have_types);
+    RUN(settings_come_from_text_file_and_variables);
+    RUN(errors_show_no_key);
     RUN(values_keep_their_types);
     RUN(numbers_read_as_each_type_that_holds_them);
     RUN(set_get_erase);

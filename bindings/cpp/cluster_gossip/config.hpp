@@ -42,6 +42,29 @@ public:
         return detail::outcome(
             gossip_config_set(id_.get(), n->c_str(), v->c_str(), message, sizeof message), message);
     }
+    /// Lays the settings of a file over the present ones. A failure changes nothing, and its
+    /// message names the file and the line.
+    result<void> try_read_file(std::string_view path) {
+        const auto p = detail::without_nul(path, "the path");
+        if (!p) return p.error();
+        char message[GOSSIP_ERRBUF];
+        return detail::outcome(
+            gossip_config_read_file(id_.get(), p->c_str(), message, sizeof message), message);
+    }
+    /// Like try_read_file, for the variables CLUSTER_GOSSIP_* of the process.
+    result<void> try_read_env() {
+        char message[GOSSIP_ERRBUF];
+        return detail::outcome(
+            gossip_config_read_env(id_.get(), nullptr, 0, message, sizeof message), message);
+    }
+    /// Like try_read_file, for a text in the form of such a file.
+    result<void> try_read_text(std::string_view settings) {
+        const auto text = detail::without_nul(settings, "the settings");
+        if (!text) return text.error();
+        char message[GOSSIP_ERRBUF];
+        return detail::outcome(
+            gossip_config_read_text(id_.get(), text->c_str(), message, sizeof message), message);
+    }
     /// Reads the value of a setting; "(secret)" for a secret that is set.
     /// GOSSIP_ERR_UNKNOWN_SETTING.
     result<std::string> try_get(std::string_view name) const {
@@ -61,6 +84,9 @@ public:
 #if CLUSTER_GOSSIP_EXCEPTIONS
     static config create() { return try_create().value(); }
     void set(std::string_view name, std::string_view text) { try_set(name, text).value(); }
+    config &read_file(std::string_view path) { return try_read_file(path).value(), *this; }
+    config &read_env() { return try_read_env().value(), *this; }
+    config &read_text(std::string_view settings) { return try_read_text(settings).value(), *this; }
     std::string get(std::string_view name) const { return try_get(name).value(); }
 #endif
 

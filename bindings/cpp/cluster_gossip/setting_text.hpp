@@ -24,12 +24,15 @@ inline result<std::string> setting_text(std::chrono::milliseconds value) {
 }
 
 /// Joins the items of a list. Fails if one has a comma, because the library would read two items.
+/// Errors have the number of an item, because its text may be a secret.
 inline result<std::string> setting_text(const std::vector<std::string> &items) {
     std::string all;
+    std::size_t number = 0;
     for (const auto &item : items) {
+        ++number;
         if (item.find(',') != std::string::npos)
             return error(GOSSIP_ERR_INVALID_ARGUMENT,
-                         "the item \"" + item + "\" has a comma, which separates items");
+                         "item " + std::to_string(number) + " has a comma, which separates items");
         all += (all.empty() ? "" : ",") + item;
     }
     return all;
@@ -38,7 +41,8 @@ inline result<std::string> setting_text(const std::map<std::string, std::string>
     std::vector<std::string> items;
     for (const auto &[name, value] : pairs) {
         if (name.find('=') != std::string::npos)
-            return error(GOSSIP_ERR_INVALID_ARGUMENT, "the name \"" + name + "\" has a '='");
+            return error(GOSSIP_ERR_INVALID_ARGUMENT,
+                         "the name of item " + std::to_string(items.size() + 1) + " has a '='");
         items.push_back(name + "=" + value);
     }
     return setting_text(items);
