@@ -49,7 +49,9 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 return time;
             }
-            return setting?.Type == "choice" ? text?.ToLowerInvariant() : text;
+            // Only a word: the library hides a misplaced key only if it is unchanged.
+            bool isWord = setting?.Type == "choice" && text != null && text.All(char.IsLetter);
+            return isWord ? text!.ToLowerInvariant() : text;
         }
     }
 }

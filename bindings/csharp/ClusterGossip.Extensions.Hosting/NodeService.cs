@@ -103,7 +103,7 @@ namespace ClusterGossip.Extensions.Hosting
                 log?.Invoke(change);
                 Write(change);
             };
-            given["log_level"] ??= LowestEnabled();
+            given.SetDefault("log_level", LowestEnabled());
             Node opened = new Node(given);
             opened.HandlerFailed += (_, failure) =>
                 HandlerFailed(logger, failure.Change.Kind, failure.Change.Key, failure.Exception);

@@ -20,7 +20,7 @@ namespace ClusterGossip.ProtoActor.Provider
         // Maximum time that a start waits for the other members. The first member may have no peer.
         private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
 
-        private readonly NodeSettings settings = new NodeSettings();
+        private readonly NodeSettings settings;
         private Dictionary<string, Member> members = new Dictionary<string, Member>();
         private volatile bool stopped;
 
@@ -33,12 +33,8 @@ namespace ClusterGossip.ProtoActor.Provider
         public GossipProvider(NodeSettings settings)
         {
             ArgumentNullException.ThrowIfNull(settings);
-            foreach (KeyValuePair<string, object?> setting in settings)
-            {
-                this.settings[setting.Key] = setting.Value;
-            }
-            this.settings.Log = settings.Log ?? Log;
-            this.settings.LeaveOnTermination = settings.LeaveOnTermination;
+            this.settings = new NodeSettings(settings);
+            this.settings.Log ??= Log;
         }
 
         /// <summary>
@@ -82,7 +78,7 @@ namespace ClusterGossip.ProtoActor.Provider
             }
             settings.Id = cluster.System.Id;
             settings.Observer = isClient;
-            settings["cluster"] ??= cluster.Config.ClusterName;
+            settings.SetDefault("cluster", cluster.Config.ClusterName);
             Node node = Node = new Node(settings);
             try
             {

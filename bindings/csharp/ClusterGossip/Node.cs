@@ -114,6 +114,31 @@ namespace ClusterGossip
             return new Node(OpenText(settings));
         }
 
+        /// <summary>
+        /// Opens a node with the settings of a file. To add others, use
+        /// <see cref="NodeSettings.SettingsFile"/>.
+        /// </summary>
+        /// <param name="path">Path of the file.</param>
+        /// <returns>The node.</returns>
+        /// <exception cref="GossipException">
+        /// As for the constructor, or the file cannot be read. The message names file and line.
+        /// </exception>
+        public static Node FromFile(string path) => new Node(new NodeSettings
+        {
+            SettingsFile = path ?? throw new ArgumentNullException(nameof(path)),
+        });
+
+        /// <summary>
+        /// Opens a node with the settings of the variables <c>CLUSTER_GOSSIP_*</c>. To add others,
+        /// use <see cref="NodeSettings.ReadEnvironment"/>.
+        /// </summary>
+        /// <returns>The node.</returns>
+        /// <exception cref="GossipException">
+        /// As for the constructor. The message names the variable.
+        /// </exception>
+        public static Node FromEnvironment() =>
+            new Node(new NodeSettings { ReadEnvironment = true });
+
         // ---- this node
 
         /// <summary>
@@ -206,7 +231,7 @@ namespace ClusterGossip
             }
             byte[] nameBytes = Utf8.Terminated("a setting's name", name);
             byte[] valueBytes =
-                Utf8.Terminated("setting " + name, NodeSettings.ToText(name, value));
+                Utf8.Terminated(NodeSettings.Label(name), NodeSettings.ToText(name, value));
             byte[] error = Scratch.Current.Error;
             fixed (byte* n = nameBytes, v = valueBytes, e = error)
             {
@@ -345,22 +370,8 @@ namespace ClusterGossip
             Errors.Check(Native.gossip_config_new(&config));
             try
             {
+                settings.WriteTo(config);
                 byte[] error = Scratch.Current.Error;
-                foreach (KeyValuePair<string, object?> setting in settings)
-                {
-                    if (setting.Value == null)
-                    {
-                        continue;
-                    }
-                    byte[] name = Utf8.Terminated("a setting's name", setting.Key);
-                    byte[] value = Utf8.Terminated("setting " + setting.Key,
-                        NodeSettings.ToText(setting.Key, setting.Value));
-                    fixed (byte* n = name, v = value, e = error)
-                    {
-                        CheckWithWords(
-                            Native.gossip_config_set(config, n, v, e, (UIntPtr)(uint)error.Length));
-                    }
-                }
                 NodeHandle handle = new NodeHandle();
                 ulong node;
                 fixed (byte* e = error)

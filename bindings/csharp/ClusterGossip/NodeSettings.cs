@@ -1,6 +1,7 @@
 using System;
 using System.Collections;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Linq;
@@ -29,6 +30,7 @@ namespace ClusterGossip
     /// Only one thread at a time may use an instance.
     /// </para>
     /// </remarks>
+    [DebuggerTypeProxy(typeof(DebuggerView))]
     public sealed partial class NodeSettings : IEnumerable<KeyValuePair<string, object?>>
     {
         // Type of each setting by its name, as in Setting.Type.
@@ -39,6 +41,29 @@ namespace ClusterGossip
         private readonly List<string> names = new List<string>();
         private readonly Dictionary<string, object?> values =
             new Dictionary<string, object?>(StringComparer.Ordinal);
+
+        /// <summary>Makes settings that leave all defaults.</summary>
+        public NodeSettings()
+        {
+        }
+
+        /// <summary>Copies settings. Values such as lists are shared.</summary>
+        /// <param name="other">The settings to copy.</param>
+        public NodeSettings(NodeSettings other)
+        {
+            if (other == null)
+            {
+                throw new ArgumentNullException(nameof(other));
+            }
+            names.AddRange(other.names);
+            values = new Dictionary<string, object?>(other.values);
+            defaults = new Dictionary<string, object?>(other.defaults);
+            (SettingsFile, ReadEnvironment) = (other.SettingsFile, other.ReadEnvironment);
+            Log = other.Log;
+#if NET
+            LeaveOnTermination = other.LeaveOnTermination;
+#endif
+        }
 
         /// <summary>
         /// Handler of log lines and warnings, from the first one on. The setting
@@ -78,7 +103,9 @@ namespace ClusterGossip
         /// <param name="value">The value.</param>
         public void Add(string name, object? value) => this[name] = value;
 
-        /// <summary>Enumerates the settings in the order in which they were first set.</summary>
+        /// <summary>
+        /// Enumerates the settings in the order in which they were first set, with their secrets.
+        /// </summary>
         /// <returns>Names and values.</returns>
         public IEnumerator<KeyValuePair<string, object?>> GetEnumerator()
         {
@@ -88,7 +115,8 @@ namespace ClusterGossip
             }
         }
 
-        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+        // Loggers use this form to print a collection.
+        IEnumerator IEnumerable.GetEnumerator() => WithoutSecrets().GetEnumerator();
 
         /// <summary>
         /// Converts a value to the library's text form: <c>{ "a", "b" }</c> to <c>a,b</c>, and 1.5
@@ -106,7 +134,7 @@ namespace ClusterGossip
             if (value is bool && Types.Value.TryGetValue(name, out string? type)
                 && type != "choice")
             {
-                throw new ArgumentException("setting " + name + ": " + value
+                throw new ArgumentException(Label(name) + ": " + value
                     + " is a bool, but the value is of type " + type);
             }
             string? scalar = Scalar(value);
@@ -123,7 +151,7 @@ namespace ClusterGossip
                     if (key.IndexOf('=') >= 0)
                     {
                         throw new ArgumentException(
-                            "setting " + name + ": the name '" + key + "' contains a '='");
+                            Label(name) + ": the name " + Quoted(name, key) + " contains a '='");
                     }
                     pairs.Add(key + "=" + ItemText(name, pair.Value));
                 }
@@ -138,7 +166,7 @@ namespace ClusterGossip
                 }
                 return string.Join(",", texts);
             }
-            throw new ArgumentException("setting " + name + ": "
+            throw new ArgumentException(Label(name) + ": "
                 + (value == null ? "null" : "a " + value.GetType()) + " cannot be written as text");
         }
 
@@ -180,14 +208,14 @@ namespace ClusterGossip
             if (text == null)
             {
                 throw new ArgumentException(
-                    "setting " + name + ": " + (item == null ? "null" : "a " + item.GetType())
+                    Label(name) + ": " + (item == null ? "null" : "a " + item.GetType())
                         + " cannot be an item of a list");
             }
             if (text.IndexOf(',') >= 0)
             {
                 // The library would read it as two items.
-                throw new ArgumentException(
-                    "setting " + name + ": '" + text + "' contains a comma, which separates items");
+                throw new ArgumentException(Label(name) + ": " + Quoted(name, text)
+                    + " contains a comma, which separates items; pass each as an item");
             }
             return text;
         }

@@ -78,6 +78,35 @@ namespace ClusterGossip.Tests
             }
         }
 
+        public async Task FileReplacesTheLogLevelOfTheHost()
+        {
+            using IHost host = Build(services => services.AddClusterGossip(
+                settings => settings.SettingsFile = Saved("log_level = error")));
+            await host.StartAsync();
+            Check.Equal("error", host.Services.GetRequiredService<Node>().Setting("log_level"));
+        }
+
+        public async Task LogOfTheHostHasNoKey()
+        {
+            string key = GossipLibrary.NewKey();
+            foreach ((string name, string value) in new[]
+                { ("Keys:0", key + "," + key), ("Keys:" + key, "1"), ("Seal", key), (key, "1") })
+            {
+                IConfiguration section = new ConfigurationBuilder().AddInMemoryCollection(
+                    new Dictionary<string, string> { { name, value } }).Build();
+                Lines lines = new Lines();
+                using IHost host = Build(services => services.AddClusterGossip(section)
+                    .AddLogging(logging => logging.AddProvider(lines)));
+                Exception error = await host.StartAsync().ContinueWith(start => start.Exception);
+                Check.True(error != null, "the host does not start");
+                host.Services.GetRequiredService<ILogger<Node>>().LogError(
+                    "{Settings}", new NodeSettings { Cluster = "shop", ["keys"] = key });
+                string text = error + string.Concat(lines.All);
+                Check.Contains("[cluster, shop]", text);
+                Check.True(!text.Contains(key[10..22], StringComparison.OrdinalIgnoreCase), text);
+            }
+        }
+
         public async Task BannedNodeDoesNotStopTheStart()
         {
             Node observer = Open();

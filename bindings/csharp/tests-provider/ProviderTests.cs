@@ -45,6 +45,17 @@ namespace ClusterGossip.Tests
             first.Lists(first.Id, second.Id);
         }
 
+        public async Task FileReplacesTheClusterNameOfTheActors()
+        {
+            using Actors actors = new Actors(ClusterName, null);
+            GossipProvider provider = new GossipProvider(
+                new NodeSettings { SettingsFile = Saved("cluster = shop\nbind = 127.0.0.1:0") });
+            await provider.StartMemberAsync(actors.Cluster);
+            string name = provider.Node.Setting("cluster");
+            await provider.ShutdownAsync(true);
+            Check.Equal("shop", name);
+        }
+
         public async Task WrongStartsAreRefused()
         {
             using Actors actors = new Actors(ClusterName, null);

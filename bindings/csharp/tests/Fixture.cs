@@ -129,6 +129,14 @@ namespace ClusterGossip.Tests
             return folder;
         }
 
+        /// <summary>Saves a text in a new file, and returns its path.</summary>
+        internal static string Saved(string text)
+        {
+            string path = Path.Combine(NewFolder(), "shop.conf");
+            File.WriteAllText(path, text);
+            return path;
+        }
+
         /// <summary>
         /// The root of the repository, found from this program's place in build/csharp.
         /// </summary>
