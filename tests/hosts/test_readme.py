@@ -224,7 +224,11 @@ def test_commands_of_each_language_build_its_program(desk, language, file):
     prefix, folder = desk.folder / "prefix", desk.folder / "empty"
     folder.mkdir()
     shutil.copy(desk.folder / file, folder)
-    run(f"{ROOT}/bindings/cpp/install.sh {prefix} {RELEASE}/libcluster_gossip.so")
+    # The tests have no optimised command.
+    binaries = desk.folder / "venv" / "bin"
+    for library in ("libcluster_gossip.so", "libcluster_gossip.a"):
+        (binaries / library).symlink_to(RELEASE / library)
+    run(f"make -C {ROOT} install PREFIX={prefix} BUILT={binaries}")
     desk.env.update(
         CLONE=str(ROOT),
         PATH=f"{prefix}/bin:{os.environ['PATH']}",
@@ -238,8 +242,14 @@ def test_commands_of_each_language_build_its_program(desk, language, file):
         dotnet = f"{ROOT}/tools/dotnet.sh"
         desk.script("prefix/bin/dotnet", dotnet)
         desk.env.update(CLONE=str(prefix), NUGET_PACKAGES=f"{prefix}/packages")
-        project = f"{ROOT}/bindings/csharp/ClusterGossip"
-        run(f"{dotnet} pack {project} --disable-build-servers --output {prefix}/dist")
+        desk.env.update(MSBUILDDISABLENODEREUSE="1", UseSharedCompilation="false")
+        del desk.env["CLUSTER_GOSSIP_LIBRARY"], desk.env["LD_LIBRARY_PATH"]
+        pack = f"{dotnet} pack {ROOT}/bindings/csharp/ClusterGossip --disable-build-servers"
+        # The SDK that tools/setup.sh installs needs no package of NuGet.
+        offline = "-p:ClusterGossipOffline=true" * (ROOT / "build" / "dotnet" / "sdk").is_dir()
+        run(f"{pack} --output {prefix}/dist {offline}")
+        no_sources = "<configuration><packageSources><clear /></packageSources></configuration>"
+        (folder / "NuGet.Config").write_text(no_sources)
     alice, bob = desk.begin(page, "alice"), desk.begin(page, "bob")
     carol = desk.start(f"cd empty\n{page.blocks[language]}")
     carol.prints("carol says hello", BUILD_SECONDS)
