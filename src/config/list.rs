@@ -2,6 +2,8 @@
 
 use std::net::Ipv6Addr;
 
+use zeroize::Zeroizing;
+
 /// The quote that closes this one. Word processors and chat programs make the curly ones.
 pub(super) fn closing_quote(opening: char) -> Option<char> {
     match opening {
@@ -13,10 +15,27 @@ pub(super) fn closing_quote(opening: char) -> Option<char> {
 }
 
 /// What is between the quotes, if the whole text is in one pair of them.
-pub(super) fn inside_quotes(text: &str) -> Option<&str> {
+fn inside_quotes(text: &str) -> Option<&str> {
     let opening = text.chars().next()?;
     let closing = closing_quote(opening)?;
     text[opening.len_utf8()..].strip_suffix(closing).filter(|inner| !inner.contains(closing))
+}
+
+/// What is in the quotes at the begin of the text, and the rest. In double quotes, a backslash
+/// escapes only itself and the quote, so that Windows paths need no care.
+pub(super) fn quoted(text: &str) -> Option<(Zeroizing<String>, &str)> {
+    let mut chars = text.chars();
+    let closing = closing_quote(chars.next()?)?;
+    let mut inner = Zeroizing::new(String::with_capacity(text.len()));
+    loop {
+        match chars.next()? {
+            '\\' if closing == '"' && chars.as_str().starts_with(['"', '\\']) => {
+                inner.push(chars.next()?);
+            }
+            c if c == closing => return Some((inner, chars.as_str())),
+            c => inner.push(c),
+        }
+    }
 }
 
 /// The text without the brackets around all of it. Those of an IPv6 address stay.

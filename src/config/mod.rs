@@ -6,7 +6,7 @@
 //! the layers below it. Nothing here locks or waits.
 
 pub mod address;
-pub(crate) mod dump;
+mod dump;
 mod list;
 pub(crate) mod nearby;
 mod parse;
@@ -22,13 +22,13 @@ pub(crate) mod text;
 mod typed;
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use zeroize::Zeroizing;
 
 use crate::error::{Error, Result, Status, shown};
 pub use crate::model::TAGS_MAX;
 use crate::model::{SealMode, ZONE_TAG};
+use crate::seal::key::has_key;
 pub use profile::Profile;
 use settings::Settings;
 use table::{ROWS, Setting};
@@ -146,20 +146,6 @@ impl Config {
     }
 }
 
-/// Shows the settings that differ from their defaults, without secrets.
-impl fmt::Debug for Config {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut shown = f.debug_struct("Config");
-        for row in ROWS {
-            let value = self.dumped(row);
-            if value.as_bytes() != row.default.to_bytes() {
-                shown.field(row.name(), &value);
-            }
-        }
-        shown.finish()
-    }
-}
-
 /// The value of `name` in `settings` as text; "(secret)" for a secret that is set.
 ///
 /// # Errors
@@ -250,7 +236,7 @@ fn refusal(row: &Setting, value: &str, why: &str) -> Error {
     let name = row.name();
     let text = if row.secret {
         format!("{name}: the value {why}")
-    } else if dump::has_key(value) {
+    } else if has_key(value) {
         // `why` may repeat a part of the value.
         format!("{name}: the value has a key, so it is not shown; use the setting keys for keys")
     } else {
@@ -491,7 +477,7 @@ mod tests {
     #[test]
     fn keys_in_the_wrong_place_are_not_shown() {
         let key = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8";
-        for line in ["", "keys ", "keys: "].map(|before| format!("{before}{key}")) {
+        for line in ["", "keys ", "key: "].map(|before| format!("{before}{key}")) {
             for text in [format!("{line}="), line] {
                 let error = Config::from_text(&text).unwrap_err();
                 assert!(!error.message().contains(&key[..6]), "{}", error.message());

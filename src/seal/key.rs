@@ -69,6 +69,16 @@ impl Key {
     }
 }
 
+/// Whether a key is part of the text, as after a mix-up of `keys` and another setting.
+pub(crate) fn has_key(text: &str) -> bool {
+    let is_base64 = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '=');
+    let mut words = text.split(|c| !is_base64(c)).flat_map(|word| word.split_inclusive('='));
+    // A key that has lost its padding is still a secret.
+    let padded = |word: &str| Zeroizing::new(format!("{}=", word.trim_end_matches('=')));
+    let is_mixed = |word: &str| word.bytes().any(|b| b.is_ascii_uppercase());
+    words.any(|word| is_mixed(word) && Key::parse(&padded(word)).is_some())
+}
+
 /// The keys that a node has: it seals with the first and opens with all. Copies share the keys,
 /// which are overwritten with the last of them.
 #[derive(Clone, Default, PartialEq, Eq)]

@@ -16,6 +16,7 @@ mod process;
 mod released;
 mod sealed;
 mod serde;
+mod settings;
 mod views;
 mod waits;
 mod yielding;

@@ -52,7 +52,8 @@ pub fn configuration() -> String {
         );
         page.extend(rows.clone().map(summary));
         for row in rows {
-            page += &format!("\n### `{}`\n\n{}\n", row.name(), wrapped(&row.text.to_string_lossy()));
+            page +=
+                &format!("\n### `{}`\n\n{}\n", row.name(), wrapped(&row.text.to_string_lossy()));
         }
     }
     page

@@ -3,10 +3,10 @@
 use zeroize::Zeroizing;
 
 use super::lines::{contents, split};
-use super::setting;
+use super::names::setting;
 use crate::config::list::closing_quote;
 use crate::config::parse::Parsed;
-use crate::seal::key::{Key, KeyRing};
+use crate::seal::key::{Key, KeyRing, has_key};
 
 /// The keys in the text. They may stand in quotes and brackets, after `keys=`, and before comments.
 /// The error is the end of a sentence that begins with the file, and shows nothing of its content.
@@ -31,7 +31,7 @@ pub(crate) fn keys_of_file(text: &str) -> Parsed<KeyRing> {
             None => content,
         };
         let comment = &line.text[line.text.find(" ;").unwrap_or(line.text.len())..];
-        if !comment.contains('#') && crate::config::dump::has_key(comment) {
+        if !comment.contains('#') && has_key(comment) {
             return Err(format!("has a key after a ; in line {}; give it a line", line.number));
         }
         for word in content.split(separates).filter(|word| !word.is_empty()) {

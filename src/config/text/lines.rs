@@ -1,12 +1,13 @@
-//! Finds the names and values in a text: skips comments and headings, and joins the lines of a list.
+//! Finds the names and values in a text. Skips comments and headings, and joins long lists.
 
 use zeroize::Zeroizing;
 
-use super::{bad, named, setting};
+use super::names::{bad, named, setting};
 use crate::config::list::closing_quote;
 use crate::config::shown_name;
 use crate::config::table::{Setting, Type};
 use crate::error::{Error, Result};
+use crate::seal::key::Key;
 
 /// A setting in a text.
 pub(super) struct Line {
@@ -34,7 +35,10 @@ pub(super) fn contents(text: &str) -> impl Iterator<Item = Content<'_>> {
         // Files that were joined have a byte order mark in the middle, and DOS ends with Ctrl-Z.
         let line = line.trim_start_matches('\u{feff}').trim_end_matches('\u{1a}');
         let text = line.trim();
-        let is_comment = text.starts_with(['#', ';']) || text.starts_with("//") || text == "---";
+        // One key in 4,096 begins with two slashes.
+        let is_key = || text.split_inclusive('=').next().and_then(Key::parse).is_some();
+        let has_slashes = text.starts_with("//") && !is_key();
+        let is_comment = text.starts_with(['#', ';']) || has_slashes || text == "---";
         let indent = line.len() - line.trim_start().len();
         (!text.is_empty() && !is_comment).then_some(Content { number, indent, text })
     })

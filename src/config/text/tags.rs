@@ -1,7 +1,6 @@
 //! Reads tags as people write them: `role=web rack=1`, `role="web"; rack=1`, `{role: web}`.
 
-use super::value::quoted;
-use crate::config::list::without_brackets;
+use crate::config::list::{quoted, without_brackets};
 use crate::config::parse::{self, Parsed};
 
 /// The tags in the form `name=value,name=value`. Leaves an item that is no tag to the setting,

@@ -3,8 +3,9 @@
 
 use zeroize::Zeroizing;
 
-use super::{bad, setting, tags};
-use crate::config::list::closing_quote;
+use super::names::{bad, setting};
+use super::tags;
+use crate::config::list::{closing_quote, quoted};
 use crate::config::parse::Parsed;
 use crate::config::table::{Setting, Type};
 use crate::config::{VALUE_LEN_MAX, refusal};
@@ -53,23 +54,6 @@ fn unwrapped(row: &Setting, text: &str, variables: Option<Variables>) -> Parsed<
             .into());
     }
     filled(&value, variables)
-}
-
-/// What is in the quotes at the begin of the text, and the rest. In double quotes, a backslash
-/// escapes only itself and the quote, so that Windows paths need no care.
-pub(super) fn quoted(text: &str) -> Option<(Zeroizing<String>, &str)> {
-    let mut chars = text.chars();
-    let closing = closing_quote(chars.next()?)?;
-    let mut inner = Zeroizing::new(String::with_capacity(text.len()));
-    loop {
-        match chars.next()? {
-            '\\' if closing == '"' && chars.as_str().starts_with(['"', '\\']) => {
-                inner.push(chars.next()?);
-            }
-            c if c == closing => return Some((inner, chars.as_str())),
-            c => inner.push(c),
-        }
-    }
 }
 
 /// Refuses a single value without quotes that has a part of another syntax.

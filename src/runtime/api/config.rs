@@ -108,5 +108,5 @@ impl Config {
 /// A path for a message. It may be the settings themselves, given by mistake, with their keys.
 fn shown_path(path: &Path) -> String {
     let text = path.to_string_lossy();
-    if crate::config::dump::has_key(&text) { "(a text with a key)".into() } else { shown(&text) }
+    if crate::seal::key::has_key(&text) { "(a text with a key)".into() } else { shown(&text) }
 }

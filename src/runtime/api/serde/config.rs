@@ -10,10 +10,10 @@ use serde_core::de::{self, MapAccess, SeqAccess, Visitor};
 use serde_core::{Deserialize, Deserializer, Serialize, Serializer};
 use zeroize::Zeroizing;
 
-use crate::config::dump::has_key;
 use crate::config::table::{Setting, Type};
 use crate::config::{self, Config};
 use crate::error::{Error, Status};
+use crate::seal::key::has_key;
 
 type Text = Zeroizing<String>;
 

@@ -1,0 +1,54 @@
+//! Finds the setting that a name in a text, or of a variable, stands for.
+
+use crate::config::table::{ROWS, Setting};
+use crate::config::{NAME_SHOWN_MAX, find};
+use crate::error::{Error, Result, Status};
+
+/// The begin of the name of each variable with a setting.
+pub(crate) const PREFIX: &str = "CLUSTER_GOSSIP_";
+
+/// Names with the prefix that tell bindings and builds where the library, the command or cargo is.
+const NO_SETTINGS: [&str; 5] = ["LIBRARY", "COMMAND", "CARGO", "WHEEL_PLATFORM", "SBOM"];
+
+pub(super) fn bad(why: impl Into<String>) -> Error {
+    Error::new(Status::BadSetting, why)
+}
+
+/// The name without [`PREFIX`], in any case.
+pub(super) fn without_prefix(name: &str) -> Option<&str> {
+    let (begin, rest) = name.split_at_checked(PREFIX.len())?;
+    begin.eq_ignore_ascii_case(PREFIX).then_some(rest)
+}
+
+/// The setting that a name stands for: `log_level`, `log-level`, `logLevel` or its variable.
+pub(super) fn setting(name: &str) -> Option<&'static Setting> {
+    fn letters(name: &str) -> impl Iterator<Item = u8> {
+        name.bytes().filter(|b| !b"_-".contains(b)).map(|b| b.to_ascii_lowercase())
+    }
+    let name = without_prefix(name).unwrap_or(name);
+    ROWS.iter().find(|row| letters(row.name()).eq(letters(name)))
+}
+
+/// The setting of a name in a text or of a variable; `None` for a variable with another purpose.
+pub(super) fn named(name: &str) -> Result<Option<&'static Setting>> {
+    match (setting(name), without_prefix(name)) {
+        (Some(row), _) => Ok(Some(row)),
+        (None, Some(rest)) if NO_SETTINGS.contains(&rest) => Ok(None),
+        (None, rest) => find(rest.unwrap_or(name)).map(Some),
+    }
+}
+
+/// Whether Kubernetes makes such a variable for a Service whose name begins with `cluster-gossip`.
+pub(super) fn is_service_link(name: &str, value: &str) -> bool {
+    let numbered = |rest: &str| rest.starts_with(|c: char| c.is_ascii_digit());
+    name.ends_with("_SERVICE_HOST")
+        || name.contains("_SERVICE_PORT")
+        || name.ends_with("_PORT") && value.contains("://")
+        || name.split("_PORT_").skip(1).any(numbered)
+}
+
+/// The name of an unknown variable, for the begin of a message.
+pub(super) fn shown_variable(name: &str) -> &str {
+    let is_plain = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
+    if is_plain && name.len() <= PREFIX.len() + NAME_SHOWN_MAX { name } else { "a variable" }
+}
