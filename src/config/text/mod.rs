@@ -68,6 +68,10 @@ impl Config {
         let mut config = self.clone();
         let mut earlier = BTreeMap::new();
         let lines = lines::read(text).map_err(|(line, error)| error.within(place(line)))?;
+        if let Some((name, _)) = file.filter(|_| lines.is_empty()) {
+            // A template or a download that has failed leaves such a file.
+            config.warnings.push(format!("{name} has no settings"));
+        }
         for line in &lines {
             let warnings = config.read_line(line, &mut earlier, file.map(|file| file.1));
             let warnings = warnings.map_err(|error| error.within(place(line.number)))?;

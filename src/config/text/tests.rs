@@ -158,6 +158,7 @@ fn doubtful_lines_give_a_warning() {
     assert_eq!(config.warnings()[0], "f: line 2: cluster replaces the value of line 1");
     assert!(config.warnings()[1].starts_with("f: line 3: tags: a value with several ="));
     assert!(Config::from_text("cluster=a\ncluster=b").unwrap().warnings().is_empty());
+    assert_eq!(file("# cluster=a\n").unwrap().warnings(), ["f has no settings"]);
 }
 
 #[test]
