@@ -243,7 +243,7 @@ def test_commands_of_each_language_build_its_program(desk, language, file):
         desk.script("prefix/bin/dotnet", dotnet)
         desk.env.update(CLONE=str(prefix), NUGET_PACKAGES=f"{prefix}/packages")
         desk.env.update(MSBUILDDISABLENODEREUSE="1", UseSharedCompilation="false")
-        del desk.env["CLUSTER_GOSSIP_LIBRARY"], desk.env["LD_LIBRARY_PATH"]
+        del desk.env["LD_LIBRARY_PATH"]
         pack = f"{dotnet} pack {ROOT}/bindings/csharp/ClusterGossip --disable-build-servers"
         # The SDK that tools/setup.sh installs needs no package of NuGet.
         offline = "-p:ClusterGossipOffline=true" * (ROOT / "build" / "dotnet" / "sdk").is_dir()
@@ -251,7 +251,7 @@ def test_commands_of_each_language_build_its_program(desk, language, file):
         no_sources = "<configuration><packageSources><clear /></packageSources></configuration>"
         (folder / "NuGet.Config").write_text(no_sources)
     alice, bob = desk.begin(page, "alice"), desk.begin(page, "bob")
-    carol = desk.start(f"cd empty\n{page.blocks[language]}")
+    carol = desk.start(f"cd empty; unset CLUSTER_GOSSIP_LIBRARY\n{page.blocks[language]}")
     carol.prints("carol says hello", BUILD_SECONDS)
     carol.prints("bob says hello")
     bob.send(signal.SIGKILL)
