@@ -34,7 +34,8 @@ def _package() -> Any:
 def is_in_loop() -> bool:
     """True in the greenlet of the event loop, which runs signal handlers and cannot sleep."""
     green = _package()
-    if green is None:
+    # Asking for the loop would make one in a thread that has no other greenlet.
+    if green is None or green.getcurrent().parent is None:
         return False
     loop = green.get_hub() if green.__name__ == "gevent" else green.hubs.get_hub().greenlet
     return green.getcurrent() is loop
@@ -43,7 +44,9 @@ def is_in_loop() -> bool:
 def wait(call: Callable[[int], int], timeout_ms: int) -> int:
     """Makes a native call with a timeout, and returns its status. It may time out early."""
     green = _package() if timeout_ms else None
-    if green is None or is_in_loop():
+    # Only the thread of the callbacks waits without a limit. It is a real one if it began before
+    # the patch, and must not make a loop: gevent deadlocks if two threads make their first at once.
+    if green is None or is_in_loop() or (timeout_ms < 0 and green.getcurrent().parent is None):
         return call(timeout_ms)
     # Others get their turn also if each look succeeds, as in a flood of changes.
     green.sleep(0)
