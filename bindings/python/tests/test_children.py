@@ -7,9 +7,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from conftest import Open, run, until
-
 from cluster_gossip import MemberStatus
+from conftest import Open, run, until
 
 # Each child opens a node in its own way, and none closes it. A file, because spawn imports it.
 CHILDREN = """
@@ -81,7 +80,7 @@ def test_node_of_the_parent_names_the_remedy() -> None:
         import pickle
         node = Node(cluster="fork", bind="127.0.0.1:0")
         if os.fork() == 0:
-            for call in (lambda: node.set("key", 1), lambda: node.get("key"), lambda: node.is_synced):
+            for call in (lambda: node.set("key", 1), lambda: node.get("k"), lambda: node.is_synced):
                 try:
                     call()
                 except errors.ForkedError as error:

@@ -8,9 +8,8 @@ from pathlib import Path
 from typing import Any, Callable
 
 import pytest
-from conftest import PACKAGE, Open
-
 from cluster_gossip import GossipError, Node, new_key
+from conftest import PACKAGE, Open
 
 KEY = new_key()
 WRONG: dict[str, Any] = {
