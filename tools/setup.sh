@@ -250,6 +250,7 @@ esac
 
 if is_for test-all; then
     python_tools build/venv-recipes tools/requirements-recipes.txt
+    python_tools build/venv-servers tools/requirements-servers.txt
 fi
 
 # conda_tools FOLDER PACKAGE...: installs programs from conda-forge, unless they are there

@@ -36,6 +36,7 @@ def test_pages_show_the_text_of_the_recipes() -> None:
 
 def test_pages_link_each_recipe() -> None:
     files = [*DEPLOY.glob("kubernetes/*"), *DEPLOY.glob("shop.*"), *DEPLOY.glob("compose.*")]
+    files += (ROOT / "examples" / "servers").glob("*.py")
     assert [file.name for file in files if f"(../{file.relative_to(ROOT)})" not in PAGES] == []
 
 

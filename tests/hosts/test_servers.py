@@ -1,0 +1,178 @@
+"""The recipes of examples/servers in real servers, and the binding under gevent and eventlet.
+
+`tools/setup.sh test-all` installs the servers.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import os
+import signal
+import socket
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from driver import HERE, LIMIT_SECONDS, ROOT, until
+
+# The driver puts the binding on the path.
+# isort: split
+from cluster_gossip import Change, Kind, Node
+
+RECIPES = ROOT / "examples" / "servers"
+PROGRAMS = ROOT / "build" / "venv-servers" / "bin"
+# {fd} is a socket of the test, so that no other process can take the port first.
+GUNICORN = "gunicorn --workers 2 --bind fd://{fd} wsgi:app"
+SERVERS = {
+    f"gunicorn {kind}{preload}": f"{GUNICORN} --worker-class {kind}{preload}"
+    for kind in ("sync", "gthread", "gevent")
+    for preload in ("", " --preload")
+}
+RELOADING = list(SERVERS)
+SERVERS["uvicorn"] = "uvicorn --workers 2 --fd {fd} --timeout-worker-healthcheck 60 asgi:app"
+SERVERS["hypercorn"] = "hypercorn --workers 2 --bind fd://{fd} --graceful-timeout 60 asgi:app"
+pytestmark = pytest.mark.slow
+
+
+class Cluster:
+    """A member that watches the workers of one program."""
+
+    def __init__(self, node: Node, folder: Path) -> None:
+        self.node, self.folder = node, folder
+        # The list of members would not do: a newcomer replaces the record at its address.
+        self.ends: list[Change] = []
+        node.on_change(self.ends.append, kinds=Kind.MEMBER_DEAD | Kind.MEMBER_LEFT)
+        self.listener = socket.create_server(("127.0.0.1", 0))
+
+    @contextlib.contextmanager
+    def running(self, command: str, **settings: str) -> Iterator[subprocess.Popen[bytes]]:
+        # The workers skip those ports of the range that are in use.
+        first = min(int(self.node.address.rpartition(":")[2]), 65000)
+        settings = {
+            "cluster": self.node.setting("cluster"),
+            "bind": f"127.0.0.1:{first}-{first + 19}",
+            "seeds": self.node.address,
+            "state_file": str(self.folder / "state"),
+            **settings,
+        }
+        variables = {f"CLUSTER_GOSSIP_{name.upper()}": value for name, value in settings.items()}
+        # gunicorn makes its control socket in one of these folders.
+        variables.update(HOME=str(self.folder), XDG_RUNTIME_DIR=str(self.folder))
+        name, *arguments = command.format(fd=self.listener.fileno()).split()
+        with subprocess.Popen(
+            [PROGRAMS / name, *arguments],
+            cwd=RECIPES,
+            env={**os.environ, **variables, "PYTHONDONTWRITEBYTECODE": "1"},
+            pass_fds=[self.listener.fileno()],
+            start_new_session=True,
+        ) as program:
+            try:
+                yield program
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(program.pid, signal.SIGKILL)
+
+    def workers(self) -> set[str]:
+        return {member.id for member in self.node.members()} - {self.node.id}
+
+    def until_workers(self, count: int, besides: set[str] | None = None) -> set[str]:
+        def is_so() -> bool:
+            workers = self.workers()
+            return len(workers) == count and not workers & (besides or set())
+
+        until(f"there are {count} workers", is_so)
+        return self.workers()
+
+    def begin_request(self, length: int) -> socket.socket:
+        """Returns a connection on which a worker waits for the body."""
+        client = socket.create_connection(self.listener.getsockname(), LIMIT_SECONDS)
+        head = "POST / HTTP/1.1\r\nHost: test\r\nConnection: close\r\nExpect: 100-continue\r\n"
+        client.sendall(f"{head}Content-Length: {length}\r\n\r\n".encode())
+        assert b" 100 " in client.recv(4096)
+        return client
+
+    def assert_all_left(self, count: int) -> None:
+        self.until_workers(0)
+        until(f"{count} workers have ended", lambda: len(self.ends) >= count)
+        assert {change.kind for change in self.ends} == {Kind.MEMBER_LEFT}
+
+
+def finish_request(client: socket.socket, body: str) -> set[str]:
+    with client:
+        client.sendall(body.encode())
+        response = http.client.HTTPResponse(client)
+        response.begin()
+        assert response.status == 200
+        return set(json.load(response).values())
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[Cluster]:
+    with Node(cluster=f"servers-{os.urandom(8).hex()}", bind="127.0.0.1:0") as node:
+        node.set("note", "outside")
+        made = Cluster(node, tmp_path)
+        with made.listener:
+            yield made
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_request_under_way_at_sigterm_reads_and_writes(cluster: Cluster, server: str) -> None:
+    with cluster.running(SERVERS[server]) as program:
+        cluster.until_workers(2)
+        client = cluster.begin_request(4)
+        program.terminate()
+        # The idle worker leaves, so the signal has reached the workers.
+        (busy,) = cluster.until_workers(1)
+        cluster.node.set_and_wait("note", "meanwhile", [busy], LIMIT_SECONDS)
+        assert finish_request(client, "last") == {"meanwhile", "last"}
+        assert program.wait(LIMIT_SECONDS) == 0
+    cluster.assert_all_left(2)
+    assert cluster.node.get("note", departed=True)[busy].value == "last"
+
+
+@pytest.mark.parametrize("server", RELOADING)
+def test_replaced_workers_leave(cluster: Cluster, server: str) -> None:
+    with cluster.running(f"{SERVERS[server]} --max-requests 1") as program:
+        first = cluster.until_workers(2)
+        program.send_signal(signal.SIGHUP)
+        second = cluster.until_workers(2, besides=first)
+        assert finish_request(cluster.begin_request(3), "one") == {"outside", "one"}
+        until("its worker is replaced", lambda: len(cluster.workers() - second) == 1)
+        # A worker that has just been forked would miss the signal.
+        cluster.until_workers(2)
+        program.terminate()
+        assert program.wait(LIMIT_SECONDS) == 0
+    cluster.assert_all_left(5)
+
+
+def test_one_port_for_all_workers_names_the_range(
+    cluster: Cluster, capfd: pytest.CaptureFixture[str]
+) -> None:
+    with cluster.running(GUNICORN, bind=cluster.node.address) as program:
+        assert program.wait(LIMIT_SECONDS) != 0
+    assert "need a range of ports" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize("method", ["fork", "spawn", "forkserver"])
+def test_processes_and_pools_leave(
+    cluster: Cluster, method: str, capfd: pytest.CaptureFixture[str]
+) -> None:
+    with cluster.running(f"python jobs.py {method}") as program:
+        assert program.wait(LIMIT_SECONDS) == 0
+    assert capfd.readouterr().out == "[0, 1, 4, 9, 16]\n"
+    # The pool may end before its second worker has met a member.
+    cluster.assert_all_left(2)
+    assert 25 in [entry.value for entry in cluster.node.get("square", departed=True).values()]
+
+
+@pytest.mark.parametrize("order", ["nothing", "import", "callback"])
+@pytest.mark.parametrize("package", ["gevent", "eventlet"])
+def test_waits_let_other_greenlets_run(package: str, order: str) -> None:
+    command = [PROGRAMS / "python", HERE / "greenlets.py", package, order]
+    done = subprocess.run(
+        command, capture_output=True, text=True, timeout=LIMIT_SECONDS, check=False
+    )
+    assert (done.returncode, done.stdout) == (0, "done\n"), done.stderr
