@@ -34,7 +34,7 @@ def thread(name):
         kept[-1].set_and_wait("late", 1, [sys.argv[4]], 60)
     threading.Thread(target=late).start()
 def terminated(name):
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     keeps(name)
     signal.raise_signal(signal.SIGTERM)
     time.sleep(60)
