@@ -46,7 +46,9 @@ if __name__ == "__main__":
         child.start()
         child.join()
         assert child.exitcode == (target is raises), target
-        import cluster_gossip
+        from cluster_gossip import Node
+        # A finalizer of the parent keeps Python 3.13 and later from running those of a child.
+        parents = Node(cluster="parent", bind="127.0.0.1:0")
     pool = context.Pool(1, keeps, ("pool",))
     pool.apply(int)
     pool.close()
