@@ -56,7 +56,7 @@ pub struct Access {
     #[arg(short = 'o', long = "setting", value_name = "NAME=VALUE", global = true)]
     pub settings: Vec<String>,
     /// Give up after this time without progress.
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
+    #[arg(long, value_name = "TIME", default_value = "10", value_parser = duration)]
     #[arg(global = true)]
     pub timeout: Duration,
 }
