@@ -7,13 +7,13 @@ services:
     deploy:
       replicas: 3
     environment:
-      GOSSIP_CLUSTER: shop
-      GOSSIP_BIND: ":4711"
+      CLUSTER_GOSSIP_CLUSTER: shop
+      CLUSTER_GOSSIP_BIND: ":4711"
       # Docker's name server answers the name of a service with all its containers.
-      GOSSIP_SEEDS: shop
-      GOSSIP_SEAL: require
-      GOSSIP_KEYS_FILE: /run/secrets/keys
-      GOSSIP_LOG_LEVEL: info
+      CLUSTER_GOSSIP_SEEDS: shop
+      CLUSTER_GOSSIP_SEAL: require
+      CLUSTER_GOSSIP_KEYS_FILE: /run/secrets/keys
+      CLUSTER_GOSSIP_LOG_LEVEL: info
     secrets: [keys]
     healthcheck:
       test:

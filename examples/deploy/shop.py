@@ -1,7 +1,7 @@
 """A small service that is a member of a cluster. The recipes in this folder deploy it.
 
-Each variable GOSSIP_NAME of the environment is the setting `name`. The service answers GET /ready
-and GET /members at HTTP_PORT (8080), and leaves the cluster on SIGTERM.
+Its settings are variables: CLUSTER_GOSSIP_SEEDS is `seeds`. The service answers GET /ready and
+GET /members at HTTP_PORT (8080), and leaves the cluster on SIGTERM.
 """
 
 from __future__ import annotations
@@ -28,13 +28,8 @@ class Server(ThreadingTCPServer):
 
 
 def open_node() -> Node:
-    settings: dict[str, Any] = {
-        name.removeprefix("GOSSIP_").lower(): value
-        for name, value in os.environ.items()
-        if name.startswith("GOSSIP_")
-    }
     try:
-        return Node(**settings)
+        return Node.from_env()
     except GossipError as error:
         sys.exit(f"shop: {error}")
 

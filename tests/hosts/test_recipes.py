@@ -51,7 +51,7 @@ def test_service_is_ready_with_its_cluster_and_leaves_on_sigterm(tmp_path: Path)
     seed, port = f"127.0.0.1:{free_port()}", free_port()
     sealed = {"cluster": "shop", "seal": "require", "keys_file": str(tmp_path / "keys")}
     settings = {**sealed, "id": "service", "bind": "127.0.0.1:0", "seeds": seed}
-    variables = {f"GOSSIP_{name.upper()}": value for name, value in settings.items()}
+    variables = {f"CLUSTER_GOSSIP_{name.upper()}": value for name, value in settings.items()}
     environment = {**os.environ, **variables, "HTTP_PORT": str(port)}
     with subprocess.Popen(SERVICE, env=environment) as service:
         try:
@@ -68,9 +68,9 @@ def test_service_is_ready_with_its_cluster_and_leaves_on_sigterm(tmp_path: Path)
 
 
 def test_service_names_a_wrong_setting() -> None:
-    environment = {**os.environ, "GOSSIP_SEELS": "require"}
+    environment = {**os.environ, "CLUSTER_GOSSIP_SEELS": "require"}
     done = subprocess.run(
         SERVICE, env=environment, capture_output=True, text=True, timeout=LIMIT_SECONDS, check=False
     )
     assert done.returncode == 1
-    assert "seels" in done.stderr and "Traceback" not in done.stderr
+    assert "CLUSTER_GOSSIP_SEELS" in done.stderr and "Traceback" not in done.stderr

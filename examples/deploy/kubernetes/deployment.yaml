@@ -24,12 +24,12 @@ spec:
         - name: shop
           image: registry.example.com/shop:1
           env:
-            - {name: GOSSIP_CLUSTER, value: shop}
-            - {name: GOSSIP_BIND, value: ":4711"}
-            - {name: GOSSIP_SEEDS, value: shop-gossip}
-            - {name: GOSSIP_SEAL, value: require}
-            - {name: GOSSIP_KEYS_FILE, value: /etc/shop/keys}
-            - {name: GOSSIP_LOG_LEVEL, value: info}
+            - {name: CLUSTER_GOSSIP_CLUSTER, value: shop}
+            - {name: CLUSTER_GOSSIP_BIND, value: ":4711"}
+            - {name: CLUSTER_GOSSIP_SEEDS, value: shop-gossip}
+            - {name: CLUSTER_GOSSIP_SEAL, value: require}
+            - {name: CLUSTER_GOSSIP_KEYS_FILE, value: /etc/shop/keys}
+            - {name: CLUSTER_GOSSIP_LOG_LEVEL, value: info}
           ports:
             - {name: udp-gossip, containerPort: 4711, protocol: UDP}
             - {name: tcp-gossip, containerPort: 4711, protocol: TCP}

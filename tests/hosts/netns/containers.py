@@ -139,7 +139,7 @@ class Site:
         """A node without keys on this host does not get in."""
         first = self.running()[0]
         seed = f"{self.lab.address(first.host)}:{first.port()}"
-        cluster = first.program.environment["GOSSIP_CLUSTER"]
+        cluster = first.program.environment["CLUSTER_GOSSIP_CLUSTER"]
         stranger = self.lab.open(host, cluster=cluster, seeds=seed)
         until("a warning names the plain packets", lambda: first.lines("WARNING.*plain packets"))
         assert self.lab.address(host) not in first.members()
@@ -236,7 +236,7 @@ class Container:
         return self.site.get(self.host, port or self.http_port, path)
 
     def port(self) -> int:
-        return int(self.program.environment["GOSSIP_BIND"].rpartition(":")[2])
+        return int(self.program.environment["CLUSTER_GOSSIP_BIND"].rpartition(":")[2])
 
     def members(self) -> list[str]:
         """The IP addresses of the present members."""

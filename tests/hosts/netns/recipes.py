@@ -27,7 +27,7 @@ def start_all(cluster: Kubernetes) -> list[Container]:
 
 def remembers(container: Container, other: Container) -> bool:
     """Whether the state file of one container has the address of another."""
-    path = Path(container.program.environment["GOSSIP_STATE_FILE"])
+    path = Path(container.program.environment["CLUSTER_GOSSIP_STATE_FILE"])
     file = container.volumes[str(path.parent)] / path.name
     address = f"{container.site.lab.address(other.host)}:{other.port()}"
     return file.exists() and address in file.read_text()
@@ -120,7 +120,7 @@ def pods_as_seeds() -> Lab:
         for name in names:
             pod = cluster.create(name)
             seeds = [f"{one}.{spec['serviceName']}" for one in names]
-            pod.program.environment["GOSSIP_SEEDS"] = ",".join(seeds)
+            pod.program.environment["CLUSTER_GOSSIP_SEEDS"] = ",".join(seeds)
             cluster.lab.figure(f"{name} is ready after {cluster.add(pod):.1f} s")
         cluster.site.whole()
     return cluster.lab
