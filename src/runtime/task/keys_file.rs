@@ -7,14 +7,13 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use crate::config::dump::has_key;
 use crate::config::text::keys_of_file;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::Level;
 use crate::runtime::host::blocking::Jobs;
 use crate::runtime::host::text_file;
 use crate::runtime::task::node_core::{Shared, TARGET};
-use crate::seal::key::KeyRing;
+use crate::seal::key::{KeyRing, has_key};
 
 /// Interval of reading. Members may use different first keys meanwhile.
 const INTERVAL: Duration = Duration::from_secs(2);
