@@ -309,7 +309,9 @@ fn check_finds_a_crash_before_its_start() {
     drop(child);
     until_dead(&a, "c");
     assert_eq!(diagnosis(&seed, &["crashed"])["subject"], "c");
-    let dead = &json(&["-a", &seed, "members", "--all", "--json"])[2];
+    // The order follows the names, which have process ids.
+    let all = json(&["-a", &seed, "members", "--all", "--json"]);
+    let dead = all.as_array().unwrap().iter().find(|member| member["id"] == "c").unwrap();
     assert_eq!((&dead["id"], &dead["status"]), (&"c".into(), &"dead".into()));
     assert!(text(&["-a", &seed, "members", "--all"]).contains(" dead "));
     assert!(text(&["-a", &seed, "describe"]).contains(", accused by "));
