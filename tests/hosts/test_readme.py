@@ -172,7 +172,8 @@ def test_readme_installs_what_its_program_needs(desk):
     for name in run("git ls-files", cwd=ROOT).splitlines():
         (desk.folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, desk.folder / name, follow_symlinks=False)
-    del desk.env["PYTHONPATH"], desk.env["CLUSTER_GOSSIP_LIBRARY"]
+    for name in ("PYTHONPATH", "CLUSTER_GOSSIP_LIBRARY", "CLUSTER_GOSSIP_COMMAND"):
+        desk.env.pop(name, None)
     # It shall show that nothing is missing, not give a fast library.
     desk.env.update(CARGO_PROFILE_RELEASE_LTO="off", CARGO_PROFILE_RELEASE_OPT_LEVEL="0")
     page = desk.open("README.md")
