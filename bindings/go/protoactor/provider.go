@@ -32,8 +32,8 @@ type announcement struct {
 // Provider keeps the member list of a Proto.Actor cluster, without a server. Pass it to
 // cluster.Configure. It serves one actor system, once.
 type Provider struct {
-	// A function, because fmt would print the keys in an unexported field.
-	options func() clustergossip.Options
+	// Behind an opaque pointer, because fmt would print the keys in an unexported field.
+	options atomic.Pointer[clustergossip.Options]
 	node    atomic.Pointer[clustergossip.Node]
 	stopped atomic.Bool
 }
@@ -45,7 +45,9 @@ var _ cluster.ClusterProvider = (*Provider)(nil)
 //
 // The provider sets ID and Observer. Cluster defaults to the name of the Proto.Actor cluster.
 func NewProvider(options clustergossip.Options) *Provider {
-	return &Provider{options: func() clustergossip.Options { return options }}
+	p := &Provider{}
+	p.options.Store(&options)
+	return p
 }
 
 // Node returns the provider's node, for its address, metrics and entries; nil before the start.
@@ -79,10 +81,7 @@ func (p *Provider) Shutdown(graceful bool) error {
 }
 
 func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
-	var options clustergossip.Options
-	if p.options != nil {
-		options = p.options()
-	}
+	options := *cmp.Or(p.options.Load(), &clustergossip.Options{})
 	options.ID, options.Observer = c.ActorSystem.ID, isClient
 	options.Cluster = cmp.Or(options.Cluster, c.Config.Name)
 	if p.Node() != nil || p.stopped.Load() {
