@@ -64,9 +64,9 @@ func openWith(configs []Configuration, sources ...source) (*Node, error) {
 	return adopt(id)
 }
 
-// OpenText opens a node like [Open], with settings from a text. Each line is "name=value"; blank
-// lines and lines that begin with # are ignored. If a setting is wrong, the message begins with the
-// number of its line.
+// OpenText opens a node like [Open], with settings from a text. It has the form of a file for
+// [OpenFile], without variables. If a setting is wrong, the message begins with the number of its
+// line.
 func OpenText(settings string) (*Node, error) {
 	if libraryError != nil {
 		return nil, libraryError

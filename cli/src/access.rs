@@ -11,7 +11,7 @@ use crate::no_access::explain;
 use crate::options::Access;
 use crate::output::time;
 use crate::progress::Progress;
-use crate::sources::lacks_name;
+use crate::sources::{is_option, lacks_name};
 
 /// Interval at which the progress is looked at.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -66,7 +66,9 @@ pub fn observer(access: &Access) -> Outcome<Node> {
 pub fn member(access: &Access) -> Outcome<Node> {
     let mut config = guest::config(access)?.observer(false);
     // A member that leaves at once has no addresses to keep. Observers only read the file.
-    config.set("state_file", "")?;
+    if !is_option(access, "state_file") {
+        config.set("state_file", "")?;
+    }
     open(access, config)
 }
 

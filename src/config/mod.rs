@@ -488,9 +488,11 @@ mod tests {
     #[test]
     fn key_in_place_of_its_file_is_refused_and_not_shown() {
         let key = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
-        let error = Config::new().set("keys_file", key).unwrap_err();
-        assert!(error.message().contains("use the setting keys"), "{}", error.message());
-        assert!(!error.message().contains(&key[..6]), "{}", error.message());
+        for name in ["keys_file", "state_file"] {
+            let error = Config::new().set(name, key).unwrap_err();
+            assert!(error.message().contains("use the setting keys"), "{}", error.message());
+            assert!(!error.message().contains(&key[..6]), "{}", error.message());
+        }
     }
 
     #[test]

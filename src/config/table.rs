@@ -9,6 +9,7 @@ use super::row::Access;
 pub use super::row::{Setting, Type};
 use crate::model::event::Level;
 use crate::model::{NAME_MAX, SealMode};
+use crate::seal::key::has_key;
 
 /// The setting with this name.
 pub fn find(name: &str) -> Option<&'static Setting> {
@@ -722,6 +723,10 @@ pub static ROWS: &[Setting] = &[
             Access::Text(
                 |s| s.state_file.clone(),
                 |s, v| {
+                    // Warnings show this path.
+                    if has_key(v) {
+                        return Err("has a key".into());
+                    }
                     s.state_file = parse::name(v, 4096)?;
                     Ok(())
                 },

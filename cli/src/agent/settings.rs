@@ -25,7 +25,7 @@ pub struct Settings<'a> {
 fn given(access: &Access) -> Outcome<Config> {
     let mut config = sources::read(access)?;
     sources::apply_options(&mut config, access)?;
-    // The option means a sealed cluster, as it does for the other subcommands.
+    // Keys on the command line mean a sealed cluster, and options replace the file.
     if access.keys_file.is_some() && config.get("seal")? == "off" && !is_option(access, "seal") {
         config.set("seal", "require")?;
     }

@@ -135,6 +135,7 @@ fn variable(reference: &str, variables: Option<Variables>) -> Parsed<Zeroizing<S
     };
     let value = variables(name).filter(|value| !value.is_empty());
     value.or(default.map(str::to_owned)).map(Zeroizing::new).ok_or_else(|| {
-        format!("has the variable {name}, which is not set; export it, or write ${{NAME:-default}}")
+        let remedy = "export it, or write ${NAME:-default}";
+        format!("has the variable {name}, which is not set or empty; {remedy}")
     })
 }
