@@ -19,11 +19,8 @@ const PORT: &str = "4711";
 
 /// The settings of file and variables without the service's identity, and over them the options.
 pub fn config(access: &Access) -> Outcome<Config> {
-    let mut config = sources::read_leniently(access)?;
+    let mut config = sources::read_leniently(access, &IDENTITY)?;
     let bind = config.get("bind")?;
-    for name in IDENTITY {
-        config.set(name, "")?;
-    }
     config.set("bind", &with_any_port(&bind))?;
     sources::apply_options(&mut config, access)?;
     if let (host, Some(ports)) = split_ports(&bind)

@@ -8,23 +8,27 @@ use crate::failure::{Failure, Outcome};
 use crate::options::Access;
 use crate::output::note;
 
-fn read_file(access: &Access) -> Outcome<Config> {
-    Ok(access.config.as_ref().map(Config::from_file).transpose()?.unwrap_or_default())
+fn read_file(access: &Access, mut config: Config) -> Outcome<Config> {
+    if let Some(path) = &access.config {
+        config.read_file(path)?;
+    }
+    Ok(config)
 }
 
 /// The settings of the file, and over them those of the variables.
 pub fn read(access: &Access) -> Outcome<Config> {
-    let mut config = read_file(access)?;
+    let mut config = read_file(access, Config::new())?;
     config.read_env()?;
     Ok(config)
 }
 
-/// As [`read`], but prints the doubts about what it has read. A variable that is no setting is
-/// only such a doubt, because scripts with one must keep working.
-pub fn read_leniently(access: &Access) -> Outcome<Config> {
+/// As [`read`] without the `skipped` settings, and prints the doubts about what it has read. A
+/// variable that is no setting is only such a doubt, because scripts with one must keep working.
+pub fn read_leniently(access: &Access, skipped: &'static [&'static str]) -> Outcome<Config> {
     // Some subcommands open several nodes.
     static DOUBTS: Once = Once::new();
-    let (mut config, mut doubts, mut variables) = (read_file(access)?, Vec::new(), Vec::new());
+    let mut config = read_file(access, Config::skipping(skipped))?;
+    let (mut doubts, mut variables) = (Vec::new(), Vec::new());
     for (name, value) in std::env::vars_os() {
         let [name, value] = [name, value].map(|text| text.to_string_lossy().into_owned());
         match Config::new().read_variables([(&name, &value)]) {

@@ -65,6 +65,8 @@ pub struct Config {
     given: BTreeSet<&'static str>,
     /// Doubts about the texts that were read.
     warnings: Vec<String>,
+    /// Names of settings that texts and variables do not set.
+    skipped: &'static [&'static str],
 }
 
 impl Config {

@@ -44,6 +44,7 @@ fn service_is_found_by_the_port_of_its_bind() {
     for settings in [
         format!("bind=:{port}"),
         format!("bind=127.0.0.0/8:{port}"),
+        format!("bind=:{port}\nid=${{ONLY_THE_SERVICE_HAS_IT}}"),
         format!("bind=127.0.0.1:{port}\nseeds=file+{list}"),
         // The file of a service on another machine. Nothing is sent to that address.
         format!("bind=192.0.2.1:{port}\nseeds=127.0.0.1"),

@@ -49,6 +49,13 @@ impl Config {
         self.read_lines(text, None)
     }
 
+    /// A configuration that skips these settings in texts and variables. The command reads the
+    /// file of a service so, because only the service has the variables of its identity.
+    #[doc(hidden)]
+    pub fn skipping(names: &'static [&'static str]) -> Config {
+        Config { skipped: names, ..Config::new() }
+    }
+
     /// Doubts about the texts and variables that were read. A node reports them when it opens.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
@@ -72,7 +79,7 @@ impl Config {
             // A template or a download that has failed leaves such a file.
             config.warnings.push(format!("{name} has no settings"));
         }
-        for line in &lines {
+        for line in lines.iter().filter(|line| !self.skipped.contains(&line.row.name())) {
             let warnings = config.read_line(line, &mut earlier, file.map(|file| file.1));
             let warnings = warnings.map_err(|error| error.within(place(line.number)))?;
             config.note(&place(line.number), warnings);
@@ -127,8 +134,8 @@ impl Config {
         let mut seen = BTreeMap::new();
         for (name, text) in all.iter().filter(|(name, _)| without_prefix(name).is_some()) {
             let row = match named(name) {
-                Ok(Some(row)) => row,
-                Ok(None) => continue,
+                Ok(Some(row)) if !self.skipped.contains(&row.name()) => row,
+                Ok(_) => continue,
                 Err(_) if is_service_link(name, text) => continue,
                 Err(error) => return Err(error.within(shown_variable(name))),
             };
