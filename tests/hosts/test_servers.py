@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from driver import HERE, LIMIT_SECONDS, ROOT, until
+from driver import BINDING, HERE, LIMIT_SECONDS, ROOT, until
 
 # The driver puts the binding on the path.
 # isort: split
@@ -31,8 +31,14 @@ SERVERS = {
     for kind in ("sync", "gthread", "gevent")
     for preload in ("", " --preload")
 }
+DJANGO = "django_site:application"
+UVICORN = "uvicorn --workers 2 --fd {fd} --timeout-worker-healthcheck 60"
+UVICORN_WORKERS = "gunicorn --workers 2 --bind fd://{fd} -k uvicorn.workers.UvicornWorker"
+# Without a named file, gunicorn would read the hooks in the folder of the recipes.
+SERVERS["Django in gunicorn"] = f"{UVICORN_WORKERS} --config /dev/null {DJANGO}"
 RELOADING = list(SERVERS)
-SERVERS["uvicorn"] = "uvicorn --workers 2 --fd {fd} --timeout-worker-healthcheck 60 asgi:app"
+SERVERS["Django in uvicorn"] = f"{UVICORN} {DJANGO}"
+SERVERS["uvicorn"] = f"{UVICORN} asgi:app"
 SERVERS["hypercorn"] = "hypercorn --workers 2 --bind fd://{fd} --graceful-timeout 60 asgi:app"
 pytestmark = pytest.mark.slow
 
@@ -61,6 +67,7 @@ class Cluster:
         variables = {f"CLUSTER_GOSSIP_{name.upper()}": value for name, value in settings.items()}
         # gunicorn makes its control socket in one of these folders.
         variables.update(HOME=str(self.folder), XDG_RUNTIME_DIR=str(self.folder))
+        variables.update(PYTHONPATH=f"{BINDING}:{HERE}")
         name, *arguments = command.format(fd=self.listener.fileno()).split()
         with subprocess.Popen(
             [PROGRAMS / name, *arguments],
@@ -152,6 +159,14 @@ def test_one_port_for_all_workers_names_the_range(
     cluster: Cluster, capfd: pytest.CaptureFixture[str]
 ) -> None:
     with cluster.running(GUNICORN, bind=cluster.node.address) as program:
+        assert program.wait(LIMIT_SECONDS) != 0
+    assert "need a range of ports" in capfd.readouterr().err
+
+
+def test_django_does_not_start_without_its_node(
+    cluster: Cluster, capfd: pytest.CaptureFixture[str]
+) -> None:
+    with cluster.running(f"uvicorn --fd {{fd}} {DJANGO}", bind=cluster.node.address) as program:
         assert program.wait(LIMIT_SECONDS) != 0
     assert "need a range of ports" in capfd.readouterr().err
 
