@@ -2,7 +2,7 @@
 
 use zeroize::Zeroizing;
 
-use super::names::{bad, named, setting};
+use super::names::{bad, check_tag, named, setting};
 use crate::config::list::closing_quote;
 use crate::config::shown_name;
 use crate::config::table::{Setting, Type};
@@ -64,33 +64,51 @@ fn heading(line: &str) -> Option<&str> {
 /// The settings of a text. An error comes with the number of its line.
 pub(super) fn read(text: &str) -> std::result::Result<Vec<Line>, (usize, Error)> {
     let all: Vec<Content> = contents(text).collect();
-    let (mut lines, mut section, mut rest) = (Vec::new(), 0, all.as_slice());
+    let (mut lines, mut section, mut rest) = (Vec::new(), (0, ""), all.as_slice());
     while let Some((first, others)) = rest.split_first() {
         rest = others;
         match read_one(*first, &mut rest).map_err(|error| (first.number, error))? {
-            Found::Section => section = first.number,
+            Found::Section(name) => section = (first.number, name),
             Found::Nothing => {}
             Found::Value(row, value) => {
-                lines.push(Line { number: first.number, section, row, value });
+                check_section(section.1, row).map_err(|error| (first.number, error))?;
+                lines.push(Line { number: first.number, section: section.0, row, value });
             }
         }
     }
     Ok(lines)
 }
 
-enum Found {
-    Section,
+/// Refuses a setting that its section gives another meaning.
+fn check_section(section: &str, row: &Setting) -> Result<()> {
+    let name = row.name();
+    match (section.to_ascii_lowercase().as_str(), name) {
+        ("cluster", "name" | "id") => Err(bad(format!(
+            "{name} is that of this member, also in the section cluster; write cluster = NAME for \
+             the cluster, or move {name} to another section"
+        ))),
+        ("labels" | "meta" | "metadata", _) => Err(bad(format!(
+            "{name} would be a setting, not a tag; name the section tags, or move {name} out of it"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+enum Found<'a> {
+    Section(&'a str),
     Nothing,
     Value(&'static Setting, Zeroizing<String>),
 }
 
 /// Reads the line `first`, and takes the lines that continue it from `rest`.
-fn read_one(first: Content, rest: &mut &[Content]) -> Result<Found> {
+fn read_one<'a>(first: Content<'a>, rest: &mut &[Content]) -> Result<Found<'a>> {
     if let Some(name) = heading(first.text) {
         // Its lines would be read as settings otherwise, and `name` or `zone` without an error.
         let table = name.rsplit('.').next().and_then(setting).filter(|row| row.name() == "tags");
-        let Some(row) = table else { return Ok(Found::Section) };
-        return list(row, "", rest, |next, _| heading(next.text).is_none());
+        let Some(row) = table else { return Ok(Found::Section(name)) };
+        return list(row, "", rest, |next, _| {
+            Ok(heading(next.text).is_none() && check_item(row, next)?)
+        });
     }
     if first.text.starts_with('{') {
         return Err(bad("settings are not JSON; write one name = value in each line"));
@@ -102,7 +120,7 @@ fn read_one(first: Content, rest: &mut &[Content]) -> Result<Found> {
     let is_nested = |next: &Content| next.indent > first.indent;
     let is_block = value.trim().is_empty() || value.trim().starts_with("# ");
     if is_yaml && is_block && setting(name).is_none() && rest.first().is_some_and(is_nested) {
-        return Ok(Found::Section);
+        return Ok(Found::Section(name));
     }
     let Some(row) = named(name)? else { return Ok(Found::Nothing) };
     let value = match without_comment(row, value)? {
@@ -119,12 +137,22 @@ fn read_one(first: Content, rest: &mut &[Content]) -> Result<Found> {
         let is_open = so_far.starts_with(['[', '{', '(']) && depth(so_far) > 0;
         let is_setting = split(next.text).is_some_and(|(name, ..)| setting(name).is_some());
         let is_item = !is_setting && heading(next.text).is_none();
-        is_open
-            || so_far.ends_with('\\')
+        // In `dir=C:\data\`, the backslash belongs to the path.
+        let is_broken = so_far.strip_suffix('\\').is_some_and(|s| s.ends_with([' ', ',', ';']));
+        let is_clear = is_open
             || next.text.starts_with("- ")
-            || is_block && is_nested(next) && (is_yaml || is_item)
-            || so_far.ends_with(',') && is_nested(next) && is_item
+            || is_block && is_nested(next) && (is_yaml || is_item);
+        let is_meant = is_broken || so_far.ends_with(',') && is_nested(next);
+        let may_be_item = is_item || row.name() == "tags" && is_setting;
+        Ok(is_clear || is_meant && may_be_item && check_item(row, next)?)
     })
+}
+
+/// Refuses a line of a list that may also be a setting; otherwise `true`.
+fn check_item(row: &Setting, line: &Content) -> Result<bool> {
+    let name = split(line.text).map_or("", |(name, ..)| name);
+    let refused = |why| bad(format!("{}: line {} {why}", row.name(), line.number));
+    check_tag(name).map(|()| true).map_err(refused)
 }
 
 /// Number of brackets that are not closed.
@@ -138,12 +166,13 @@ fn list(
     row: &'static Setting,
     begin: &str,
     rest: &mut &[Content],
-    continues: impl Fn(&Content, &str) -> bool,
-) -> Result<Found> {
+    continues: impl Fn(&Content, &str) -> Result<bool>,
+) -> Result<Found<'static>> {
     let mut value = Zeroizing::new(begin.to_owned());
     // A longer value is refused, and each further line would search it again.
     while value.len() <= crate::config::VALUE_LEN_MAX
-        && let Some((next, others)) = rest.split_first().filter(|(next, _)| continues(next, &value))
+        && let Some((next, others)) = rest.split_first()
+        && continues(next, &value)?
     {
         *rest = others;
         let item = without_comment(row, next.text.strip_prefix("- ").unwrap_or(next.text))?;
@@ -157,9 +186,20 @@ fn list(
     Ok(Found::Value(row, value))
 }
 
+/// The value of a variable without comments. A list may have several lines.
+pub(super) fn of_variable(row: &'static Setting, text: &str) -> Result<Zeroizing<String>> {
+    if row.kind() == Type::List && text.trim().contains('\n') {
+        let all: Vec<Content> = contents(text).collect();
+        if let Found::Value(_, value) = list(row, "", &mut all.as_slice(), |_, _| Ok(true))? {
+            return Ok(value);
+        }
+    }
+    Ok(Zeroizing::new(without_comment(row, text)?.to_owned()))
+}
+
 /// The trimmed value before its comment. A comment begins after a blank and outside of quotes, so
 /// `a#b` has none. Neither has `till #7`.
-pub(super) fn without_comment<'a>(row: &Setting, value: &'a str) -> Result<&'a str> {
+fn without_comment<'a>(row: &Setting, value: &'a str) -> Result<&'a str> {
     let (mut quote, mut before) = (None, '=');
     let mut chars = value.char_indices();
     while let Some((at, c)) = chars.next() {

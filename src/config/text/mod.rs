@@ -144,8 +144,8 @@ impl Config {
                 return Err(bad(format!("{other} and {name} are one setting; remove one of them")));
             }
             let mut warnings = Vec::new();
-            lines::without_comment(row, text)
-                .and_then(|text| value::read(row, text, Some(variables), &mut warnings))
+            lines::of_variable(row, text)
+                .and_then(|text| value::read(row, &text, Some(variables), &mut warnings))
                 .and_then(|value| config.set(row.name(), &value))
                 .map_err(|error| error.within(name))?;
             config.note(name, warnings);

@@ -38,6 +38,18 @@ pub(super) fn named(name: &str) -> Result<Option<&'static Setting>> {
     }
 }
 
+/// Refuses a tag with the name of a setting, where the syntax allows both readings. As a tag,
+/// `seal` would leave the cluster open. Tags often have the names `name` and `zone`.
+pub(super) fn check_tag(name: &str) -> std::result::Result<(), String> {
+    match setting(name).map(Setting::name) {
+        None | Some("name" | "zone") => Ok(()),
+        Some(name) => Err(format!(
+            "has {name}, which may be a tag or the setting; write the setting in a line before \
+             the tags, or the tag's name in quotes"
+        )),
+    }
+}
+
 /// Whether Kubernetes makes such a variable for a Service whose name begins with `cluster-gossip`.
 pub(super) fn is_service_link(name: &str, value: &str) -> bool {
     let numbered = |rest: &str| rest.starts_with(|c: char| c.is_ascii_digit());

@@ -61,6 +61,14 @@ fn bare_values_of_the_releases_stay_whole() {
     {
         means("name", value, &[&format!("name={value}")]);
     }
+    means("id", "pod#1-%2F-{1A-2}", &["id=pod#1-%2F-{1A-2}"]);
+    means("tags", r"dir=C:\data\", &["tags=dir=C:\\data\\\nrumors=on"]);
+    means("tags", "a=1,seal=x", &["tags=a=1,seal=x", "[tags]\na=1\n'seal'=x"]);
+    let config = file("tags=route=/u/{{id}}").unwrap();
+    assert_eq!(
+        (config.get("tags").unwrap(), config.warnings().len()),
+        ("route=/u/{{id}}".into(), 1)
+    );
     let path = r"C:\new keys\a";
     means("keys_file", path, &[&format!("keys_file={path}"), &format!("keys_file=\"{path}\"")]);
     for tags in ["a=hello world", "a=b=c", "a=#fff", "a=run --level=3", "a=x%20y%2F", "a=,b=1"] {
@@ -72,6 +80,7 @@ fn bare_values_of_the_releases_stay_whole() {
 fn quotes_protect_their_content() {
     means("name", "a # b", &["name=\"a # b\" # c", "name='a # b'"]);
     means("name", "\"a\" #b", &["name='\"a\" #b'", r#"name="\"a\" #b""#]);
+    means("tags", "a=$POD,b=web-1", &["tags=a='$POD', b=$POD"]);
     means("name", "${POD}", &["name='${POD}'"]);
     means("tags", "a=b c=d # e", &["tags=a=\"b c=d # e\""]);
 }
@@ -93,9 +102,8 @@ fn lists_are_read_in_every_form() {
     ];
     means("seeds", "a:1,b:2", &seeds);
     let tags = [
-        "tags=role=web zone=1",
-        "tags=\"role=web zone=1\"",
-        "tags=role=web;zone=1;",
+        "tags=role=web,\n  zone=1",
+        "tags=role=web \\\nzone=1",
         "tags=role = \"web\", zone='1', # two",
         "tags=[\"role=web\", \"zone=1\"]",
         "tags = { role = \"web\", zone = 1 }",
@@ -105,6 +113,12 @@ fn lists_are_read_in_every_form() {
         "tags=role=db\ntags=zone=1,role=web",
     ];
     means("tags", "role=web,zone=1", &tags);
+    for tags in ["a=b 1=c", "\"a=b 1=c\"", "a=b;1=c;", "a=b; 1=c", "a:b 1:c"] {
+        let config = file(&format!("tags={tags}")).unwrap();
+        assert_eq!((config.get("tags").unwrap(), config.warnings().len()), ("1=c,a=b".into(), 1));
+    }
+    let config = pairs(&[("CLUSTER_GOSSIP_SEEDS", "a:1 # first\nb:2\n")]).unwrap();
+    assert_eq!(config.get("seeds").unwrap(), "a:1,b:2");
     let keys = file(&format!("keys=['{KEY}', '{OTHER}',]")).unwrap().settings().unwrap().keys;
     assert_eq!(keys.to_text(), format!("{KEY},{OTHER}"));
 }
@@ -128,6 +142,19 @@ fn ambiguous_lines_are_refused_with_their_cause() {
         ("id=`hostname`", "placeholder"),
         ("id=%COMPUTERNAME%", "placeholder"),
         ("id=\"{{ .Name }}\"", "placeholder"),
+        ("id=web-$host", "placeholder"),
+        ("id=%H", "placeholder"),
+        ("id={hostname}", "placeholder"),
+        ("id=<%= @host %>", "placeholder"),
+        ("id=#random", "may have a comment"),
+        ("cluster=shop# live", "may have a comment"),
+        ("cluster=shop #2 is live", "may have a comment"),
+        ("cluster => shop", "a separator"),
+        ("[tags]\na=b\n\nseal=require", "line 5 has seal, which may be a tag or the setting"),
+        ("tags=a=b,\n  id=7", "may be a tag or the setting"),
+        ("tags=a=b \\\nseal=require", "may be a tag or the setting"),
+        ("tags=a=b seal=require", "may be a tag or the setting"),
+        (&format!("tags=a=b,k={KEY}"), "has a key"),
         ("cluster=\"shop", "a quote that"),
         ("cluster=shop\"", "a quote that"),
         ("cluster=\"shop\" x", "a quote that"),
@@ -145,6 +172,9 @@ fn ambiguous_lines_are_refused_with_their_cause() {
         let error = file(&format!("# one\r{text}")).expect_err(text);
         assert!(error.message().starts_with("f: line 2: "), "{error}");
         assert!(error.message().contains(cause), "{text}: {error}");
+    }
+    for text in ["[cluster]\nname=shop", "labels:\n  name: a"] {
+        assert!(file(text).unwrap_err().message().starts_with("f: line 2: name "), "{text}");
     }
     let error = file("[live]\ncluster=a\n[test]\ncluster=b").unwrap_err();
     assert!(error.message().starts_with("f: line 4: cluster has another value in line 2"));

@@ -30,14 +30,19 @@ pub(super) fn read(
     if text.len() > VALUE_LEN_MAX {
         return Err(bad(format!("{}: the value has more than {VALUE_LEN_MAX} bytes", row.name())));
     }
-    let value = unwrapped(row, text, variables).and_then(|value| match row.name() {
+    let value = unwrapped(row, text, variables, warnings).and_then(|value| match row.name() {
         "tags" => tags::read(&value, warnings).map(Zeroizing::new),
         _ => Ok(value),
     });
     value.map_err(|why| refusal(row, text, &why))
 }
 
-fn unwrapped(row: &Setting, text: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
+fn unwrapped(
+    row: &Setting,
+    text: &str,
+    variables: Option<Variables>,
+    warnings: &mut Vec<String>,
+) -> Parsed<Zeroizing<String>> {
     let is_list = row.kind() == Type::List;
     let value = match quoted(text) {
         Some((inner, "")) if text.starts_with('\'') => return Ok(inner),
@@ -48,12 +53,71 @@ fn unwrapped(row: &Setting, text: &str, variables: Option<Variables>) -> Parsed<
     if let Some(c) = value.chars().find(|c| INVISIBLE.contains(c)) {
         return Err(format!("has the invisible character U+{:04X}; remove it", u32::from(c)));
     }
-    if is_template(&value) {
-        return Err("has a placeholder that no shell or template has filled in; if it is meant \
-                    as it stands, put the value in single quotes"
+    let is_identity = ["cluster", "cluster_alias", "id"].contains(&row.name());
+    if is_identity && quoted(text).is_none() && may_have_comment(text) {
+        return Err("may have a comment; begin a comment with a blank, # and a blank, or put the \
+                    value in quotes"
             .into());
     }
-    filled(&value, variables)
+    let mut whole = Zeroizing::new(String::with_capacity(value.len()));
+    let mut rest = value.as_str();
+    while !rest.is_empty() {
+        let (open, literal) = if is_list { up_to_literal(rest) } else { (rest, "") };
+        rest = &rest[open.len() + literal.len()..];
+        if is_template(open) || is_identity && has_loose_placeholder(open) {
+            let why = "has a placeholder that no shell or template has filled in; write ${NAME} \
+                       for a variable, or put the value in single quotes to keep it as it stands";
+            // Routes and rules in tags have such forms.
+            if row.name() != "tags" || open.contains("$(") {
+                return Err(why.into());
+            }
+            warnings.push(format!("tags: a value {why}"));
+        }
+        whole.push_str(&filled(open, variables)?);
+        whole.push_str(literal);
+    }
+    Ok(whole)
+}
+
+/// The part of a list before its first item or value in single quotes, and that with its quotes.
+fn up_to_literal(text: &str) -> (&str, &str) {
+    let opens = |at: &usize| *at == 0 || text[..*at].ends_with(['=', ':', ',', ';', '[', ' ']);
+    let begin = text.match_indices('\'').map(|(at, _)| at).find(opens);
+    match begin.and_then(|at| Some((at, text[at + 1..].find('\'')?))) {
+        Some((at, length)) => (&text[..at], &text[at..at + length + 2]),
+        None => (text, ""),
+    }
+}
+
+/// Whether the text looks like `#random`, `shop# live` or `shop //live`. In the name of a cluster,
+/// a comment would split it, and in an id it would make all hosts one member.
+fn may_have_comment(text: &str) -> bool {
+    let has_mark = text.contains(['#', ';']) || text.contains("//");
+    text.starts_with('#') || has_mark && text.contains(char::is_whitespace)
+}
+
+/// Whether the text has a form like `$host`, `%H`, `{host}` or `<host>`, which other values may
+/// mean as it stands.
+fn has_loose_placeholder(text: &str) -> bool {
+    text.char_indices().any(|(at, c)| {
+        let after = &text[at + c.len_utf8()..];
+        let is_letter = |c: char| c.is_ascii_alphabetic();
+        match c {
+            '$' => {
+                after.starts_with(is_letter) && after[name_length(after)..].starts_with(is_letter)
+            }
+            '%' => after.starts_with(is_letter) && !after.get(..2).is_some_and(is_hex),
+            '{' if !text[..at].ends_with('$') => {
+                after.trim_start_matches(|c| is_letter(c) || c == '_').starts_with('}')
+            }
+            '<' => after.contains('>'),
+            _ => false,
+        }
+    })
+}
+
+fn is_hex(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Refuses a single value without quotes that has a part of another syntax.
@@ -63,7 +127,7 @@ fn check_bare(text: &str) -> Parsed<&str> {
     if text.starts_with(|c| closing_quote(c).is_some()) || odd('"') {
         return Err(format!("has a quote that does not enclose it; {remedy}"));
     }
-    if text.starts_with('=') || text.ends_with([',', ';']) {
+    if text.starts_with('=') || text.starts_with("> ") || text.ends_with([',', ';']) {
         return Err(format!("has a separator at one end; {remedy}"));
     }
     let mut words = text.split([' ', '\t', ',', ';']).skip(1);
