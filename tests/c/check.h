@@ -111,7 +111,7 @@ static inline int check_end(void) {
 
 /* 1 if run.sh runs in this mode: plain, valgrind or asan. */
 static inline int check_mode_is(const char *mode) {
-    const char *set = getenv("CLUSTER_GOSSIP_TEST_MODE");
+    const char *set = getenv("GOSSIP_TEST_MODE");
     return strcmp(set != NULL ? set : "plain", mode) == 0;
 }
 
@@ -136,7 +136,7 @@ static inline void check_leave_child(int status) {
 
 /* Scales down the count of a long loop in modes where each step is many times slower. */
 static inline size_t check_scaled(size_t full) {
-    const char *divisor = getenv("CLUSTER_GOSSIP_TEST_DIVISOR");
+    const char *divisor = getenv("GOSSIP_TEST_DIVISOR");
     const long by = divisor != NULL ? atol(divisor) : 1;
     return by > 1 ? full / (size_t)by : full;
 }

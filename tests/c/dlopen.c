@@ -40,7 +40,7 @@ TEST(another_library_is_refused) {
 
 TEST(another_abi_version_is_refused_with_both_numbers) {
     /* run.sh builds it from tests/c/other_abi.c. */
-    const char *other = getenv("CLUSTER_GOSSIP_TEST_OTHER_ABI");
+    const char *other = getenv("GOSSIP_TEST_OTHER_ABI");
     CHECK(other != NULL);
     CHECK(cluster_gossip_dl_open(&gossip, other, message, sizeof message) != 0);
     CHECK(strstr(message, "ABI version 4711") != NULL && strstr(message, "compiled for 1") != NULL);

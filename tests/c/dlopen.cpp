@@ -54,7 +54,7 @@ int main(int argc, char **argv) {
         std::fprintf(stderr, "usage: %s LIBRARY\n", argv[0]);
         return 2;
     }
-    const char *other = std::getenv("CLUSTER_GOSSIP_TEST_OTHER_ABI");
+    const char *other = std::getenv("GOSSIP_TEST_OTHER_ABI");
     setenv("CLUSTER_GOSSIP_LIBRARY", "/nonexistent/libcluster_gossip.so.1", 1);
     const auto none = cg::node::try_open({{"cluster", "dl"}});
     check("without a library the first object says why",

@@ -36,7 +36,7 @@ ln -s "$library" "$out/lib/libcluster_gossip.so"
 ln -s "$library" "$out/lib/libcluster_gossip.so.1"
 unset CLUSTER_GOSSIP_LIBRARY
 export LD_LIBRARY_PATH="$out/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-export CLUSTER_GOSSIP_TEST_MODE="$mode"
+export GOSSIP_TEST_MODE="$mode"
 
 warnings="-Wall -Wextra -Werror -pedantic"
 debug="-g -O1"
@@ -60,14 +60,14 @@ case $mode in
                 --show-leak-kinds=definite --errors-for-leak-kinds=definite --num-callers=30
                 --suppressions=$here/valgrind.supp"
         # Each step is some 30 times slower, and one thread runs at a time.
-        export CLUSTER_GOSSIP_TEST_DIVISOR=50
+        export GOSSIP_TEST_DIVISOR=50
         ;;
     asan)
         debug="$debug -fno-omit-frame-pointer -fsanitize=address,undefined
                -fno-sanitize-recover=undefined"
         export ASAN_OPTIONS=detect_leaks=1:abort_on_error=0
         export UBSAN_OPTIONS=print_stacktrace=1
-        export CLUSTER_GOSSIP_TEST_DIVISOR=5
+        export GOSSIP_TEST_DIVISOR=5
         ;;
 esac
 includes="-I$root/include -I$root/bindings/cpp"
@@ -173,7 +173,7 @@ with_leaks=$runner
 build_and_run fork "$c11" "$here/fork.c" "$link"
 runner=$with_leaks
 build build-other-abi $CC -shared -fPIC -o "$out/libother_abi.so" "$here/other_abi.c"
-export CLUSTER_GOSSIP_TEST_OTHER_ABI="$out/libother_abi.so"
+export GOSSIP_TEST_OTHER_ABI="$out/libother_abi.so"
 build_and_run dlopen_c "$c11" "$here/dlopen.c" "-ldl -lpthread" "$library"
 
 # ---- C++ ----
