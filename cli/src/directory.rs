@@ -1,11 +1,13 @@
 //! Names and short ids of members: what the command shows, and what it accepts for an id.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use cluster_gossip::{Event, MemberStatus, Node};
+use cluster_gossip::{Event, Member, MemberStatus, Node};
 
 use crate::failure::{Failure, Outcome};
+use crate::members::fits;
 use crate::text::escape;
 
 /// Number of digits of a short id, as in log lines, unless more are needed to make it unique.
@@ -41,7 +43,23 @@ fn form(text: &str) -> Form {
     }
 }
 
+/// Whether two texts differ only in case, or in two swapped neighbours. Swapped digits do not
+/// count, because `web-12` and `web-21` are both meant.
+fn is_slip(text: &str, other: &str) -> bool {
+    let [a, b] = [text, other].map(|text| text.to_lowercase().chars().collect::<Vec<_>>());
+    let same = a.iter().zip(&b).take_while(|(a, b)| a == b).count();
+    match (&a[same..], &b[same..]) {
+        ([], []) => true,
+        ([a1, a2, a @ ..], [b1, b2, b @ ..]) => {
+            (a1, a2, a) == (b2, b1, b) && !a1.is_numeric() && !a2.is_numeric()
+        }
+        _ => false,
+    }
+}
+
 struct Known {
+    /// `None` for an id that only a ban has.
+    address: Option<SocketAddr>,
     name: String,
     status: MemberStatus,
 }
@@ -57,27 +75,32 @@ impl Directory {
     pub fn read(node: &Node) -> cluster_gossip::Result<Directory> {
         let mut directory = Directory::default();
         for accused in node.accusations()? {
-            directory.add(&accused.member, &accused.name, accused.status);
+            directory.add(&accused.member, &accused.name, accused.status, Some(accused.address));
         }
         for member in node.all_members()? {
-            directory.add(member.id(), member.name(), member.status());
+            directory.add_member(&member);
         }
         for ban in node.bans()? {
             let name = directory.name(&ban.member).to_owned();
-            directory.add(&ban.member, &name, MemberStatus::Banned);
+            let address = directory.by_id.get(&ban.member).and_then(|known| known.address);
+            directory.add(&ban.member, &name, MemberStatus::Banned, address);
         }
         Ok(directory)
     }
 
-    fn add(&mut self, id: &str, name: &str, status: MemberStatus) {
-        self.by_id.insert(id.to_owned(), Known { name: name.to_owned(), status });
+    fn add(&mut self, id: &str, name: &str, status: MemberStatus, address: Option<SocketAddr>) {
+        self.by_id.insert(id.to_owned(), Known { address, name: name.to_owned(), status });
+    }
+
+    fn add_member(&mut self, member: &Member) {
+        self.add(member.id(), member.name(), member.status(), Some(member.address()));
     }
 
     /// Stays up to date, if it gets all events about members.
     pub fn follow(&mut self, event: &Event) {
         match (event, event.member()) {
             (Event::MemberRemoved(member), _) => drop(self.by_id.remove(member.id())),
-            (_, Some(member)) => self.add(member.id(), member.name(), member.status()),
+            (_, Some(member)) => self.add_member(member),
             _ => {}
         }
     }
@@ -127,10 +150,10 @@ impl Directory {
         })
     }
 
-    /// The id that a user means by an id, a short id or a name.
+    /// The id that a user means by an id, a short id, a label, a name or an address.
     ///
     /// A text that matches nobody is the id of an absent member if it has the form of a random id,
-    /// or of an id in this cluster. Otherwise it is a mistake.
+    /// or of an id in this cluster. Otherwise it is a mistake, as are a pattern and a slip.
     pub fn resolve(&self, text: &str) -> Outcome<String> {
         // A program that has restarted with a new id leaves its name behind.
         self.resolve_among(text, |status| status.is_present() || status == MemberStatus::Banned)
@@ -147,13 +170,32 @@ impl Directory {
         }
         match self.candidates(text, is_preferred).as_slice() {
             [id] => Ok((*id).to_owned()),
-            [] if self.may_be_id(text) => Ok(text.to_owned()),
-            [] => Err(Failure::NotFound(format!(
-                "{}. For the whole id of an absent member, add --exact-id",
-                nobody(text)
-            ))),
+            [] => self.absent(text),
             several => Err(self.ambiguous(text, several)),
         }
+    }
+
+    /// A text that matches nobody as the id of an absent member.
+    fn absent(&self, text: &str) -> Outcome<String> {
+        let is_near =
+            |other: &str| !other.is_empty() && (is_slip(text, other) || fits(text, other));
+        let near = self.by_id.iter().filter(|(id, known)| {
+            [id, self.short(id), &known.name, &self.label(id)].into_iter().any(is_near)
+        });
+        let near: Vec<&str> = near.map(|(id, _)| id.as_str()).collect();
+        let is_pattern = text.contains('*');
+        if near.is_empty() && !is_pattern && self.may_be_id(text) {
+            return Ok(text.to_owned());
+        }
+        let mut message = nobody(text);
+        if is_pattern {
+            message += ". A * is no wildcard here";
+        }
+        message += ". For the whole id of an absent member, add --exact-id";
+        if !near.is_empty() {
+            message += &format!("\nDid you mean:{}", self.lines(&near));
+        }
+        Err(Failure::NotFound(message))
     }
 
     fn candidates(&self, text: &str, is_preferred: fn(MemberStatus) -> bool) -> Vec<&str> {
@@ -162,12 +204,15 @@ impl Directory {
             fitting.map(|(id, _)| id.as_str()).collect()
         };
         // What a table shows as an id wins over a name, so that it always works.
-        let shown = select(&|id, _| escape(self.short(id)) == text);
+        let shown = select(&|id, _| escape(self.short(id)) == text || self.label(id) == text);
         if !shown.is_empty() {
             return shown;
         }
-        let is_named =
-            |known: &Known| !text.is_empty() && (known.name == text || escape(&known.name) == text);
+        let address = text.parse::<SocketAddr>().ok();
+        let is_named = |known: &Known| {
+            let has_name = !text.is_empty() && (known.name == text || escape(&known.name) == text);
+            has_name || (address.is_some() && known.address == address)
+        };
         let has_preferred = self.by_id.values().any(|k| is_named(k) && is_preferred(k.status));
         // Only random ids have short forms: `web-1` must never mean `web-10`.
         let begins = |id: &str| {
@@ -184,16 +229,22 @@ impl Directory {
     }
 
     fn ambiguous(&self, text: &str, ids: &[&str]) -> Failure {
-        let mut message = format!("{text:?} fits {} members. Give one of these ids:", ids.len());
+        let (count, lines) = (ids.len(), self.lines(ids));
+        Failure::Usage(format!("{text:?} fits {count} members. Give one of these ids:{lines}"))
+    }
+
+    /// A line for each candidate, to append to a message.
+    fn lines(&self, ids: &[&str]) -> String {
+        let mut message = String::new();
         for id in ids.iter().take(CANDIDATES_MAX) {
-            let Known { name, status } = &self.by_id[*id];
+            let Known { name, status, .. } = &self.by_id[*id];
             let (short, name) = (escape(self.short(id)), escape(name));
             message += &format!("\n  {short}  {name}  {}", status.word());
         }
         if ids.len() > CANDIDATES_MAX {
             message += "\n  and more: see `members --all`";
         }
-        Failure::Usage(message)
+        message
     }
 }
 
@@ -213,7 +264,7 @@ mod tests {
 
     fn directory(members: &[(&str, &str, MemberStatus)]) -> Directory {
         let mut directory = Directory::default();
-        members.iter().for_each(|(id, name, status)| directory.add(id, name, *status));
+        members.iter().for_each(|(id, name, status)| directory.add(id, name, *status, None));
         directory
     }
 
@@ -247,6 +298,26 @@ mod tests {
         assert_eq!(directory.resolve("web").unwrap(), "new");
         assert_eq!(directory.resolve_banned("db").unwrap(), "bad");
         assert!(matches!(directory.resolve("db"), Err(Failure::Usage(_))));
+    }
+
+    #[test]
+    fn label_and_address_mean_the_member_and_slips_are_refused() {
+        let (web, address) = (id("8329c4ed"), "127.0.0.1:4711");
+        let mut directory = directory(&[("db-12", "", Alive)]);
+        directory.add(&web, "web-2", Alive, address.parse().ok());
+        directory.add("former", "", Dead, address.parse().ok());
+        for text in ["web-2 (8329c4ed)", address] {
+            assert_eq!(directory.resolve(text).unwrap(), web);
+        }
+        let slips =
+            [("wbe-2", "web-2"), ("WEB-2", "web-2"), ("web-*", "web-2"), ("bd-12", "db-12")];
+        for (text, meant) in slips.into_iter().chain([("x*", "wildcard")]) {
+            let Err(Failure::NotFound(why)) = directory.resolve(text) else { panic!("{text}") };
+            assert!(why.contains(meant) && why.contains("--exact-id"), "{why}");
+        }
+        for absent in ["x", "web-3", "db-21"] {
+            assert_eq!(directory.resolve(absent).unwrap(), absent);
+        }
     }
 
     #[test]
