@@ -139,4 +139,7 @@ pub use runtime::api::{
     new_key,
 };
 pub use runtime::api::{EntryView, Format, MemberView, kind};
+// The command hides keys in its messages with it.
+#[doc(hidden)]
+pub use seal::key::has_key;
 pub use store::merge::Merge;

@@ -11,11 +11,11 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
-use crate::text::{escape, escape_lines, json_text};
+use crate::text::{escape, escape_lines, hide_keys, json_text};
 
 /// Writes a message to the standard error. Unlike `eprintln!`, it survives a closed pipe.
 pub fn note(text: &str) {
-    let _ = writeln!(io::stderr(), "cluster-gossip: {}", escape_lines(text));
+    let _ = writeln!(io::stderr(), "cluster-gossip: {}", escape_lines(&hide_keys(text)));
 }
 
 /// Prints the help, or what is wrong with the arguments, and ends the process.
@@ -23,7 +23,7 @@ pub fn refuse(error: &clap::Error) -> ! {
     if !error.use_stderr() {
         error.exit();
     }
-    let _ = write!(io::stderr(), "{}", escape_lines(&error.to_string()));
+    let _ = write!(io::stderr(), "{}", escape_lines(&hide_keys(&error.to_string())));
     std::process::exit(error.exit_code())
 }
 

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use cluster_gossip::has_key;
+
 /// Whether a character can change the terminal, reorder or break a line, or hide in a name.
 /// Joiners are none of these, because scripts and emoji need them. `page.js` has the same list.
 fn is_unsafe(c: char) -> bool {
@@ -32,6 +34,16 @@ pub fn escape(text: &str) -> String {
 /// As [`escape`], but keeps the ends of lines.
 pub fn escape_lines(text: &str) -> String {
     text.split('\n').map(escape).collect::<Vec<_>>().join("\n")
+}
+
+/// A message without the keys that a slip has put among the arguments.
+pub fn hide_keys(text: &str) -> String {
+    let ends_word = |c: char| c.is_whitespace() || matches!(c, '\'' | '"');
+    let hide = |part: &str| match part.trim_end_matches(ends_word) {
+        word if has_key(word) => part.replacen(word, "(a key, not shown)", 1),
+        _ => part.to_owned(),
+    };
+    text.split_inclusive(ends_word).map(hide).collect()
 }
 
 /// A value as one line of JSON. Parsers read the escapes as the original characters.

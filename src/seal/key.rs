@@ -70,7 +70,7 @@ impl Key {
 }
 
 /// Whether a key is part of the text, as after a mix-up of `keys` and another setting.
-pub(crate) fn has_key(text: &str) -> bool {
+pub fn has_key(text: &str) -> bool {
     let is_base64 = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '=');
     let mut words = text.split(|c| !is_base64(c)).flat_map(|word| word.split_inclusive('='));
     // A key that has lost its padding is still a secret.

@@ -47,6 +47,9 @@ fn name_and_short_id_select_entries() {
     assert_eq!(owners("web"), [nodes[0].id()]);
     assert_eq!(owners(short(2)), [nodes[2].id()]);
     let label = format!("web ({})", short(0));
+    for text in [&label, &seed] {
+        assert_eq!(json(&["-a", &seed, "--json", "get", "-m", text])[0]["member"], nodes[0].id());
+    }
     assert!(text(&["-a", &seed, "get"]).contains(&label));
     let line = text(&["-a", &seed, "watch", "who", "-m", "web", "--count", "1"]);
     let (time, rest) = line.split_once(' ').unwrap();
@@ -137,6 +140,21 @@ fn no_output_has_unsafe_characters() {
     for path in ["/api/cluster", "/api/members", "/api/entries"] {
         let (_, body) = http(&address, "localhost", path);
         assert!(body.contains("202e") && !body.contains(UNSAFE), "{path}: {body:?}");
+    }
+}
+
+#[test]
+fn wrong_arguments_show_no_key() {
+    let key = new_key().unwrap();
+    for call in [
+        "--setting keys=KEY KEY members",
+        "--setting keys KEY",
+        "members keys=KEY,KEY",
+        "members --timeout=KEY",
+        "members --KEY",
+    ] {
+        let (status, why) = failure(&call.replace("KEY", &key).split(' ').collect::<Vec<_>>());
+        assert!(status == 2 && why.contains("not shown") && !why.contains(&key[..20]), "{why}");
     }
 }
 
