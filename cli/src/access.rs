@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Config, ErrorKind, Node, NodeState, cluster_name};
 
 use crate::failure::{Failure, Outcome};
-use crate::guest::{self, with_any_port};
+use crate::guest::{self, Guest, given_seeds, with_any_port};
 use crate::no_access::explain;
 use crate::options::Access;
 use crate::output::time;
@@ -35,23 +35,34 @@ fn request_name(seeds: &str, timeout: Duration) -> Receiver<String> {
 }
 
 /// The name of the cluster at the first seed that answers, if the settings lack one.
-pub fn missing_name(config: &Config, access: &Access) -> Outcome<Option<String>> {
+pub fn missing_name(
+    config: &Config,
+    access: &Access,
+    spare: Option<&str>,
+) -> Outcome<Option<String>> {
     if !lacks_name(config, access)? {
         return Ok(None);
     }
     // The node needs the rest of the time to find out why a seed is silent.
     let timeout = NAME_TIMEOUT.min(access.timeout / 2);
-    Ok(request_name(&config.get("seeds")?, timeout).recv_timeout(timeout).ok())
+    // The spare address counts last, because a member of another cluster may have it.
+    let of_spare = spare.map(|seed| request_name(seed, timeout));
+    let deadline = Instant::now() + timeout;
+    let first = |names: Receiver<String>| {
+        names.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok()
+    };
+    let of_seeds = request_name(&given_seeds(&config.get("seeds")?, spare), timeout);
+    Ok(first(of_seeds).or_else(|| first(of_spare?)))
 }
 
 /// Opens a node that has the state of the cluster.
-fn open(access: &Access, mut config: Config) -> Outcome<Node> {
+fn open(access: &Access, mut config: Config, spare: Option<&str>) -> Outcome<Node> {
     let start = Instant::now();
-    if let Some(name) = missing_name(&config, access)? {
+    if let Some(name) = missing_name(&config, access, spare)? {
         config.set("cluster", &name)?;
     }
     let node = guest::open(&config, access)?;
-    match catch_up(&node, start, access.timeout) {
+    match catch_up(&node, start, access.timeout, spare) {
         Ok(()) => Ok(node),
         Err(why) => Err(Failure::NoAccess(format!("no access to the cluster {why}"))),
     }
@@ -59,45 +70,58 @@ fn open(access: &Access, mut config: Config) -> Outcome<Node> {
 
 /// Opens an observer.
 pub fn observer(access: &Access) -> Outcome<Node> {
-    open(access, guest::config(access)?.observer(true))
+    Ok(observer_and_spare(access)?.0)
+}
+
+/// As [`observer`], with its [`Guest::spare`].
+pub fn observer_and_spare(access: &Access) -> Outcome<(Node, Option<String>)> {
+    let Guest { config, spare } = guest::read(access)?;
+    Ok((open(access, config.observer(true), spare.as_deref())?, spare))
 }
 
 /// Opens a member.
 pub fn member(access: &Access) -> Outcome<Node> {
-    let mut config = guest::config(access)?.observer(false);
+    let Guest { config, spare } = guest::read(access)?;
+    let mut config = config.observer(false);
     // A member that leaves at once has no addresses to keep. Observers only read the file.
     if !is_option(access, "state_file") {
         config.set("state_file", "")?;
     }
-    open(access, config)
+    open(access, config, spare.as_deref())
 }
 
 /// The settings of an observer beside another node of this command, which has any fixed port.
-fn second_observer(access: &Access) -> Outcome<Config> {
-    let config = guest::config(access)?.observer(true);
+fn second_observer(access: &Access) -> Outcome<Guest> {
+    let Guest { config, spare } = guest::read(access)?;
     let bind = with_any_port(&config.get("bind")?);
-    Ok(config.bind(bind))
+    Ok(Guest { config: config.observer(true).bind(bind), spare })
 }
 
 /// Opens an observer that runs beside [`member`].
 pub fn witness(access: &Access) -> Outcome<Node> {
-    open(access, second_observer(access)?)
+    let Guest { config, spare } = second_observer(access)?;
+    open(access, config, spare.as_deref())
 }
 
 /// Opens an observer that gets the view of the member at `address`.
 pub fn visit(access: &Access, cluster: &str, address: &str) -> Outcome<Node> {
-    let mut config = second_observer(access)?;
+    let mut config = second_observer(access)?.config;
     config.set("cluster", cluster)?;
     config.set("seeds", address)?;
     let node = guest::open(&config, access)?;
     let failed = |why| Failure::NoAccess(format!("no access {why}"));
-    catch_up(&node, Instant::now(), access.timeout).map_err(failed)?;
+    catch_up(&node, Instant::now(), access.timeout, None).map_err(failed)?;
     Ok(node)
 }
 
 /// Waits until the node has the state of the cluster, as long as more of it arrives. Shows the
 /// progress if that takes long. The error has the time since `start`, and the cause.
-fn catch_up(node: &Node, start: Instant, timeout: Duration) -> Result<(), String> {
+fn catch_up(
+    node: &Node,
+    start: Instant,
+    timeout: Duration,
+    spare: Option<&str>,
+) -> Result<(), String> {
     let failed = |why: &str| format!("after {:.1} s: {why}", start.elapsed().as_secs_f64());
     let broken = |error: cluster_gossip::Error| failed(error.message());
     let mut bar = Progress::start();
@@ -119,10 +143,10 @@ fn catch_up(node: &Node, start: Instant, timeout: Duration) -> Result<(), String
         if left <= NAME_TIMEOUT && names.is_none() {
             // A failure is near, and its cause must be known by then.
             let seeds = node.setting("seeds").map_err(broken)?;
-            names = Some(request_name(&seeds, NAME_TIMEOUT));
+            names = Some(request_name(&given_seeds(&seeds, spare), NAME_TIMEOUT));
         } else if left.is_zero() {
             let name = names.and_then(|names| names.try_recv().ok());
-            return Err(failed(&explain(node, name.as_deref()).map_err(broken)?));
+            return Err(failed(&explain(node, name.as_deref(), spare).map_err(broken)?));
         }
         let (members, mib) = (now.0, now.1 as f64 / f64::from(1 << 20));
         if is_joined {

@@ -14,11 +14,17 @@ use crate::sources::{self, has_keys, is_option};
 /// The settings that make a service what it is, besides the port of `bind`.
 const IDENTITY: [&str; 6] = ["id", "name", "tags", "zone", "advertise", "state_file"];
 
-/// The port of a seed that names none.
-const PORT: &str = "4711";
+/// The settings of a visit.
+pub struct Guest {
+    pub config: Config,
+    /// The service's own address, if it was added to other seeds. Nobody has claimed that a member
+    /// runs there, so its silence is no problem.
+    pub spare: Option<String>,
+}
 
 /// The settings of file and variables without the service's identity, and over them the options.
-pub fn config(access: &Access) -> Outcome<Config> {
+pub fn read(access: &Access) -> Outcome<Guest> {
+    let mut spare = None;
     let mut config = sources::read_leniently(access, &IDENTITY)?;
     let bind = config.get("bind")?;
     config.set("bind", &with_any_port(&bind))?;
@@ -27,14 +33,16 @@ pub fn config(access: &Access) -> Outcome<Config> {
         && ports != "0"
     {
         let seeds = config.get("seeds")?;
-        let mut seeds: Vec<_> = seeds.split_terminator(',').map(|s| with_ports(s, ports)).collect();
-        // The lines of a file may lack the port too, and this node would try the default one.
-        let has_file = access.address.is_empty() && seeds.iter().any(|s| s.starts_with("file+"));
-        let is_unsure = has_file && ports != PORT;
-        if seeds.is_empty() || is_unsure {
-            seeds.push(with_ports(&reachable(host), ports));
+        let seeds: Vec<_> = seeds.split_terminator(',').map(|s| with_ports(s, ports)).collect();
+        let service = || with_ports(&reachable(host), ports);
+        if seeds.is_empty() {
+            config.set("seeds", &service())?;
+        } else {
+            config.set("seeds", &seeds.join(","))?;
+            if access.address.is_empty() {
+                spare = add_seed(&mut config, &service())?;
+            }
         }
-        config.set("seeds", &seeds.join(","))?;
     }
     if has_keys(&config)? && config.get("seal")? == "off" {
         // Members that do not seal are reached too.
@@ -45,7 +53,27 @@ pub fn config(access: &Access) -> Outcome<Config> {
                     For `cluster-gossip agent` on this machine: --address 127.0.0.1:4711";
         return Err(Failure::Usage(text.into()));
     }
-    Ok(config)
+    Ok(Guest { config, spare })
+}
+
+/// Adds a seed. Returns it as the library writes it, if it is new.
+fn add_seed(config: &mut Config, seed: &str) -> Outcome<Option<String>> {
+    let given = config.get("seeds")?;
+    // A subnet that this machine is not in names no host.
+    if seed.contains('/') || config.set("seeds", &format!("{given},{seed}")).is_err() {
+        return Ok(None);
+    }
+    let is_new = |seed: &&str| given.split(',').all(|other| other != *seed);
+    let added = config.get("seeds")?.split(',').find(is_new).map(str::to_owned);
+    if added.is_none() {
+        config.set("seeds", &given)?;
+    }
+    Ok(added)
+}
+
+/// A value of the setting `seeds` without [`Guest::spare`].
+pub fn given_seeds(seeds: &str, spare: Option<&str>) -> String {
+    seeds.split(',').filter(|seed| Some(seed.trim()) != spare).collect::<Vec<_>>().join(",")
 }
 
 /// Opens the node. The host of `bind` may be that of a service on another machine.

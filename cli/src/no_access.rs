@@ -10,14 +10,18 @@ const STRANGER: &str = "another program accepts TCP connections there, or a memb
 const SILENT: &str = "UDP is blocked on the way, the process is stopped, or it has another version";
 
 /// The cause. `found`: the name of the cluster, if a seed has answered the request for it.
-pub fn explain(node: &Node, found: Option<&str>) -> Result<String> {
+/// The seed `spare` gets no line, because the user has not given it.
+pub fn explain(node: &Node, found: Option<&str>, spare: Option<&str>) -> Result<String> {
     let name = node.setting("cluster")?;
     if node.state() == NodeState::Joined {
         let text = "a member has answered, but its state does not arrive. The member is \
                     overloaded or has just ended, or TCP does not reach it";
         return Ok(text.to_owned());
     }
-    let seeds = node.seed_results()?.join("\n");
+    let mut seeds = node.seed_results()?;
+    // A line begins with "seed ADDRESS".
+    seeds.retain(|line| line.split(' ').nth(1).map(|seed| seed.trim_end_matches(':')) != spare);
+    let seeds = seeds.join("\n");
     let has_keys = !node.setting("keys")?.is_empty();
     Ok(match found {
         Some(found) if found != name => {

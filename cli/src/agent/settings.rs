@@ -37,7 +37,7 @@ impl Settings<'_> {
         let (first, mut chosen) = (given(access)?, Vec::new());
         // Seeds in a file or variable mean the same cluster as they do for a program.
         if !access.address.is_empty() {
-            chosen.extend(missing_name(&first, access)?.map(|name| ("cluster", name)));
+            chosen.extend(missing_name(&first, access, None)?.map(|name| ("cluster", name)));
         }
         Ok(Settings { access, first, chosen })
     }

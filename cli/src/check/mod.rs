@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use cluster_gossip::{Accusation, Ban, Cause, Member, MemberStatus, Node, SealMode};
 use serde_json::json;
 
-use crate::access::{observer, visit};
+use crate::access::{observer_and_spare, visit};
 use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options};
@@ -35,9 +35,9 @@ struct Finding {
 
 /// Prints all problems. Fails if there is one.
 pub fn check(options: &Options, out: &mut Output) -> Outcome {
-    let node = observer(&options.access)?;
+    let (node, spare) = observer_and_spare(&options.access)?;
     let members = node.members()?;
-    let findings = examine(&options.access, &node, &members)?;
+    let findings = examine(&options.access, &node, &members, spare.as_deref())?;
     let alive = members.iter().filter(|member| member.status() == MemberStatus::Alive).count();
     if out.is_json() {
         let row = |Finding { kind, subject, text, remedy }: &Finding| {
@@ -56,12 +56,18 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
     if findings.is_empty() { Ok(()) } else { Err(Failure::Unhealthy) }
 }
 
-fn examine(access: &Access, node: &Node, members: &[Member]) -> Outcome<Vec<Finding>> {
+fn examine(
+    access: &Access,
+    node: &Node,
+    members: &[Member],
+    spare: Option<&str>,
+) -> Outcome<Vec<Finding>> {
     let (cluster, seeds) = (node.setting("cluster")?, node.setting("seeds")?);
     let mut seeds: Vec<&str> = seeds.split(',').map(str::trim).collect();
     if seeds.len() == 1 {
         seeds.clear(); // `node` has the view of this seed
     }
+    seeds.retain(|seed| Some(*seed) != spare);
     let mut accusations = node.accusations()?;
     // These need a visit most. A firewall that rejects packets can also fake an ended process.
     accusations.sort_by_key(|accusation| accusation.cause != Cause::Silent);

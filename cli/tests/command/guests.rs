@@ -46,13 +46,30 @@ fn service_is_found_by_the_port_of_its_bind() {
         format!("bind=127.0.0.0/8:{port}"),
         format!("bind=:{port}\nid=${{ONLY_THE_SERVICE_HAS_IT}}"),
         format!("bind=127.0.0.1:{port}\nseeds=file+{list}"),
-        // The file of a service on another machine. Nothing is sent to that address.
-        format!("bind=192.0.2.1:{port}\nseeds=127.0.0.1"),
+        // The file of a service on another machine. A subnet is no seed, so nothing goes there.
+        format!("bind=192.0.2.1/32:{port}\nseeds=127.0.0.1"),
     ] {
         let file = folder.write("conf", &format!("cluster=cli-found\n{settings}"));
         let members = json(&["--config", &file, "--timeout", "1m", "members", "--json"]);
         assert_eq!(members[0]["id"], "orders-1", "{settings}");
     }
+}
+
+#[test]
+fn bind_is_tried_beside_the_seeds_and_its_silence_is_no_problem() {
+    let ((node, _), folder) = (service("cli-spare"), Folder::new("spare"));
+    let sockets = [(); 2].map(|()| std::net::UdpSocket::bind("127.0.0.1:0").unwrap());
+    let [down, silent] = sockets.each_ref().map(|socket| socket.local_addr().unwrap());
+    let up = node.address().unwrap();
+    let file =
+        |bind, seed| folder.write("conf", &format!("cluster=cli-spare\nbind={bind}\nseeds={seed}"));
+    let members = json(&["--config", &file(up, down), "--timeout", "1m", "members", "--json"]);
+    assert_eq!(members[0]["id"], "orders-1");
+    let report = json(&["--config", &file(silent, up), "--timeout", "1m", "check", "--json"]);
+    assert_eq!(report["problems"], serde_json::json!([]));
+    let (status, why) = failure(&["--config", &file(silent, down), "--timeout", "0.3", "members"]);
+    assert!(status == 3 && why.contains(&down.to_string()), "{why}");
+    assert!(!why.contains(&silent.to_string()), "{why}");
 }
 
 #[test]
