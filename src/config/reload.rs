@@ -5,7 +5,8 @@ use zeroize::Zeroizing;
 use super::settings::Settings;
 use super::table::ROWS;
 use super::{Config, apply_live, write};
-use crate::error::Result;
+use crate::error::{Error, Result, Status};
+use crate::model::SealMode;
 
 /// What [`Node::reload`](crate::Node::reload) has found. It has names of settings and no values,
 /// because a value may be secret.
@@ -37,6 +38,12 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
         } else if old != new {
             found.not_live.push(row.name());
         }
+    }
+    let lacks_keys = settings.keys_file.is_empty() && changed.keys.is_empty();
+    if lacks_keys && !wanted.keys_file.is_empty() && wanted.seal != SealMode::Off {
+        let mode = wanted.seal.word();
+        let text = format!("seal={mode} needs the keys of keys_file, which needs a restart");
+        return Err(Error::new(Status::BadSetting, text));
     }
     // Checks the direction of `seal`, and all new values against each other.
     changed.seal = settings.seal;
@@ -89,6 +96,12 @@ mod tests {
             reloaded(&mut settings, text).unwrap_err();
             assert_eq!(value_of(&settings, "tags").unwrap(), "");
         }
+    }
+
+    #[test]
+    fn sealing_with_a_new_keys_file_needs_a_restart() {
+        let error = reloaded(&mut opened(""), "keys_file=/keys\nseal=accept").unwrap_err();
+        assert!(error.message().contains("keys_file, which needs a restart"), "{error}");
     }
 
     #[test]

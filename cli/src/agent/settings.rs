@@ -32,6 +32,11 @@ fn given(access: &Access) -> Outcome<Config> {
     Ok(config)
 }
 
+/// The library's warning about a file without settings, if it has read one.
+fn empty_file(config: &Config) -> Option<&String> {
+    config.warnings().iter().find(|text| text.ends_with(" has no settings"))
+}
+
 impl Settings<'_> {
     pub fn read(access: &Access) -> Outcome<Settings<'_>> {
         let (first, mut chosen) = (given(access)?, Vec::new());
@@ -104,6 +109,12 @@ impl Settings<'_> {
             return Err(Failure::Usage(text));
         }
         let config = self.with_chosen(given(self.access)?)?;
+        // A template that has failed leaves such a file, which would reset all settings.
+        if let Some(why) = empty_file(&config)
+            && empty_file(&self.first).is_none()
+        {
+            return Err(Failure::Usage(format!("{why}, but had some at the start")));
+        }
         config.warnings().iter().for_each(|text| notes.warn(text));
         Ok(node.reload(&config)?)
     }

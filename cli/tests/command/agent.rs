@@ -110,7 +110,15 @@ fn sighup_reloads_all_or_nothing() {
     let why = agent.text("reload_failed");
     assert!(why.contains(&file) && why.contains("gossip_fanout"), "{why}");
 
+    reload("# The template has failed.\n");
+    let why = agent.text("reload_failed");
+    assert!(why.contains(&file) && why.contains("has no settings"), "{why}");
+
     let key = new_key().unwrap();
+    let keys = folder.write("keys", &key);
+    reload(&format!("id=x\nkeys_file={keys}\nseal=accept"));
+    assert!(agent.text("reload_failed").contains("keys_file, which needs a restart"));
+
     reload(&format!("id=y\ntags=role=db\nkeys={key}"));
     let event = agent.next("reloaded");
     assert_eq!(event["changed"], serde_json::json!(["tags", "keys", "zone"]));
@@ -120,6 +128,15 @@ fn sighup_reloads_all_or_nothing() {
         let members = node.members().unwrap();
         members.iter().any(|m| m.id() == "x" && m.tags().values().eq(["db"]))
     });
+}
+
+#[test]
+fn file_that_never_had_settings_is_reloaded() {
+    let folder = Folder::new("empty");
+    let agent = Agent::start(&["--config", &folder.write("conf", "")]);
+    agent.next("started");
+    signal(&agent.process, "-HUP");
+    agent.next("reloaded");
 }
 
 #[test]
