@@ -250,9 +250,10 @@ fn state_file_of_a_program_is_never_written() {
     let (_nodes, seed) = cluster(&Config::new().cluster("cli-state"));
     let path = format!("{}/cli-state", env!("CARGO_TARGET_TMPDIR"));
     std::fs::write(&path, "").unwrap();
-    let setting = format!("state_file={path}");
+    let folder = Folder::new("state");
+    let file = folder.write("conf", &format!("state_file={path}"));
     // It opens an observer and a member.
-    text(&["-a", &seed, "-o", &setting, "ban", "x", "--timeout", "60"]);
+    text(&["-a", &seed, "--config", &file, "ban", "x", "--timeout", "60"]);
     assert_eq!(std::fs::read_to_string(&path).unwrap(), "");
 }
 
