@@ -64,6 +64,8 @@ impl Log {
         let (sender, waiting) = sync_channel(NOTES_MAX);
         let notes = Notes { sender, lost: Arc::default() };
         let changes = node.changes(filter)?;
+        // The event is not repeated for a subscription that comes after it.
+        let was_synced = node.wait_synced(Some(Duration::ZERO)).is_ok();
         let directory = Directory::read(node)?;
         let (me, cluster, bind) = (node.me()?, node.setting("cluster")?, node.setting("bind")?);
         let (label, address) = (directory.label_as(me.id(), me.name()), me.address());
@@ -71,7 +73,7 @@ impl Log {
         let fields = json!({ "member": member_json(&me), "cluster": cluster, "bind": bind });
         notes.add("started", &text, fields);
         let (out, lost) = (Output::new(is_json), notes.lost.clone());
-        let printer = Printer { out, directory, waiting, lost, has_failed: false };
+        let printer = Printer { out, directory, waiting, lost, was_synced, has_failed: false };
         let thread = std::thread::spawn(move || {
             if printer.run(changes).is_err() {
                 note("the standard output is closed, so the agent leaves");
@@ -99,6 +101,8 @@ struct Printer {
     directory: Directory,
     waiting: Receiver<Value>,
     lost: Arc<AtomicU64>,
+    /// The node was synced when the log began, and no line has said so yet.
+    was_synced: bool,
     /// The last line could not be written.
     has_failed: bool,
 }
@@ -135,7 +139,12 @@ impl Printer {
         self.directory.follow(event);
         let is_json = self.out.is_json();
         let own = match event {
-            Event::Synced => own_event("synced", "this member has the cluster's state", json!({})),
+            Event::Synced | Event::InitialDone
+                if self.was_synced || matches!(event, Event::Synced) =>
+            {
+                self.was_synced = false;
+                own_event("synced", "this member has the cluster's state", json!({}))
+            }
             Event::NodeState { state, reason, .. } => {
                 let text = format!("{state}{}{reason}", if reason.is_empty() { "" } else { ", " });
                 own_event("state", &text, json!({ "state": state.word() }))

@@ -135,6 +135,8 @@ fn file_that_never_had_settings_is_reloaded() {
     let folder = Folder::new("empty");
     let agent = Agent::start(&["--config", &folder.write("conf", "")]);
     agent.next("started");
+    // Without seeds, the node is synced before the log begins.
+    agent.next("synced");
     signal(&agent.process, "-HUP");
     agent.next("reloaded");
 }
