@@ -7,70 +7,47 @@
 //! [`Engine::next_timeout`]. Late or extra calls are harmless. Hosts read results from the
 //! [`Store`].
 //!
-//! The engine has one room for each concern. Rooms get the [`Context`] as an argument. It holds the
-//! state that they share, above all the table of members, in which several rooms keep state about
-//! each member. A room calls only rooms below it in this table, and reports to those above by
-//! [`effects`].
+//! The engine has one room for each concern. Rooms get the [`Context`] as an argument, with the
+//! state that they share. A room calls only rooms below it in this table, and reports to those
+//! above by [`effects`]. It asks to be called again by [`timers`].
 //!
 //! | room | concern |
 //! | --- | --- |
+//! | [`input`] | packets, timers and commands, passed to their rooms |
+//! | [`report`] | reports on request |
 //! | [`services`] | joining, leaving, observers, bans, heartbeat, topology, deliveries |
 //! | [`detector`] | who is alive |
 //! | [`rumor`] | speed: fresh entries and claims, down a tree |
 //! | [`sync`] | certainty: comparison and transfer |
-//! | [`membership`] | which claims about members count |
+//! | [`membership`] | which claims about members are accepted |
+//! | [`address`] | whether a process receives packets at its address |
+//! | [`context`] | the state that the rooms above share; it holds those below |
 //! | [`members`] | who is known |
 //! | [`log`] | the entries of one owner |
-//! | [`sealing`], [`paths`], [`budgets`] | keys, ways to members, limits on work and memory |
+//! | [`link`] | packets to send, keys, paths |
+//! | [`pace`] | health, load, timeouts, budgets |
+//! | [`telemetry`] | counters, limits on warnings |
 //!
-//! The other files are parts of the engine itself. [`inputs`], [`commands`], [`receive`] (with
-//! [`senders`], [`rejected`] and [`replays`]), [`observer`], [`nearby`], [`describe`] and
-//! [`roll_out`] have its methods. All rooms use [`context`], [`effects`], [`timers`], [`outbox`],
-//! [`metrics`], [`health`], [`load`], [`flood`], [`silence`], [`surge`] and the types in
-//! [`interface`].
-//!
-//! [`drain`] is the loop that carries out what the engine wants. [`housekeeping`],
-//! [`local`], [`own_numbers`] and [`isolation`] work on all members or on this node's own entries.
-//! The engine itself handles the frames `COMPRESSED`, `PADDING` and `CLUSTER`, and the timers
-//! `Housekeeping`, `Expiry` and `Cut`. [`accusations`] reports suspect and dead members.
+//! [`interface`] has the types that the engine shares with its driver, and [`drain`] is the loop
+//! that carries out what the engine wants.
 
-mod accusations;
-mod budgets;
-mod commands;
+mod address;
 mod context;
-mod describe;
 mod detector;
 pub mod drain;
 mod effects;
-mod flood;
-mod health;
-mod housekeeping;
-mod inputs;
+mod input;
 mod interface;
-mod isolation;
-mod load;
-mod local;
+mod link;
 mod log;
-mod losses;
 mod members;
 mod membership;
-mod metrics;
-mod nearby;
-mod observer;
-mod outbox;
-mod own_numbers;
-mod paths;
-mod receive;
-mod rejected;
-mod replays;
-mod roll_out;
+mod pace;
+mod report;
 mod rumor;
-mod sealing;
-mod senders;
 mod services;
-mod silence;
-mod surge;
 mod sync;
+mod telemetry;
 #[cfg(test)]
 mod testing;
 mod timers;
@@ -91,55 +68,58 @@ use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::Record;
 use crate::wire::{packet, sealed};
-pub use accusations::Accusation;
+use address::proofs;
+use address::vouching::Vouching;
 use context::Context;
 use detector::Detector;
 use effects::{Effect, Effects, Proven};
-use health::{LocalHealth, PAUSE_MIN};
+use input::rejected::ForeignKey;
+use input::replays::Replays;
+use input::{observer, rejected};
 pub use interface::{Action, Identity, Path, Progress, Reached, Report, SendFailure, Transmit};
 pub use interface::{Nearby, Remembered};
-use isolation::Isolation;
-pub(crate) use local::GENERATION_AHEAD_MAX;
-use losses::Losses;
+use link::outbox::Outbox;
+use link::paths::address_token::AddressTokens;
+use link::sealing::Sealer;
+pub use link::sealing::arrivals::Gate;
 use members::Members;
 use members::claim::{ClaimSource, shared_tags};
 use members::following::Following;
+pub(crate) use membership::local::GENERATION_AHEAD_MAX;
 use membership::merge::MergeOutcome;
 use membership::revival::Revival;
-use membership::vouching::Vouching;
-use membership::{merge, pieces, proofs, update};
-pub use metrics::{Counters, Metric, Times};
-use outbox::Outbox;
-use own_numbers::OwnNumbers;
-use paths::address_token::AddressTokens;
-use rejected::ForeignKey;
-use replays::Replays;
+use membership::{local, merge, pieces, update};
+use pace::health::{LocalHealth, PAUSE_MIN};
+pub use report::accusations::Accusation;
 use rumor::batches::BatchRumors;
 use rumor::claims::ClaimRumors;
 use rumor::entries::EntryRumors;
 use rumor::groups::GroupRumors;
 use rumor::tree::Branch;
-use sealing::Sealer;
-pub use sealing::arrivals::Gate;
 use services::bans::Bans;
-use services::beacons::Beacons;
 use services::copies::Copies;
 use services::delivery::Deliveries;
 pub use services::delivery::Outcome;
 use services::heartbeat::Heartbeat;
-use services::hints::Hints;
-use services::join::Joining;
+use services::housekeeping;
+use services::isolation::Isolation;
+use services::joining::join::Joining;
+use services::joining::witnesses::Witnesses;
 use services::key_proofs;
 use services::latest::Latest;
 use services::leave::Leaving;
-use services::observing::Observing;
+use services::nearby::beacons::Beacons;
+use services::nearby::hints::Hints;
+use services::nearby::remembering::Remembering;
+use services::observer::observing::Observing;
 use services::path_faults::PathFaults;
-use services::remembering::Remembering;
 use services::renaming;
 use services::topology::Topology;
-use services::witnesses::Witnesses;
 pub use sync::largest_read;
+use sync::own_numbers::OwnNumbers;
 use sync::{Sync, Touched};
+use telemetry::losses::Losses;
+pub use telemetry::metrics::{Counters, Metric, Times};
 use timers::{Timer, Timers};
 
 /// The protocol of one node.

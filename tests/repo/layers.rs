@@ -29,10 +29,29 @@ const ROOMS: [(&str, &[&str]); 3] = [
     ("runtime", &["api", "task", "net", "host"]),
     (
         "engine",
-        &["services", "detector", "rumor", "sync", "membership", "context", "members", "log"],
+        &[
+            "input",
+            "report",
+            "services",
+            "detector",
+            "rumor",
+            "sync",
+            "membership",
+            "address",
+            "context",
+            "members",
+            "log",
+            "link",
+            "pace",
+            "telemetry",
+        ],
     ),
     ("store", &["consensus", "export", "events", "merge", "entries", "members"]),
 ];
+
+/// The files in the root of the engine. All rooms may use them, and the engine has no others
+/// without a rank.
+const ENGINE_ROOT: [&str; 5] = ["drain", "effects", "interface", "timers", "tuning"];
 
 /// The names in the path of a module, `["store", "members"]`, or of an item in one.
 type Names = Vec<String>;
@@ -216,6 +235,19 @@ fn rooms_import_only_lower_rooms() {
             [of, room, ..] if of == layer => rooms.iter().position(|known| known == room),
             _ => None,
         });
+    }
+}
+
+#[test]
+fn each_part_of_the_engine_has_a_rank() {
+    let (_, rooms) = ROOMS.iter().find(|(layer, _)| *layer == "engine").expect("in ROOMS");
+    for module in Sources::read().files.keys() {
+        if let [layer, part, ..] = &module[..]
+            && layer == "engine"
+        {
+            let is_known = rooms.iter().chain(&ENGINE_ROOT).any(|known| known == part);
+            assert!(is_known, "move src/engine/{part} into a room, or add it to ROOMS");
+        }
     }
 }
 

@@ -19,11 +19,12 @@ mod suspicion;
 
 use std::time::Duration;
 
+use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
-use crate::engine::membership::{merge, unreached, update};
-use crate::engine::outbox::Target;
+use crate::engine::membership::{merge, update};
 use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::event::{Level, kind};

@@ -6,7 +6,7 @@
 use crate::engine::SendFailure;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::paths::smaller;
+use crate::engine::link::paths::smaller;
 use crate::error::Status;
 use crate::model::LifeId;
 

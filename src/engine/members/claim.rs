@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::collections::roster::id_hash;
-use crate::engine::outbox::Target;
+use crate::engine::link::outbox::Target;
 use crate::model::{Claim, Contact, Life, LifeId, LifeRef, MemberId, RingRange, Tags};
 use crate::store::members::MemberView;
 use crate::store::members::contacts::Contacts;

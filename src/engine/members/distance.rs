@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::engine::health::PAUSE_MIN;
 use crate::engine::members::Members;
 use crate::engine::members::ring::Ring;
 use crate::engine::members::zones::ZoneId;
+use crate::engine::pace::health::PAUSE_MIN;
 use crate::model::LifeId;
 
 /// Assumed round-trip time in µs to another zone until one is measured. Timeouts are three times

@@ -15,6 +15,7 @@ pub(in crate::engine) mod departed;
 mod distance;
 pub(in crate::engine) mod following;
 pub(in crate::engine) mod member;
+pub(in crate::engine) mod memory;
 pub(in crate::engine) mod peer;
 pub(in crate::engine) mod repeat_guard;
 pub(in crate::engine) mod ring;
@@ -32,7 +33,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::collections::life_map::LifeMap;
-use crate::engine::outbox::Target;
+use crate::engine::link::outbox::Target;
 use crate::model::{Claim, Held, LifeId, MemberStatus, member_term};
 use crate::store::members::MemberView;
 use crate::store::members::contacts::Contacts;

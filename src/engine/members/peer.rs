@@ -11,6 +11,7 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use crate::collections::lazy::{Empty, Lazy};
+use crate::engine::link::paths::watch::Sent;
 use crate::engine::log::serve::Piece;
 use crate::engine::members::brake::Brake;
 use crate::engine::members::committed::{COMMITTED_MAX, Committed};
@@ -82,21 +83,6 @@ impl InFlight {
         let (to, part_end, reset_floor) = (piece.to, piece.part_end, piece.reset_floor);
         Sent { to, part_end, reset_floor, bytes: piece.body.len(), at: now }
     }
-}
-
-/// A piece under way to a peer.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Sent {
-    /// Last number.
-    pub to: u64,
-    /// End of the part in the value of that number; 0 if the piece has whole entries.
-    pub part_end: u64,
-    /// Floor of the reset to which it belongs; 0 if there is none.
-    pub reset_floor: u64,
-    /// Size in bytes.
-    pub bytes: usize,
-    /// Time of sending.
-    pub at: Time,
 }
 
 impl Sent {

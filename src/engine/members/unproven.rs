@@ -1,13 +1,13 @@
 //! Records that do not count yet, and lives that have answered without being members. See
-//! [`crate::engine::membership::proofs`].
+//! [`crate::engine::address::proofs`].
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use crate::collections::hash::HashMap;
+use crate::engine::link::outbox::Target;
 use crate::engine::members::claim::ClaimSource;
-use crate::engine::outbox::Target;
 use crate::model::{Claim, LifeId};
 use crate::time::Time;
 use crate::wire::frame::Record;
@@ -71,7 +71,7 @@ pub(crate) struct Informants {
 #[derive(Debug, Default)]
 pub(crate) struct Unproven {
     pub waiting: BTreeMap<Place, Waiting>,
-    /// See [`crate::engine::membership::vouching`].
+    /// See [`crate::engine::address::vouching`].
     pub candidates: HashMap<LifeId, Candidate>,
     /// Arrival of the first candidate since there was none, and the number of tags since then.
     pub candidates_since: Time,

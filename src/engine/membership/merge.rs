@@ -8,15 +8,16 @@
 
 use std::time::Duration;
 
+use crate::engine::address::proofs;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::link::outbox::Target;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
 use crate::engine::members::sums::SINCE_STEP;
 use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting, refute};
-use crate::engine::membership::{newcomer, pieces, proofs, removal, update};
-use crate::engine::outbox::Target;
+use crate::engine::membership::{newcomer, pieces, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};

@@ -2,27 +2,23 @@
 //! when a member is gone.
 //!
 //! [`merge`] compares claims, [`newcomer`] adds lives, and [`refute`] answers wrong claims about
-//! this node. [`proofs`] keeps records with unproven addresses, [`vouching`] proves many of them at
-//! once, [`revival`] brings back the other side of a partition, both by [`queries`]. [`update`]
+//! this node. [`local`] moves the writes of hosts into this node's log, and
+//! [`revival`] brings back the other side of a partition. [`update`]
 //! reports each change, [`removal`] ends the state of members that are gone, [`pieces`] changes
 //! large logs in steps, and [`follow`] is what an observer does instead of all that.
 //! [`orphans`] keeps the journals of lives that departed before this node knew them.
 //!
 //! The room changes the table of [`crate::engine::members`], may call the logs and the store, and
 //! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,
-//! `MEMBERS_REQUEST`, `PROVE`, `PROOF`, `VOUCH_QUERY`, `SIDE_QUERY`, `VOUCH`. Timers: `Backlog`,
-//! `Unproven`, `Vouching`, `Revival`.
+//! `MEMBERS_REQUEST`, `SIDE_QUERY`.
 
 pub(in crate::engine) mod follow;
+pub(in crate::engine) mod local;
 pub(in crate::engine) mod merge;
 pub(in crate::engine) mod newcomer;
 pub(in crate::engine) mod orphans;
 pub(in crate::engine) mod pieces;
-pub(in crate::engine) mod proofs;
-pub(in crate::engine) mod queries;
 pub(in crate::engine) mod refute;
 pub(in crate::engine) mod removal;
 pub(in crate::engine) mod revival;
-pub(in crate::engine) mod unreached;
 pub(in crate::engine) mod update;
-pub(in crate::engine) mod vouching;

@@ -1,8 +1,9 @@
 //! Adds a life whose record counts, or stops this node if that life has its id.
 
+use crate::engine::address::proofs;
 use crate::engine::context::{Context, TARGET};
 use crate::engine::effects::Effect;
-use crate::engine::membership::{orphans, proofs, removal, update};
+use crate::engine::membership::{orphans, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::{Claim, LifeId, NodeState};

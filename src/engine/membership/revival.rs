@@ -16,11 +16,12 @@ use std::time::Duration;
 use rand::seq::{IndexedRandom, SliceRandom};
 
 use crate::collections::token_bucket::TokenBucket;
+use crate::engine::address::proofs;
+use crate::engine::address::queries::{self, Queries};
 use crate::engine::context::Context;
+use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
-use crate::engine::membership::queries::{self, Queries};
-use crate::engine::membership::{merge, newcomer, pieces, proofs, removal, update};
-use crate::engine::outbox::Target;
+use crate::engine::membership::{merge, newcomer, pieces, removal, update};
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
 use crate::model::{Cause, Claim, LifeId, MemberStatus};

@@ -18,8 +18,8 @@ use rand::Rng;
 
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
-use crate::engine::load::QUEUE_TIME_MAX;
 use crate::engine::members::member::Member;
+use crate::engine::pace::load::QUEUE_TIME_MAX;
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::flight::Flight;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};

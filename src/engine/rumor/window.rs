@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 
 use crate::engine::context::Context;
-use crate::engine::load::QUEUE_TIME_MAX;
+use crate::engine::pace::load::QUEUE_TIME_MAX;
 use crate::engine::rumor::path_timeout;
 use crate::model::LifeId;
 use crate::time::Time;

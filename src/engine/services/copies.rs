@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::link::outbox::Target;
 use crate::engine::membership::{newcomer, refute};
-use crate::engine::outbox::Target;
-use crate::engine::services::seed::Admission;
+use crate::engine::services::joining::seed::Admission;
 use crate::model::event::Level;
 use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;

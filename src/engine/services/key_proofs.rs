@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::link::outbox::Form;
+use crate::engine::link::sealing::Asked;
+use crate::engine::link::sealing::forms::{Has, TRIES_MAX};
 use crate::engine::members::member::Member;
-use crate::engine::outbox::Form;
-use crate::engine::sealing::Asked;
-use crate::engine::sealing::forms::{Has, TRIES_MAX};
 use crate::model::{LifeId, MemberStatus, SealMode};
 use crate::wire::frame::Frame;
 

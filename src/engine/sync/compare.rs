@@ -4,10 +4,12 @@ use std::cmp::Ordering;
 use std::time::Duration;
 
 use crate::collections::hash::HashSet;
+use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, Sent, has_passed};
-use crate::engine::membership::{follow, orphans, pieces, refute, unreached};
+use crate::engine::link::paths::watch::Sent;
+use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, has_passed};
+use crate::engine::membership::{follow, orphans, pieces, refute};
 use crate::engine::sync::send::{ACKED_FAST_MAX, STREAM_TIMEOUT, WINDOW_MAX};
 use crate::engine::sync::stalls;
 use crate::model::{Held, LifeId, MemberStatus, claim_rank};

@@ -16,6 +16,7 @@ mod gaps;
 mod hash_budget;
 mod offers;
 mod own_content;
+pub(in crate::engine) mod own_numbers;
 mod passes;
 mod ranges;
 mod refused;

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
-use crate::engine::outbox::Target;
+use crate::engine::link::outbox::Target;
 use crate::engine::sync::hash_budget::HashBudget;
 use crate::engine::sync::requests::request_from_owner;
 use crate::engine::timers::Timer;

@@ -1,14 +1,14 @@
 //! Transfers on streams that do not arrive, although the sender's system reports no failure.
 //!
-//! Requests the rows that show it, passes them to the [watch](crate::engine::paths::watch), and
-//! acts on its findings.
+//! Requests the rows that show it, passes them to the [watch](crate::engine::link::paths::watch),
+//! and acts on its findings.
 
 use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::outbox::Target;
-use crate::engine::paths::watch::Finding;
+use crate::engine::link::outbox::Target;
+use crate::engine::link::paths::watch::Finding;
 use crate::error::Status;
 use crate::model::LifeId;
 use crate::wire::frame::{DigestRow, Frame, Purpose};

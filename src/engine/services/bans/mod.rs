@@ -22,7 +22,7 @@ use std::time::Duration;
 use crate::collections::hash::{HashMap, HashSet};
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::local;
+use crate::engine::membership::local;
 use crate::engine::membership::removal::{latest_life, record_time};
 use crate::engine::membership::update;
 use crate::engine::timers::Timer;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::local;
+use crate::engine::membership::local;
 use crate::engine::services::bans::registers::{
     Place, Register, Registers, bytes_of, encode, evict_lifted, lift_ended, size,
 };

@@ -7,7 +7,7 @@
 //! that states what it holds.
 
 use crate::engine::context::Context;
-use crate::engine::local;
+use crate::engine::membership::local;
 use crate::model::keys::journal_of;
 use crate::model::{Held, LifeId};
 use crate::wire::frame::{Frame, Readable};

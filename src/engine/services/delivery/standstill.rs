@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
-use crate::engine::local;
+use crate::engine::membership::local;
 use crate::model::LifeId;
 use crate::time::Time;
 

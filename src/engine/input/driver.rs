@@ -1,0 +1,444 @@
+//! What the driver reports to the engine: packets, timers, the results of its other work, and waits
+//! of hosts.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::engine::address::{proofs, unreached};
+use crate::engine::context::Context;
+use crate::engine::effects::Effect;
+use crate::engine::input::observer::is_timer_of_observer;
+use crate::engine::input::rejected;
+use crate::engine::link::paths::{IPV4_DATAGRAM, smaller};
+use crate::engine::membership::local;
+use crate::engine::membership::{pieces, removal};
+use crate::engine::services::delivery::Outcome;
+use crate::engine::services::housekeeping;
+use crate::engine::services::observer::serving;
+use crate::engine::services::{key_proofs, renaming};
+use crate::engine::timers::Timer;
+use crate::engine::{Engine, Path, Progress, Reached, Report, SendFailure};
+use crate::error::Result;
+use crate::model::Holders;
+use crate::model::event::Level;
+use crate::time::Time;
+
+impl Engine {
+    /// Handles a datagram. Never fails: bad packets are dropped and counted.
+    pub fn handle_datagram(&mut self, now: Time, from: SocketAddr, bytes: &[u8]) {
+        self.cx.counters.datagrams_received += 1;
+        self.cx.counters.datagram_bytes_received += bytes.len() as u64;
+        self.begin(now);
+        self.handle_packet(from, Path::Datagram, bytes);
+        self.finish();
+    }
+
+    /// Handles a message from a stream, whose first byte came at `began`. `from` is the far end of
+    /// the connection, not a listening port. Returns whether it took long, so that datagrams should
+    /// have their turn.
+    pub fn handle_stream(
+        &mut self,
+        now: Time,
+        began: Time,
+        from: SocketAddr,
+        bytes: &[u8],
+    ) -> bool {
+        self.cx.counters.messages_received += 1;
+        self.cx.counters.message_bytes_received += bytes.len() as u64;
+        self.begin(now);
+        self.cx.began = began.min(now);
+        self.handle_packet(from, Path::Stream, bytes);
+        self.finish();
+        self.cx.work.is_large()
+    }
+
+    /// Notes that the socket has not been empty since `since`. Call it before the next datagram.
+    ///
+    /// Timers may fire in time while answers wait in the socket. Without this notice the node would
+    /// repeat its requests, and make all queues longer.
+    pub fn note_backlog(&mut self, now: Time, since: Time) {
+        self.cx.now = now;
+        self.cx.note_delay(now.since(since));
+    }
+
+    /// Handles new writes of hosts to the store.
+    pub fn handle_dirty(&mut self, now: Time) {
+        self.begin(now);
+        housekeeping::expire(&mut self.cx);
+        if !self.observes() {
+            self.heartbeat.on_changed(&mut self.cx);
+        }
+        local::drain_if_due(&mut self.cx);
+        self.finish();
+    }
+
+    /// Fires the timers that are due.
+    pub fn handle_timeout(&mut self, now: Time) {
+        let late = now.since(self.next_timeout());
+        self.begin(now);
+        self.cx.times.lateness.add(late);
+        housekeeping::expire(&mut self.cx);
+        local::drain_if_due(&mut self.cx);
+        self.settle();
+        let mut last = None;
+        while let Some(timer) = self.cx.timers.take_due(now, last) {
+            self.on_timer(timer);
+            self.settle();
+            last = Some(timer);
+        }
+        self.finish();
+    }
+
+    fn on_timer(&mut self, timer: Timer) {
+        let cx = &mut self.cx;
+        if cx.members.observes() && !is_timer_of_observer(timer) {
+            return;
+        }
+        if matches!(
+            timer,
+            Timer::Exchange | Timer::Bootstrap | Timer::Observe | Timer::Housekeeping
+        ) {
+            renaming::follow(cx);
+        }
+        match timer {
+            Timer::Expiry => housekeeping::expire(cx),
+            Timer::Cut => local::drain_if_due(cx),
+            Timer::LocalRumor => self.entry_rumors.on_timeout(cx, &mut self.batch_rumors),
+            Timer::Batch => self.batch_rumors.on_timeout(cx),
+            Timer::BatchAck => self.batch_rumors.on_ack_timeout(cx),
+            Timer::RumorAck => self.entry_rumors.on_ack_timeout(cx),
+            Timer::Gap => self.sync.on_gap_timeout(cx),
+            Timer::Pull => self.entry_rumors.on_pull_timeout(cx),
+            Timer::ClaimAck => self.claim_rumors.on_ack_timeout(cx),
+            Timer::ClaimRumor => self.claim_rumors.on_timeout(cx),
+            Timer::Group => self.group_rumors.on_timeout(cx),
+            Timer::GroupAck => self.group_rumors.on_ack_timeout(cx),
+            Timer::Suspicion => self.detector.on_suspicion_timeout(cx),
+            Timer::ProbeDue => self.detector.on_probe_timeout(cx),
+            Timer::RingProbe => self.detector.on_ring_timeout(cx),
+            Timer::RandomProbe => self.detector.on_random_timeout(cx),
+            Timer::Reconnect => self.detector.on_reconnect_timeout(cx),
+            Timer::TopologySettled => self.topology.on_settled(cx),
+            Timer::TopologyPublish => self.topology.on_publish(cx),
+            Timer::Heartbeat => self.heartbeat.on_timeout(cx),
+            Timer::BanEnd => self.bans.on_changed(cx),
+            Timer::BanPublish => self.bans.flush(cx),
+            Timer::Content => {
+                self.sync.on_content_timeout(cx);
+                if cx.is_active() {
+                    housekeeping::query_floors(cx);
+                }
+            }
+            Timer::Repair => self.sync.on_repair_timeout(cx),
+            Timer::Backlog => pieces::on_timeout(cx),
+            Timer::Unproven => proofs::on_timeout(cx),
+            Timer::Vouching => self.vouching.on_timeout(cx),
+            Timer::Revival => self.revival.on_timeout(cx),
+            Timer::Seeds => self.joining.seeds.on_timeout(cx),
+            Timer::Hints => self.hints.on_timeout(cx, &self.joining.seeds),
+            Timer::Found => self.join_found(),
+            Timer::Beacon => self.beacons.on_timeout(cx),
+            Timer::Remember => self.remembering.on_timeout(cx),
+            Timer::Turn => self.joining.on_turn(cx),
+            Timer::Admission => self.joining.newcomers.on_timeout(cx, &mut self.sync),
+            Timer::Delivery => self.deliveries.on_timeout(cx),
+            Timer::Leave => self.advance_leaving(),
+            Timer::Exchange => self.sync.on_interval(cx),
+            Timer::Witness => self.witnesses.on_timeout(cx, &self.joining, &mut self.sync),
+            Timer::Bootstrap => self.sync.on_bootstrap(cx),
+            Timer::Observe => self.observing.on_timeout(cx, &mut self.sync, &mut self.joining),
+            Timer::Notice => serving::on_notice_timeout(cx),
+            Timer::Housekeeping => {
+                housekeeping::schedule(cx);
+                housekeeping::prune(cx, &mut self.pruned);
+                housekeeping::retry_streams(cx);
+                self.detector.prune(cx);
+                serving::prune(cx);
+                self.own_numbers.correct(cx);
+                self.sync.look_at_own_content(cx);
+                self.copies.look(cx);
+                self.copies.look_at_seed(cx, self.joining.unknown_admissions(cx).last());
+                self.foreign_key.look(cx);
+                key_proofs::look(cx);
+                self.latest.repeat(cx, &mut self.sync);
+                self.sync.offer_journals(cx);
+                if !cx.members.observes() {
+                    let expired = self.heartbeat.check_others(cx);
+                    self.bans.ban_expired(cx, &expired);
+                    self.isolation.look(cx);
+                    self.path_faults.look(cx, &mut self.detector);
+                }
+                rejected::warn_of_unused_keys(cx);
+                if let Some(summary) = cx.losses.take_summary() {
+                    cx.log(Level::Warn, || summary);
+                }
+                if let Some(pause) = self.isolation.seed_pause(cx) {
+                    self.joining.seeds.retry_within(cx, pause);
+                }
+                self.joining.seeds.hurry_if_lonely(cx);
+                self.bans.prune(cx);
+                self.sync.prune(cx);
+                self.claim_rumors.prune(cx.now);
+                let members = &cx.members;
+                let is_known =
+                    |life| members.contains(life) || members.departed.get(life).is_some();
+                cx.sealer.arrivals.prune(members.len() + members.departed.len(), is_known);
+            }
+        }
+    }
+
+    /// Handles the addresses of a seed, or why it could not be resolved.
+    pub fn handle_resolved(
+        &mut self,
+        now: Time,
+        seed: &str,
+        result: std::result::Result<Vec<SocketAddr>, String>,
+    ) {
+        self.begin(now);
+        self.joining.seeds.on_resolved(&mut self.cx, seed, result, None);
+        self.finish();
+    }
+
+    /// Like [`Engine::handle_resolved`], for a list of which some hosts are `missing`, for this
+    /// reason.
+    pub fn handle_resolved_in_part(
+        &mut self,
+        now: Time,
+        seed: &str,
+        addresses: Vec<SocketAddr>,
+        missing: String,
+    ) {
+        self.begin(now);
+        self.joining.seeds.on_resolved(&mut self.cx, seed, Ok(addresses), Some(missing));
+        self.finish();
+    }
+
+    /// Handles the answer "yes" to an [`Action::IsOwn`](crate::engine::Action::IsOwn).
+    pub fn handle_own_address(&mut self, now: Time, address: SocketAddr) {
+        self.begin(now);
+        self.joining.seeds.on_own_address(&mut self.cx, address);
+        self.finish();
+    }
+
+    /// Handles a failure to send to `to`. `error` has the details in words.
+    pub fn handle_send_failed(
+        &mut self,
+        now: Time,
+        to: SocketAddr,
+        path: Path,
+        why: SendFailure,
+        error: &str,
+    ) {
+        self.begin(now);
+        let cx = &mut self.cx;
+        let to = cx.outbox.routes.advertised(to);
+        cx.counters.sends_failed += 1;
+        // A lost datagram needs no action: its frames are sent again within a few round trips. A
+        // host without network loses many.
+        if why == SendFailure::TooBig {
+            narrow(cx, to, smaller);
+        } else if path == Path::Stream {
+            forget_flights(cx, to);
+        }
+        self.joining.seeds.on_send_failed(to, error);
+        cx.log(Level::Debug, || format!("sending to {to} failed: {error}"));
+        if path == Path::Stream && !cx.members.observes() {
+            self.detector.on_stream_failed(cx, to, why, error);
+        }
+        self.finish();
+    }
+
+    /// Handles the progress of a message that takes long. Call it about once a second for each.
+    pub fn handle_progress(&mut self, now: Time, progress: Progress) {
+        self.begin(now);
+        let cx = &mut self.cx;
+        match progress {
+            Progress::Sent(to) => {
+                let to = cx.outbox.routes.advertised(to);
+                self.sync.on_sending(cx, to);
+            }
+            Progress::Received { sender, from } => {
+                self.sync.on_receiving(cx, sender);
+                self.detector.on_receiving(cx, sender, from);
+            }
+        }
+        self.finish();
+    }
+
+    /// Handles the result of an [`Action::Connect`](crate::engine::Action::Connect).
+    pub fn handle_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
+        self.begin(now);
+        let cx = &mut self.cx;
+        let to = cx.outbox.routes.advertised(to);
+        match reached {
+            Reached::Accepted => cx.counters.connects_accepted += 1,
+            Reached::Proxy => cx.counters.connects_proxy += 1,
+            Reached::Refused => cx.counters.connects_refused += 1,
+            Reached::Silent => cx.counters.connects_silent += 1,
+            Reached::Other => cx.counters.connects_other += 1,
+        }
+        cx.log(Level::Debug, || format!("connection to {to}: {reached:?}"));
+        // A member also closes the connection if it takes the greeting for a replay.
+        if reached != Reached::Other || !cx.sealer.is_on() || !cx.silence.is_young() {
+            self.detector.on_connected(cx, to, reached);
+        }
+        self.joining.seeds.on_connected(cx, to, reached);
+        // A proxy may close a connection although the member runs.
+        if let Some(leaving) = &mut self.leaving
+            && !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to))
+        {
+            leaving.on_connected(now, to, reached);
+        }
+        self.finish();
+    }
+
+    /// Handles a connection that was [`Reached::Accepted`], and whose greeting got no answer.
+    pub fn handle_greeting_unanswered(&mut self, now: Time, to: SocketAddr) {
+        self.begin(now);
+        let to = self.cx.outbox.routes.advertised(to);
+        self.detector.on_greeting_unanswered(&mut self.cx, to);
+        self.joining.seeds.on_greeting_unanswered(&mut self.cx, to);
+        self.finish();
+    }
+
+    /// Handles the answer of the expected member to a greeting.
+    pub fn handle_greeting_answered(&mut self, now: Time, to: SocketAddr) {
+        self.begin(now);
+        let to = self.cx.outbox.routes.advertised(to);
+        self.detector.on_greeting_answered(&mut self.cx, to);
+        self.finish();
+    }
+
+    /// Handles the result of an [`Action::Echo`](crate::engine::Action::Echo).
+    pub fn handle_echo(&mut self, now: Time, to: SocketAddr, is_answered: bool) {
+        self.begin(now);
+        let to = self.cx.outbox.routes.advertised(to);
+        self.cx.log(Level::Debug, || format!("echo of the host of {to}: {is_answered}"));
+        self.detector.on_echo(&mut self.cx, to, is_answered);
+        self.finish();
+    }
+
+    /// Handles the network's report that a datagram to `to` could not be delivered.
+    pub fn handle_report(&mut self, now: Time, to: SocketAddr, report: Report) {
+        self.begin(now);
+        let to = self.cx.outbox.routes.advertised(to);
+        self.cx.counters.unreachables += u64::from(!matches!(report, Report::TooBig(_)));
+        match report {
+            Report::TooBig(size) => narrow(&mut self.cx, to, |_| size),
+            _ if self.observes() => self.on_unreachable_at_observer(to),
+            _ => self.detector.on_unreachable(&mut self.cx, to, report == Report::PortClosed),
+        }
+        self.finish();
+    }
+
+    /// Handles a suspension of the host during which the clock of `now` stood still.
+    pub fn handle_sleep(&mut self, now: Time, slept: Duration) {
+        self.cx.now = now;
+        self.on_pause(slept);
+        self.finish();
+    }
+
+    /// Handles a pause of this process. Members are not to blame for answers that it missed.
+    pub(in crate::engine) fn on_pause(&mut self, pause: Duration) {
+        let cx = &mut self.cx;
+        cx.counters.pauses += 1;
+        cx.log(Level::Info, || format!("this process was paused for {:.1} s", pause.as_secs_f64()));
+        cx.health.note_pause(cx.now, pause);
+        cx.sealer.end_salt();
+        cx.effects.push(Effect::MayBeRestored);
+        self.copies.on_pause(cx.now, pause);
+        if pause >= cx.settings.departed_grace {
+            // They may have held this node dead, and removed its entries.
+            let me = cx.me();
+            cx.members.iter_mut().for_each(|member| member.peer.forget_local(me));
+            self.deliveries.forget_proofs();
+        }
+        if pause >= removal::record_time(&cx.settings) {
+            let addresses = removal::forget_everybody(cx);
+            self.bans.forget_own(cx);
+            self.joining.rejoin(cx, addresses);
+        }
+        self.settle();
+        if self.observes() {
+            // If the lease has ended meanwhile, the server requests the record of this node.
+            return self.observing.compare_now(&mut self.cx);
+        }
+        self.detector.on_pause(&mut self.cx, pause);
+        if pause >= self.cx.settings.suspicion_min {
+            // Other members may have declared this node dead.
+            self.sync.bootstrap(&mut self.cx);
+            self.joining.seeds.retry_all(&mut self.cx);
+        }
+        self.settle();
+    }
+
+    /// Handles a new address at which others reach this node.
+    pub fn handle_address(&mut self, now: Time, address: SocketAddr) {
+        self.begin(now);
+        let former = self.cx.members.local().claim.address;
+        if former != address {
+            self.detector.on_address_changed(&mut self.cx);
+            self.update_contact(|contact| contact.address = address);
+            unreached::on_moved(&mut self.cx);
+            self.copies.on_moved(&mut self.cx, former);
+            self.cx.effects.push(Effect::MayBeRestored);
+        }
+        self.finish();
+    }
+
+    /// Watches until the members in `holders` hold the entry that this node has written with the
+    /// number or position `seq`. The end is noted in `outcome`, and reported to the subscriptions
+    /// of the watch `id`.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: this node has not written that number.
+    pub fn add_delivery(
+        &mut self,
+        now: Time,
+        id: u64,
+        (seq, holders): (u64, Holders),
+        outcome: Outcome,
+    ) -> Result<()> {
+        self.begin(now);
+        local::drain_if_due(&mut self.cx);
+        let result = self.deliveries.add(&mut self.cx, id, (seq, holders), outcome);
+        self.finish();
+        result
+    }
+
+    /// Ends a delivery, because its host does not wait any more.
+    pub fn remove_delivery(&mut self, id: u64) {
+        self.deliveries.remove(&mut self.cx, id);
+    }
+
+    /// Names the members that a delivery waits for; `None` if it has ended.
+    pub fn explain_delivery(&self, id: u64) -> Option<String> {
+        self.deliveries.explain(&self.cx, id)
+    }
+}
+
+/// Counts the entries under way to the peers at an address as lost.
+fn forget_flights(cx: &mut Context, to: SocketAddr) {
+    for member in cx.members.iter_mut().filter(|m| m.claim.address == to) {
+        if let Some(recent) = member.peer.recent_if_any() {
+            recent.in_flight.clear();
+            recent.acked_fast = 0;
+        }
+    }
+}
+
+/// Makes the datagrams to the peers at an address smaller. `size` gives the new maximum for the
+/// present one.
+fn narrow(cx: &mut Context, to: SocketAddr, size: impl Fn(usize) -> usize) {
+    let there = cx.members.iter_mut().filter(|m| m.claim.address == to);
+    for life in there.map(|m| m.claim.nonce).collect::<Vec<_>>() {
+        let before = cx.outbox.limit_to(life);
+        let limit = size(before).max(IPV4_DATAGRAM);
+        // All large datagrams of a burst are reported.
+        if limit < before {
+            cx.outbox.paths.narrow(cx.now, life, limit);
+            cx.log(Level::Info, || format!("the path to {to} carries datagrams of {limit} bytes"));
+            forget_flights(cx, to);
+        }
+    }
+}

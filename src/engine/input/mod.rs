@@ -1,0 +1,17 @@
+//! What comes into the engine: packets, timers, results of the driver, commands of hosts.
+//!
+//! The files here have the methods of [`crate::engine::Engine`]. They check an input and pass it to
+//! the room that it concerns. [`driver`] takes the calls of the driver, and [`commands`] those of
+//! hosts. [`receive`] decodes packets, with [`senders`], [`rejected`] and [`replays`]. [`observer`]
+//! chooses what an observer handles. [`roll_out`] changes keys, and [`nearby`] connects the ways to
+//! find members without a seed. Frames: `COMPRESSED`, `PADDING`, `CLUSTER`.
+
+pub(in crate::engine) mod commands;
+pub(in crate::engine) mod driver;
+pub(in crate::engine) mod nearby;
+pub(in crate::engine) mod observer;
+pub(in crate::engine) mod receive;
+pub(in crate::engine) mod rejected;
+pub(in crate::engine) mod replays;
+pub(in crate::engine) mod roll_out;
+pub(in crate::engine) mod senders;

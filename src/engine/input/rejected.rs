@@ -1,0 +1,181 @@
+//! Counts packets that are dropped before their frames are read, and warns of wrong settings.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::error::{Status, shown};
+use crate::model::{LifeId, SealMode};
+use crate::time::Time;
+use crate::wire::frame::{Join, kind};
+use crate::wire::packet::{self, Reject};
+use crate::wire::sealed;
+
+/// Time within which a sender that tries each of its keys has shown a common one.
+const KEY_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Number of packets with the id of an own key that must fail before that counts as another key,
+/// and the time for them. A single one may have been changed on its way.
+const FORGED_MIN: u32 = 3;
+const FORGED_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Warns of a sender that has no key in common with this node. A single packet does not show that,
+/// because a newcomer tries each of its keys.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct ForeignKey {
+    sender: Option<Failing>,
+    /// Sender and time of the last genuine packet.
+    genuine: (LifeId, Time),
+}
+
+/// A sender of which no packet has opened since one has failed.
+#[derive(Debug)]
+struct Failing {
+    head: sealed::Head,
+    from: SocketAddr,
+    since: Time,
+    /// Number of packets that are missing for a warning.
+    missing: u32,
+}
+
+impl ForeignKey {
+    /// Notes a sealed packet that has opened.
+    pub(in crate::engine) fn on_genuine(&mut self, now: Time, life: LifeId) {
+        self.genuine = (life, now);
+        self.sender.take_if(|sender| sender.head.sender == life);
+    }
+
+    /// Notes a sealed packet that has not opened.
+    pub(in crate::engine) fn on_rejected(
+        &mut self,
+        cx: &Context,
+        from: SocketAddr,
+        bytes: &[u8],
+        why: Reject,
+    ) {
+        let head = packet::head_of(bytes).map(|head| sealed::read_head(bytes, head.cluster));
+        let (Some(Ok(head)), Reject::Key(_) | Reject::Forged) = (head, why) else { return };
+        let is_forged = why == Reject::Forged;
+        if self.genuine.0 == head.sender && cx.now.since(self.genuine.1) < KEY_TIMEOUT
+            || is_forged && cx.sealer.arrivals.contains(head.sender)
+        {
+            return;
+        }
+        match &mut self.sender {
+            Some(known) if known.head.sender == head.sender || known.missing == 0 => {
+                known.missing = known.missing.saturating_sub(1);
+            }
+            Some(_) if is_forged => {}
+            place => {
+                let missing = if is_forged { FORGED_MIN - 1 } else { 0 };
+                *place = Some(Failing { head, from, since: cx.now, missing });
+            }
+        }
+    }
+
+    /// Warns if that is due. Call it about once a second.
+    pub(in crate::engine) fn look(&mut self, cx: &mut Context) {
+        let is_over = |sender: &mut Failing| {
+            cx.now.since(sender.since)
+                >= if sender.missing == 0 { KEY_TIMEOUT } else { FORGED_TIMEOUT }
+        };
+        let Some(Failing { head, from, missing: 0, .. }) = self.sender.take_if(is_over) else {
+            return;
+        };
+        let (id, own) = (head.key, cx.settings.keys.ids());
+        cx.warn("key", Status::BadSetting, || {
+            let same = if own.contains(id) { ", though one has the same id" } else { "" };
+            format!(
+                "packets from {from} are sealed with the key {id:02x}, which is not among this \
+                 node's `keys` ({own}){same}"
+            )
+        });
+    }
+}
+
+/// Warns the host if it has given keys, but packets stay plain.
+pub(in crate::engine) fn warn_of_unused_keys(cx: &mut Context) {
+    if cx.settings.seal == SealMode::Off && !cx.settings.keys.is_empty() {
+        cx.warn("unsealed", Status::BadSetting, || {
+            "this node has keys, but seal=off: its packets are plain, and anybody can join. Set \
+             seal=require; in a running cluster, seal=accept at all members first"
+                .to_owned()
+        });
+    }
+}
+
+/// The member id in a packet that begins with a `JOIN` of the former wire format.
+pub(in crate::engine) fn former_newcomer(
+    head: packet::Head,
+    frames: &packet::Frames<'_>,
+) -> Option<String> {
+    // Only newcomers send to any node, so the packets of members cost nothing here.
+    if head.target != LifeId::NONE {
+        return None;
+    }
+    let Ok((kind::JOIN, body)) = frames.clone().next()? else { return None };
+    Join::of_former_format(body).filter(|record| record.nonce == head.sender).map(|r| r.id)
+}
+
+/// Counts the packet of a newcomer that [`former_newcomer`] has found.
+pub(in crate::engine) fn count_former(cx: &mut Context, from: SocketAddr, id: &str) {
+    cx.counters.dropped_version += 1;
+    cx.warn("version", Status::NotSupported, || {
+        format!(
+            "{} at {from} cannot join: it runs an older release of the library, with another \
+             version of the wire format, and the two cannot form one cluster. Upgrade that program",
+            shown(id)
+        )
+    });
+}
+
+/// Counts a packet by the reason for which it was dropped.
+pub(in crate::engine) fn count(cx: &mut Context, from: SocketAddr, reject: Reject) {
+    match reject {
+        Reject::Malformed => cx.counters.dropped_malformed += 1,
+        Reject::Checksum => cx.counters.dropped_checksum += 1,
+        Reject::Cluster => {
+            cx.counters.dropped_cluster += 1;
+            cx.warn("cluster", Status::InvalidArgument, || {
+                format!(
+                    "packets of another cluster come from {from}; its setting `cluster` differs \
+                     from this node's (counted in dropped_cluster)"
+                )
+            });
+        }
+        Reject::Version(version) => {
+            cx.counters.dropped_version += 1;
+            cx.warn("version", Status::NotSupported, || {
+                format!(
+                    "packets of version {version} of the wire format come from {from}; this node \
+                     reads only {}",
+                    packet::VERSION
+                )
+            });
+        }
+        Reject::Sealed => {
+            cx.counters.dropped_sealed += 1;
+            cx.warn("sealed", Status::BadSetting, || {
+                format!(
+                    "sealed packets come from {from}, but this node has no keys. Set the \
+                     cluster's `keys`, and `seal` as there"
+                )
+            });
+        }
+        Reject::Key(_) => cx.counters.dropped_key += 1,
+        Reject::Plain => {
+            cx.counters.dropped_plain += 1;
+            if cx.settings.seal != SealMode::Require {
+                return; // somebody uses the name of a member that seals, or it joins in both forms
+            }
+            cx.warn("plain", Status::BadSetting, || {
+                format!(
+                    "plain packets come from {from}, but this node has seal=require. Set `keys` \
+                     and `seal` there too"
+                )
+            });
+        }
+        Reject::Forged => cx.counters.dropped_forged += 1,
+        Reject::Replayed => cx.counters.dropped_replayed += 1,
+    }
+}

@@ -1,0 +1,122 @@
+//! This node's entries and generation: moves the writes of hosts from the store into the log.
+
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::effects::Effect;
+use crate::engine::membership::{pieces, update};
+use crate::engine::timers::Timer;
+use crate::model::{Life, LifeRef};
+use crate::time::Time;
+
+/// Maximum number of entries that are drained at once. The rest follows at the next wake-up.
+const DRAIN_ENTRIES: usize = 16_384;
+
+/// Maximum generation that this node exceeds, in ms after the clock at its start. A false one must
+/// leave room for the next life, whose clock is ahead. Machines without a battery start in 1970, so
+/// this is much more than the usual difference of clocks: about 100 years.
+pub(crate) const GENERATION_AHEAD_MAX: u64 = 100 * 365 * 24 * 3600 * 1000;
+
+/// If rumors are off: time that a new entry waits for further ones before it is compared.
+const COALESCE_TIME: Duration = Duration::from_millis(1);
+
+/// Moves new entries of hosts from the store into the log, unless they wait for the next cut of a
+/// flood, or for a proof of delivery.
+pub(in crate::engine) fn drain_if_due(cx: &mut Context) {
+    let is_due = !cx.stands_still && cx.flood.next_cut().is_none_or(|at| at <= cx.now);
+    if is_due || cx.store.is_draining() {
+        drain_piece(cx);
+    }
+}
+
+/// Moves new entries of hosts from the store into the log, in a flood too.
+pub(in crate::engine) fn drain(cx: &mut Context) {
+    if cx.store.is_draining() {
+        drain_piece(cx);
+    }
+    drain_piece(cx);
+}
+
+fn drain_piece(cx: &mut Context) {
+    let store = cx.store.clone();
+    if !store.is_draining() {
+        cx.flood.on_cut(cx.now, store.written_bytes());
+        cx.timers.set(Timer::Cut, cx.flood.next_cut().unwrap_or(Time::NEVER));
+    }
+    if !store.is_dirty() {
+        return;
+    }
+    let log = cx.members.local_mut().log.get_or_alloc();
+    let to = store.drain_own(DRAIN_ENTRIES, |key| {
+        cx.flood.note(&key);
+        log.put_own(key);
+    });
+    let has_advanced = log.own_complete(to);
+    if store.is_dirty() {
+        store.wake_engine();
+    }
+    if has_advanced {
+        publish(cx);
+    }
+}
+
+/// Sends this node's new numbers to others.
+fn publish(cx: &mut Context) {
+    cx.members.refresh_expiry(cx.me());
+    cx.times.note_written(cx.now, cx.members.local().log.held().watermark);
+    // A rumor sends the entries at once. The comparison at the gossip interval finds lost ones.
+    let settle = if cx.settings.rumors { cx.settle_time() } else { COALESCE_TIME };
+    cx.touch(cx.me(), settle);
+    cx.effects.push(Effect::LocalEntries);
+}
+
+/// Whether the log is the whole state of one instant: each write up to its watermark is there, or a
+/// newer version up to its watermark.
+pub(in crate::engine) fn is_whole(cx: &Context) -> bool {
+    !cx.store.is_draining()
+}
+
+/// Continues above a number that this node has not issued. Returns the number up to which its log
+/// is complete; that is lower if many writes of hosts wait.
+pub(in crate::engine) fn continue_above(cx: &mut Context, number: u64) -> u64 {
+    drain(cx);
+    cx.store.skip_numbers(number);
+    drain(cx);
+    cx.members.local().log.held().watermark
+}
+
+/// Drains everything that was written. Call after writes are refused.
+pub(in crate::engine) fn drain_all(cx: &mut Context) {
+    while cx.store.is_dirty() {
+        drain(cx);
+    }
+}
+
+/// Raises this node's generation over `known`, the generation of another life of its id. Does
+/// nothing if `known` is more than [`GENERATION_AHEAD_MAX`] ahead of the clock.
+///
+/// Call it only before a member has admitted this node, or while no other process with the id is
+/// alive. Otherwise both processes would raise their generation in turn.
+pub(in crate::engine) fn raise_generation(cx: &mut Context, known: u64) {
+    let former = cx.members.local().claim.life.clone();
+    if former.generation > known || known > cx.generation_max {
+        return;
+    }
+    let life =
+        LifeRef::new(Life { id: former.id.clone(), generation: known + 1, nonce: former.nonce });
+    let me = cx.me();
+    cx.members.edit_claim(me, |claim| {
+        claim.contact_mut().life = life.clone();
+        // Members that know the lower generation must learn the higher one.
+        claim.incarnation += 1;
+    });
+    cx.store.raise_generation(&life);
+    if let Some(log) = cx.members.local_mut().log.get_mut() {
+        log.raise_generation(&life, &cx.store);
+    }
+    update::show(cx, me);
+    pieces::add(cx, me);
+    cx.effects.push(Effect::GenerationRaised(former.generation));
+    cx.touch(me, Duration::ZERO);
+    cx.effects.push(Effect::Announce(me));
+}

@@ -1,0 +1,85 @@
+//! Flood: the hosts of this node write faster than rumors can carry.
+//!
+//! The engine then takes their writes from the store at intervals. Meanwhile new values replace old
+//! ones, and a key that is set and deleted leaves nothing. So the work of all members follows the
+//! number of keys, and not the number of writes. Sync carries the entries, which takes a while if
+//! they are many; the keys that are written most often are sent ahead of them.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::time::Duration;
+
+use crate::model::keys::is_reserved;
+use crate::store::entries::dirty::Written;
+use crate::time::Time;
+
+/// Size in bytes of waiting entries that is too much for rumors.
+pub(in crate::engine) const WAITING_BYTES_MAX: usize = 64 * 1024;
+
+/// Time between two cuts in a flood. Each write may be this much later, so it is well below the
+/// default gossip interval, for which such entries wait in any case.
+const CUT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Maximum number of keys of a cut that are sent ahead. Each needs a segment of its own.
+const AHEAD_MAX: usize = 32;
+
+/// Whether there is a flood, and the keys of the last cut that may be sent ahead.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct Flood {
+    /// Time of the next cut; `None` without a flood.
+    next_cut: Option<Time>,
+    /// Bytes that hosts had written in all at the last cut.
+    written: u64,
+    /// Number of keys of the last cut, and of their writes.
+    keys: u64,
+    writes: u64,
+    /// The keys with the most writes: that count, and their sequence number.
+    busiest: BinaryHeap<Reverse<(u32, u64)>>,
+}
+
+impl Flood {
+    /// Notes that entries are too many for rumors. `written`: bytes that hosts have written in all.
+    pub(in crate::engine) fn begin(&mut self, now: Time, written: u64) {
+        if self.next_cut.is_none() {
+            (self.next_cut, self.written) = (Some(now + CUT_INTERVAL), written);
+        }
+    }
+
+    /// Time before which writes stay in the store; `None` without a flood.
+    pub(in crate::engine) fn next_cut(&self) -> Option<Time> {
+        self.next_cut
+    }
+
+    /// Notes that a cut begins. The flood ends if rumors could have carried all writes of the last
+    /// interval.
+    pub(in crate::engine) fn on_cut(&mut self, now: Time, written: u64) {
+        (self.keys, self.writes) = (0, 0);
+        self.busiest.clear();
+        if self.next_cut.take_if(|at| *at <= now).is_some()
+            && written - self.written >= WAITING_BYTES_MAX as u64
+        {
+            self.begin(now, written);
+        }
+    }
+
+    /// Notes a key of the cut. Reserved keys come first, because heartbeats and bans are urgent.
+    pub(in crate::engine) fn note(&mut self, key: &Written) {
+        self.keys += 1;
+        self.writes += u64::from(key.writes);
+        let rank = if is_reserved(key.entry.key()) { u32::MAX } else { key.writes };
+        if rank > 1 {
+            self.busiest.push(Reverse((rank, key.entry.seq())));
+            if self.busiest.len() > AHEAD_MAX {
+                self.busiest.pop();
+            }
+        }
+    }
+
+    /// Takes the sequence numbers of the keys that were written more often than the average key of
+    /// the last cut, the busiest first.
+    pub(in crate::engine) fn take_busy(&mut self) -> Vec<u64> {
+        let average = self.writes / self.keys.max(1);
+        let keys = std::mem::take(&mut self.busiest).into_sorted_vec().into_iter().map(|key| key.0);
+        keys.filter(|(rank, _)| u64::from(*rank) > average).map(|(_, seq)| seq).collect()
+    }
+}

@@ -1,0 +1,89 @@
+//! Load and pauses of this process. A node that runs late must not blame others for it.
+
+use std::time::Duration;
+
+use crate::time::Time;
+
+/// Minimum lateness of timers that counts as a pause: the process was stopped, or its host
+/// suspended.
+pub(in crate::engine) const PAUSE_MIN: Duration = Duration::from_millis(300);
+
+/// Maximum lateness that counts as load. Longer delays count as this, because they do not predict
+/// the next one.
+const LAG_MAX: Duration = Duration::from_millis(200);
+
+/// Minimum lateness that counts as load.
+const LAG_MIN: Duration = Duration::from_millis(5);
+
+/// Time for which an observed lateness is expected again.
+const LAG_KEPT: Duration = Duration::from_millis(300);
+
+/// After a pause, packets queued in the sockets arrive for up to this long. Their ages are
+/// uncertain by the length of the pause.
+const QUEUE_DRAINED: Duration = Duration::from_millis(500);
+
+/// Health of this process.
+#[derive(Debug)]
+pub(in crate::engine) struct LocalHealth {
+    /// Lifeguard's local health multiplier, less one: 0 is healthy.
+    score: u32,
+    /// How late timers fire, or packets are read, at present. On an overloaded processor answers
+    /// wait in sockets, and repeating requests makes it worse, so timeouts grow with it.
+    lag: Duration,
+    lag_seen: Time,
+    /// End and length of the last pause.
+    woke: Time,
+    pause: Duration,
+}
+
+impl LocalHealth {
+    /// A healthy process.
+    pub(in crate::engine) fn new(now: Time) -> LocalHealth {
+        LocalHealth {
+            score: 0,
+            lag: Duration::ZERO,
+            lag_seen: now,
+            woke: Time::default(),
+            pause: Duration::ZERO,
+        }
+    }
+
+    /// Points against this node.
+    pub(in crate::engine) fn score(&self) -> u32 {
+        self.score
+    }
+
+    /// Changes the score within 0 and `max`.
+    pub(in crate::engine) fn adjust(&mut self, points: i64, max: usize) {
+        self.score = (i64::from(self.score) + points).clamp(0, max as i64) as u32;
+    }
+
+    /// How late timers fire, or packets are read, at present.
+    pub(in crate::engine) fn lag(&self) -> Duration {
+        self.lag
+    }
+
+    /// Notes how late a timer has fired, or a packet may be read.
+    pub(in crate::engine) fn note_lateness(&mut self, now: Time, late: Duration) {
+        let late = if late < LAG_MIN { Duration::ZERO } else { late.min(LAG_MAX) };
+        if late >= self.lag || now.since(self.lag_seen) > LAG_KEPT {
+            self.lag = late;
+            self.lag_seen = now;
+        }
+    }
+
+    /// End of the last pause.
+    pub(in crate::engine) fn woke(&self) -> Time {
+        self.woke
+    }
+
+    /// Notes a pause that has just ended.
+    pub(in crate::engine) fn note_pause(&mut self, now: Time, pause: Duration) {
+        (self.woke, self.pause) = (now, pause);
+    }
+
+    /// How long a packet may have waited in the sockets of this node.
+    pub(in crate::engine) fn queued_time(&self, now: Time) -> Duration {
+        if now.since(self.woke) < QUEUE_DRAINED { self.pause } else { Duration::ZERO }
+    }
+}

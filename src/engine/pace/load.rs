@@ -1,0 +1,180 @@
+//! Load: whether many owners write at once. Entries travel in batches then, and repairs wait.
+
+use std::time::Duration;
+
+use crate::model::LifeId;
+use crate::time::Time;
+
+/// There is load if the owner of arriving entries changes this often within this time. One busy
+/// owner is no load, because its entries share rumors anyway.
+const CHANGES_MIN: u32 = 32;
+const CHANGES_TIME: Duration = Duration::from_millis(200);
+
+/// A change counts once for each such lateness of timers, up to this number of times.
+const LAG_STEP: Duration = Duration::from_millis(5);
+const WEIGHT_MAX: u32 = 8;
+
+/// Time for which load is expected to go on.
+const LOAD_KEPT: Duration = Duration::from_secs(1);
+
+/// With fewer peers, batches save few packets and only add their wait. Such a cluster has load only
+/// while it shows strain: timers are late, or rumors are not acknowledged in time.
+const PEERS_MIN: usize = 7;
+
+/// Minimum time that repairs wait under load.
+const REPAIR_DELAY_MIN: Duration = Duration::from_millis(100);
+
+/// Number of hops that an entry is expected to take. It may wait at each.
+const HOPS: u32 = 4;
+
+/// Maximum wait at this node that counts. It is an upper bound, which a flood keeps high for ever.
+const DELAY_MAX: Duration = Duration::from_millis(500);
+
+/// Maximum delay that load explains.
+pub(in crate::engine) const QUEUE_TIME_MAX: Duration = Duration::from_secs(2);
+
+/// Detects that many owners write at once.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct LoadMeter {
+    owner: LifeId,
+    /// Changes of the owner, and the time of the first one.
+    changes: (u32, Time),
+    /// Time of the last change.
+    changed: Time,
+    high_until: Time,
+    /// End of the time for which the last sign of strain counts.
+    strained_until: Time,
+    /// Time that the last entries of this node have needed to return to it in a batch.
+    return_time: Duration,
+    /// The longest recent wait of a timer or a packet, and until when it counts.
+    delay: (Duration, Time),
+}
+
+impl LoadMeter {
+    /// Notes that a rumor of an owner has caused work. `peers`: number of other members. `lag`:
+    /// how late timers fire.
+    pub(in crate::engine) fn note(
+        &mut self,
+        now: Time,
+        owner: LifeId,
+        peers: usize,
+        lag: Duration,
+    ) {
+        if lag >= LAG_STEP {
+            self.note_strain(now);
+        }
+        let is_easy = peers < PEERS_MIN && now >= self.strained_until;
+        if std::mem::replace(&mut self.owner, owner) == owner || is_easy {
+            return;
+        }
+        if now.since(self.changes.1) > CHANGES_TIME + lag * 4 {
+            self.changes = (0, now);
+        }
+        if !self.is_high(now) {
+            self.return_time = Duration::ZERO;
+        }
+        // A node that lacks processor time has load with fewer rumors.
+        let weight = (lag.div_duration_f32(LAG_STEP) as u32).clamp(1, WEIGHT_MAX);
+        (self.changes.0, self.changed) = (self.changes.0.saturating_add(weight), now);
+        if self.changes.0 >= CHANGES_MIN {
+            self.high_until = self.high_until.max(now + LOAD_KEPT);
+        }
+    }
+
+    /// Notes a sign that this node or a peer does not keep up.
+    pub(in crate::engine) fn note_strain(&mut self, now: Time) {
+        self.strained_until = now + LOAD_KEPT;
+    }
+
+    /// Notes the time that entries of this node have needed to return to it in a batch.
+    pub(in crate::engine) fn note_return(&mut self, now: Time, time: Duration) {
+        self.return_time = time.min(QUEUE_TIME_MAX);
+        // Overloaded members pass on few entries. That must not look like the end of the load.
+        if time >= REPAIR_DELAY_MIN && now.since(self.changed) <= time {
+            self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * 4);
+        }
+    }
+
+    /// Notes that this node has more entries than its flight carries. Flights keep the rumors few,
+    /// which must not look like the end of the load while other owners write too.
+    pub(in crate::engine) fn note_demand(&mut self, now: Time) {
+        if now.since(self.changed) <= LOAD_KEPT {
+            self.high_until = self.high_until.max(now + LOAD_KEPT);
+        }
+    }
+
+    /// Notes how long a timer or a packet may have waited for this node.
+    pub(in crate::engine) fn note_delay(&mut self, now: Time, time: Duration) {
+        let time = time.min(DELAY_MAX);
+        if time >= self.delay(now) {
+            self.delay = (time, now + time * HOPS);
+        }
+        // The load is not over while its packets wait.
+        if time >= REPAIR_DELAY_MIN && self.is_high(now) {
+            self.high_until = self.high_until.max(self.changed + LOAD_KEPT + time * HOPS);
+        }
+    }
+
+    fn delay(&self, now: Time) -> Duration {
+        if now < self.delay.1 { self.delay.0 } else { Duration::ZERO }
+    }
+
+    /// Time that entries need to spread under load; zero without load, or if this node sets none.
+    pub(in crate::engine) fn queue_time(&self, now: Time) -> Duration {
+        if self.is_high(now) { self.return_time } else { Duration::ZERO }
+    }
+
+    /// Number of changes of the owner a moment ago, while load may be about to begin.
+    pub(in crate::engine) fn recent_changes(&self, now: Time) -> u32 {
+        if self.is_high(now) || now.since(self.changes.1) > CHANGES_TIME {
+            0
+        } else {
+            self.changes.0
+        }
+    }
+
+    /// Whether many owners have written lately.
+    pub(in crate::engine) fn is_high(&self, now: Time) -> bool {
+        now < self.high_until
+    }
+
+    /// Last time that the owner of arriving entries has changed.
+    pub(in crate::engine) fn last_change(&self) -> Time {
+        self.changed
+    }
+
+    /// Whether entries wait long in queues.
+    pub(in crate::engine) fn is_overload(&self, now: Time) -> bool {
+        self.queue_time(now) >= REPAIR_DELAY_MIN
+    }
+
+    /// Time for which missing entries may still wait in queues; zero without load. Sending them
+    /// again sooner would make the queues longer.
+    pub(in crate::engine) fn repair_delay(&self, now: Time) -> Duration {
+        if self.is_high(now) {
+            REPAIR_DELAY_MIN + (self.return_time * 2).max(self.delay(now) * HOPS)
+        } else {
+            Duration::ZERO
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::testing::START;
+
+    #[test]
+    fn load_needs_several_fast_owners_and_ends() {
+        for (owners, pause_ms, is_high) in [(1, 1, false), (50, 10, false), (50, 1, true)] {
+            let (mut meter, mut now) = (LoadMeter::default(), START);
+            for n in 0..500 {
+                now += Duration::from_millis(pause_ms);
+                meter.note(now, LifeId(1 + n % owners), 50, Duration::ZERO);
+            }
+            assert_eq!(meter.is_high(now), is_high, "{owners} owners, {pause_ms} ms");
+            meter.note_return(now + LOAD_KEPT, LOAD_KEPT / 2);
+            assert!(!meter.is_high(now + LOAD_KEPT), "a long path alone is no load");
+        }
+    }
+}

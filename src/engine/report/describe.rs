@@ -1,0 +1,363 @@
+//! Reports of a node about itself: a page for people, committed offsets, metrics.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use crate::engine::link::sealing::forms::Has;
+use crate::engine::members::member::Member;
+use crate::engine::membership::follow;
+use crate::engine::report::accusations::{self, Accusation};
+use crate::engine::{Engine, Metric};
+use crate::model::{Ban, Claim, LifeId, SealMode};
+use crate::time::Time;
+
+/// Number of members on the page.
+const MEMBER_LINES_MAX: usize = 100;
+
+/// Watermarks by member id of the owner.
+pub(in crate::engine) type Offsets = BTreeMap<String, u64>;
+
+impl Engine {
+    /// The engine's part of the page for people: seeds, members, and dropped packets by reason.
+    pub fn describe(&self, now: Time) -> String {
+        let mut page = String::new();
+        // Writing to a String cannot fail.
+        let _ = self.write_page(&mut page, now);
+        page
+    }
+
+    /// What each seed has answered, in words, for the message of a wait that has failed.
+    pub fn seed_results(&self, now: Time) -> Vec<String> {
+        let mut results = self.joining.seeds.results(now);
+        results.extend(self.beacons.is_on().then(|| self.beacons.result()));
+        results
+    }
+
+    /// Acknowledgements that a leaving node has, in words.
+    pub fn leave_progress(&self) -> String {
+        let leaving = self.leaving.as_ref();
+        leaving.map_or_else(|| "it has just left".to_owned(), |leaving| leaving.describe(&self.cx))
+    }
+
+    fn write_page(&self, page: &mut String, now: Time) -> std::fmt::Result {
+        let cx = &self.cx;
+        let (state, why) = cx.store.state_and_why();
+        writeln!(page, "state: {}{}{why}", state.word(), if why.is_empty() { "" } else { ": " })?;
+        if self.isolation.is_cut_off() {
+            writeln!(page, "most members that were there lately are out of reach")?;
+        }
+        let local = cx.members.local();
+        writeln!(
+            page,
+            "self: {} generation {} at {}",
+            local.claim.label(),
+            local.claim.life.generation,
+            local.claim.address,
+        )?;
+        let fingerprints = cx.members.fingerprints();
+        writeln!(
+            page,
+            "fingerprints: state {:016x}, members {:016x}",
+            fingerprints.state, fingerprints.members
+        )?;
+        self.write_sealing(page)?;
+        let mut seeds = self.joining.seeds.describe(now);
+        seeds.extend(self.beacons.is_on().then(|| self.beacons.result()));
+        writeln!(page, "seeds: {}", seeds.len())?;
+        for seed in seeds {
+            writeln!(page, "  {seed}")?;
+        }
+        self.hints.describe().map_or(Ok(()), |hints| writeln!(page, "{hints}"))?;
+        self.write_observers(page)?;
+        self.write_members(page, now)?;
+        self.write_accusations(page, now)?;
+        self.write_drops(page)
+    }
+
+    fn write_accusations(&self, page: &mut String, now: Time) -> std::fmt::Result {
+        let all = self.accusations(now);
+        writeln!(page, "accused: {}", all.len())?;
+        all.iter().take(MEMBER_LINES_MAX).try_for_each(|each| writeln!(page, "  {each}"))
+    }
+
+    fn write_observers(&self, page: &mut String) -> std::fmt::Result {
+        let members = &self.cx.members;
+        if !members.observes() {
+            return writeln!(page, "observers served here: {}", members.observers.len());
+        }
+        match members.get(follow::server(&self.cx)) {
+            Some(server) => writeln!(page, "observer, served by {}", server.claim.label()),
+            None => writeln!(page, "observer, served by nobody"),
+        }
+    }
+
+    fn write_sealing(&self, page: &mut String) -> std::fmt::Result {
+        let settings = &self.cx.settings;
+        if settings.keys.is_empty() {
+            return Ok(());
+        }
+        writeln!(page, "seal: {}", settings.seal.word())?;
+        for (key, received) in self.cx.sealer.received() {
+            let has =
+                |peer: &&Claim| self.cx.sealer.has(peer, key, &settings.keys) >= Has::Probably;
+            let (observers, members): (Vec<&Claim>, Vec<&Claim>) = self
+                .sealing_peers()
+                .filter(has)
+                .partition(|peer| self.cx.members.is_observer(peer.nonce));
+            let (id, have) = (key.id(), members.len());
+            write!(
+                page,
+                "  key {id:02x}: {received} packets received, {have} other members have it"
+            )?;
+            match self.cx.members.observers.len() {
+                0 => writeln!(page)?,
+                all => writeln!(page, ", and {} of {all} observers", observers.len())?,
+            }
+        }
+        for claim in self.unsealed().take(MEMBER_LINES_MAX) {
+            let role = if self.cx.members.is_observer(claim.nonce) { "observer " } else { "" };
+            writeln!(page, "  {role}{} sends plain packets", claim.label())?;
+        }
+        Ok(())
+    }
+
+    fn write_members(&self, page: &mut String, now: Time) -> std::fmt::Result {
+        let store = &self.cx.store;
+        let all = self.cx.members.len() - usize::from(self.observes());
+        let present = store.members.present();
+        writeln!(
+            page,
+            "members: {present} present, {} departed or banned",
+            all.saturating_sub(present)
+        )?;
+        let members =
+            self.cx.members.iter().filter(|(life, _)| !self.cx.members.is_observer(*life));
+        let mut members: Vec<&Member> = members.map(|(_, member)| member).collect();
+        members.sort_by(|a, b| a.claim.life.id.cmp(&b.claim.life.id));
+        for member in members.iter().take(MEMBER_LINES_MAX) {
+            let (claim, peer, held) = (&member.claim, &member.peer, member.log.held());
+            let rtt = peer.srtt_us().map(|us| format!("rtt {:.2} ms", f64::from(us) / 1000.0));
+            let (keys, bytes) = self.host_size(member);
+            let status = store.members.status(claim.nonce);
+            write!(
+                page,
+                "  {} {} for {:.1} s at {}, {}, {keys} keys, {bytes} bytes, held to {}",
+                claim.label(),
+                status.word(),
+                now.since(claim.since).as_secs_f64(),
+                claim.address,
+                rtt.as_deref().unwrap_or("rtt unknown"),
+                held.watermark,
+            )?;
+            if !held.above.is_empty() {
+                write!(page, " and {:?}", held.above)?;
+            }
+            if peer.contact().unanswered > 0 {
+                write!(page, ", {} requests unanswered", peer.contact().unanswered)?;
+            }
+            if !claim.tags.is_empty() {
+                let tags = claim.tags.iter().map(|(name, value)| format!("{name}={value}"));
+                write!(page, ", tags {}", tags.collect::<Vec<_>>().join(" "))?;
+            }
+            writeln!(page)?;
+        }
+        if members.len() > MEMBER_LINES_MAX {
+            writeln!(page, "  and {} more", members.len() - MEMBER_LINES_MAX)?;
+        }
+        Ok(())
+    }
+
+    /// Number and size of the entries that the host of a member has set, without the library's own.
+    fn host_size(&self, member: &Member) -> (usize, usize) {
+        let (store, life) = (&self.cx.store, member.claim.nonce);
+        if life == self.cx.me() {
+            return store.own_size(); // the newest entries may not be in the log yet
+        }
+        let (all, reserved) = (member.log.size(), store.reserved_size(life));
+        (all.0.saturating_sub(reserved.0), all.1.saturating_sub(reserved.1))
+    }
+
+    fn write_drops(&self, page: &mut String) -> std::fmt::Result {
+        writeln!(page, "dropped:")?;
+        let is_drop = |m: &&Metric| {
+            m.value > 0 && (m.name.starts_with("dropped") || m.name == "sends_failed")
+        };
+        let metrics = self.metrics();
+        for metric in metrics.iter().filter(is_drop) {
+            writeln!(page, "  {} {}", metric.value, metric.help)?;
+        }
+        if !metrics.iter().any(|metric| is_drop(&metric)) {
+            writeln!(page, "  nothing")?;
+        }
+        Ok(())
+    }
+
+    /// Number of present members, and of departed ones whose state is kept.
+    fn member_counts(&self) -> (usize, usize) {
+        let own = usize::from(!self.observes());
+        let all = self.cx.members.len() - 1 + own;
+        let present = self.cx.members.peer_count() + own;
+        (present, all.saturating_sub(present))
+    }
+
+    /// Committed offsets by member id: numbers up to which each present member is proven to hold
+    /// each owner's entries.
+    ///
+    /// A member that was proven equal holds everything that this node holds of owners that have not
+    /// changed since. For other owners its own statements count. They are forgotten after some
+    /// seconds, except those about this node's entries.
+    pub fn offsets(&self) -> BTreeMap<String, Offsets> {
+        let members = &self.cx.members;
+        let present = members.others().filter(|(_, m)| m.is_present());
+        present
+            .map(|(life, member)| {
+                let offset = |(owner_life, owner): (LifeId, &Member)| {
+                    // Fingerprints cover present members only, and prove nothing about entries of
+                    // departed ones.
+                    let is_proven =
+                        owner.is_present() && owner.position() <= member.peer.contact().proven;
+                    let offset = if owner_life == life || is_proven {
+                        owner.log.held().watermark
+                    } else {
+                        member.peer.offset(owner_life, members.me)?
+                    };
+                    Some((owner.claim.life.id.as_str().to_owned(), offset))
+                };
+                (
+                    member.claim.life.id.as_str().to_owned(),
+                    members.iter().filter_map(offset).collect(),
+                )
+            })
+            .collect()
+    }
+
+    /// Numbers up to which this node holds each member's entries.
+    pub fn held(&self) -> Offsets {
+        let held = |(_, m): (LifeId, &Member)| {
+            (m.claim.life.id.as_str().to_owned(), m.log.held().watermark)
+        };
+        self.cx.members.iter().map(held).collect()
+    }
+
+    /// Suspect members, and members that have died lately, ordered by id.
+    pub fn accusations(&self, now: Time) -> Vec<Accusation> {
+        accusations::list(&self.cx, now)
+    }
+
+    /// Ids of the present members in the order of the hash ring.
+    pub fn ring(&self) -> Vec<String> {
+        let members = &self.cx.members;
+        let claims = members.ring.iter().filter_map(|life| members.claim(*life));
+        claims.map(|claim| claim.life.id.as_str().to_owned()).collect()
+    }
+
+    /// Bans in force.
+    pub fn bans(&self) -> Vec<Ban> {
+        self.bans.list(&self.cx)
+    }
+
+    /// [`Engine::offsets`] as JSON.
+    #[cfg(feature = "internals")]
+    pub fn offsets_json(&self) -> String {
+        serde_json::json!(self.offsets()).to_string()
+    }
+
+    /// [`Engine::held`] as JSON.
+    #[cfg(feature = "internals")]
+    pub fn held_json(&self) -> String {
+        serde_json::json!(self.held()).to_string()
+    }
+
+    /// [`Engine::bans`] as JSON: a list of objects with both ids.
+    #[cfg(feature = "internals")]
+    pub fn bans_json(&self) -> String {
+        let bans = self
+            .bans()
+            .into_iter()
+            .map(|ban| serde_json::json!({ "id": ban.member, "by": ban.by }));
+        serde_json::Value::Array(bans.collect()).to_string()
+    }
+
+    /// All metrics.
+    pub fn metrics(&self) -> Vec<Metric> {
+        let gauge =
+            |name, help, value: usize| Metric { name, help, gauge: true, value: value as u64 };
+        let cx = &self.cx;
+        let (present, departed) = self.member_counts();
+        let sizes = cx.members.iter().map(|(_, m)| m.log.size());
+        let (keys, bytes) = sizes.fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1));
+        let mut all = cx.counters.metrics();
+        all.extend([
+            gauge("members_present", "Present members, this node included", present),
+            gauge(
+                "isolated",
+                "1 if most members that were there lately are out of reach",
+                usize::from(self.isolation.is_cut_off()),
+            ),
+            gauge("observers", "Observers that this node serves", cx.members.observers.len()),
+            gauge("members_departed", "Departed members whose state is kept", departed),
+            gauge(
+                "departed_records",
+                "Departed members that are only remembered",
+                cx.members.departed.len(),
+            ),
+            gauge(
+                "health",
+                "Points against this node's own health; 0 is healthy",
+                cx.health.score() as usize,
+            ),
+            gauge(
+                "load_lag_microseconds",
+                "Time that entries of this node need to spread while many members write; 0 without \
+                 such load",
+                usize::try_from(cx.load.queue_time(cx.now).as_micros()).unwrap_or(usize::MAX),
+            ),
+            gauge(
+                "writes_behind",
+                "Writes of present members that this node lacks, although it has later ones",
+                usize::try_from(self.writes_behind()).unwrap_or(usize::MAX),
+            ),
+            gauge("keys", "Entries of all members that are not deleted", keys),
+            gauge("state_bytes", "Size of their keys, values and type URLs in bytes", bytes),
+            gauge(
+                "entry_memory",
+                "Memory of the entries of all members in bytes, deleted ones included; \
+                 max_state_size limits it",
+                cx.members.iter().map(|(_, m)| m.log.memory()).sum(),
+            ),
+            gauge(
+                "members_unsealed",
+                "Other present members, and observers served here, that send plain packets, so \
+                 that seal=require would cut them off",
+                self.unsealed().count(),
+            ),
+            gauge(
+                "keys_unenforced",
+                "1 if this node has keys, but takes plain packets: seal is not require",
+                usize::from(!cx.settings.keys.is_empty() && cx.settings.seal != SealMode::Require),
+            ),
+            gauge(
+                "path_faults",
+                "Paths to members that carry no UDP or no TCP, although the members are alive",
+                self.path_faults.count(cx.now),
+            ),
+            gauge("datagram_limit", "Maximum size of a datagram in bytes", cx.outbox.limit()),
+            gauge(
+                "paths_narrow",
+                "Peers whose path carries only smaller datagrams than max_packet",
+                cx.outbox.paths.narrowed(),
+            ),
+            gauge(
+                "paths_without_streams",
+                "Peers to which TCP fails, so that they get everything in datagrams",
+                cx.outbox.paths.without_streams().count(),
+            ),
+        ]);
+        all
+    }
+
+    fn writes_behind(&self) -> u64 {
+        let present = self.cx.members.others().filter(|(_, m)| m.is_present());
+        present.map(|(_, m)| m.log.held().missing()).fold(0, u64::saturating_add)
+    }
+}

@@ -1,0 +1,139 @@
+//! Periodic work on entries and members: expires entries, collects tombstones, prunes old state.
+
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::members::member::Member;
+use crate::engine::members::peer::LocalState;
+use crate::engine::membership::{orphans, removal};
+use crate::engine::timers::Timer;
+use crate::wire::frame::Purpose;
+
+/// Interval of housekeeping.
+pub(in crate::engine) const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Timeout of a connection that shows whether streams pass again. Long enough for a lost packet.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Number of rounds in which all members are pruned, and minimum number of members in each.
+const PRUNE_ROUNDS: usize = 8;
+const PRUNE_MIN: usize = 64;
+
+/// Maximum number of owners whose floor is queried at a time. A newcomer may be behind all floors.
+const FLOOR_QUERIES_MAX: usize = 8;
+
+/// Plans the next housekeeping. It shares a wake-up with the probe if both have the same interval.
+pub(in crate::engine) fn schedule(cx: &mut Context) {
+    let mut next = cx.now + INTERVAL;
+    if cx.settings.probe_interval == INTERVAL {
+        next = next.min(cx.timers.get(Timer::RingProbe));
+    }
+    cx.timers.set(Timer::Housekeeping, next);
+}
+
+/// Expires entries whose time to live is over.
+pub(in crate::engine) fn expire(cx: &mut Context) {
+    while let Some(&(at, life)) = cx.members.expiries.first()
+        && at <= cx.now
+    {
+        cx.members.expiries.remove(&(at, life));
+        let is_own = life == cx.me();
+        let Some(log) = cx.members.get_mut(life).and_then(|m| m.log.get_mut()) else { continue };
+        log.noted_expiry = None;
+        while let Some(entry) = log.pop_expired(cx.now) {
+            // The store may have a newer version that is not drained yet.
+            if !cx.store.entry(entry.key(), life).is_some_and(|e| e.same(&entry)) {
+                continue;
+            }
+            cx.counters.entries_expired += 1;
+            if is_own {
+                cx.store.expire_own(cx.now, &entry);
+            } else if entry.head().received < entry.head().expires {
+                // An entry that arrived expired was never visible.
+                cx.store.notify_expired(&entry, cx.now);
+            }
+        }
+        cx.members.refresh_expiry(life);
+    }
+}
+
+/// Tries connections to members to which streams have failed.
+pub(in crate::engine) fn retry_streams(cx: &mut Context) {
+    let members = &cx.members;
+    let is_present = |life| members.get(life).is_some_and(|m| m.is_present());
+    for life in cx.outbox.paths.prune(cx.now, is_present) {
+        if let Some(to) = cx.members.target(life) {
+            cx.connect(to, CONNECT_TIMEOUT);
+        }
+    }
+}
+
+/// Queries owners whose floor this node has not reached. Fingerprints and checksums do not show a
+/// false floor, so the owner would notice it only after its next write.
+pub(in crate::engine) fn query_floors(cx: &mut Context) {
+    let is_behind = |m: &Member| m.is_responsive() && m.log.held().watermark < m.log.floor();
+    let behind = cx.members.others().filter(|(_, member)| is_behind(member));
+    let owners: Vec<_> = behind.take(FLOOR_QUERIES_MAX).map(|(_, m)| m.claim.target()).collect();
+    for to in owners {
+        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[to.nonce]));
+    }
+}
+
+/// Prunes members in turns, because with many members most have nothing to forget. `pruned`:
+/// position where the last turn ended.
+pub(in crate::engine) fn prune(cx: &mut Context, pruned: &mut usize) {
+    let store = cx.store.clone();
+    let (now, grace, keep) = (cx.now, cx.settings.tombstone_grace, cx.settings.max_keys_per_member);
+    let me = cx.me();
+    let local = cx.members.local_mut();
+    let state =
+        LocalState { nonce: me, position: local.position(), watermark: local.log.held().watermark };
+    if local.log.get_mut().is_some_and(|log| log.collect(now, grace, keep, &store)) {
+        cx.counters.tombstone_collections += 1;
+    }
+    let peers = cx.members.len() + cx.members.observers.len();
+    let turn = (peers / PRUNE_ROUNDS).max(PRUNE_MIN);
+    let mut returned = Vec::new();
+    for member in cx.members.iter_mut().skip(*pruned).take(turn) {
+        member.peer.prune(now, &state);
+        if let Some(log) = member.log.get_mut() {
+            log.prune_partial(now);
+        }
+        if member.log.is_quarantined() && member.is_responsive() {
+            returned.push(member.claim.target());
+        }
+    }
+    *pruned = if *pruned + turn < peers { *pruned + turn } else { 0 };
+    // Only the owner is sure which of its entries are missing here. It does not serve observers.
+    if cx.members.observes() {
+        returned.clear();
+    }
+    for to in returned {
+        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[to.nonce]));
+    }
+    removal::prune(cx);
+    orphans::prune(cx);
+    cx.repeats.prune(now);
+    cx.members.unproven.prune(now);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine};
+    use crate::model::LifeId;
+
+    #[test]
+    fn prune_frees_old_answers_of_strangers() {
+        let cx = &mut engine(Settings::default()).cx;
+        let mut from = cx.members.local().claim.target();
+        from.nonce = LifeId(2);
+        cx.members.unproven.note_answer(START, from);
+        prune(cx, &mut 0);
+        assert!(cx.members.unproven.answered(cx.now, from.nonce).is_some());
+        cx.now += INTERVAL * 60;
+        prune(cx, &mut 0);
+        assert_eq!(cx.members.unproven.answered.capacity(), 0);
+    }
+}

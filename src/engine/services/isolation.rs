@@ -1,0 +1,95 @@
+//! Notices that this node is cut off from most other members, or was from all for very long.
+//!
+//! After a long time the others have then forgotten what has ended on their side, such as lifted
+//! bans, and this node must not bring it back. Members and their entries need no care: this node
+//! has forgotten them too.
+
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::membership::removal::record_time;
+use crate::error::Status;
+use crate::model::event::Level;
+use crate::time::Time;
+
+/// Time in which both sides of a healed partition find each other.
+const MERGE_TIME: Duration = Duration::from_secs(60);
+
+/// Interval at which the members of a side that is cut off try their seeds, all of them together.
+const SIDE_SEED_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The last time without any other member.
+#[derive(Debug)]
+pub(in crate::engine) struct Isolation {
+    since: Time,
+    /// When another member was there again.
+    ended: Option<Time>,
+    /// Most members that were there lately are out of reach.
+    is_cut_off: bool,
+}
+
+impl Isolation {
+    /// A new node knows nobody.
+    pub(in crate::engine) fn new(now: Time) -> Isolation {
+        Isolation { since: now, ended: None, is_cut_off: false }
+    }
+
+    /// Whether most members that were there lately are out of reach.
+    pub(in crate::engine) fn is_cut_off(&self) -> bool {
+        self.is_cut_off
+    }
+
+    /// Maximum pause between two tries of a seed while this node is cut off. The others may have
+    /// moved, and then only a seed leads to them. No node tries more often than a newcomer, because
+    /// all members may be cut off from each other.
+    pub(in crate::engine) fn seed_pause(&self, cx: &Context) -> Option<Duration> {
+        let side = cx.members.census().reached as u32 + 1;
+        self.is_cut_off.then(|| cx.settings.join_retry_max.max(SIDE_SEED_INTERVAL * side))
+    }
+
+    /// Compares the members that answer with those that do not, and reports a change to the host.
+    /// It is the first sign of a partition. Members whose process has ended do not count.
+    pub(in crate::engine) fn look(&mut self, cx: &mut Context) {
+        let census = cx.members.census();
+        let (reached, lost) = (census.reached + 1, census.lost);
+        let is_cut_off = lost > reached;
+        if std::mem::replace(&mut self.is_cut_off, is_cut_off) == is_cut_off {
+            return;
+        }
+        if is_cut_off {
+            let all = lost + reached;
+            cx.warn_now(
+                "isolated",
+                Status::Timeout,
+                format!(
+                    "{lost} of {all} members that were there lately are out of reach: this node is \
+                     probably cut off from the cluster"
+                ),
+            );
+        } else {
+            cx.log(Level::Warn, || "most members are within reach again".to_owned());
+        }
+    }
+
+    /// Follows a change of the present members. Returns true, once, if others ran while this node
+    /// was cut off for longer than departed members are remembered.
+    pub(in crate::engine) fn ends(&mut self, cx: &Context) -> bool {
+        if cx.members.peer_count() == 0 {
+            if self.ended.take().is_some() {
+                self.since = cx.now;
+            }
+            return false;
+        }
+        let ended = *self.ended.get_or_insert(cx.now);
+        if ended.since(self.since) < record_time(&cx.settings) || ended + MERGE_TIME < cx.now {
+            return false;
+        }
+        // A member that has started later does not show that there was another side.
+        let has_run =
+            cx.members.others().any(|(_, m)| m.is_present() && m.claim.since <= self.since);
+        if has_run {
+            self.since = cx.now;
+        }
+        has_run
+    }
+}

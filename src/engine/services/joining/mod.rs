@@ -1,0 +1,18 @@
+//! From the seeds in the settings to a synced member.
+//!
+//! [`join`] is the handshake, and [`admission`] its other side. [`seeds`] tries the seeds, and
+//! [`founding`] decides when a node that nobody admits founds a cluster. [`witnesses`] decides when
+//! it is synced. Frames: `JOIN`, `CHALLENGE`.
+
+mod admission;
+pub(in crate::engine) mod comeback;
+pub(in crate::engine) mod echo;
+mod founding;
+pub(in crate::engine) mod join;
+mod look_up;
+pub(in crate::engine) mod seed;
+pub(in crate::engine) mod seeds;
+mod survey;
+mod sweep;
+mod turns;
+pub(in crate::engine) mod witnesses;

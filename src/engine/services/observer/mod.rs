@@ -1,0 +1,6 @@
+//! Observers: nodes that read the state of a cluster, and are no members.
+//!
+//! [`observing`] is the side of the observer, and [`serving`] that of the member. Frames: `OBSERVE`.
+
+pub(in crate::engine) mod observing;
+pub(in crate::engine) mod serving;

@@ -1,0 +1,4 @@
+//! What all rooms count and log.
+
+pub(in crate::engine) mod losses;
+pub(in crate::engine) mod metrics;
