@@ -9,8 +9,11 @@ use crate::error::shown;
 /// An address, or the end of a sentence that begins with the setting's name and value.
 type Parsed<T> = Result<T, String>;
 
-/// Maximum length of a DNS name (RFC 1035), and of an interface's name on any system.
+/// Maximum length of a DNS name as text (RFC 1035).
 const HOST_MAX: usize = 253;
+
+/// Maximum length of an interface's name. Linux and the BSDs allow 15 bytes; the rest is a margin
+/// for other systems.
 const SCOPE_MAX: usize = 64;
 
 /// Marks the name of an interface, so that it is not looked up as that of a host.

@@ -9,7 +9,7 @@ use crate::seal::key::has_key;
 impl Config {
     /// The value of a setting, unless it has a key. Typed setters check nothing, so any may.
     fn dumped(&self, row: &Setting) -> String {
-        let value = zeroize::Zeroizing::new(row.read(&self.settings));
+        let value = zeroize::Zeroizing::new(self.settings.read(row));
         let is_secret = row.secret && !value.is_empty() || has_key(&value);
         if is_secret { HIDDEN.into() } else { value.to_string() }
     }

@@ -6,7 +6,9 @@
 //! the layers below it. Nothing here locks or waits.
 
 pub mod address;
+mod declare;
 mod dump;
+mod form;
 mod list;
 pub(crate) mod nearby;
 mod parse;
@@ -19,7 +21,6 @@ pub mod settings;
 mod similar;
 pub mod table;
 pub(crate) mod text;
-mod typed;
 
 use std::collections::BTreeSet;
 
@@ -33,13 +34,15 @@ pub use profile::Profile;
 use settings::Settings;
 use table::{ROWS, Setting};
 
-/// Maximum length of a value in bytes.
+/// Maximum length of a value in bytes. The longest useful one, 64 seeds with full DNS names, needs
+/// about a quarter of it.
 pub const VALUE_LEN_MAX: usize = 64 << 10;
 
 /// Shown in place of a secret value.
 const HIDDEN: &str = "(secret)";
 
-/// Maximum length in bytes of an unknown name in an error message. Keys are longer.
+/// Maximum length in bytes of an unknown name in an error message: more than the name of any
+/// setting, and less than the 43 characters of a key.
 const NAME_SHOWN_MAX: usize = 40;
 
 /// The configuration of a node: typed values, or names and texts as in a file. Settings that were
@@ -83,23 +86,20 @@ impl Config {
     pub fn set(&mut self, name: &str, value: &str) -> Result<()> {
         let row = find(name)?;
         write(&mut self.settings, row, value)?;
-        self.given.insert(row.name());
-        if name == "profile" {
-            self.apply_profile();
-        }
+        self.note_given(row.name());
         Ok(())
     }
 
-    /// Gives the settings that were not set the defaults of the profile.
-    fn apply_profile(&mut self) {
-        for (name, local, wan) in profile::DEFAULTS.iter().filter(|d| !self.given.contains(d.0)) {
-            let row = table::find(name).expect("profiles name settings");
-            let value = match self.settings.profile {
-                Profile::Local => *local,
-                Profile::Lan => &row.default.to_string_lossy(),
-                Profile::Wan => *wan,
-            };
-            row.write(&mut self.settings, value).expect("profiles have valid values");
+    /// Notes that a setting was set. A profile gives its defaults to all that were not.
+    fn note_given(&mut self, name: &'static str) {
+        self.given.insert(name);
+        if name != "profile" {
+            return;
+        }
+        let follows = |row: &&Setting| !row.profiles.is_empty() && !self.given.contains(row.name());
+        for row in ROWS.iter().filter(follows) {
+            let default = row.default_with(self.settings.profile);
+            self.settings.write(row, default).expect("profiles have valid defaults");
         }
     }
 
@@ -130,11 +130,11 @@ impl Config {
     /// `BadSetting`, naming the settings and their values.
     #[doc(hidden)]
     pub fn settings(&self) -> Result<Settings> {
-        let mut checked = Settings::default();
+        let mut checked = self.settings.clone();
         // Typed values pass through the same text as all others, so that the same bounds hold.
         for row in ROWS {
             // It may be a secret.
-            let value = Zeroizing::new(row.read(&self.settings));
+            let value = Zeroizing::new(self.settings.read(row));
             write(&mut checked, row, &value)?;
         }
         if checked.tags != self.settings.tags {
@@ -155,10 +155,10 @@ impl Config {
 pub fn value_of(settings: &Settings, name: &str) -> Result<String> {
     let row = find(name)?;
     if row.secret {
-        let is_set = !Zeroizing::new(row.read(settings)).is_empty();
+        let is_set = !Zeroizing::new(settings.read(row)).is_empty();
         return Ok(if is_set { HIDDEN.into() } else { String::new() });
     }
-    Ok(row.read(settings))
+    Ok(settings.read(row))
 }
 
 /// Changes a setting of an open node. A failure changes nothing.
@@ -230,7 +230,7 @@ fn write(settings: &mut Settings, row: &Setting, value: &str) -> Result<()> {
             value.len()
         )));
     }
-    row.write(settings, value).map_err(|why| refusal(row, value, &why))
+    settings.write(row, value).map_err(|why| refusal(row, value, &why))
 }
 
 /// The error for a value. `why` is the end of a sentence that begins with it.
@@ -325,8 +325,11 @@ fn check_record(settings: &Settings) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::time::Duration;
+
+    use super::table::Type;
+    use super::*;
+    use crate::model::event::Level;
 
     fn status(result: Result<()>) -> Status {
         result.expect_err("must fail").status()
@@ -395,32 +398,77 @@ mod tests {
 
     #[test]
     fn errors_fit_an_errbuf() {
-        // Texts that grow many times when escaped, in every place of a value.
+        const ERRBUF: usize = 512;
+        // Texts that fill the buffer if an error repeats them, and grow many times when escaped,
+        // in every place of a value.
         let long = ["\u{1}", "\u{e0001}", "é", ",", "=", ":", "[", "]", "a", "1", "."]
-            .map(|part| part.repeat(5000));
+            .map(|part| part.repeat(ERRBUF));
         let around =
             ["{}", "a:1,{}", "[{}", "[{}]:1", "{}:1", "1:{}", "a={}", "{}=a", "[::1]{}", "1{}"];
-        let mut errors = 0;
-        for row in ROWS {
-            for (text, around) in long.iter().flat_map(|text| around.map(|around| (text, around))) {
-                let value = around.replace("{}", text);
-                let line = Config::from_text(&format!("{}={value}", row.name()));
-                let set = Config::new().set(row.name(), &value);
-                let name = Config::new().set(&value, "1");
-                for error in
-                    [line.map(drop), set, name].into_iter().filter_map(|result| result.err())
-                {
-                    assert!(
-                        error.message().len() < 512,
-                        "{}: {}",
-                        error.message().len(),
-                        error.message()
-                    );
-                    errors += 1;
-                }
+        // Each text and list has its own check. The other kinds have one for all their settings,
+        // so the row that adds most to a message stands for them.
+        let longest = |kind| {
+            let rows = ROWS.iter().filter(|row| row.kind() == kind);
+            rows.max_by_key(|row| row.name().len() + row.bounds.count_bytes()).unwrap()
+        };
+        let rows: Vec<_> =
+            (ROWS.iter().filter(|row| matches!(row.kind(), Type::Text | Type::List)))
+                .chain([Type::Integer, Type::Size, Type::Duration, Type::Choice].map(longest))
+                .collect();
+        let (mut config, mut errors) = (Config::new(), Vec::new());
+        for value in long.iter().flat_map(|text| around.map(|around| around.replace("{}", text))) {
+            errors.extend(config.set(&value, "1").err());
+            for row in &rows {
+                errors.extend(config.set(row.name(), &value).err());
+                errors.extend(config.read_text(&format!("{}={value}", row.name())).err());
             }
         }
-        assert!(errors > 1000, "{errors}");
+        assert!(errors.len() > 1000, "{}", errors.len());
+        for error in errors {
+            assert!(error.message().len() < ERRBUF, "{}: {error}", error.message().len());
+        }
+    }
+
+    #[test]
+    fn typed_values_are_checked_at_open() {
+        let status = |config: Config| config.settings().unwrap_err().status();
+        assert_eq!(status(Config::new().gossip_fanout(0)), Status::BadSetting);
+        assert_eq!(
+            status(Config::new().gossip_interval(Duration::from_micros(900))),
+            Status::BadSetting
+        );
+        assert_eq!(status(Config::new().cluster("")), Status::BadSetting);
+        assert_eq!(status(Config::new().bind("no where")), Status::BadSetting);
+        assert_eq!(status(Config::new().tag("a", "1,b=2")), Status::BadSetting);
+        assert_eq!(status(Config::new().seeds(["a:0"])), Status::BadSetting);
+        let interval = Duration::from_micros(50_900);
+        let config = Config::new()
+            .tag("role", "db")
+            .seeds(["a:1", "b:2"])
+            .gossip_interval(interval)
+            .log_level(None);
+        let settings = config.settings().unwrap();
+        assert_eq!(settings.gossip_interval, Duration::from_millis(50));
+        assert_eq!(
+            (settings.tags["role"].as_str(), settings.seeds.len(), settings.log_level),
+            ("db", 2, None)
+        );
+    }
+
+    #[test]
+    fn words_of_choices_name_their_values() {
+        let shown = |config: Config, name| config.get(name).unwrap();
+        for mode in SealMode::ALL {
+            assert_eq!(shown(Config::new().seal(mode), "seal"), mode.word());
+        }
+        for profile in Profile::ALL {
+            let word = format!("{profile:?}").to_lowercase();
+            assert_eq!(shown(Config::new().profile(profile), "profile"), word);
+        }
+        for level in [Level::Error, Level::Warn, Level::Info, Level::Debug, Level::Trace] {
+            let word = format!("{level:?}").to_lowercase();
+            assert_eq!(shown(Config::new().log_level(level), "log_level"), word);
+        }
     }
 
     #[test]

@@ -9,17 +9,26 @@ use crate::config::list;
 use crate::config::ports::Ports;
 use crate::config::seed::SeedSource;
 use crate::error::shown;
-use crate::model::{TAGS_MAX, Tags};
-use crate::seal::key::KeyRing;
+use crate::model::{NAME_MAX, TAGS_MAX, Tags};
+use crate::seal::key::{KeyRing, has_key};
 
 /// A parsed value. The error is the end of a sentence that begins with the setting's name and the
 /// value.
 pub(super) type Parsed<T> = Result<T, String>;
 
-/// Maximum lengths in bytes: a record has one byte for each.
-const TAG_NAME_MAX: usize = 255;
-const TAG_VALUE_MAX: usize = 255;
+/// Maximum length in bytes of the name of a tag, and of its value: a record has one byte for each
+/// length.
+const TAG_PART_MAX: usize = u8::MAX as usize;
+
+/// Maximum number of seeds. One running seed is enough, and each costs look-ups and packets.
 const SEEDS_MAX: usize = 64;
+
+/// Maximum length of a cluster's name in bytes. It leaves room for a node's record in the smallest
+/// packet.
+pub(super) const CLUSTER_MAX: usize = 64;
+
+/// Maximum length of a path in bytes: `PATH_MAX` of Linux.
+const PATH_MAX: usize = 4096;
 
 /// Reads a number with decimals and a unit, in multiples of the smallest unit. `units` has the
 /// factor of each unit; the empty one is for a number without a unit.
@@ -110,6 +119,38 @@ pub(super) fn name(text: &str, max: usize) -> Parsed<String> {
     Ok(text.into())
 }
 
+/// Checks the name of a cluster.
+pub(super) fn cluster(text: &str) -> Parsed<String> {
+    if text.is_empty() {
+        return Err("is empty".into());
+    }
+    name(text, CLUSTER_MAX)
+}
+
+/// Checks the name of a zone, which becomes the value of a tag.
+pub(super) fn zone(text: &str) -> Parsed<String> {
+    if text.contains(',') {
+        return Err("has a comma; a node is in one zone".into());
+    }
+    name(text, NAME_MAX)
+}
+
+/// Checks the path of the file with the keys.
+pub(super) fn keys_file(text: &str) -> Parsed<String> {
+    if keys(text).is_ok_and(|keys| !keys.is_empty()) {
+        return Err("is a key, not the path of a file; use the setting keys".into());
+    }
+    name(text, PATH_MAX)
+}
+
+/// Checks a path that warnings may show.
+pub(super) fn path(text: &str) -> Parsed<String> {
+    if has_key(text) {
+        return Err("has a key".into());
+    }
+    name(text, PATH_MAX)
+}
+
 /// The trimmed items of a comma-separated list. An empty text is an empty list.
 fn items(text: &str) -> impl Iterator<Item = &str> {
     let text = text.trim();
@@ -162,15 +203,15 @@ pub(super) fn tags(text: &str) -> Parsed<Tags> {
             return Err(format!("has the item {}; tags are name=value,name=value", shown(item)));
         };
         let (name, value) = (name.trim_end(), value.trim_start());
-        if name.is_empty() || name.len() > TAG_NAME_MAX || !name.chars().all(is_in_tag_name) {
+        if name.is_empty() || name.len() > TAG_PART_MAX || !name.chars().all(is_in_tag_name) {
             return Err(format!(
-                "has the tag name {}; names are 1 to {TAG_NAME_MAX} of A-Z a-z 0-9 _ . - /",
+                "has the tag name {}; names are 1 to {TAG_PART_MAX} of A-Z a-z 0-9 _ . - /",
                 shown(name)
             ));
         }
-        if value.len() > TAG_VALUE_MAX || value.chars().any(char::is_control) {
+        if value.len() > TAG_PART_MAX || value.chars().any(char::is_control) {
             return Err(format!(
-                "has a value of {} bytes for the tag {name}; values are up to {TAG_VALUE_MAX} \
+                "has a value of {} bytes for the tag {name}; values are up to {TAG_PART_MAX} \
                  bytes without control characters",
                 value.len()
             ));

@@ -17,7 +17,8 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// The port of a seed if neither the seed nor the setting `bind` names one.
+    /// The port of a seed if neither the seed nor the setting `bind` names one. Any port
+    /// would do, but all releases must have the same.
     pub const DEFAULT: Ports = Ports::one(4711);
 
     /// A single port.

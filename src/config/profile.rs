@@ -1,4 +1,4 @@
-//! Profiles: other defaults for the settings that depend on the network.
+//! Profiles: kinds of network. The table of settings has their defaults.
 
 /// The kind of network between the members. It chooses the defaults of failure detection.
 ///
@@ -21,28 +21,6 @@ pub enum Profile {
     Wan,
 }
 
-/// Name of a setting, its default with [`Profile::Local`], and with [`Profile::Wan`].
-pub(super) const DEFAULTS: &[(&str, &str, &str)] = &[
-    ("gossip_interval", "100ms", "500ms"),
-    ("gossip_settle", "20ms", "300ms"),
-    ("probe_interval", "250ms", "2s"),
-    ("probe_timeout", "200ms", "1500ms"),
-    ("suspicion_refused", "200ms", "1500ms"),
-    ("suspicion_min", "500ms", "4s"),
-    ("suspicion_silent", "2s", "12s"),
-    ("join_retry", "20ms", "400ms"),
-    ("leave_timeout", "1s", "3s"),
-];
-
 impl Profile {
     pub(super) const ALL: [Profile; 3] = [Profile::Local, Profile::Lan, Profile::Wan];
-
-    /// The value of the setting `profile`.
-    pub(super) fn word(self) -> &'static str {
-        match self {
-            Profile::Local => "local",
-            Profile::Lan => "lan",
-            Profile::Wan => "wan",
-        }
-    }
 }

@@ -31,7 +31,7 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
     }
     let (mut changed, mut found) = (settings.clone(), Reloaded::default());
     for row in ROWS {
-        let [old, new] = [&*settings, &wanted].map(|each| Zeroizing::new(row.read(each)));
+        let [old, new] = [&*settings, &wanted].map(|each| Zeroizing::new(each.read(row)));
         if old != new && row.live {
             write(&mut changed, row, &new)?;
             found.changed.push(row.name());

@@ -57,7 +57,7 @@ pub unsafe extern "C" fn gossip_setting_find(
         guard_err(errbuf, errbuf_len, || {
             let place = out(index)?;
             let row = config::find(text("name", name, SHORT_TEXT_MAX)?)?;
-            place.put(ROWS.iter().position(|other| std::ptr::eq(other, row)).unwrap_or_default());
+            place.put(row.index);
             Ok(())
         })
     }
@@ -84,7 +84,7 @@ pub extern "C" fn gossip_setting_type(index: usize) -> *const c_char {
 /// The smallest unit of a duration or size, "ms" or "bytes"; otherwise "".
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_setting_unit(index: usize) -> *const c_char {
-    column(index, |row| row.unit)
+    column(index, |row| row.kind().unit())
 }
 
 /// The default value.

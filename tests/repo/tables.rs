@@ -1,7 +1,7 @@
 //! Every row of the settings table and of the status table matches the library's behavior.
 
 use cluster_gossip::config::table::{ROWS, Setting, Type};
-use cluster_gossip::config::{Config, apply_live, value_of};
+use cluster_gossip::config::{Config, Profile, apply_live, value_of};
 use cluster_gossip::error::Status;
 
 fn text(c: &'static std::ffi::CStr) -> &'static str {
@@ -29,17 +29,14 @@ fn good(row: &Setting) -> Vec<(String, String)> {
             .split(' ')
             .flat_map(|word| [same(word), (word.to_uppercase(), word.to_string())])
             .collect(),
-        Type::Text => match row.name() {
-            "cluster" => vec![same("shop"), same("größe 1")],
-            "id" => vec![same(""), same("member-1")],
-            "keys_file" | "state_file" => vec![same(""), same("/run/secrets/gossip")],
-            "name" | "zone" | "cluster_alias" => vec![same(""), same("db1/4242"), same("größe 1")],
-            "bind" => vec![same(""), same("127.0.0.1:0"), same("[::]:4711")],
-            "advertise" => {
-                vec![same(""), same("10.0.0.7"), same("host.example:4711"), same("[::1]:4711")]
-            }
-            other => panic!("the text setting {other} needs values here"),
-        },
+        Type::Text => {
+            let values: &[&str] = match row.name() {
+                "bind" => &["127.0.0.1:0", "[::]:4711"],
+                "advertise" => &["10.0.0.7", "host.example:4711", "[::1]:4711"],
+                _ => &["member-1", "größe 1", "db1/4242", "/run/secrets/gossip"],
+            };
+            values.iter().copied().chain([text(row.default)]).map(same).collect()
+        }
         Type::List => match row.name() {
             "tags" => vec![same(""), same("role=db"), ("z=1, a=2".into(), "a=2,z=1".into())],
             "seeds" => vec![same(""), same("a:1"), ("a:1 , [::1]:2".into(), "a:1,[::1]:2".into())],
@@ -61,13 +58,12 @@ fn bad(row: &Setting) -> Vec<String> {
         }
         Type::Size => &["", "x", "-1", "5 parsecs", "100000GiB", "99999999999999999999999"],
         Type::Choice => &["", "loud", "warn,info"],
-        Type::Text if row.name() == "cluster" => &["", " x", "a\nb", "a\0b"],
-        Type::Text if ["id", "name", "keys_file", "state_file"].contains(&row.name()) => {
-            &["x ", "a\nb", "a\0b"]
-        }
-        Type::Text if row.name() == "cluster_alias" => &[" x", "a\nb"],
-        Type::Text if row.name() == "zone" => &["x ", "a\nb", "eu,us"],
-        Type::Text => &["not an address", "1:2:3", "host:port", "0.0.0.0:65536"],
+        Type::Text => match row.name() {
+            "bind" | "advertise" => &["not an address", "1:2:3", "host:port", "0.0.0.0:65536"],
+            "cluster" => &["", " x", "a\nb", "a\0b"],
+            "zone" => &["x ", "a\nb", "eu,us"],
+            _ => &[" x", "x ", "a\nb", "a\0b"],
+        },
         Type::List if row.name() == "seeds" => &["x:0", "a,,b", ",", "=:", "a:\0", "tcp://a:1"],
         Type::List => &["x", "a,b", ",", "=:", "a:\0=b\0"],
     };
@@ -119,11 +115,21 @@ fn bad_value_is_refused_and_setting_unchanged() {
 }
 
 #[test]
-fn table_defaults_match_typed_settings() {
-    let settings = Config::new().settings().expect("the defaults fit together");
-    for row in ROWS {
-        assert_eq!(value_of(&settings, row.name()).unwrap(), text(row.default), "{}", row.name());
+fn each_default_survives_text_and_back() {
+    for profile in [Profile::Local, Profile::Lan, Profile::Wan] {
+        let settings = Config::new().profile(profile).settings().expect("defaults fit together");
+        let mut again = Config::new();
+        for row in ROWS {
+            let shown = value_of(&settings, row.name()).unwrap();
+            // Reports compare texts to find the settings that are not at their default.
+            if row.name() != "profile" {
+                assert_eq!(shown, row.default_with(profile), "{} with {profile:?}", row.name());
+            }
+            again.set(row.name(), &shown).unwrap();
+        }
+        assert_eq!(format!("{:?}", again.settings().unwrap()), format!("{settings:?}"));
     }
+    assert_eq!(format!("{:?}", Config::new()), "Config");
 }
 
 #[test]
@@ -154,7 +160,7 @@ fn settings_rows_are_complete_and_unique() {
             Type::Size => "bytes",
             _ => "",
         };
-        assert_eq!(text(row.unit), unit, "{}", row.name());
+        assert_eq!(text(row.kind().unit()), unit, "{}", row.name());
     }
 }
 

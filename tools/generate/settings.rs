@@ -36,8 +36,7 @@ fn form(row: &Setting) -> Form {
         Type::Duration => Form::Duration,
         Type::Choice if row.bounds == c"on off" => Form::Switch,
         Type::Choice if row.name() == "log_level" => Form::Level,
-        Type::Choice if ["seal", "profile"].contains(&row.name()) => Form::Text,
-        Type::Choice => panic!("the choice {} needs a type in each language", row.name()),
+        Type::Choice => Form::Text,
     }
 }
 

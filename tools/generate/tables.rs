@@ -1,51 +1,13 @@
 //! The pages of `docs/` on settings and statuses.
 
-use cluster_gossip::config::table::{ROWS, Setting, find};
+use cluster_gossip::config::table::{GROUPS, Group, ROWS, Setting};
 use cluster_gossip::error::Status;
-
-/// The sections of the page on settings, each with the names of its settings.
-const GROUPS: [(&str, &str); 9] = [
-    ("The first five", "cluster bind seeds keys_file seal"),
-    ("This member", "id name tags zone advertise observer log_level profile"),
-    (
-        "Joining and leaving",
-        "state_file bootstrap_timeout cluster_alias join_retry join_retry_max seed_interval \
-         leave_timeout leave_acks",
-    ),
-    ("Sealing", "keys seal_force"),
-    (
-        "Limits and memory",
-        "max_members max_observers max_keys_per_member max_state_size_per_member max_state_size \
-         max_value_size tombstone_grace departed_grace departed_record",
-    ),
-    (
-        "Detecting crashes",
-        "probe_interval probe_random_interval probe_timeout indirect_probes tcp_probes lifeguard \
-         health_max confirmers confirmations suspicion_refused suspicion_min suspicion_silent \
-         suspicion_stalled dead_probe_interval",
-    ),
-    (
-        "Spreading entries",
-        "max_packet rumors gossip_interval gossip_fanout gossip_max_send gossip_settle \
-         content_interval",
-    ),
-    (
-        "Heartbeats and topology",
-        "heartbeat_interval heartbeat_expiration heartbeat_bans topology_members",
-    ),
-    ("The process", "worker_threads prometheus_flat"),
-];
 
 /// `docs/configuration.md`.
 pub fn configuration() -> String {
-    for row in ROWS {
-        let names = GROUPS.iter().flat_map(|(_, names)| names.split(' '));
-        let places = names.filter(|name| *name == row.name()).count();
-        assert_eq!(places, 1, "put the setting {} into one of GROUPS", row.name());
-    }
     let mut page = String::from(include_str!("configuration.md.in"));
-    for (title, names) in GROUPS {
-        let rows = names.split(' ').map(|name| find(name).expect("groups name settings"));
+    for Group { title, indexes } in GROUPS {
+        let rows = indexes.iter().map(|index| &ROWS[*index]);
         page += &format!(
             "\n## {title}\n\n\
              | setting | type | default | allowed | |\n| --- | --- | --- | --- | --- |\n"

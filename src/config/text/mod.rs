@@ -107,9 +107,9 @@ impl Config {
         }
         match first.filter(|first| !first.value.is_empty() && !value.is_empty()) {
             Some(_) if name == "seeds" || name == "tags" => {
-                let before = Zeroizing::new(line.row.read(&self.settings));
+                let before = Zeroizing::new(self.settings.read(line.row));
                 self.set(name, &value)?;
-                let added = line.row.read(&self.settings);
+                let added = self.settings.read(line.row);
                 *value = if name == "tags" {
                     tags::joined(&before, &added)
                 } else {

@@ -8,7 +8,7 @@ use super::tags;
 use crate::config::list::{closing_quote, quoted};
 use crate::config::parse::Parsed;
 use crate::config::table::{Setting, Type};
-use crate::config::{VALUE_LEN_MAX, refusal};
+use crate::config::{NAME_SHOWN_MAX, VALUE_LEN_MAX, refusal};
 use crate::error::Result;
 
 /// Looks up an environment variable.
@@ -16,9 +16,6 @@ pub(crate) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// Characters without width, which come along when a value is copied from a page.
 const INVISIBLE: [char; 3] = ['\u{200b}', '\u{2060}', '\u{feff}'];
-
-/// Maximum length in bytes of a variable's name in a message. Keys are longer.
-const NAME_MAX: usize = 40;
 
 /// The value that `text` means. `text` is trimmed, and has no comment.
 pub(super) fn read(
@@ -188,7 +185,7 @@ fn variable(reference: &str, variables: Option<Variables>) -> Parsed<Zeroizing<S
         None => (reference, None),
     };
     let is_name = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
-    if !is_name || name.len() > NAME_MAX || default.is_some_and(|text| text.contains('$')) {
+    if !is_name || name.len() > NAME_SHOWN_MAX || default.is_some_and(|text| text.contains('$')) {
         return Err("has a variable in a form other than ${NAME} or ${NAME:-default}".into());
     }
     let Some(variables) = variables else {
