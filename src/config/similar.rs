@@ -2,19 +2,23 @@
 
 use super::table::ROWS;
 
-/// Maximum number of suggestions.
+/// Maximum number of suggestions. More would not fit one line of an error.
 const SHOWN_MAX: usize = 3;
+
+/// Maximum length of a name that is compared, which bounds the work. It is over twice that of the
+/// longest setting, so a longer name is similar to none.
+const LENGTH_MAX: usize = 64;
 
 /// The settings with the most similar names, in the order of the table; none if no name is similar.
 ///
 /// Finds slips of the keyboard, other ways to write a name (`gossip-interval`), and names without
 /// their first or last words (`fanout`).
 pub(super) fn similar(name: &str) -> Vec<&'static str> {
-    let given: Vec<char> = name
+    let given: String = name
         .chars()
         .map(|c| if c == '-' || c == '.' { '_' } else { c.to_ascii_lowercase() })
         .collect();
-    if given.is_empty() || given.len() > 64 {
+    if given.is_empty() || given.chars().count() > LENGTH_MAX {
         return Vec::new();
     }
     let slips: Vec<_> =
@@ -25,31 +29,16 @@ pub(super) fn similar(name: &str) -> Vec<&'static str> {
 }
 
 /// Number of slips that turn a setting's name into `given`; `None` if they are too many to be
-/// slips. Left out words count as one.
-fn slips(given: &[char], name: &str) -> Option<usize> {
-    let whole = Some(distance(given, name)).filter(|slips| *slips <= (given.len() / 3).max(1));
+/// slips. A slip inserts, deletes or replaces a character, or swaps two. Left out words count as
+/// one.
+fn slips(given: &str, name: &str) -> Option<usize> {
+    let distance = |name| strsim::osa_distance(given, name);
+    let length = given.chars().count();
+    // Parts are short and many, so they match by chance more easily, and get fewer slips.
+    let whole = Some(distance(name)).filter(|slips| *slips <= (length / 3).max(1));
     let parts = name.match_indices('_').flat_map(|(at, _)| [&name[..at], &name[at + 1..]]);
-    let parts = parts.map(|part| distance(given, part)).filter(|slips| *slips <= given.len() / 5);
+    let parts = parts.map(distance).filter(|slips| *slips <= length / 5);
     whole.into_iter().chain(parts.map(|slips| slips + 1)).min()
-}
-
-/// Number of insertions, deletions, replacements and swaps of neighbours between two texts.
-fn distance(a: &[char], b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut before: Vec<usize> = Vec::new();
-    let mut last: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.iter().enumerate() {
-        let mut row = vec![i + 1];
-        for (j, y) in b.iter().enumerate() {
-            let mut least = (last[j] + usize::from(x != y)).min(last[j + 1] + 1).min(row[j] + 1);
-            if i > 0 && j > 0 && *x == b[j - 1] && a[i - 1] == *y {
-                least = least.min(before[j - 1] + 1);
-            }
-            row.push(least);
-        }
-        before = std::mem::replace(&mut last, row);
-    }
-    last[b.len()]
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
 //! JSON texts: whether they are valid, and whether they have the same value.
 //!
-//! Written without `serde_json`, because linking it breaks the type inference of some Rust hosts.
-//! It also rounds long numbers, unless a feature is on that would change it for the host too.
+//! `json-event-parser` reads them, because it hands over numbers as they were written, and keeps
+//! repeated names. `serde_json` does so only with features that would change it for the application
+//! too. It also stops some applications from compiling once it is linked: its comparisons with
+//! `Value` make the types in `assert_eq!(bytes, [])` ambiguous.
 
 mod normal;
 mod syntax;

@@ -4,7 +4,11 @@
 //! are exact decimals, so none is rounded. A name that comes twice keeps both values in their
 //! order, because parsers differ in which one they take.
 
-use crate::wire::json::syntax::{Parser, wrong_at};
+use std::iter::from_fn;
+
+use json_event_parser::JsonEvent;
+
+use crate::wire::json::syntax::valid_events;
 
 /// Maximum number of zeros that a normal number has in place of an exponent. So each integer of 64
 /// bits is its own normal form, and `1e999999999` stays short.
@@ -25,107 +29,64 @@ impl Item {
     pub fn text(&self) -> &str {
         self.written.as_ref().unwrap_or(&self.normal)
     }
+
+    /// A list or an object. Each part is an item and the text before it.
+    fn joined<'a>(
+        open: char,
+        parts: impl Iterator<Item = (&'a str, &'a Item)> + Clone,
+        close: char,
+    ) -> Item {
+        let join = |form: fn(&Item) -> &str| {
+            let mut text = String::from(open);
+            for (index, (before, item)) in parts.clone().enumerate() {
+                text.extend([if index > 0 { "," } else { "" }, before, form(item)]);
+            }
+            text.push(close);
+            text
+        };
+        let differs = parts.clone().any(|(_, item)| item.written.is_some());
+        Item { normal: join(|item| &item.normal), written: differs.then(|| join(Item::text)) }
+    }
 }
 
 /// The normal form of a text; `None` if it is no JSON.
 pub fn normal(text: &str) -> Option<String> {
-    Some(Writer::new(text)?.next(true))
+    Some(next_item(&mut valid_events(text)?)?.normal)
 }
 
 /// The items of a list, or any other value as a single item. Empty if the text is no JSON.
 pub fn items(text: &str) -> Vec<Item> {
-    let Some(mut writer) = Writer::new(text) else { return Vec::new() };
-    if writer.peek() != b'[' {
-        return vec![writer.item()];
-    }
-    let mut items = Vec::new();
-    while writer.has_next() {
-        items.push(writer.item());
-    }
-    items
+    let Some(mut events) = valid_events(text).map(Iterator::peekable) else { return Vec::new() };
+    events.next_if_eq(&JsonEvent::StartArray);
+    from_fn(|| next_item(&mut events)).collect()
 }
 
-/// Reads a valid text, and writes its values anew. Valid texts have few levels, which bounds the
-/// recursion.
-struct Writer<'a> {
-    text: &'a str,
-    parser: Parser<'a>,
-    /// Whether a number was written in another form than it had.
-    has_respelled: bool,
-}
-
-impl<'a> Writer<'a> {
-    fn new(text: &'a str) -> Option<Writer<'a>> {
-        let parser = Parser { text: text.as_bytes(), at: 0 };
-        wrong_at(text).is_none().then_some(Writer { text, parser, has_respelled: false })
-    }
-
-    fn peek(&mut self) -> u8 {
-        self.parser.skip_space();
-        self.parser.peek()
-    }
-
-    /// Passes the bracket or comma before the next item of a list or object, or else its end.
-    fn has_next(&mut self) -> bool {
-        if matches!(self.peek(), b'[' | b'{' | b',') {
-            self.parser.at += 1;
+/// The next value; `None` at the end of a list or of the text. Valid texts have few levels, which
+/// bounds the recursion.
+fn next_item<'a>(events: &mut impl Iterator<Item = JsonEvent<'a>>) -> Option<Item> {
+    let plain = |normal| Item { normal, written: None };
+    Some(match events.next()? {
+        JsonEvent::Null => plain("null".into()),
+        JsonEvent::Boolean(value) => plain(value.to_string()),
+        JsonEvent::String(text) => plain(quoted(&text)),
+        JsonEvent::Number(text) => match number(&text) {
+            Some(normal) if normal != text => Item { normal, written: Some(text.into()) },
+            _ => plain(text.into()),
+        },
+        JsonEvent::StartArray => {
+            let all: Vec<Item> = from_fn(|| next_item(events)).collect();
+            Item::joined('[', all.iter().map(|item| ("", item)), ']')
         }
-        let is_end = matches!(self.peek(), b']' | b'}');
-        self.parser.at += usize::from(is_end);
-        !is_end
-    }
-
-    fn item(&mut self) -> Item {
-        let from = self.parser.at;
-        self.has_respelled = false;
-        let normal = self.next(true);
-        let written = self.has_respelled.then(|| {
-            self.parser.at = from;
-            self.next(false)
-        });
-        Item { normal, written }
-    }
-
-    /// The next value. `respell`: with its numbers in normal form.
-    fn next(&mut self, respell: bool) -> String {
-        match self.peek() {
-            b'[' => {
-                let mut items = Vec::new();
-                while self.has_next() {
-                    items.push(self.next(respell));
-                }
-                format!("[{}]", items.join(","))
+        JsonEvent::StartObject => {
+            let mut pairs = Vec::new();
+            while let JsonEvent::ObjectKey(name) = events.next()? {
+                pairs.push((quoted(&name) + ":", next_item(events)?));
             }
-            b'{' => self.object(respell),
-            first => {
-                let from = self.parser.at;
-                self.parser.value(0);
-                let word = &self.text[from..self.parser.at];
-                match first {
-                    b'"' if word.contains('\\') => quoted(&unescaped(&word[1..word.len() - 1])),
-                    b'-' | b'0'..=b'9' if respell => {
-                        let normal = number(word).unwrap_or_else(|| word.to_owned());
-                        self.has_respelled |= normal != word;
-                        normal
-                    }
-                    _ => word.to_owned(),
-                }
-            }
+            pairs.sort_by(|a, b| a.0.cmp(&b.0));
+            Item::joined('{', pairs.iter().map(|(name, item)| (name.as_str(), item)), '}')
         }
-    }
-
-    fn object(&mut self, respell: bool) -> String {
-        let mut pairs = Vec::new();
-        while self.has_next() {
-            let name = self.next(respell);
-            self.parser.at = self.parser.skip_space() + 1; // the colon
-            pairs.push((name, self.next(respell)));
-        }
-        pairs.sort_by(|a, b| a.0.cmp(&b.0));
-        let pairs: Vec<String> =
-            pairs.into_iter().map(|(name, value)| name + ":" + &value).collect();
-        format!("{{{}}}", pairs.join(","))
-    }
+        JsonEvent::EndArray | JsonEvent::EndObject | JsonEvent::ObjectKey(_) => return None,
+    })
 }
 
 /// The normal form of a valid number; `None` if its exponent exceeds 64 bits.
@@ -168,34 +129,6 @@ pub fn quoted(text: &str) -> String {
     }
     out.push('"');
     out
-}
-
-/// The content of a valid JSON string.
-fn unescaped(text: &str) -> String {
-    let mut units = Vec::with_capacity(text.len());
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        let c = match c {
-            '\\' => chars.next().unwrap_or(c),
-            _ => {
-                units.extend(c.encode_utf16(&mut [0; 2]).iter());
-                continue;
-            }
-        };
-        units.push(match c {
-            'b' => 8,
-            'f' => 12,
-            'n' => 10,
-            'r' => 13,
-            't' => 9,
-            'u' => {
-                let digits = chars.by_ref().take(4).filter_map(|digit| digit.to_digit(16));
-                digits.fold(0, |unit, digit| unit << 4 | digit as u16)
-            }
-            _ => c as u16,
-        });
-    }
-    String::from_utf16_lossy(&units)
 }
 
 #[cfg(test)]

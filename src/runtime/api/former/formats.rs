@@ -1,13 +1,13 @@
 //! Reports in a [`Format`], as the C ABI returns them.
 //!
-//! The JSON is written here without `serde_json`. Its implementations of `PartialEq` for numbers
-//! would break the type inference of dependants that do not link it.
+//! The JSON is written here without `serde_json`, for the reason in `wire/json/mod.rs`.
 
 use std::collections::BTreeMap;
 
 use crate::error::{Error, Result, Status};
 use crate::model::Ban;
 use crate::runtime::api::node::Node;
+use crate::wire::json::quoted;
 use crate::wire::proto::gossip::GossipKeyValue;
 
 /// Format of [`Node::snapshot_as`] and [`Node::metrics_as`].
@@ -82,16 +82,4 @@ fn object<'a>(fields: impl IntoIterator<Item = (&'a str, String)>) -> String {
     let ordered: BTreeMap<_, _> = fields.into_iter().collect();
     let fields = ordered.into_iter().map(|(name, json)| format!("{}:{json}", quoted(name)));
     format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
-}
-
-fn quoted(text: &str) -> String {
-    let mut json = String::from('"');
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => json.extend(['\\', c]),
-            ..' ' => json += &format!("\\u{:04x}", u32::from(c)),
-            _ => json.push(c),
-        }
-    }
-    json + "\""
 }
