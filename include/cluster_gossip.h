@@ -512,6 +512,14 @@ gossip_status gossip_metrics(gossip_node node, int32_t format, gossip_bytes **ou
 // Exports counters and gauges as a table of names and numbers. Free *out with gossip_table_free.
 gossip_status gossip_metrics_get(gossip_node node, gossip_table **out);
 
+// Exports the series of GOSSIP_FORMAT_PROMETHEUS as a table, in the order of that text. Free *out
+// with gossip_table_free.
+//
+// Columns: 0 name, 1 name of the family, 2 its type ("counter", "gauge" or "histogram"), 3 its
+// help, 4 the value as a decimal number, which may have a fraction. The name and the value of each
+// label follow, without escapes. The number of a row is that of its labels.
+gossip_status gossip_metrics_series(gossip_node node, gossip_table **out);
+
 
 /* ---- cluster: bans, and the host's statistics ---- */
 

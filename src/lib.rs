@@ -129,10 +129,10 @@ pub mod wire;
 
 pub use config::reload::Reloaded;
 pub use config::{Config, Profile};
-pub use engine::{Accusation, Metric};
+pub use engine::Accusation;
 pub use error::{Error, ErrorKind, Result, Status};
 pub use model::event::Level;
-pub use model::{Ban, BanOptions, Cause, Holders, MemberStatus, NodeState, SealMode};
+pub use model::{Ban, BanOptions, Cause, Holders, MemberStatus, Metric, NodeState, SealMode};
 pub use runtime::api::{
     Agreement, ChangeStream, Changes, Consensus, Entry, Event, EventKinds, Filter, Member, Metrics,
     Node, Query, SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name,

@@ -119,7 +119,9 @@ pub use sync::largest_read;
 use sync::own_numbers::OwnNumbers;
 use sync::{Sync, Touched};
 use telemetry::losses::Losses;
-pub use telemetry::metrics::{Counters, Metric, Times};
+pub use telemetry::metrics::{Counters, Times};
+
+pub use crate::model::Metric;
 use timers::{Timer, Timers};
 
 /// The protocol of one node.

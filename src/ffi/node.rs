@@ -430,6 +430,29 @@ pub unsafe extern "C" fn gossip_metrics_get(
     })
 }
 
+/// Exports the series of GOSSIP_FORMAT_PROMETHEUS as a table, in the order of that text. Free *out
+/// with gossip_table_free.
+///
+/// Columns: 0 name, 1 name of the family, 2 its type ("counter", "gauge" or "histogram"), 3 its
+/// help, 4 the value as a decimal number, which may have a fraction. The name and the value of each
+/// label follow, without escapes. The number of a row is that of its labels.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_metrics_series(
+    node: gossip_node,
+    out: *mut *mut gossip_table,
+) -> gossip_status {
+    guard_table(out, || {
+        let all = handle::get::<NodeObject>(node.id)?.node.metrics()?.series();
+        let rows = all.iter().map(|series| {
+            let (name, value) = (series.family.clone() + series.ending, series.value.to_string());
+            let texts = [&name, &series.family, series.kind, series.help, &value];
+            let labels = series.labels.iter().flat_map(|(name, value)| [*name, value]);
+            Row::new(texts, series.labels.len() as i64).with(labels)
+        });
+        Ok(rows.collect())
+    })
+}
+
 fn check_format(format: i32, allowed: &[i32]) -> Result<()> {
     if allowed.contains(&format) {
         Ok(())

@@ -716,7 +716,11 @@ fn tables_of_a_node_have_what_its_json_has() {
         assert_eq!(rows(table), [], "there is no other member");
         ok(gossip_metrics_get(node, &mut table));
         assert!(rows(table).contains(&("members_present".into(), "".into(), 1)));
+        ok(gossip_metrics_series(node, &mut table));
+        let count = ("cluster_gossip_rtt_seconds_count", "cluster_gossip_rtt_seconds");
+        assert!(rows(table).contains(&(count.0.into(), count.1.into(), 0)));
         ok(gossip_close(node));
+        is(gossip_metrics_series(node, &mut table), Closed);
         is(gossip_bans_get(node, &mut table), Closed);
         is(gossip_metrics_get(node, null_mut()), InvalidArgument);
         assert_eq!((gossip_table_len(null()), gossip_table_number(null(), 0)), (0, 0));

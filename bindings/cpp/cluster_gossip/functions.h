@@ -48,6 +48,7 @@
     X(gossip_offsets_get) \
     X(gossip_metrics) \
     X(gossip_metrics_get) \
+    X(gossip_metrics_series) \
     X(gossip_ban) \
     X(gossip_ban_with) \
     X(gossip_unban) \

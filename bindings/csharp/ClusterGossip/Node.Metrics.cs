@@ -17,9 +17,15 @@ namespace ClusterGossip
         public static string MetricsText(IReadOnlyDictionary<string, Node> nodes)
         {
             _ = nodes ?? throw new ArgumentNullException(nameof(nodes));
-            return Prometheus.Join(
-                nodes.SelectMany(each => each.Value.MetricSamples(), (each, sample) =>
-                    new KeyValuePair<string, MetricSample>(each.Key, sample)));
+            var samples = nodes.SelectMany(
+                each => each.Value.MetricSamples(), (each, sample) => new { each.Key, sample });
+            StringBuilder text = new StringBuilder();
+            foreach (var family in samples.GroupBy(each => each.sample.Family))
+            {
+                text.Append(family.First().sample.Head());
+                text.Append(string.Concat(family.Select(each => each.sample.Line(each.Key))));
+            }
+            return text.ToString();
         }
 
         /// <summary>Exports the metrics in the text format of Prometheus.</summary>
@@ -35,7 +41,12 @@ namespace ClusterGossip
         /// Exports the metrics with the names and labels of <see cref="MetricsText()"/>.
         /// </summary>
         /// <returns>All series, read at one time.</returns>
-        public IReadOnlyList<MetricSample> MetricSamples() => Prometheus.Parse(MetricsText());
+        public unsafe IReadOnlyList<MetricSample> MetricSamples()
+        {
+            IntPtr table;
+            Check(Native.gossip_metrics_series(handle.Id, &table));
+            return Row.Read(table).ConvertAll(row => new MetricSample(row.Texts));
+        }
 
         /// <summary>
         /// Exports counters and gauges under short names without labels, such as

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use crate::engine::Engine;
 use crate::engine::link::sealing::forms::Has;
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
 use crate::engine::report::accusations::{self, Accusation};
-use crate::engine::{Engine, Metric};
-use crate::model::{Ban, Claim, LifeId, SealMode};
+use crate::engine::telemetry::metrics::DROPPED;
+use crate::model::metric::{Place, Reading};
+use crate::model::{Ban, Claim, LifeId, Metric, SealMode};
 use crate::time::Time;
 
 /// Number of members on the page.
@@ -179,14 +181,16 @@ impl Engine {
 
     fn write_drops(&self, page: &mut String) -> std::fmt::Result {
         writeln!(page, "dropped:")?;
-        let is_drop = |m: &&Metric| {
-            m.value > 0 && (m.name.starts_with("dropped") || m.name == "sends_failed")
+        let is_drop = |reading: &Reading| match reading.place {
+            Place::In(family, _) => family.name == DROPPED.name,
+            _ => reading.metric.name == "sends_failed",
         };
-        let metrics = self.metrics();
-        for metric in metrics.iter().filter(is_drop) {
+        let mut drops = self.cx.counters.readings();
+        drops.retain(|reading| reading.metric.value > 0 && is_drop(reading));
+        for Reading { metric, .. } in &drops {
             writeln!(page, "  {} {}", metric.value, metric.help)?;
         }
-        if !metrics.iter().any(|metric| is_drop(&metric)) {
+        if drops.is_empty() {
             writeln!(page, "  nothing")?;
         }
         Ok(())
@@ -278,24 +282,36 @@ impl Engine {
         serde_json::Value::Array(bans.collect()).to_string()
     }
 
-    /// All metrics.
+    /// All metrics, by their flat names.
     pub fn metrics(&self) -> Vec<Metric> {
-        let gauge =
-            |name, help, value: usize| Metric { name, help, gauge: true, value: value as u64 };
+        self.readings().iter().map(|reading| reading.metric).collect()
+    }
+
+    /// All metrics, with their places among the families.
+    pub(crate) fn readings(&self) -> Vec<Reading> {
+        let mut all = self.cx.counters.readings();
+        all.extend(self.cx.counters.frame_readings());
+        all.extend(self.gauges());
+        all
+    }
+
+    fn gauges(&self) -> Vec<Reading> {
+        let gauge = |name, help, value: usize| Reading::gauge(name, help, value as u64);
         let cx = &self.cx;
         let (present, departed) = self.member_counts();
         let sizes = cx.members.iter().map(|(_, m)| m.log.size());
         let (keys, bytes) = sizes.fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1));
-        let mut all = cx.counters.metrics();
-        all.extend([
-            gauge("members_present", "Present members, this node included", present),
+        vec![
+            gauge("members_present", "Present members, this node included", present)
+                .placed(Place::FlatOnly),
             gauge(
                 "isolated",
                 "1 if most members that were there lately are out of reach",
                 usize::from(self.isolation.is_cut_off()),
             ),
             gauge("observers", "Observers that this node serves", cx.members.observers.len()),
-            gauge("members_departed", "Departed members whose state is kept", departed),
+            gauge("members_departed", "Departed members whose state is kept", departed)
+                .placed(Place::FlatOnly),
             gauge(
                 "departed_records",
                 "Departed members that are only remembered",
@@ -311,7 +327,8 @@ impl Engine {
                 "Time that entries of this node need to spread while many members write; 0 without \
                  such load",
                 usize::try_from(cx.load.queue_time(cx.now).as_micros()).unwrap_or(usize::MAX),
-            ),
+            )
+            .placed(Place::AlsoInSeconds("load_lag_seconds")),
             gauge(
                 "writes_behind",
                 "Writes of present members that this node lacks, although it has later ones",
@@ -352,8 +369,7 @@ impl Engine {
                 "Peers to which TCP fails, so that they get everything in datagrams",
                 cx.outbox.paths.without_streams().count(),
             ),
-        ]);
-        all
+        ]
     }
 
     fn writes_behind(&self) -> u64 {

@@ -13,4 +13,10 @@ impl Row {
     pub(crate) fn new<const N: usize>(texts: [&str; N], number: i64) -> Row {
         Row { texts: texts.map(Text::new).into(), number }
     }
+
+    /// Appends columns.
+    pub(crate) fn with<'a>(mut self, texts: impl Iterator<Item = &'a str>) -> Row {
+        self.texts.extend(texts.map(Text::new));
+        self
+    }
 }

@@ -1,6 +1,6 @@
 //! Second names of the counters of frames. Released programs read them.
 
-use crate::engine::Metric;
+use crate::model::metric::{Place, Reading};
 
 macro_rules! aliases {
     ($($alias:literal = $frame:literal,)*) => {
@@ -34,15 +34,11 @@ const ALIASES: &[Alias] = aliases! {
     "coming" = "transfer_begin",
 };
 
-/// Appends the aliases of the metrics in `all`.
-pub(super) fn add(all: &mut Vec<Metric>) {
+/// Appends the aliases of the metrics in `all`. Families leave them out, so that their sums count
+/// each frame once.
+pub(super) fn add(all: &mut Vec<Reading>) {
     for Alias { name, of, help } in ALIASES {
-        let metric = all.iter().find(|metric| metric.name == *of).copied();
-        all.extend(metric.map(|metric| Metric { name, help, ..metric }));
+        let value = all.iter().find(|each| each.metric.name == *of).map(|each| each.metric.value);
+        all.extend(value.map(|value| Reading::counter(name, help, value).placed(Place::FlatOnly)));
     }
-}
-
-/// Whether another metric counts the same.
-pub(super) fn is_alias(name: &str) -> bool {
-    ALIASES.iter().any(|alias| alias.name == name)
 }

@@ -4,10 +4,12 @@ use std::fmt::{self, Write};
 
 use crate::config::table::ROWS;
 use crate::config::value_of;
-use crate::engine::{Engine, Metric, Times};
+use crate::engine::{Engine, Times};
 use crate::error::Result;
-use crate::model::{Histogram, MemberStatus, NodeState};
-use crate::runtime::api::{metric_aliases, prometheus};
+use crate::model::metric::{Place, Reading};
+use crate::model::{Histogram, MemberStatus, Metric, NodeState};
+use crate::runtime::api::metric_aliases;
+use crate::runtime::api::prometheus::{self, Series};
 use crate::runtime::task::node_core::Shared;
 
 /// Counters and gauges of a node. `Display` writes the text format of Prometheus, in the form that
@@ -32,41 +34,41 @@ pub struct Metrics {
     /// Status of each member.
     statuses: Vec<MemberStatus>,
     all: Vec<Metric>,
+    /// Place of each metric. It stands apart, because `iter` lends a slice of metrics.
+    places: Vec<Place>,
     times: Times,
     queue_ages: Histogram,
 }
 
 impl Metrics {
     pub(in crate::runtime) fn read(shared: &Shared) -> Result<Metrics> {
-        let read = |engine: &mut Engine, _| (engine.metrics(), engine.times().clone());
+        let read = |engine: &mut Engine, _| (engine.readings(), engine.times().clone());
         let (mut all, times) = shared.with_engine(read)?;
-        let sockets = shared.stats.list().into_iter();
-        all.extend(sockets.map(|(name, help, value)| Metric { name, help, gauge: false, value }));
-        all.push(Metric {
-            name: "subscriptions",
-            help: "Subscriptions, with callbacks and with queues",
-            gauge: true,
-            value: shared.store.hub.count() as u64,
-        });
-        all.push(Metric {
-            name: "callbacks",
-            help: "Subscriptions with callbacks",
-            gauge: true,
-            value: shared.dispatcher.count() as u64,
-        });
-        all.push(Metric {
-            name: "log_lines_dropped",
-            help: "Log lines that a slow or panicking subscriber of Rust's tracing has missed",
-            gauge: false,
-            value: shared.tracer.dropped(),
-        });
-        all.push(Metric {
-            name: "state",
-            help: "State of the node, by number: 1 starting, 2 joined, 3 alone, 4 leaving, 5 \
-                left, 6 banned, 7 failed",
-            gauge: true,
-            value: shared.store.state() as u64,
-        });
+        all.extend(shared.stats.readings());
+        all.extend([
+            Reading::gauge(
+                "subscriptions",
+                "Subscriptions, with callbacks and with queues",
+                shared.store.hub.count() as u64,
+            ),
+            Reading::gauge(
+                "callbacks",
+                "Subscriptions with callbacks",
+                shared.dispatcher.count() as u64,
+            ),
+            Reading::counter(
+                "log_lines_dropped",
+                "Log lines that a slow or panicking subscriber of Rust's tracing has missed",
+                shared.tracer.dropped(),
+            ),
+            Reading::gauge(
+                "state",
+                "State of the node, by number: 1 starting, 2 joined, 3 alone, 4 leaving, 5 left, \
+                 6 banned, 7 failed",
+                shared.store.state() as u64,
+            )
+            .placed(Place::FlatOnly),
+        ]);
         metric_aliases::add(&mut all);
         let settings = shared.store.settings();
         Ok(Metrics {
@@ -77,7 +79,8 @@ impl Metrics {
             is_flat: settings.prometheus_flat,
             state: shared.store.state(),
             statuses: shared.store.members.list(true).iter().map(|m| m.status).collect(),
-            all,
+            all: all.iter().map(|reading| reading.metric).collect(),
+            places: all.iter().map(|reading| reading.place).collect(),
             times,
             queue_ages: shared.store.hub.queue_ages(),
         })
@@ -91,12 +94,15 @@ impl Metrics {
     /// Sets the counters and gauges of the crate [`metrics`](https://docs.rs/metrics), so that the
     /// exporter of the program has them. Call it at regular intervals. Histograms are left out.
     ///
+    /// It records the flat names. The shipped alert rules and dashboard need the families, which
+    /// `Display` writes.
+    ///
     /// The names have no id, so record one node per process. The recorder runs in this call alone,
     /// so it cannot delay the node. Needs the feature `metrics`.
     #[cfg(feature = "metrics")]
     pub fn record(&self) {
         for metric in &self.all {
-            let name = format!("cluster_gossip_{}", metric.name);
+            let name = format!("{}_{}", prometheus::PREFIX, metric.name);
             if metric.gauge {
                 metrics::describe_gauge!(name.clone(), metric.help);
                 metrics::gauge!(name).set(metric.value as f64);
@@ -112,6 +118,39 @@ impl Metrics {
     pub fn iter(&self) -> std::slice::Iter<'_, Metric> {
         self.all.iter()
     }
+
+    /// The series for Prometheus. Those of a family follow each other.
+    pub(crate) fn series(&self) -> Vec<Series> {
+        if self.is_flat {
+            let flat = |metric: &Metric| Series::flat(*metric).with("member", &self.member);
+            return self.all.iter().map(flat).collect();
+        }
+        let info = Series::gauge("info", "This node and its version", 1.0)
+            .with("id", &self.member)
+            .with("name", &self.name)
+            .with("cluster", &self.cluster)
+            .with("version", env!("CARGO_PKG_VERSION"))
+            .with("role", if self.is_observer { "observer" } else { "member" });
+        let mut all = vec![info];
+        all.extend(STATES.map(|state| {
+            let value = f64::from(state == self.state);
+            Series::gauge("state", "1 for the state of this node", value)
+                .with("state", state.word())
+        }));
+        all.extend(STATUSES.map(|status| {
+            let help = "Members as this node sees them, itself included";
+            let count = self.statuses.iter().filter(|found| **found == status).count();
+            Series::gauge("members", help, count as f64).with("status", status.word())
+        }));
+        let placed = self.all.iter().zip(&self.places);
+        all.extend(prometheus::families(placed.map(|(&metric, &place)| Reading { metric, place })));
+        let help = "From the arrival of a changed entry until the host takes its event";
+        let queue_ages = ("queue_age_seconds", help, &self.queue_ages);
+        for (name, help, times) in self.times.list().into_iter().chain([queue_ages]) {
+            all.extend(prometheus::histogram(name, help, times));
+        }
+        all
+    }
 }
 
 impl<'a> IntoIterator for &'a Metrics {
@@ -125,33 +164,7 @@ impl<'a> IntoIterator for &'a Metrics {
 
 impl fmt::Display for Metrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.is_flat {
-            return prometheus::write_flat(f, &self.member, &self.all);
-        }
-        let role = if self.is_observer { "observer" } else { "member" };
-        let labels = [
-            ("id", &*self.member),
-            ("name", &*self.name),
-            ("cluster", &*self.cluster),
-            ("version", env!("CARGO_PKG_VERSION")),
-            ("role", role),
-        ];
-        prometheus::write_info(f, &labels)?;
-        let state = |state: NodeState| (state.word(), usize::from(state == self.state));
-        let help = ("state", "state", "1 for the state of this node");
-        prometheus::write_by_label(f, help, STATES.map(state))?;
-        let count = |status: MemberStatus| {
-            (status.word(), self.statuses.iter().filter(|found| **found == status).count())
-        };
-        let help = ("members", "status", "Members as this node sees them, itself included");
-        prometheus::write_by_label(f, help, STATUSES.map(count))?;
-        prometheus::write_metrics(f, &self.all)?;
-        self.all.iter().try_for_each(|metric| prometheus::write_seconds(f, metric))?;
-        for (name, help, times) in self.times.list() {
-            prometheus::write_histogram(f, name, help, times)?;
-        }
-        let help = "From the arrival of a changed entry until the host takes its event";
-        prometheus::write_histogram(f, "queue_age_seconds", help, &self.queue_ages)
+        prometheus::write(f, &self.series())
     }
 }
 
@@ -202,9 +215,9 @@ pub(super) fn describe(shared: &Shared) -> Result<String> {
 
     let _ = writeln!(page, "subscriptions: {}", shared.store.hub.count());
     let _ = writeln!(page, "sockets:");
-    for (_, help, count) in shared.stats.list() {
-        if count > 0 {
-            let _ = writeln!(page, "  {count} {}", help.trim_end_matches('.'));
+    for Reading { metric, .. } in shared.stats.readings() {
+        if metric.value > 0 {
+            let _ = writeln!(page, "  {} {}", metric.value, metric.help.trim_end_matches('.'));
         }
     }
     Ok(page)

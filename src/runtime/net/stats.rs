@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::model::metric::{Family, counters};
+
 /// A counter that only grows.
 #[derive(Debug, Default)]
 pub(crate) struct Count(AtomicU64);
@@ -23,43 +25,44 @@ impl Count {
     }
 }
 
-macro_rules! stats {
-    ($($name:ident: $help:literal;)*) => {
-        /// The counters of a node's sockets.
-        #[derive(Debug, Default)]
-        pub(crate) struct Stats {
-            $(#[doc = $help] pub(crate) $name: Count,)*
-        }
+const ERRORS: Family = Family::new("socket_errors", "reason", "Errors of sockets");
 
-        impl Stats {
-            /// Name, description and count of each.
-            pub(crate) fn list(&self) -> Vec<(&'static str, &'static str, u64)> {
-                vec![$((stringify!($name), $help, self.$name.get()),)*]
-            }
-        }
-    };
-}
-
-stats! {
-    udp_sent_packets: "Datagrams handed to the operating system.";
-    udp_sent_bytes: "Payload bytes of those datagrams.";
-    udp_received_packets: "Datagrams received.";
-    udp_received_bytes: "Payload bytes of those datagrams.";
-    udp_send_dropped: "Datagrams dropped because the socket's send buffer was full.";
-    udp_send_errors: "Datagrams that the operating system refused to send.";
-    udp_unreachable: "Datagrams that the network said could not be delivered.";
-    udp_receive_errors: "Errors on receiving datagrams.";
-    tcp_probes: "Connections tried only to see whether a member that does not answer is still \
-        there.";
-    tcp_sent_messages: "Messages written to streams.";
-    tcp_sent_bytes: "Bytes of those messages, without their length prefix.";
-    tcp_received_messages: "Messages received on streams.";
-    tcp_received_bytes: "Bytes of those messages, without their length prefix.";
-    tcp_send_dropped: "Messages dropped because too many bytes were waiting to be sent.";
-    tcp_send_errors: "Messages that could not be sent: no connection, or no progress.";
-    tcp_receive_errors: "Connections ended in the midst of a message, stuck, or with a length out \
-        of bounds.";
-    tcp_refused: "Connections closed because of too many connections or too many unfinished bytes.";
-    tcp_accept_errors: "Connections that could not be accepted.";
-    resolve_errors: "Names that could not be looked up.";
+counters! {
+    /// The counters of a node's sockets.
+    #[derive(Debug)]
+    pub(crate) struct Stats(Count, Count::get);
+    own {
+        resolve_errors: "Names that could not be looked up.",
+    }
+    // The engine's families of datagrams, messages and connects count the same.
+    flat_only {
+        udp_sent_packets: "Datagrams handed to the operating system.",
+        udp_sent_bytes: "Payload bytes of those datagrams.",
+        udp_received_packets: "Datagrams received.",
+        udp_received_bytes: "Payload bytes of those datagrams.",
+        tcp_probes: "Connections tried only to see whether a member that does not answer is still \
+            there.",
+        tcp_sent_messages: "Messages written to streams.",
+        tcp_sent_bytes: "Bytes of those messages, without their length prefix.",
+        tcp_received_messages: "Messages received on streams.",
+        tcp_received_bytes: "Bytes of those messages, without their length prefix.",
+    }
+    family ERRORS.with("socket", "udp") => {
+        udp_send_dropped = "send_dropped": "Datagrams dropped because the socket's send buffer was \
+            full.",
+        udp_send_errors = "send_errors": "Datagrams that the operating system refused to send.",
+        udp_unreachable = "unreachable": "Datagrams that the network said could not be delivered.",
+        udp_receive_errors = "receive_errors": "Errors on receiving datagrams.",
+    }
+    family ERRORS.with("socket", "tcp") => {
+        tcp_send_dropped = "send_dropped": "Messages dropped because too many bytes were waiting \
+            to be sent.",
+        tcp_send_errors = "send_errors": "Messages that could not be sent: no connection, or no \
+            progress.",
+        tcp_receive_errors = "receive_errors": "Connections ended in the midst of a message, \
+            stuck, or with a length out of bounds.",
+        tcp_refused = "refused": "Connections closed because of too many connections or too many \
+            unfinished bytes.",
+        tcp_accept_errors = "accept_errors": "Connections that could not be accepted.",
+    }
 }

@@ -38,6 +38,13 @@ use crate::model::LifeId;
 const BODY_MAX: usize = 64 << 10;
 
 macro_rules! frames {
+    (metrics $label:literal) => {
+        ($label, [
+            concat!("frames_sent_", $label),
+            concat!("frame_bytes_sent_", $label),
+            concat!("frames_received_", $label),
+        ])
+    };
     ($($number:literal $kind:ident $label:literal $doc:literal,)*) => {
         /// Numbers of the frames.
         pub mod kind {
@@ -46,16 +53,10 @@ macro_rules! frames {
             /// Number and name in metrics of each frame.
             pub const ALL: &[(u8, &str)] = &[$(($number, $label),)*];
 
-            /// Names of the metrics of each frame, in the order of [`ALL`]: sent, bytes sent,
-            /// received. Those of unknown frames come first.
-            pub const METRICS: &[[&str; 3]] = &[
-                ["frames_sent_other", "frame_bytes_sent_other", "frames_received_other"],
-                $([
-                    concat!("frames_sent_", $label),
-                    concat!("frame_bytes_sent_", $label),
-                    concat!("frames_received_", $label),
-                ],)*
-            ];
+            /// The name of each frame in the order of [`ALL`], and the flat names of its counters:
+            /// sent, bytes sent, received. Unknown frames come first.
+            pub const METRICS: &[(&str, [&str; 3])] =
+                &[frames!(metrics "other"), $(frames!(metrics $label),)*];
         }
     };
 }

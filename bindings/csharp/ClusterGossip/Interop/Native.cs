@@ -364,6 +364,12 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_metrics_get(ulong node, IntPtr* @out);
 
         /// <summary>
+        /// Exports the series of GOSSIP_FORMAT_PROMETHEUS as a table, in the order of that text.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_metrics_series(ulong node, IntPtr* @out);
+
+        /// <summary>
         /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

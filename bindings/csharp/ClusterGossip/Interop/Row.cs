@@ -6,18 +6,20 @@ namespace ClusterGossip.Interop
     /// <summary>A row of a table of the library.</summary>
     internal struct Row
     {
-        internal readonly string First;
-        internal readonly string Second;
-        internal readonly string Third;
+        internal readonly List<string> Texts;
         internal readonly long Number;
 
-        private Row(string first, string second, string third, long number)
+        private Row(List<string> texts, long number)
         {
-            First = first;
-            Second = second;
-            Third = third;
+            Texts = texts;
             Number = number;
         }
+
+        internal string First => Texts[0];
+
+        internal string Second => Texts[1];
+
+        internal string Third => Texts[2];
 
         /// <summary>Reads a table and frees it.</summary>
         internal static unsafe List<Row> Read(IntPtr table)
@@ -28,8 +30,8 @@ namespace ClusterGossip.Interop
                 List<Row> rows = new List<Row>((int)count);
                 for (uint row = 0; row < count; row++)
                 {
-                    rows.Add(new Row(Text(table, row, 0), Text(table, row, 1), Text(table, row, 2),
-                        Native.gossip_table_number(table, (UIntPtr)row)));
+                    long number = Native.gossip_table_number(table, (UIntPtr)row);
+                    rows.Add(new Row(TextsOf(table, (UIntPtr)row), number));
                 }
                 return rows;
             }
@@ -39,11 +41,17 @@ namespace ClusterGossip.Interop
             }
         }
 
-        private static unsafe string Text(IntPtr table, uint row, uint column)
+        private static unsafe List<string> TextsOf(IntPtr table, UIntPtr row)
         {
+            List<string> texts = new List<string>();
             UIntPtr length;
-            byte* text = Native.gossip_table_text(table, (UIntPtr)row, (UIntPtr)column, &length);
-            return text == null ? "" : Utf8.String(text, checked((int)(ulong)length));
+            byte* text;
+            while ((text = Native.gossip_table_text(table, row, (UIntPtr)texts.Count, &length))
+                != null)
+            {
+                texts.Add(Utf8.String(text, checked((int)(ulong)length)));
+            }
+            return texts;
         }
     }
 }

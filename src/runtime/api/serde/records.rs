@@ -4,10 +4,10 @@ use serde_core::ser::{Error as _, SerializeMap, SerializeStruct};
 use serde_core::{Serialize, Serializer};
 
 use crate::config::Profile;
-use crate::engine::{Accusation, Metric};
+use crate::engine::Accusation;
 use crate::error::{Error, ErrorKind};
 use crate::model::event::Level;
-use crate::model::{Ban, Cause, MemberStatus, NodeState, SealMode};
+use crate::model::{Ban, Cause, MemberStatus, Metric, NodeState, SealMode};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::event::Event;
 use crate::runtime::api::member::Member;
