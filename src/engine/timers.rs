@@ -32,23 +32,19 @@ timers! {
     RingProbe: "The successor on the ring is probed.",
     RandomProbe: "A member is probed in random order.",
     Reconnect: "Dead members are contacted.",
-    TopologySettled: "Membership has not changed for a while.",
-    TopologyPublish: "The topology is published.",
+    Topology: "The topology is reported, or published.",
     Heartbeat: "The heartbeat is published.",
-    BanEnd: "The duration of a ban is over.",
-    BanPublish: "Changes of a long list of bans are published.",
+    Bans: "A ban ends, or changes of a long list of bans are published.",
     Content: "Contents are compared with a peer.",
     Repair: "Entries that differ are requested again.",
     Backlog: "A large log is changed by another piece.",
     Unproven: "Records wait for a proof of their address.",
     Vouching: "Members are queried about many unproven records.",
     Revival: "The other side of a partition should have answered.",
-    Seeds: "Seeds are tried.",
-    Hints: "Hints are tried.",
-    Found: "The next strangers that hints have led to get a `JOIN`.",
+    Seeds: "Seeds are tried, or further ones may admit this node.",
+    Hints: "Hints are tried, or strangers that they have led to get a `JOIN`.",
     Beacon: "A beacon is sent.",
     Remember: "The state file is written if it has changed.",
-    Turn: "Further seeds may admit this node.",
     Admission: "The next of many newcomers is admitted.",
     Delivery: "Members are queried that may hold an entry for which a host waits.",
     Leave: "The notice of leaving is repeated, or given up.",
@@ -74,6 +70,11 @@ impl Timers {
     /// Sets a timer; [`Time::NEVER`] stops it.
     pub(super) fn set(&mut self, timer: Timer, at: Time) {
         self.0[timer as usize] = at;
+    }
+
+    /// Lets a timer fire at `at` at the latest.
+    pub(super) fn hasten(&mut self, timer: Timer, at: Time) {
+        self.set(timer, self.get(timer).min(at));
     }
 
     /// Stops a timer.

@@ -118,11 +118,9 @@ impl Engine {
             Timer::RingProbe => self.detector.on_ring_timeout(cx),
             Timer::RandomProbe => self.detector.on_random_timeout(cx),
             Timer::Reconnect => self.detector.on_reconnect_timeout(cx),
-            Timer::TopologySettled => self.topology.on_settled(cx),
-            Timer::TopologyPublish => self.topology.on_publish(cx),
+            Timer::Topology => self.topology.on_timeout(cx),
             Timer::Heartbeat => self.heartbeat.on_timeout(cx),
-            Timer::BanEnd => self.bans.on_changed(cx),
-            Timer::BanPublish => self.bans.flush(cx),
+            Timer::Bans => self.bans.on_timeout(cx),
             Timer::Content => {
                 self.sync.on_content_timeout(cx);
                 if cx.is_active() {
@@ -134,12 +132,13 @@ impl Engine {
             Timer::Unproven => proofs::on_timeout(cx),
             Timer::Vouching => self.vouching.on_timeout(cx),
             Timer::Revival => self.revival.on_timeout(cx),
-            Timer::Seeds => self.joining.seeds.on_timeout(cx),
-            Timer::Hints => self.hints.on_timeout(cx, &self.joining.seeds),
-            Timer::Found => self.join_found(),
+            Timer::Seeds => self.joining.on_timeout(cx),
+            Timer::Hints => {
+                self.hints.knock_if_due(cx, &self.joining.seeds);
+                self.join_found();
+            }
             Timer::Beacon => self.beacons.on_timeout(cx),
             Timer::Remember => self.remembering.on_timeout(cx),
-            Timer::Turn => self.joining.on_turn(cx),
             Timer::Admission => self.joining.newcomers.on_timeout(cx, &mut self.sync),
             Timer::Delivery => self.deliveries.on_timeout(cx),
             Timer::Leave => self.advance_leaving(),

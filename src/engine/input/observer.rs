@@ -24,8 +24,8 @@ pub(in crate::engine) fn is_timer_of_observer(timer: Timer) -> bool {
     use Timer::*;
     matches!(
         timer,
-        Expiry | Gap | Repair | Backlog | TopologySettled | BanEnd | Seeds | Observe | Housekeeping
-    ) || matches!(timer, Hints | Found | Beacon)
+        Expiry | Gap | Repair | Backlog | Topology | Bans | Seeds | Observe | Housekeeping
+    ) || matches!(timer, Hints | Beacon)
 }
 
 /// Whether this effect concerns an observer. The others lead to tasks of members.

@@ -27,8 +27,9 @@ const PUBLISH_SPREAD: Duration = Duration::from_millis(10);
 /// The topology that was reported last.
 #[derive(Debug, Default)]
 pub(crate) struct Topology {
-    reported: Option<TopologyDigest>,
-    /// Its version. Members that change and change back have the same digest, but hosts may have
+    /// `None` from a change until its report.
+    settled: Option<TopologyDigest>,
+    /// The reported version. Members that change and change back have the same digest, but hosts may have
     /// read those in between.
     version: u64,
     /// The version at the last change.
@@ -46,45 +47,55 @@ impl Topology {
     }
 
     /// Waits until membership has settled again, after a change of it or of the settings.
-    pub(crate) fn on_changed(&self, cx: &mut Context) {
-        cx.timers.set(Timer::TopologySettled, cx.now + SETTLE_TIME);
-        cx.timers.stop(Timer::TopologyPublish);
+    pub(crate) fn on_changed(&mut self, cx: &mut Context) {
+        self.settled = None;
+        cx.timers.set(Timer::Topology, cx.now + SETTLE_TIME);
     }
 
-    /// Reports the topology if it has changed since the last time, and plans to publish it.
-    pub(crate) fn on_settled(&mut self, cx: &mut Context) {
+    /// Takes the next step: the report to the host, then the publication.
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
         if !cx.is_active() {
             return;
         }
+        match self.settled {
+            None => self.report(cx),
+            Some(topology) => publish(cx, topology),
+        }
+    }
+
+    /// Reports the topology if it has changed since the last time, and plans to publish it.
+    fn report(&mut self, cx: &mut Context) {
         let (topology, version) = (cx.store.members.digest(), cx.store.members.version());
-        self.reported = Some(topology);
+        self.settled = Some(topology);
         if std::mem::replace(&mut self.version, version) != version {
             cx.store.hub.topology();
         }
+        if cx.members.observes() {
+            return;
+        }
         let spread = u32::try_from(topology.members)
             .map_or(PUBLISH_SPREAD, |members| PUBLISH_SPREAD * members);
-        cx.timers.set(Timer::TopologyPublish, cx.now + spread.mul_f64(cx.rng.random()));
+        cx.timers.set(Timer::Topology, cx.now + spread.mul_f64(cx.rng.random()));
     }
+}
 
-    /// Publishes the topology, or withdraws it in a cluster larger than `topology_members`.
-    pub(crate) fn on_publish(&self, cx: &mut Context) {
-        let Some(topology) = self.reported.filter(|_| cx.is_active()) else { return };
-        // Thousands may wait for their admission. Each would leave a tombstone at all members.
-        if cx.store.state() == NodeState::Starting {
-            return cx.timers.set(Timer::TopologyPublish, cx.now + SETTLE_TIME);
-        }
-        let result = if topology.members <= cx.settings.topology_members {
-            let value = ClusterTopology { topology_hash: topology.hash, ..Default::default() }
-                .encode_to_vec();
-            cx.store
-                .set_reserved(cx.now, key::TOPOLOGY, SetRequest::if_changed(TYPE_URL, &value))
-                .map(drop)
-        } else {
-            // No topology is better than an outdated one.
-            cx.store.delete_reserved(cx.now, key::TOPOLOGY)
-        };
-        if let Err(error) = result {
-            cx.log(Level::Debug, || format!("the topology is not published: {error}"));
-        }
+/// Publishes the topology, or withdraws it in a cluster larger than `topology_members`.
+fn publish(cx: &mut Context, topology: TopologyDigest) {
+    // Thousands may wait for their admission. Each would leave a tombstone at all members.
+    if cx.store.state() == NodeState::Starting {
+        return cx.timers.set(Timer::Topology, cx.now + SETTLE_TIME);
+    }
+    let result = if topology.members <= cx.settings.topology_members {
+        let value =
+            ClusterTopology { topology_hash: topology.hash, ..Default::default() }.encode_to_vec();
+        cx.store
+            .set_reserved(cx.now, key::TOPOLOGY, SetRequest::if_changed(TYPE_URL, &value))
+            .map(drop)
+    } else {
+        // No topology is better than an outdated one.
+        cx.store.delete_reserved(cx.now, key::TOPOLOGY)
+    };
+    if let Err(error) = result {
+        cx.log(Level::Debug, || format!("the topology is not published: {error}"));
     }
 }

@@ -9,8 +9,7 @@
 //! writes the same register, which names that heartbeat. The ban ends with the next heartbeat, and
 //! no member needs to lift it.
 //!
-//! May call the table of members and the store. No frames, because bans are entries. Timers:
-//! `BanEnd`, `BanPublish`.
+//! May call the table of members and the store. No frames, because bans are entries.
 
 mod own;
 mod registers;
@@ -159,7 +158,7 @@ impl Bans {
             return Err(Error::new(Status::Limit, text));
         }
         self.own.change(cx, Registers::from([(place, register)]))?;
-        cx.timers.set(Timer::BanEnd, cx.timers.get(Timer::BanEnd).min(until));
+        cx.timers.hasten(Timer::Bans, until);
         if cx.members.banned.insert(id.to_owned()) {
             self.in_force.insert(id.to_owned(), Hidden::default());
             self.apply_all(cx, &[id.to_owned()], &HashMap::default());
@@ -230,6 +229,12 @@ impl Bans {
         all.map(ban).collect()
     }
 
+    /// Publishes the changes that wait, and ends the bans whose time is over.
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
+        self.flush(cx);
+        cx.effects.push(Effect::BansChanged);
+    }
+
     /// Publishes the changes of this node's bans that wait for further ones.
     pub(crate) fn flush(&mut self, cx: &mut Context) {
         if let Err(error) = self.own.flush(cx) {
@@ -258,7 +263,7 @@ impl Bans {
         if self.own.registers().is_empty() || !cx.is_active() {
             return;
         }
-        if cx.timers.get(Timer::BanPublish) == Time::NEVER {
+        if self.own.due.is_none() {
             self.flush(cx); // The last publication may have failed.
         }
         let mut later: HashMap<Place, Rank> = HashMap::default();
@@ -383,7 +388,7 @@ impl Bans {
                 next.entry(id).or_insert(known);
             }
         }
-        cx.timers.set(Timer::BanEnd, first_end);
+        cx.timers.set(Timer::Bans, first_end.min(self.own.due.unwrap_or(Time::NEVER)));
         let before = std::mem::replace(&mut self.in_force, next);
         let ended = before.keys().filter(|id| !self.in_force.contains_key(*id));
         let started = self.in_force.keys().filter(|id| !before.contains_key(*id));

@@ -15,6 +15,7 @@ use crate::engine::timers::Timer;
 use crate::error::Result;
 use crate::model::keys::{RESERVED_VALUE, key};
 use crate::store::entries::writer::SetRequest;
+use crate::time::Time;
 
 pub(super) const TYPE_URL: &str = "type.googleapis.com/cluster_gossip.Bans";
 
@@ -38,6 +39,8 @@ pub(super) struct Own {
     bytes: usize,
     /// Number of changes since the last publication.
     unpublished: usize,
+    /// When these changes are published. `None` without any, and after a failed try.
+    pub due: Option<Time>,
 }
 
 impl Own {
@@ -65,7 +68,7 @@ impl Own {
         }
         if self.unpublished == 0 {
             let delay = DELAY_PER_REGISTER * self.registers.len() as u32;
-            cx.timers.set(Timer::BanPublish, cx.now + delay);
+            cx.timers.hasten(Timer::Bans, *self.due.insert(cx.now + delay));
         }
         for (place, register) in changes {
             self.set_bytes = self.set_bytes_with(&place, &register);
@@ -77,6 +80,7 @@ impl Own {
 
     /// Publishes the changes that wait.
     pub(super) fn flush(&mut self, cx: &mut Context) -> Result<()> {
+        self.due = None;
         if self.unpublished == 0 { Ok(()) } else { self.publish(cx, self.registers.clone()) }
     }
 
@@ -92,8 +96,7 @@ impl Own {
             cx.store.set_reserved(cx.now, key::BANNED, SetRequest::if_changed(TYPE_URL, &value))?;
         }
         let set_bytes = size(&registers, |register| !register.rank.lifted);
-        *self = Own { set_bytes, bytes: size(&registers, |_| true), unpublished: 0, registers };
-        cx.timers.stop(Timer::BanPublish);
+        *self = Own { set_bytes, bytes: size(&registers, |_| true), registers, ..Own::default() };
         local::drain(cx);
         cx.effects.push(Effect::BansChanged);
         Ok(())

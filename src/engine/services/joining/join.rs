@@ -302,15 +302,16 @@ impl Joining {
         seed.map(|seed| seed.expected_challenges -= 1).is_some()
     }
 
-    /// Answers the challenges that have waited for their turn.
-    pub(crate) fn on_turn(&mut self, cx: &mut Context) {
-        for admission in self.seeds.turns.on_timeout(cx) {
+    /// Answers the challenges that have waited for their turn, and tries the seeds that are due.
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
+        for admission in self.seeds.turns.take_due(cx) {
             if cx.is_staying() {
                 // The life of the seed selects the key under which it has answered.
                 answer(cx, admission).iter().for_each(|frame| cx.send(admission.to, frame));
                 self.note_admission(cx, Admission { at: cx.now, ..admission });
             }
         }
+        self.seeds.on_timeout(cx);
     }
 
     /// Answers a datagram for another life with `wrong_target`. Its sender may lead this node back
@@ -335,7 +336,8 @@ impl Joining {
     }
 }
 
-/// The answer to a challenge. The seed returns the token first, so that its record counts at once.
+/// The answer to a challenge. The seed proves its address first, so that this node accepts its
+/// record at once.
 fn answer(cx: &Context, challenge: Admission) -> [Frame<'static>; 2] {
     [Frame::Prove(cx.address_token(challenge.to)), request(cx, challenge.token)]
 }

@@ -180,7 +180,12 @@ impl Seeds {
     fn schedule(&mut self, cx: &mut Context) {
         let survey = self.survey.advance(cx, &mut self.list);
         let founding = self.founding.advance(cx, &self.list).min(survey);
-        let next = self.list.iter().map(Seed::next_timeout).fold(founding, Time::min);
+        let next = self
+            .list
+            .iter()
+            .map(Seed::next_timeout)
+            .chain(self.turns.due)
+            .fold(founding, Time::min);
         // A timer in the past would look like a pause of this process.
         cx.timers.set(Timer::Seeds, next.max(cx.now));
     }

@@ -32,6 +32,8 @@ pub(in crate::engine::services) struct Turns {
     /// Time in which a seed of this turn sends its members.
     round_trips: Duration,
     waiting: VecDeque<Admission>,
+    /// When those that wait are looked at again.
+    pub due: Option<Time>,
     /// This node is not synced, but has been equal to a peer, so it knows that one's members.
     pub has_compared: bool,
 }
@@ -69,14 +71,15 @@ impl Turns {
         if self.waiting.len() < WAITING_MAX {
             self.waiting.push_back(challenge);
         }
-        if cx.timers.get(Timer::Turn) == Time::NEVER {
-            cx.timers.set(Timer::Turn, cx.now + self.round_trips);
-        }
+        cx.timers.hasten(Timer::Seeds, *self.due.get_or_insert(cx.now + self.round_trips));
         false
     }
 
     /// Returns the challenges whose turn has come.
-    pub(in crate::engine::services) fn on_timeout(&mut self, cx: &mut Context) -> Vec<Admission> {
+    pub(in crate::engine::services) fn take_due(&mut self, cx: &Context) -> Vec<Admission> {
+        if self.due.take_if(|due| *due <= cx.now).is_none() {
+            return Vec::new();
+        }
         let is_member = |a: &Admission| cx.members.get(a.to.nonce).is_some_and(|m| m.is_present());
         self.waiting.retain(|a| !is_member(a) && a.at + WAIT_MAX > cx.now);
         let mut next = Vec::new();
@@ -88,7 +91,7 @@ impl Turns {
         if self.waiting.is_empty() {
             self.waiting = VecDeque::new();
         } else {
-            cx.timers.set(Timer::Turn, cx.now + self.round_trips);
+            self.due = Some(cx.now + self.round_trips);
         }
         next
     }

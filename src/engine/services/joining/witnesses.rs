@@ -53,7 +53,7 @@ impl Witnesses {
             cx.timers.stop(Timer::Witness);
         } else {
             let next = self.requested.map_or(cx.now, |at| cx.now.max(at + INTERVAL));
-            cx.timers.set(Timer::Witness, cx.timers.get(Timer::Witness).min(next));
+            cx.timers.hasten(Timer::Witness, next);
         }
     }
 

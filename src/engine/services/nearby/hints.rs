@@ -60,6 +60,7 @@ pub(crate) struct Hints {
     hints: Vec<Hint>,
     ports: Option<RangeInclusive<u16>>,
     started: Time,
+    next_knock: Time,
     /// Counts the single knocks, which go to the hints in turn.
     turn: usize,
     had_company: bool,
@@ -92,6 +93,7 @@ impl Hints {
             hints,
             ports: nearby.ports.clone(),
             started: cx.now,
+            next_knock: cx.timers.get(Timer::Hints),
             turn: 0,
             had_company: false,
             found,
@@ -100,7 +102,11 @@ impl Hints {
     }
 
     /// Knocks at all hints while this node is new or alone, and at one of them otherwise.
-    pub(crate) fn on_timeout(&mut self, cx: &mut Context, seeds: &Seeds) {
+    pub(crate) fn knock_if_due(&mut self, cx: &mut Context, seeds: &Seeds) {
+        if self.next_knock > cx.now {
+            return;
+        }
+        self.next_knock = Time::NEVER;
         let (age, has_company) = (cx.now.since(self.started), has_company(cx));
         self.had_company |= has_company;
         // An address of the last run may belong to another cluster by now.
@@ -131,7 +137,7 @@ impl Hints {
             self.hints[i].token = Some(knock(cx, self.hints[i].address));
         }
         let pause = pause.mul_f64(cx.rng.random_range(0.8..1.2));
-        cx.timers.set(Timer::Hints, cx.now + pause);
+        self.next_knock = cx.now + pause;
     }
 
     /// The positions of the hints at which no member is known. Drops addresses of the last run
@@ -176,7 +182,7 @@ impl Hints {
         true
     }
 
-    /// The addresses that get a `JOIN` now.
+    /// Returns the addresses that get a `JOIN` now, and sets the timer.
     pub(crate) fn take_found(&mut self, cx: &mut Context) -> Vec<SocketAddr> {
         let pause = cx.settings.join_retry;
         self.joined.retain(|(_, at)| *at + pause > cx.now);
@@ -186,7 +192,8 @@ impl Hints {
         let due: Vec<Target> = self.found.drain(..count).collect();
         self.joined.extend(due.iter().map(|found| (found.nonce, cx.now)));
         let first = self.joined.first().filter(|_| !self.found.is_empty());
-        cx.timers.set(Timer::Found, first.map_or(Time::NEVER, |(_, at)| *at + pause));
+        let next_join = first.map_or(Time::NEVER, |(_, at)| *at + pause);
+        cx.timers.set(Timer::Hints, next_join.min(self.next_knock));
         due.into_iter().map(|found| found.address).collect()
     }
 

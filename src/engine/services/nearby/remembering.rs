@@ -56,7 +56,7 @@ impl Remembering {
             self.had_company = true;
             self.write(cx);
         }
-        cx.timers.set(Timer::Remember, cx.timers.get(Timer::Remember).min(cx.now + DELAY));
+        cx.timers.hasten(Timer::Remember, cx.now + DELAY);
     }
 
     /// Writes the file if it has changed, and the last writes are long enough ago.
