@@ -11,6 +11,7 @@
 //!
 //! May call the table of members and the store. No frames, because bans are entries.
 
+mod hiding;
 mod own;
 mod registers;
 
@@ -21,16 +22,15 @@ use std::time::Duration;
 use crate::collections::hash::{HashMap, HashSet};
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::membership::local;
 use crate::engine::membership::removal::{latest_life, record_time};
-use crate::engine::membership::update;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
-use crate::model::event::{Level, kind};
+use crate::model::event::Level;
 use crate::model::keys::{RESERVED_VALUE, key};
-use crate::model::{Ban, BanOptions, LifeId, MemberId, NodeState};
+use crate::model::{Ban, BanOptions, LifeId, MemberId};
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
+use hiding::Hidden;
 use own::Own;
 use registers::{
     HEARTBEAT, Place, Rank, Register, Registers, decode, is_reason, lift_ended, merge, of_id, size,
@@ -46,13 +46,6 @@ const INHERITANCE_TIME: Duration = Duration::from_secs(10);
 /// Maximum size in bytes of the bans that a host sets. The rest of the value is for inherited and
 /// lifted ones.
 const SET_BYTES_MAX: usize = RESERVED_VALUE / 2;
-
-/// Entries of a banned member that hosts could see when the ban took effect. When the ban is
-/// lifted, hosts get events for the changes since then.
-#[derive(Clone, Debug, Default)]
-struct Hidden {
-    seen: Arc<[Entry]>,
-}
 
 /// Bans as this node knows them.
 #[derive(Debug, Default)]
@@ -397,116 +390,6 @@ impl Bans {
         cx.members.banned = self.in_force.keys().cloned().collect();
         self.apply_all(cx, &changed, &before);
     }
-
-    /// Applies the bans that have started or ended, in one step for hosts. Their order is unknown,
-    /// so the members in between may never have been present together.
-    fn apply_all(&mut self, cx: &mut Context, ids: &[String], before: &HashMap<String, Hidden>) {
-        let lives: Vec<LifeId> = ids.iter().filter_map(|id| latest_life(cx, id)).collect();
-        if lives.is_empty() {
-            return;
-        }
-        if lives.contains(&cx.me()) {
-            let is_banned = self.in_force.contains_key(cx.members.local().claim.life.id.as_str());
-            if is_banned && is_bannable(cx.store.state()) {
-                cx.store.refuse_writes(Some(Status::Banned));
-            }
-            local::drain_all(cx);
-        }
-        cx.store.clone().hub.in_one_step(|| {
-            update::show_together(cx, &[], &lives);
-            ids.iter().for_each(|id| self.apply(cx, id, before.get(id)));
-        });
-    }
-
-    /// Applies a ban that has started, or has ended if `before` is given: the entries that hosts
-    /// saw.
-    fn apply(&mut self, cx: &mut Context, id: &str, before: Option<&Hidden>) {
-        let Some(life) = latest_life(cx, id) else { return };
-        let is_banned = before.is_none();
-        if is_banned {
-            let shown = cx.members.get(life).into_iter().flat_map(|m| m.log.shown());
-            let seen: Arc<[Entry]> =
-                shown.filter(|entry| entry.is_visible(cx.now)).cloned().collect();
-            if let Some(hidden) = self.in_force.get_mut(id) {
-                hidden.seen = seen;
-            }
-        }
-        cx.counters.members_banned += u64::from(is_banned);
-        let level = if is_banned { cx.losses.level(cx.now) } else { Level::Info };
-        cx.log(level, || {
-            let label = cx.members.claim(life).map(|claim| claim.label());
-            let member = label.as_deref().unwrap_or(id);
-            format!("member {member} is {}", if is_banned { "banned" } else { "no longer banned" })
-        });
-        if let Some(view) = cx.members.view(life) {
-            // A banned member is not present, though it keeps its place on the ring.
-            cx.effects.push(Effect::RingChanged);
-            let event = if is_banned { kind::MEMBER_BANNED } else { kind::MEMBER_UNBANNED };
-            cx.store.member_changed(event, &view);
-        }
-        if let Some(Hidden { seen }) = before {
-            report_changes(cx, life, seen);
-        }
-        if life == cx.me() {
-            let why = if is_banned { self.why_banned(cx, id) } else { String::new() };
-            update_state(cx, is_banned, &why);
-        }
-    }
-
-    /// Why this node is banned, for its host.
-    fn why_banned(&self, cx: &Context, id: &str) -> String {
-        match self.list(cx).into_iter().find(|ban| ban.member == id && ban.by != key::HEARTBEAT) {
-            Some(Ban { by, reason, left, .. }) => {
-                let time = left.map_or(String::new(), |left| format!(" for {left:.0?}"));
-                let colon = if reason.is_empty() { "" } else { ": " };
-                format!("member {by:?} has banned this node{time}{colon}{reason}")
-            }
-            None => {
-                "its heartbeat did not reach another member within heartbeat_expiration; the next \
-                     heartbeat to arrive ends the ban"
-                    .to_owned()
-            }
-        }
-    }
-}
-
-fn is_bannable(state: NodeState) -> bool {
-    matches!(state, NodeState::Starting | NodeState::Joined | NodeState::Alone)
-}
-
-fn update_state(cx: &mut Context, is_banned: bool, why: &str) {
-    let state = cx.store.state();
-    if is_banned && is_bannable(state) {
-        cx.set_state(NodeState::Banned, why);
-    } else if !is_banned && state == NodeState::Banned {
-        cx.store.refuse_writes(None);
-        cx.store.set_state(NodeState::Joined, "the ban of this node was lifted");
-    }
-}
-
-/// Reports to hosts how the entries of a member differ from what they saw before its ban.
-fn report_changes(cx: &Context, life: LifeId, seen: &[Entry]) {
-    let Some(member) = cx.members.get(life) else { return };
-    let of_life = seen.iter().filter(|entry| entry.head().life.nonce == life);
-    let mut seen: HashMap<&str, &Entry> = of_life.map(|entry| (entry.key(), entry)).collect();
-    let mut unchanged = Vec::new();
-    for entry in member.log.shown() {
-        let before = seen.remove(entry.key());
-        if entry.is_visible(cx.now) {
-            if before.is_some_and(|before| before.is_same_write(entry)) {
-                unchanged.push(entry);
-            } else {
-                cx.store.notify_changed(entry, cx.now);
-            }
-        } else if before.is_some() {
-            cx.store.notify_gone(entry, cx.now);
-        }
-    }
-    // The remaining entries were deleted, and their tombstones are collected already.
-    let mut gone: Vec<&Entry> = seen.into_values().collect();
-    gone.sort_by_key(|entry| entry.seq());
-    gone.into_iter().for_each(|entry| cx.store.notify_gone(entry, cx.now));
-    cx.store.hub.unbanned(life, unchanged.into_iter(), cx.now);
 }
 
 fn warn(cx: &mut Context, what: &str, error: &Error) {
@@ -514,122 +397,4 @@ fn warn(cx: &mut Context, what: &str, error: &Error) {
 }
 
 #[cfg(test)]
-mod tests {
-
-    use super::own::TYPE_URL;
-    use super::registers::encode;
-    use super::*;
-    use crate::config::settings::Settings;
-    use crate::engine::testing::{START, engine, record};
-    use crate::model::MemberStatus;
-    use crate::store::entries::entry::{EntryHead, Origin, TypeUrl};
-
-    /// The entry in which a member publishes its bans.
-    fn published(cx: &Context, author: LifeId, bans: &Registers) -> Entry {
-        let head = EntryHead {
-            life: cx.members.get(author).unwrap().claim.life.clone(),
-            type_url: TypeUrl::new(TYPE_URL),
-            seq: 1,
-            received: cx.now,
-            origin: Origin::received(cx.now),
-            expires: Time::NEVER,
-            key_len: key::BANNED.len() as u8,
-            deleted: false,
-        };
-        Entry::new(head, key::BANNED, &encode(cx.now, bans))
-    }
-
-    fn ban_of(id: String) -> (Place, Register) {
-        let rank = Rank { generation: 1, version: 1, lifted: false };
-        ((id, "m2".to_owned()), Register::new(rank, START))
-    }
-
-    #[test]
-    fn banned_node_stays_banned_after_raising_its_generation() {
-        let now = START;
-        let mut engine = engine(Settings::default());
-        engine.merge_for_test(now, LifeId(2), record(LifeId(2), 1, MemberStatus::Alive));
-        let bans = Registers::from_iter([ban_of("me".to_owned())]);
-        engine.cx.store.apply(&published(&engine.cx, LifeId(2), &bans), now);
-        engine.cx.effects.push(Effect::BansChanged);
-        engine.handle_dirty(now);
-        let me = engine.cx.me();
-        let banned = |cx: &Context| (cx.store.state(), cx.store.members.status(me));
-        assert_eq!(banned(&engine.cx), (NodeState::Banned, MemberStatus::Banned));
-        engine.cx.effects.push(Effect::GenerationSeen(5));
-        engine.handle_dirty(now);
-        assert_eq!(engine.cx.members.local().claim.life.generation, 6);
-        assert_eq!(banned(&engine.cx), (NodeState::Banned, MemberStatus::Banned));
-    }
-
-    /// Bytes that a node publishes in all while it sets and lifts this many bans.
-    fn bytes_published(count: usize) -> usize {
-        let mut engine = engine(Settings::default());
-        let (mut bytes, mut last) = (0, 0);
-        for step in 0..2 * count {
-            let (id, bans) = (format!("x{:05}", step % count), step < count);
-            if bans { engine.ban(START, &id) } else { engine.unban(START, &id) }.unwrap();
-            assert_eq!(engine.cx.members.banned.contains(&id), bans, "it counts here at once");
-            let entry = engine.cx.store.entry(key::BANNED, LifeId(1)).unwrap();
-            if std::mem::replace(&mut last, entry.seq()) != entry.seq() {
-                bytes += entry.size();
-            }
-        }
-        bytes
-    }
-
-    #[test]
-    fn work_of_all_bans_grows_linearly() {
-        let (few, many) = (bytes_published(100), bytes_published(1000));
-        assert!(many < 2 * 10 * few, "{few} bytes, then {many}");
-    }
-
-    #[test]
-    fn waiting_bans_are_published_soon_or_when_the_node_leaves() {
-        for leaves in [false, true] {
-            let mut engine = engine(Settings::default());
-            (0..200).for_each(|n| engine.ban(START, &format!("x{n}")).unwrap());
-            let store = engine.cx.store.clone();
-            let published = || decode(&store.entry(key::BANNED, LifeId(1)).unwrap()).len();
-            assert!(published() < 200 && engine.bans().len() == 200, "some wait");
-            if leaves {
-                engine.leave(START);
-                assert_eq!(engine.ban(START, "late").unwrap_err().status(), Status::Left);
-            } else {
-                engine.handle_timeout(START + Duration::from_millis(10));
-            }
-            assert_eq!(published(), 200);
-        }
-    }
-
-    #[test]
-    fn bequeathed_bans_end_although_members_go_on_departing() {
-        let mut engine = engine(Settings::default());
-        let is_heir =
-            |cx: &Context| cx.members.ring.iter().take(HEIRS + 1).any(|heir| *heir == cx.me());
-        for life in (2..).map(LifeId) {
-            engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
-            if !is_heir(&engine.cx) {
-                break;
-            }
-        }
-        let (cx, bans) = (&mut engine.cx, &mut engine.bans);
-        for second in 0..30 {
-            cx.now = START + Duration::from_secs(second);
-            let ban = Registers::from_iter([ban_of(format!("x{second}"))]);
-            let entry = published(cx, LifeId(2), &ban);
-            bans.on_bequeathed(cx, LifeId(2), &entry);
-            bans.prune(cx);
-        }
-        bans.on_changed(cx);
-        assert_eq!(bans.list(cx).len() as u64, INHERITANCE_TIME.as_secs());
-        let many =
-            |n: usize| (0..2000).map(move |i| ban_of(format!("{n}-{i}-{}", "x".repeat(200))));
-        for n in 0..9 {
-            let entry = published(cx, LifeId(2), &many(n).collect());
-            bans.on_bequeathed(cx, LifeId(2), &entry);
-        }
-        let sizes = bans.bequeathed.iter().map(|(_, registers)| size(registers, |_| true));
-        assert!(sizes.sum::<usize>() < 2 * RESERVED_VALUE);
-    }
-}
+mod tests;
