@@ -13,7 +13,7 @@ use crate::model::metric::{Place, Reading};
 use crate::model::{Ban, Claim, LifeId, Metric, SealMode};
 use crate::time::Time;
 
-/// Number of members on the page.
+/// Number of members on the page. People read it, and the engine is locked while it is written.
 const MEMBER_LINES_MAX: usize = 100;
 
 /// Watermarks by member id of the owner.

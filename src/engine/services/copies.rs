@@ -24,7 +24,8 @@ use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{CopyStep, Frame, Join, Record};
 
-/// Time for which a query waits for its answer.
+/// Time for which a query waits for its answer. Long enough to repeat it, so that one lost packet
+/// hides no copy.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Minimum interval between queries at this node's own address. A host with several addresses has a

@@ -19,7 +19,8 @@ use crate::time::Time;
 use crate::wire::proto::HEARTBEAT_TYPE;
 use crate::wire::proto::cluster::{ActorStatistics, MemberHeartbeat};
 
-/// Time until the next try after a heartbeat could not be published.
+/// Time until the next try after a heartbeat could not be published. Short against the time after
+/// which a heartbeat expires, and long enough not to fill the log.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// When the heartbeat was published last, and which heartbeats of others have expired.

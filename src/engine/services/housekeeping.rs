@@ -9,14 +9,18 @@ use crate::engine::membership::{orphans, removal};
 use crate::engine::timers::Timer;
 use crate::wire::frame::Purpose;
 
-/// Interval of housekeeping.
+/// Interval of housekeeping: the default of `probe_interval`, so that an idle node wakes once for
+/// both.
 pub(in crate::engine) const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Timeout of a connection that shows whether streams pass again. Long enough for a lost packet.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Number of rounds in which all members are pruned, and minimum number of members in each.
+/// Number of rounds in which all members are pruned. More rounds make each shorter, and keep unused
+/// state for longer.
 const PRUNE_ROUNDS: usize = 8;
+
+/// Minimum number of members that a round prunes. So few cost next to nothing.
 const PRUNE_MIN: usize = 64;
 
 /// Maximum number of owners whose floor is queried at a time. A newcomer may be behind all floors.

@@ -12,10 +12,12 @@ use crate::error::Status;
 use crate::model::event::Level;
 use crate::time::Time;
 
-/// Time in which both sides of a healed partition find each other.
+/// Time in which both sides of a healed partition find each other. A member that appears later is
+/// no sign that this node has missed anything.
 const MERGE_TIME: Duration = Duration::from_secs(60);
 
 /// Interval at which the members of a side that is cut off try their seeds, all of them together.
+/// So a seed gets as many packets from a side as from one probing member.
 const SIDE_SEED_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The last time without any other member.

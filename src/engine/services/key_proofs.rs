@@ -17,7 +17,8 @@ use crate::wire::frame::Frame;
 /// cluster.
 const ASKED_MAX: usize = 8;
 
-/// Minimum interval of requests to a peer, and that after it has ignored several.
+/// Minimum interval of requests to a peer, and that after it has ignored several. The first is
+/// longer than a round trip. The second is for older members, which never answer.
 const INTERVAL: Duration = Duration::from_millis(500);
 const SLOW_INTERVAL: Duration = Duration::from_secs(30);
 

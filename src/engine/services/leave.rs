@@ -29,14 +29,16 @@ use crate::wire::frame::{Challenge, Frame, Join};
 /// Type of an entry without a value.
 const EMPTY_TYPE_URL: &str = "type.googleapis.com/google.protobuf.Empty";
 
-/// Interval at which the notice is sent again to members that have not acknowledged it.
+/// Interval at which the notice is sent again to members that have not acknowledged it. Longer than
+/// most round trips, and short enough for many tries within `leave_timeout`.
 const REPEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Time that a member has to acknowledge after its host has refused a TCP connection. A firewall
 /// may refuse TCP although the member is alive, so the notice is sent once or twice more.
 const REFUSED_TIMEOUT: Duration = Duration::from_millis(150);
 
-/// Maximum number of members that are notified beyond the missing acknowledgements.
+/// Maximum number of members that are notified beyond the missing acknowledgements. More of them
+/// get past crashed members sooner, and make each round a larger burst.
 const EXTRA_MAX: usize = 8;
 
 /// A member or seed that was notified.

@@ -17,7 +17,8 @@ use crate::wire::proto::cluster::ClusterTopology;
 
 const TYPE_URL: &str = "type.googleapis.com/cluster.ClusterTopology";
 
-/// Time without a change of membership after which the topology is reported.
+/// Time without a change of membership after which the topology is reported. Each report is an
+/// entry that all members get, so a rolling restart should cause few.
 const SETTLE_TIME: Duration = Duration::from_secs(1);
 
 /// Members publish at a random time within this time for each member. If all published at once,

@@ -36,11 +36,12 @@ use registers::{
     HEARTBEAT, Place, Rank, Register, Registers, decode, is_reason, lift_ended, merge, of_id, size,
 };
 
-/// Number of present members that inherit the bans of a departed one.
+/// Number of present members that inherit the bans of a departed one. Two of them may end before
+/// they have published the bans.
 const HEIRS: usize = 3;
 
-/// Time in which the heirs publish the bans of a departed member. Until then all others keep them
-/// in force, so that no ban ends for a moment.
+/// Time in which the heirs publish the bans of a departed member: many rounds of sync. Until then
+/// all others keep them in force, so that no ban ends for a moment.
 const INHERITANCE_TIME: Duration = Duration::from_secs(10);
 
 /// Maximum size in bytes of the bans that a host sets. The rest of the value is for inherited and

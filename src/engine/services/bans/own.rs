@@ -19,10 +19,12 @@ use crate::time::Time;
 
 pub(super) const TYPE_URL: &str = "type.googleapis.com/cluster_gossip.Bans";
 
-/// Number of lifted bans that are remembered besides two for each member, like departed members.
+/// Number of lifted bans that are remembered besides two for each member. The same bound as for the
+/// claims of departed members, because each ban concerns one.
 const LIFTED_SPARE: usize = 1024;
 
-/// Number of registers that may be published for each change. A shorter list is published at once.
+/// Number of registers that may be published for each change, so that n changes cost O(n) bytes. A
+/// shorter list is published at once.
 const REGISTERS_PER_CHANGE: usize = 16;
 
 /// Time that a change waits for further ones, for each register of the list. About ten times what

@@ -14,10 +14,12 @@ use crate::wire::proto::cluster_gossip as proto;
 /// Origin of bans for expired heartbeats. No member has this id.
 pub(super) const HEARTBEAT: &str = "";
 
-/// Maximum size in bytes of lifted bans that are remembered.
+/// Maximum size in bytes of lifted bans that are remembered. Half of the value is for the bans that
+/// the host sets, and a quarter for inherited ones.
 const LIFTED_BYTES_MAX: usize = RESERVED_VALUE / 4;
 
-/// Approximate size in bytes of a register besides its texts.
+/// Approximate size in bytes of a register besides its texts: its numbers, and the tags and lengths
+/// of protobuf.
 const REGISTER_BYTES: usize = 40;
 
 /// Maximum size in bytes of a reason, as of a member id.

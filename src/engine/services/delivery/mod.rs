@@ -44,10 +44,11 @@ const RATE_MIN: f64 = 50e6;
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Maximum number of members queried in one round.
+/// Maximum number of members queried in one round. All answer at once, and the answers should fit
+/// the buffer of the socket.
 const QUERIES_MAX: usize = 512;
 
-/// Maximum number of members that an explanation names.
+/// Maximum number of members that an explanation names, so that it stays a line of a log.
 const NAMED_MAX: usize = 5;
 
 /// The end of a delivery: `None` if the members hold the entry, otherwise why they never will.

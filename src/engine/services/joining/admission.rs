@@ -16,7 +16,8 @@ use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::Record;
 
-/// Interval between two admissions during a surge. It grows if this node lacks processor time.
+/// Interval between two admissions during a surge: a few round trips of a LAN, so that a newcomer
+/// meets members that know each other. It grows if this node lacks processor time.
 const INTERVAL: Duration = Duration::from_millis(2);
 
 /// Newcomers that wait for their turn.

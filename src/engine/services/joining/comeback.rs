@@ -23,7 +23,7 @@ use crate::time::Time;
 use crate::wire::frame::{Frame, kind};
 use crate::wire::packet::Frames;
 
-/// Maximum number of members whose proof is awaited, the latest ones.
+/// Maximum number of members whose proof is awaited, the latest ones. One proof is enough to join.
 const CALLERS_MAX: usize = 8;
 
 /// Minimum interval between two requests. Many members may notify a dead one at the same time.

@@ -32,7 +32,8 @@ use crate::time::Time;
 use crate::wire::frame::{Challenge, Frame, Join, Record};
 use crate::wire::packet::{Frames, HEAD};
 
-/// Maximum number of former members through which a node rejoins after a long absence.
+/// Maximum number of former members through which a node rejoins after a long absence. One that
+/// still runs is enough, and each one that does may send its table.
 const REJOIN_MAX: usize = 16;
 
 /// Maximum number of admissions that are remembered, the latest ones, and for how long. A seed that
@@ -40,8 +41,11 @@ const REJOIN_MAX: usize = 16;
 const ADMISSIONS_MAX: usize = 32;
 const ADMISSION_KEPT: Duration = Duration::from_secs(60);
 
-/// Maximum number of lives whose confirmation is awaited, and for how long.
+/// Maximum number of lives whose confirmation is awaited. It bounds the memory that false records
+/// can use. A dropped one is challenged again when its record comes again.
 const CONFIRMATIONS_MAX: usize = 1024;
+
+/// Time for which a confirmation is awaited: a round trip to an overloaded member.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Bytes that the answer to a challenge may have besides the known record: it has two tokens, and

@@ -12,10 +12,11 @@ use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::Challenge;
 
-/// Timeout of a TCP connection to a silent seed.
+/// Timeout of a TCP connection to a silent seed. A reachable host answers within a round trip, and
+/// the warning waits for the result.
 pub(in crate::engine::services) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Maximum number of addresses in the description of a seed.
+/// Maximum number of addresses in the description of a seed, which may stand for thousands.
 const SHOWN_MAX: usize = 16;
 
 /// Answer of a seed to a newcomer that has left. The token of a real challenge is never 0.

@@ -28,13 +28,15 @@ use crate::time::Time;
 use crate::wire::frame::{Frame, Join, Observe, kind};
 use crate::wire::packet::Reject;
 
-/// Number of tries without an answer after which the host is warned.
+/// Number of tries without an answer after which the host is warned. Fewer may be lost packets, or
+/// a seed that starts a moment later.
 const SILENT_TRIES: u32 = 5;
 
-/// Number of further tries for which the warning waits for the result of a TCP connection.
+/// Number of further tries for which the warning waits for the result of a TCP connection, which
+/// shows the cause.
 const CONNECT_TRIES: u32 = 3;
 
-/// Maximum number of seeds in one warning.
+/// Maximum number of seeds in one warning, so that it stays a line of a log.
 const REPORTED_MAX: usize = 4;
 
 /// First pause after a successful look-up. Name servers keep their answers for a second at least.
@@ -44,20 +46,22 @@ const LOOK_UP_PAUSE: Duration = Duration::from_millis(500);
 /// would take long.
 const SLOW_FAILURE: Duration = Duration::from_secs(1);
 
-/// Growth of the pause between tries, and between look-ups.
+/// Growth of the pause between tries, and between look-ups. That of gRPC's reconnects: a seed that
+/// starts late waits less than with doubling.
 const BACKOFF_FACTOR: f64 = 1.6;
 
-/// Share by which each pause varies at random.
+/// Share by which each pause varies at random, so that nodes that start together drift apart.
 const JITTER: f64 = 0.3;
 
-/// Number of absent addresses of a seed that each member tries, however many share the work.
+/// Number of absent addresses of a seed that each member tries, however many share the work. So a
+/// usual list of seeds is tried whole.
 const SHARE_MIN: usize = 32;
 
 /// Token of a request from another port. No seed has issued it, so the answer is a challenge. With
 /// 0 the seed would report the port as a sign of a wrong advertised address.
 const OTHER_PORT_TOKEN: u64 = 1;
 
-/// Maximum number of seeds in an error message.
+/// Maximum number of seeds in an error message, so that it stays readable.
 const RESULTS_MAX: usize = 3;
 
 /// The seeds of the settings.

@@ -14,7 +14,8 @@ use crate::engine::services::joining::seed::{CONNECT_TIMEOUT, Seed};
 use crate::model::{LifeId, NodeState};
 use crate::time::Time;
 
-/// Time for which the seeds may answer a datagram first.
+/// Time for which the seeds may answer a datagram first. More than a round trip, so that a usual
+/// start opens no connection.
 const DELAY: Duration = Duration::from_millis(500);
 
 /// Maximum number of connections at a time. Each takes a file descriptor of the host.

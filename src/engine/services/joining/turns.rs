@@ -15,10 +15,11 @@ use crate::engine::timers::Timer;
 use crate::model::NodeState;
 use crate::time::Time;
 
-/// Maximum duration of a turn. Its seeds may have ended, or be full.
+/// Maximum duration of a turn, enough for a join. Its seeds may have ended, or be full.
 pub(in crate::engine::services) const TURN_MAX: Duration = Duration::from_secs(1);
 
-/// Maximum number of challenges that wait. The seeds of further ones are tried again.
+/// Maximum number of challenges that wait: two of the largest waves. The seeds of further ones are
+/// tried again.
 const WAITING_MAX: usize = 256;
 
 /// Maximum time for which a challenge waits: less than its token is valid.

@@ -17,10 +17,12 @@ use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 
-/// Members that start within this time are newcomers together.
+/// Members that start within this time are newcomers together. A join takes less, so an older
+/// member has had the time to get the state.
 const TOGETHER: Duration = Duration::from_secs(1);
 
-/// Interval at which a node looks for a witness, after it was equal to another peer.
+/// Interval at which a node looks for a witness, after it was equal to another peer. It is that of
+/// a newcomer's comparisons, because the host waits for both.
 const INTERVAL: Duration = Duration::from_millis(50);
 
 /// The search of a node that is not synced.

@@ -22,10 +22,11 @@ use crate::wire::frame::{Frame, kind};
 use crate::wire::packet::{self, Reject};
 
 /// Time after the start in which beacons follow each other quickly, and a node without other seeds
-/// is not synced.
+/// is not synced. Multicast is lost more often than a knock, so it is longer than that of hints.
 const SEARCH_TIME: Duration = Duration::from_millis(1500);
 
-/// Interval of beacons: at the start, of a node that is alone, and of one with company.
+/// Interval of beacons: at the start, of a node that is alone, and of one with company. Each host
+/// of the network gets each beacon, so they are frequent only while a program waits.
 const INTERVAL_MIN: Duration = Duration::from_millis(100);
 const INTERVAL_ALONE: Duration = Duration::from_secs(1);
 const INTERVAL: Duration = Duration::from_secs(10);

@@ -22,10 +22,12 @@ use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::Frame;
 
-/// Time after the start in which all hints are tried, and a node without seeds is not synced.
+/// Time after the start in which all hints are tried, and a node without seeds is not synced. It
+/// allows for a few lost knocks, and delays each first member.
 const SEARCH_TIME: Duration = Duration::from_secs(1);
 
-/// Time after the start in which only seeds are tried, if hints could mislead.
+/// Time after the start in which only seeds are tried, if hints could mislead. A running seed
+/// answers sooner, and half of `SEARCH_TIME` is left.
 const HEAD_START: Duration = Duration::from_millis(500);
 
 /// A node that is alone pauses for this part of its age, so that it finds a slow starter soon.

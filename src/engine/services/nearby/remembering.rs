@@ -13,10 +13,11 @@ use crate::engine::timers::Timer;
 use crate::engine::{Action, Nearby, Remembered};
 use crate::time::Time;
 
-/// Time for which a change waits for further ones.
+/// Time for which a change waits for further ones, because members often join together.
 const DELAY: Duration = Duration::from_secs(1);
 
-/// Mean interval of writes while members keep changing.
+/// Mean interval of writes while members keep changing. Each write goes to the disk, and a file
+/// that is a little old still leads to members.
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// Number of writes that need not keep the interval, so that the file of a young cluster is whole.

@@ -24,7 +24,8 @@ use crate::model::{LifeId, MemberStatus, NodeState};
 use crate::time::Time;
 use crate::wire::frame::Record;
 
-/// Time for which a member may accept this node after the answer to its challenge.
+/// Time for which a member may accept this node after the answer to its challenge. More than a
+/// round trip; a later answer is for a former try.
 const ACCEPT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Interval of comparisons with the server, which renew the lease. The first ones follow each other
@@ -33,7 +34,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const INTERVAL_MIN: Duration = Duration::from_millis(50);
 
 /// Interval at which a request without an answer is repeated, and number of requests after which
-/// the server counts as lost.
+/// the server counts as lost. Together about one `INTERVAL`: a needless change of server costs
+/// little.
 const REPEAT_INTERVAL: Duration = Duration::from_millis(250);
 const UNANSWERED_MAX: u8 = 3;
 
@@ -42,7 +44,7 @@ const UNANSWERED_MAX: u8 = 3;
 const SILENT_MIN: Duration = Duration::from_secs(1);
 
 /// Maximum number of members to which this node is sent on within a second. Then it waits for the
-/// next try.
+/// next try, because full members would send it round in a circle.
 const HOPS_MAX: u32 = 4;
 const HOPS_INTERVAL: Duration = Duration::from_secs(1);
 
