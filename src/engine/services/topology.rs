@@ -30,8 +30,8 @@ const PUBLISH_SPREAD: Duration = Duration::from_millis(10);
 pub(crate) struct Topology {
     /// `None` from a change until its report.
     settled: Option<TopologyDigest>,
-    /// The reported version. Members that change and change back have the same digest, but hosts may have
-    /// read those in between.
+    /// The reported version. Members that change and change back have the same digest, but hosts
+    /// may have read those in between.
     version: u64,
     /// The version at the last change.
     latest: u64,
