@@ -21,12 +21,9 @@ use crate::engine::members::Members;
 use crate::engine::members::member::Member;
 use crate::engine::members::memory::EntryMemory;
 use crate::engine::members::repeat_guard::{RepeatGuard, RepeatKey};
+use crate::engine::pace::Pace;
 use crate::engine::pace::budgets::reply::ReplyBudget;
 use crate::engine::pace::budgets::work::WorkBudget;
-use crate::engine::pace::flood::Flood;
-use crate::engine::pace::health::LocalHealth;
-use crate::engine::pace::load::LoadMeter;
-use crate::engine::pace::surge::SurgeMeter;
 use crate::engine::telemetry::losses::Losses;
 use crate::engine::telemetry::metrics::{Counters, Times};
 use crate::engine::timers::{Timer, Timers};
@@ -101,14 +98,8 @@ pub(super) struct Context {
     pub timers: Timers,
     /// Changes that concern other rooms. The engine settles them before packets leave.
     pub effects: Effects,
-    /// Load and pauses of this process.
-    pub health: LocalHealth,
-    /// Whether many members write at once.
-    pub load: LoadMeter,
-    /// Whether hosts write faster than rumors can carry.
-    pub flood: Flood,
-    /// Whether many members change at once.
-    pub surge: SurgeMeter,
+    /// Health, modes and timeouts.
+    pub pace: Pace,
     /// Bytes that answers to an unproven sender may still have.
     pub reply: ReplyBudget,
     /// Work that the current packet may still cause.
@@ -435,7 +426,10 @@ impl Context {
             .get(peer)
             .is_some_and(|m| m.is_present() && m.claim.cause == Cause::Stalled);
         let queued = if is_stalled { STALLED_REPEAT_DELAY } else { Duration::ZERO };
-        RepeatGuard::interval(self.members.rtt(peer), queued.max(self.load.queue_time(self.now)))
+        RepeatGuard::interval(
+            self.members.rtt(peer),
+            queued.max(self.pace.load.queue_time(self.now)),
+        )
     }
 
     fn may_repeat(&mut self, life: LifeId, key: RepeatKey) -> bool {
@@ -445,7 +439,7 @@ impl Context {
 
     /// Adds a measured round trip to a member, unless this process was paused during it.
     pub(super) fn add_rtt(&mut self, life: LifeId, rtt: Duration) {
-        if rtt > self.now.since(self.health.woke()) {
+        if rtt > self.now.since(self.pace.health.woke()) {
             return;
         }
         self.times.rtt.add(rtt);
@@ -457,7 +451,7 @@ impl Context {
     /// Time within which a peer answers a request, or acknowledges entries.
     pub(super) fn ack_timeout(&self, peer: LifeId) -> Duration {
         let rtt = self.members.rtt(peer).unwrap_or(Duration::from_millis(25));
-        let queued = self.load.repair_delay(self.now).max(self.health.lag() * 4);
+        let queued = self.pace.load.repair_delay(self.now).max(self.pace.health.lag() * 4);
         (rtt * 4).clamp(Duration::from_millis(10), Duration::from_secs(2)) + queued
     }
 
@@ -484,7 +478,7 @@ impl Context {
     /// Whether the packet that is being handled may have waited in the sockets of this node since
     /// before a pause in which others have removed its entries.
     pub(super) fn is_outdated(&self) -> bool {
-        self.health.queued_time(self.now) >= self.settings.departed_grace
+        self.pace.health.queued_time(self.now) >= self.settings.departed_grace
     }
 
     /// Time that a change waits for a comparison, because a rumor may be carrying it.
@@ -494,32 +488,32 @@ impl Context {
 
     /// Notes that a rumor of an owner has caused work.
     pub(super) fn note_load(&mut self, owner: LifeId) {
-        self.load.note(self.now, owner, self.members.peer_count(), self.health.lag());
+        self.pace.load.note(self.now, owner, self.members.peer_count(), self.pace.health.lag());
     }
 
     /// Notes that this node has more entries to send than rumors can carry.
     pub(super) fn note_flood(&mut self) {
         if self.is_staying() {
-            self.flood.begin(self.now, self.store.written_bytes());
-            self.timers.set(Timer::Cut, self.flood.next_cut().unwrap_or(Time::NEVER));
+            self.pace.flood.begin(self.now, self.store.written_bytes());
+            self.timers.set(Timer::Cut, self.pace.flood.next_cut().unwrap_or(Time::NEVER));
         }
     }
 
     /// Notes how long a timer or a packet may have waited for this node.
     pub(super) fn note_delay(&mut self, delay: Duration) {
-        self.health.note_lateness(self.now, delay);
-        self.load.note_delay(self.now, delay);
+        self.pace.health.note_lateness(self.now, delay);
+        self.pace.load.note_delay(self.now, delay);
     }
 
     /// Notes a number of new claims.
     pub(super) fn note_claims(&mut self, claims: usize) {
-        self.surge.note_claims(self.now, claims, self.members.len());
+        self.pace.surge.note_claims(self.now, claims, self.members.len());
     }
 
     /// Changes Lifeguard's local health by `points`; more is worse.
     pub(super) fn adjust_health(&mut self, points: i64) {
         if self.settings.lifeguard {
-            self.health.adjust(points, self.settings.health_max);
+            self.pace.health.adjust(points, self.settings.health_max);
         }
     }
 

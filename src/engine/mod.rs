@@ -89,7 +89,8 @@ pub(crate) use membership::local::GENERATION_AHEAD_MAX;
 use membership::merge::MergeOutcome;
 use membership::revival::Revival;
 use membership::{local, merge, pieces, update};
-use pace::health::{LocalHealth, PAUSE_MIN};
+use pace::Pace;
+use pace::health::PAUSE_MIN;
 pub use report::accusations::Accusation;
 use rumor::batches::BatchRumors;
 use rumor::claims::ClaimRumors;
@@ -195,10 +196,7 @@ impl Engine {
             rng,
             timers: Timers::default(),
             effects: Effects::default(),
-            health: LocalHealth::new(now),
-            load: Default::default(),
-            flood: Default::default(),
-            surge: Default::default(),
+            pace: Pace::new(now),
             reply: Default::default(),
             work: Default::default(),
             memory: Default::default(),
@@ -269,7 +267,7 @@ impl Engine {
     /// reading packets that waited in the sockets: otherwise suspicions seem overdue, and old
     /// claims fresh.
     fn begin(&mut self, now: Time) {
-        let due = self.cx.timers.next().max(self.cx.health.woke());
+        let due = self.cx.timers.next().max(self.cx.pace.health.woke());
         (self.cx.now, self.cx.began) = (now, now);
         let late = now.since(due);
         self.cx.note_delay(late.min(PAUSE_MIN));
@@ -348,7 +346,7 @@ impl Engine {
     fn announce(&mut self, life: LifeId) {
         let cx = &mut self.cx;
         cx.note_claims(1);
-        if cx.surge.is_high(cx.now) && cx.is_staying() {
+        if cx.pace.surge.is_high(cx.now) && cx.is_staying() {
             self.group_rumors.announce(cx, life);
         } else {
             self.claim_rumors.announce(cx, life);
@@ -374,10 +372,10 @@ impl Engine {
             _ if outcome != MergeOutcome::Applied => {}
             ClaimSource::Tree(range) => self.claim_rumors.spread(cx, Branch::Local(range), &[life]),
             // Groups go on whether their claims are new or not.
-            _ if proven.proof == ClaimSource::Vouched && cx.surge.is_high(cx.now) => {}
+            _ if proven.proof == ClaimSource::Vouched && cx.pace.surge.is_high(cx.now) => {}
             _ => self.claim_rumors.note_learned(cx.now, life, rank),
         }
-        if cx.surge.is_high(cx.now) && !matches!(proven.source, ClaimSource::Tree(_)) {
+        if cx.pace.surge.is_high(cx.now) && !matches!(proven.source, ClaimSource::Tree(_)) {
             return; // no sender waits, and a packet for each record would be too many
         }
         for sender in proven.senders {

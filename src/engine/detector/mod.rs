@@ -80,7 +80,7 @@ impl Detector {
         if cx.is_active() {
             cx.timers.set(
                 Timer::RingProbe,
-                cx.now + cx.settings.probe_interval * (cx.health.score() + 1),
+                cx.now + cx.settings.probe_interval * (cx.pace.health.score() + 1),
             );
             self.probes.start_ring(cx, ProbeReason::Ring);
             self.suspicions.watch_more(cx);
@@ -95,7 +95,7 @@ impl Detector {
             if cx.members.mixes_ip_versions() {
                 interval = interval.min(cx.settings.probe_interval);
             }
-            cx.timers.set(Timer::RandomProbe, cx.now + interval * (cx.health.score() + 1));
+            cx.timers.set(Timer::RandomProbe, cx.now + interval * (cx.pace.health.score() + 1));
             self.probes.start_random(cx);
         }
     }

@@ -251,7 +251,7 @@ impl Probes {
         }
         let Some(to) = cx.members.target(target) else { return };
         let (direct, whole) = timeouts(cx, target, &reason);
-        let lag = cx.health.lag().max(cx.load.queue_time(cx.now) / 2);
+        let lag = cx.pace.health.lag().max(cx.pace.load.queue_time(cx.now) / 2);
         self.next_seq = self.next_seq.wrapping_add(1);
         let seq = self.next_seq;
         // After each change, whole digests to other zones would cost more bytes than the change.
@@ -482,7 +482,7 @@ fn timeouts(cx: &Context, target: LifeId, reason: &ProbeReason) -> (Duration, Du
     // Lifeguard: a node in bad health gives others more time. Not in a sweep, because a node that
     // is merely slow starts none.
     let is_regular = matches!(reason, ProbeReason::Ring | ProbeReason::Random);
-    let factor = if is_regular { cx.health.score() + 1 } else { 1 };
+    let factor = if is_regular { cx.pace.health.score() + 1 } else { 1 };
     (direct * factor, whole.max(direct + indirect) * factor)
 }
 

@@ -342,7 +342,7 @@ impl Engine {
         let cx = &mut self.cx;
         cx.counters.pauses += 1;
         cx.log(Level::Info, || format!("this process was paused for {:.1} s", pause.as_secs_f64()));
-        cx.health.note_pause(cx.now, pause);
+        cx.pace.health.note_pause(cx.now, pause);
         cx.sealer.end_salt();
         cx.effects.push(Effect::MayBeRestored);
         self.copies.on_pause(cx.now, pause);

@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn pause_of_this_process_is_no_round_trip() {
         let cx = &mut engine_with_usual_rtt_of_1_ms().cx;
-        cx.health.note_pause(START, MS * 500);
+        cx.pace.health.note_pause(START, MS * 500);
         cx.now = START + MS * 2;
         (0..2).for_each(|_| cx.add_rtt(MEASURED, MS * 502));
         assert_eq!(cx.members.rtt(MEASURED), Some(MS));

@@ -23,7 +23,7 @@ const COALESCE_TIME: Duration = Duration::from_millis(1);
 /// Moves new entries of hosts from the store into the log, unless they wait for the next cut of a
 /// flood, or for a proof of delivery.
 pub(in crate::engine) fn drain_if_due(cx: &mut Context) {
-    let is_due = !cx.stands_still && cx.flood.next_cut().is_none_or(|at| at <= cx.now);
+    let is_due = !cx.stands_still && cx.pace.flood.next_cut().is_none_or(|at| at <= cx.now);
     if is_due || cx.store.is_draining() {
         drain_piece(cx);
     }
@@ -40,15 +40,15 @@ pub(in crate::engine) fn drain(cx: &mut Context) {
 fn drain_piece(cx: &mut Context) {
     let store = cx.store.clone();
     if !store.is_draining() {
-        cx.flood.on_cut(cx.now, store.written_bytes());
-        cx.timers.set(Timer::Cut, cx.flood.next_cut().unwrap_or(Time::NEVER));
+        cx.pace.flood.on_cut(cx.now, store.written_bytes());
+        cx.timers.set(Timer::Cut, cx.pace.flood.next_cut().unwrap_or(Time::NEVER));
     }
     if !store.is_dirty() {
         return;
     }
     let log = cx.members.local_mut().log.get_or_alloc();
     let to = store.drain_own(DRAIN_ENTRIES, |key| {
-        cx.flood.note(&key);
+        cx.pace.flood.note(&key);
         log.put_own(key);
     });
     let has_advanced = log.own_complete(to);

@@ -241,7 +241,7 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     {
         return true;
     }
-    let queued = cx.health.queued_time(cx.now);
+    let queued = cx.pace.health.queued_time(cx.now);
     match member.claim.status {
         MemberStatus::Alive | MemberStatus::Leaving => {}
         // The member may have refuted long ago, and its refutation waits in a socket behind this
@@ -263,7 +263,7 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     // An accuser that was suspect itself shortly before may have been cut off from all members.
     // In a surge that is not assumed of newcomers, because they make most accusations.
     let was_away = accuser
-        .filter(|a| a.claim.incarnation > 1 || !cx.surge.is_high(cx.now))
+        .filter(|a| a.claim.incarnation > 1 || !cx.pace.surge.is_high(cx.now))
         .is_some_and(|a| a.claim.since + OLD_CLAIM > cx.now.back(age));
     let is_doubtful = age > age_max || is_troubled || was_away;
     if is_doubtful {

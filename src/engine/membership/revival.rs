@@ -288,7 +288,7 @@ fn revive_side(cx: &mut Context, side: &[LifeId]) {
     cx.log(Level::Info, || format!("a partition has healed: {} members are back", lives.len()));
     cx.members.revived_at = cx.now;
     cx.note_claims(lives.len());
-    cx.surge.note_spreading(cx.now);
+    cx.pace.surge.note_spreading(cx.now);
     lives.truncate(STATED_MIN * 2);
     for peer in peers {
         if let Some(to) = cx.members.target(peer) {

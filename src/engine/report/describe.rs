@@ -320,13 +320,13 @@ impl Engine {
             gauge(
                 "health",
                 "Points against this node's own health; 0 is healthy",
-                cx.health.score() as usize,
+                cx.pace.health.score() as usize,
             ),
             gauge(
                 "load_lag_microseconds",
                 "Time that entries of this node need to spread while many members write; 0 without \
                  such load",
-                usize::try_from(cx.load.queue_time(cx.now).as_micros()).unwrap_or(usize::MAX),
+                usize::try_from(cx.pace.load.queue_time(cx.now).as_micros()).unwrap_or(usize::MAX),
             )
             .placed(Place::AlsoInSeconds("load_lag_seconds")),
             gauge(

@@ -207,7 +207,7 @@ impl BatchRumors {
     pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
         let room = rumor_room(cx);
         let next = loop {
-            let due = self.collector.due(room, self.ack_delay.max(cx.health.lag()));
+            let due = self.collector.due(room, self.ack_delay.max(cx.pace.health.lag()));
             if due > cx.now {
                 break due;
             }
@@ -233,7 +233,7 @@ impl BatchRumors {
 
     /// Lets entries of this node and of its queue wait no longer, because it is about to leave.
     pub(crate) fn on_leave(&mut self, cx: &mut Context) {
-        (cx.load, cx.flood) = Default::default();
+        (cx.pace.load, cx.pace.flood) = Default::default();
         cx.timers.set(Timer::LocalRumor, cx.now);
         while self.collector.due(0, Duration::ZERO) != Time::NEVER {
             self.start_batch(cx);
@@ -344,7 +344,7 @@ impl BatchRumors {
         if hop.branch == Branch::Root {
             // If one collector after the other is late, all members are probably overloaded.
             let factor = 4u32.pow(hop.failed.len() as u32);
-            return usual + SUBMIT_TIMEOUT_MIN * factor + cx.load.queue_time(cx.now) * 2;
+            return usual + SUBMIT_TIMEOUT_MIN * factor + cx.pace.load.queue_time(cx.now) * 2;
         }
         (usual + self.ack_delay * 4) * (hop.tries + 1)
     }
@@ -352,7 +352,7 @@ impl BatchRumors {
     /// Whether the acknowledgement of a hop may wait in the socket of this node: none has arrived
     /// for a hop that was sent with it or later (as in RACK, RFC 8985).
     fn may_be_queued(&self, cx: &Context, hop: &BatchHop) -> bool {
-        self.newest_acked < hop.sent && cx.now < hop.sent + cx.load.repair_delay(cx.now)
+        self.newest_acked < hop.sent && cx.now < hop.sent + cx.pace.load.repair_delay(cx.now)
     }
 
     fn next_ack_timeout(&self) -> Time {
@@ -441,7 +441,7 @@ impl BatchRumors {
 
 /// Whether the entries of this node travel in batches.
 pub(super) fn are_on(cx: &Context) -> bool {
-    cx.load.is_high(cx.now) && cx.is_staying()
+    cx.pace.load.is_high(cx.now) && cx.is_staying()
 }
 
 /// Whether a hop must be acknowledged even if no loss is seen. A lost hop to a leaf delays only

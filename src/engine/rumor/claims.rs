@@ -197,7 +197,7 @@ impl ClaimRumors {
             .collect();
         cx.send(to, &Frame::Claims(Claims { range: hop.branch.range(cx), records }));
         let delay = if hop.tries < BRANCH_TRIES { Duration::ZERO } else { LATE_TRY_DELAY };
-        let due = cx.now + ack_timeout(cx, hop.peer).max(delay) + cx.load.queue_time(cx.now);
+        let due = cx.now + ack_timeout(cx, hop.peer).max(delay) + cx.pace.load.queue_time(cx.now);
         let lives = hop.lives.clone();
         if self.pending.add(due, hop) {
             // Track which peers know these claims.
@@ -223,7 +223,8 @@ impl ClaimRumors {
             return;
         }
         hop.tries += 1;
-        let is_busy = cx.surge.is_high(cx.now) || !self.budget.wait_for(0, BURST / 2.0).is_zero();
+        let is_busy =
+            cx.pace.surge.is_high(cx.now) || !self.budget.wait_for(0, BURST / 2.0).is_zero();
         let tries_max = match cx.members.get(hop.peer).map(|m| m.claim.status) {
             Some(MemberStatus::Alive) if is_busy => BUSY_TRIES_MAX,
             Some(MemberStatus::Alive) => TRIES_MAX,
@@ -286,7 +287,7 @@ mod tests {
         }
         let (cx, mut rumors) = (&mut engine.cx, ClaimRumors::new(START));
         if is_surge {
-            cx.surge.note_claims(START, 1000, 1000);
+            cx.pace.surge.note_claims(START, 1000, 1000);
         }
         let sent = |cx: &Context| cx.counters.frames_sent.iter().sum::<u64>();
         let before = sent(cx);

@@ -158,7 +158,7 @@ impl EntryRumors {
         let due = if due == Time::NEVER { cx.now.max(self.last + pause(cx)) } else { due };
         cx.timers.set(Timer::LocalRumor, due);
         // The busy keys of a flood do not wait for a flight.
-        if due <= cx.now || cx.flood.next_cut().is_some() {
+        if due <= cx.now || cx.pace.flood.next_cut().is_some() {
             self.on_timeout(cx, batches);
         }
     }
@@ -167,14 +167,14 @@ impl EntryRumors {
     pub(crate) fn on_timeout(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
         cx.timers.stop(Timer::LocalRumor);
         self.last = cx.now;
-        if cx.flood.next_cut().is_some() && is_spreading(cx) {
+        if cx.pace.flood.next_cut().is_some() && is_spreading(cx) {
             if cx.store.is_draining() {
                 return; // The rest of the cut calls again.
             }
             self.skip_flood(cx, batches);
         }
         // A burst of each of many owners would fill all queues before batches begin.
-        let changes = cx.load.recent_changes(cx.now);
+        let changes = cx.pace.load.recent_changes(cx.now);
         for _ in 0..(SEGMENTS_MAX >> changes.saturating_sub(1).min(SEGMENTS_MAX.ilog2())) {
             if !self.send_local(cx, batches) {
                 return;
@@ -196,12 +196,12 @@ impl EntryRumors {
             None
         } else if let Some(until) = batches.blocked_until(cx) {
             if log.missing_bytes(&sent, room) >= room {
-                cx.load.note_demand(cx.now);
+                cx.pace.load.note_demand(cx.now);
             }
             self.hold_back(cx, batches, until);
             return false;
         } else if self.awaits_acks(cx) {
-            cx.load.note_strain(cx.now);
+            cx.pace.load.note_strain(cx.now);
             self.hold_back(cx, batches, cx.now + ACK_TIMEOUT_MIN);
             return false;
         } else {
@@ -259,7 +259,7 @@ impl EntryRumors {
     /// Lets this node's entries wait, unless they are too many.
     fn hold_back(&mut self, cx: &mut Context, batches: &mut BatchRumors, until: Time) {
         self.skip_flood(cx, batches);
-        if cx.flood.next_cut().is_some() {
+        if cx.pace.flood.next_cut().is_some() {
             self.send_busy(cx, batches);
         }
         cx.counters.rumors_held_back += 1;
@@ -283,7 +283,7 @@ impl EntryRumors {
 
     /// Sends the busy keys of the last cut ahead, unless rumors have sent them.
     fn send_busy(&mut self, cx: &mut Context, batches: &mut BatchRumors) {
-        let mut busy = cx.flood.take_busy();
+        let mut busy = cx.pace.flood.take_busy();
         busy.retain(|seq| *seq > self.sent);
         batches.send_ahead(cx, &busy);
     }
@@ -357,8 +357,8 @@ impl EntryRumors {
     fn on_hop_due(&mut self, cx: &mut Context, mut hop: EntryHop) {
         let now = cx.now;
         let holds = peer_holds(cx, hop.peer, hop.news.owner, hop.news.to);
-        let earliest =
-            hop.sent + cx.load.repair_delay(now).max(cx.health.lag() * 4) * (hop.tries + 1);
+        let earliest = hop.sent
+            + cx.pace.load.repair_delay(now).max(cx.pace.health.lag() * 4) * (hop.tries + 1);
         if !holds && earliest > now {
             return self.await_ack(cx, earliest, hop);
         }
@@ -385,7 +385,7 @@ impl EntryRumors {
             return;
         }
         // An overloaded node reads too few rumors to notice the load, but its hops fail.
-        cx.load.note_strain(now);
+        cx.pace.load.note_strain(now);
         cx.note_load(hop.news.owner);
         hop.tries += 1;
         if hop.tries > 1 && hop.branch != Branch::NONE {
@@ -398,7 +398,7 @@ impl EntryRumors {
             }
         }
         // Under load, later entries show a member its gaps without queries.
-        let tries_max = if cx.load.is_high(now) { BRANCH_TRIES } else { TRIES.len() as u32 };
+        let tries_max = if cx.pace.load.is_high(now) { BRANCH_TRIES } else { TRIES.len() as u32 };
         if hop.tries < tries_max {
             cx.counters.rumors_repeated += 1;
             self.send(cx, hop);
@@ -553,7 +553,7 @@ fn is_spreading(cx: &Context) -> bool {
 
 /// Minimum time between two rumors of this node.
 fn pause(cx: &Context) -> Duration {
-    COALESCE_TIME * cx.load.recent_changes(cx.now).clamp(1, COALESCE_FACTOR_MAX)
+    COALESCE_TIME * cx.pace.load.recent_changes(cx.now).clamp(1, COALESCE_FACTOR_MAX)
 }
 
 /// Whether this node holds a number of an owner.

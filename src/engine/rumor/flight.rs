@@ -42,7 +42,7 @@ impl Flight {
     /// Time until which further segments must wait, unless the flight returns before.
     pub(super) fn blocked_until(&self, cx: &Context) -> Option<Time> {
         let has_room = self.sent == cx.now && self.segments < self.allowed;
-        let quiet = cx.load.last_change() + QUIET_TIME + cx.health.lag() * 2;
+        let quiet = cx.pace.load.last_change() + QUIET_TIME + cx.pace.health.lag() * 2;
         let next = if self.awaited.is_none() { self.next.min(quiet) } else { self.next };
         (!has_room && cx.now < next).then_some(next)
     }
@@ -53,7 +53,10 @@ impl Flight {
             self.lost = if self.awaited.is_some() { self.lost + 1 } else { 0 };
             if self.awaited.is_some() && cx.now < self.next + RETURN_TIMEOUT_MIN {
                 // Wait longer for the next one, in case that queues are the cause.
-                cx.load.note_return(cx.now, RETURN_TIMEOUT_MIN.max(cx.load.queue_time(cx.now) * 2));
+                cx.pace.load.note_return(
+                    cx.now,
+                    RETURN_TIMEOUT_MIN.max(cx.pace.load.queue_time(cx.now) * 2),
+                );
                 self.segments = 0;
             }
             self.allowed = SEGMENTS_MAX.min(self.segments + 1);
@@ -64,7 +67,7 @@ impl Flight {
         // The collector may have a segment of each member to send first.
         let bytes = cx.members.peer_count() * RUMOR_BYTES_MAX * TREE_FANOUT;
         let timeout = Duration::from_secs_f64(bytes as f64 / RATE).max(RETURN_TIMEOUT_MIN);
-        self.next = cx.now + timeout + cx.load.queue_time(cx.now) * 3;
+        self.next = cx.now + timeout + cx.pace.load.queue_time(cx.now) * 3;
     }
 
     /// Notes that a segment has returned, whose last number is `to`. `time_min`: time that it needs
@@ -73,12 +76,12 @@ impl Flight {
         if self.awaited.take_if(|awaited| *awaited == to).is_none() {
             return;
         }
-        cx.load.note_return(cx.now, cx.now.since(self.sent).max(time_min));
+        cx.pace.load.note_return(cx.now, cx.now.since(self.sent).max(time_min));
         cx.times.note_acknowledged(cx.now, to);
         // One segment for each return time, so that queues hold one of each owner on average. The
         // random part keeps owners from sending together.
         let pauses = f64::from(self.segments - 1) * cx.rng.random_range(0.5..1.5);
-        self.next = cx.now.max(self.sent + cx.load.queue_time(cx.now).mul_f64(1.0 + pauses));
+        self.next = cx.now.max(self.sent + cx.pace.load.queue_time(cx.now).mul_f64(1.0 + pauses));
         if cx.timers.get(Timer::LocalRumor) != Time::NEVER {
             cx.timers.set(Timer::LocalRumor, self.next.min(cx.now + QUIET_TIME));
         }

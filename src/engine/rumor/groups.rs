@@ -199,7 +199,7 @@ impl GroupRumors {
                 cx.note_claims(1);
             }
             // In a surge, exchanges bring many claims first. The range still lacks them.
-            if is_news || cx.surge.is_high(cx.now) {
+            if is_news || cx.pace.surge.is_high(cx.now) {
                 claims.push(claim);
             }
         }
@@ -272,7 +272,7 @@ impl GroupRumors {
         let records = hop.group.lives.iter().filter_map(record).collect();
         let (range, witness) = (hop.group.branch.map(|branch| branch.range(cx)), hop.group.witness);
         cx.send(to, &Frame::Group(Group { id, range, witness, records }));
-        let due = cx.now + ack_timeout(cx, hop.peer) + cx.load.queue_time(cx.now);
+        let due = cx.now + ack_timeout(cx, hop.peer) + cx.pace.load.queue_time(cx.now);
         if self.pending.add(due, id) {
             self.hops.insert(id, hop);
         }
@@ -316,8 +316,8 @@ impl GroupRumors {
 
 /// Lets comparisons wait if a group has many claims.
 fn note_spreading(cx: &mut Context, claims: usize) {
-    if cx.surge.is_high(cx.now) && claims >= SPREADING_MIN {
-        cx.surge.note_spreading(cx.now);
+    if cx.pace.surge.is_high(cx.now) && claims >= SPREADING_MIN {
+        cx.pace.surge.note_spreading(cx.now);
     }
 }
 

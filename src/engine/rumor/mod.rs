@@ -55,7 +55,7 @@ fn rumor_room(cx: &Context) -> usize {
 
 /// Time within which a peer acknowledges a rumor.
 fn ack_timeout(cx: &Context, peer: LifeId) -> Duration {
-    path_timeout(cx, peer) + cx.health.lag() * 4
+    path_timeout(cx, peer) + cx.pace.health.lag() * 4
 }
 
 /// The same, if nothing waits at this node.

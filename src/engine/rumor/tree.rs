@@ -108,7 +108,7 @@ fn pick_server(cx: &mut Context, lives: &[LifeId]) -> Option<LifeId> {
     // In a surge, newcomers know only a part of their range.
     let is_established =
         |life: &&LifeId| members.get(**life).is_some_and(|m| m.is_established(cx.now));
-    if cx.surge.is_high(cx.now)
+    if cx.pace.surge.is_high(cx.now)
         && let Some(life) = order.clone().take(SEARCHED_MAX).find(is_established)
     {
         return Some(*life);

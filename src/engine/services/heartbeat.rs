@@ -129,7 +129,7 @@ fn expired(cx: &Context) -> Vec<String> {
         return Vec::new();
     }
     let mut expired = Vec::new();
-    let woke = cx.health.woke();
+    let woke = cx.pace.health.woke();
     for (life, member) in cx.members.others().filter(|(_, m)| m.claim.status == MemberStatus::Alive)
     {
         let written = cx.store.entry(key::HEARTBEAT, life).map(|e| e.head().written());

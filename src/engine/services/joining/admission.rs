@@ -37,7 +37,7 @@ impl Newcomers {
         sync: &mut Sync,
         record: Record,
     ) {
-        let is_busy = cx.surge.is_high(cx.now) || !self.waiting.is_empty();
+        let is_busy = cx.pace.surge.is_high(cx.now) || !self.waiting.is_empty();
         if !is_busy || !is_new(cx, &record) {
             return admit(cx, sync, record);
         }
@@ -72,7 +72,7 @@ impl Newcomers {
 
     fn schedule(&self, cx: &mut Context) {
         if !self.waiting.is_empty() {
-            cx.timers.set(Timer::Admission, cx.now + INTERVAL + cx.health.lag() / 4);
+            cx.timers.set(Timer::Admission, cx.now + INTERVAL + cx.pace.health.lag() / 4);
         }
     }
 }
