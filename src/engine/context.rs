@@ -24,6 +24,7 @@ use crate::engine::members::repeat_guard::{RepeatGuard, RepeatKey};
 use crate::engine::pace::Pace;
 use crate::engine::pace::budgets::reply::ReplyBudget;
 use crate::engine::pace::budgets::work::WorkBudget;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::telemetry::losses::Losses;
 use crate::engine::telemetry::metrics::{Counters, Times};
 use crate::engine::timers::{Timer, Timers};
@@ -53,10 +54,6 @@ const PROVE_PADDING: usize = size_of::<u64>() - 2;
 /// member sends about 1,000 notices a second at most, however many observers it serves.
 const NOTICE_DELAY: Duration = Duration::from_millis(5);
 const NOTICE_SPREAD: Duration = Duration::from_millis(1);
-
-/// Extra delay of repeats to a suspect whose process is stopped or overloaded. All members notify
-/// it of its accusation, which must not keep it overloaded.
-const STALLED_REPEAT_DELAY: Duration = Duration::from_secs(1);
 
 /// Bytes of a statement besides its rows, at most.
 const STATEMENT_HEAD: usize = 64;
@@ -425,11 +422,7 @@ impl Context {
             .members
             .get(peer)
             .is_some_and(|m| m.is_present() && m.claim.cause == Cause::Stalled);
-        let queued = if is_stalled { STALLED_REPEAT_DELAY } else { Duration::ZERO };
-        RepeatGuard::interval(
-            self.members.rtt(peer),
-            queued.max(self.pace.load.queue_time(self.now)),
-        )
+        self.timeout(peer, if is_stalled { Wait::RepeatToStalled } else { Wait::Repeat })
     }
 
     fn may_repeat(&mut self, life: LifeId, key: RepeatKey) -> bool {
@@ -448,11 +441,9 @@ impl Context {
         }
     }
 
-    /// Time within which a peer answers a request, or acknowledges entries.
-    pub(super) fn ack_timeout(&self, peer: LifeId) -> Duration {
-        let rtt = self.members.rtt(peer).unwrap_or(Duration::from_millis(25));
-        let queued = self.pace.load.repair_delay(self.now).max(self.pace.health.lag() * 4);
-        (rtt * 4).clamp(Duration::from_millis(10), Duration::from_secs(2)) + queued
+    /// Time after which no answer of a peer is expected any more.
+    pub(super) fn timeout(&self, peer: LifeId, wait: Wait) -> Duration {
+        self.pace.timeout(self.now, wait, self.members.rtt(peer), || self.members.usual_rtt(peer))
     }
 
     /// Notes a change of a member's claim or entries, so that the next gossip interval compares it.

@@ -20,6 +20,7 @@ use crate::engine::link::outbox::Target;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
 use crate::engine::members::unproven::{Answered, Candidate, Informants, Place, Waiting};
+use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::timers::Timer;
 use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
@@ -27,9 +28,6 @@ use crate::wire::frame::{Accusation, Frame, Record};
 
 /// Interval at which the waiting records are looked through.
 const INTERVAL: Duration = Duration::from_millis(20);
-
-/// Minimum time for an answer.
-const ANSWER_TIMEOUT_MIN: Duration = Duration::from_millis(50);
 
 /// Maximum number of waiting records, and maximum number up to which strangers can add one.
 const WAITING_MAX: usize = 4096;
@@ -95,7 +93,7 @@ fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: Clai
     let (life, unproven) = (record.nonce, &cx.members.unproven);
     let singles_max = SMALL_CLUSTER.saturating_sub(cx.members.len()).max(SINGLES_MAX);
     let is_one_of_many = witness != LifeId::NONE
-        || cx.now.since(unproven.candidates_since) < ANSWER_TIMEOUT_MIN
+        || cx.now.since(unproven.candidates_since) < REQUEST_MIN
         || unproven.waiting.len() + unproven.candidates.len() >= singles_max;
     if !is_one_of_many
         || record.status != MemberStatus::Alive
@@ -108,7 +106,7 @@ fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: Clai
         return false;
     }
     let Some(claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else { return false };
-    let due = cx.now + answer_timeout(cx, sender);
+    let due = cx.now + cx.timeout(sender, Wait::Request);
     let unproven = &mut cx.members.unproven;
     if let Some(known) = unproven.candidates.get(&life) {
         // A false record must not displace the true one.
@@ -134,7 +132,7 @@ pub(super) fn add_single(cx: &mut Context, sender: LifeId, record: &Record, sour
     let (now, at) = (cx.now, Target { address: record.address, nonce: record.nonce });
     let (place, is_member) = ((record.nonce, record.address), cx.members.contains(sender));
     let can_answer = cx.outbox.routes.family.reaches(record.address);
-    let timeout = if can_answer { answer_timeout(cx, record.nonce) } else { Duration::ZERO };
+    let timeout = if can_answer { cx.timeout(record.nonce, Wait::Request) } else { Duration::ZERO };
     let unproven = &mut cx.members.unproven;
     if !unproven.waiting.contains_key(&place) {
         let max = if is_member { WAITING_MAX } else { WAITING_MAX_STRANGERS };
@@ -195,11 +193,6 @@ fn request_proof(cx: &mut Context, to: Target, is_member: bool) {
     } else {
         cx.answer(to, &frame);
     }
-}
-
-/// Time within which a life or a member answers.
-pub(in crate::engine) fn answer_timeout(cx: &Context, life: LifeId) -> Duration {
-    cx.ack_timeout(life).max(ANSWER_TIMEOUT_MIN)
 }
 
 /// Whether enough members have answered with a record. Those count that have the IP version of its
@@ -289,7 +282,7 @@ fn schedule(cx: &mut Context) {
 
 /// Asks other members about lives that do not answer, and drops the records that nobody confirms.
 pub(crate) fn on_timeout(cx: &mut Context) {
-    let (now, timeout) = (cx.now, answer_timeout(cx, cx.me()));
+    let (now, timeout) = (cx.now, cx.timeout(cx.me(), Wait::Request));
     let (mut late, mut senders, mut unreached) = (Vec::new(), Vec::new(), Vec::new());
     let (before, mut dropped) = (cx.members.unproven.waiting.len(), Vec::new());
     cx.members.unproven.waiting.retain(|(life, _), waiting| {

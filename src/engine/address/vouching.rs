@@ -19,6 +19,7 @@ use crate::engine::effects::{Effect, Proven};
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
 use crate::engine::members::unproven::{Candidate, Informants};
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -69,7 +70,7 @@ impl Vouching {
             *self = Vouching::default();
             return;
         }
-        let due = *self.due.get_or_insert(cx.now + proofs::answer_timeout(cx, cx.me()));
+        let due = *self.due.get_or_insert(cx.now + cx.timeout(cx.me(), Wait::Request));
         cx.timers.set(Timer::Vouching, due);
     }
 

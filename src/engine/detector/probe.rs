@@ -23,14 +23,11 @@ use crate::engine::detector::reason::ProbeReason;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::newcomer;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::model::{Cause, LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{Frame, Ping};
-
-/// Minimum and maximum length of the direct stage. Between them it lasts four round trips.
-const DIRECT_TIMEOUT_MIN: Duration = Duration::from_millis(200);
-const DIRECT_TIMEOUT_MAX: Duration = Duration::from_millis(400);
 
 /// Maximum share of the direct stage in `probe_timeout`.
 const DIRECT_SHARE_MAX: f64 = 0.8;
@@ -38,21 +35,11 @@ const DIRECT_SHARE_MAX: f64 = 0.8;
 /// Interval of direct repeats during the indirect stage, as a share of `probe_timeout`.
 const REPEAT_SHARE: f64 = 0.2;
 
-/// Time to wait for answers through relays after a refused connection: this many round trips,
-/// within these limits.
-const REFUSED_ROUND_TRIPS: u32 = 4;
-const REFUSED_TIMEOUT_MIN: Duration = Duration::from_millis(5);
-const REFUSED_TIMEOUT_MAX: Duration = Duration::from_millis(100);
-
 /// Share of the remaining time for the connection, so that it times out before the probe.
 const CONNECT_SHARE: f64 = 0.95;
 
 /// Maximum time that a relay waits for the target, even if the request states more.
 const RELAY_TIMEOUT_MAX: Duration = Duration::from_secs(5);
-
-/// Minimum length of the indirect stage in round trips: two for the way through a relay, and two in
-/// reserve.
-const INDIRECT_ROUND_TRIPS: u32 = 4;
 
 /// Maximum number of open probes. Relays may use only half of them, so that this node's own probes
 /// always have room.
@@ -407,10 +394,8 @@ impl Probes {
             } else if matches!(reached, Reached::Refused | Reached::Other) {
                 // Only an answer that is already on its way can still arrive.
                 let way = probe.relays.iter().chain([&probe.target]);
-                let rtt = way.filter_map(|life| cx.members.usual_rtt_us(*life)).max();
-                let rtt = rtt.map(|us| Duration::from_micros(us.into()));
-                let timeout = rtt.map_or(REFUSED_TIMEOUT_MAX, |rtt| rtt * REFUSED_ROUND_TRIPS);
-                let end = cx.now + timeout.clamp(REFUSED_TIMEOUT_MIN, REFUSED_TIMEOUT_MAX);
+                let rtt = way.filter_map(|life| cx.members.usual_rtt(*life)).max();
+                let end = cx.now + cx.pace.timeout(cx.now, Wait::LastAnswer, rtt, || None);
                 probe.ends_at = probe.ends_at.min(end);
                 let ends_at = probe.ends_at;
                 self.postpone(seq, ends_at);
@@ -474,11 +459,8 @@ fn timeouts(cx: &Context, target: LifeId, reason: &ProbeReason) -> (Duration, Du
         let within = *within.min(&RELAY_TIMEOUT_MAX);
         return (within, whole.max(within));
     }
-    let rtt = cx.members.rtt(target);
-    let direct = rtt
-        .map_or(DIRECT_TIMEOUT_MAX, |rtt| (rtt * 4).clamp(DIRECT_TIMEOUT_MIN, DIRECT_TIMEOUT_MAX));
-    let direct = direct.min(whole.mul_f64(DIRECT_SHARE_MAX));
-    let indirect = rtt.map_or(Duration::ZERO, |rtt| (rtt * INDIRECT_ROUND_TRIPS).min(whole));
+    let direct = cx.timeout(target, Wait::DirectProbe).min(whole.mul_f64(DIRECT_SHARE_MAX));
+    let indirect = cx.timeout(target, Wait::RelayedProbe).min(whole);
     // Lifeguard: a node in bad health gives others more time. Not in a sweep, because a node that
     // is merely slow starts none.
     let is_regular = matches!(reason, ProbeReason::Ring | ProbeReason::Random);

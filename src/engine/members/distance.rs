@@ -76,6 +76,11 @@ impl Members {
         self.local_rtt_us
     }
 
+    /// Like [`Members::usual_rtt_us`].
+    pub(crate) fn usual_rtt(&self, life: LifeId) -> Option<Duration> {
+        self.usual_rtt_us(life).map(|us| Duration::from_micros(us.into()))
+    }
+
     /// Smoothed round-trip time to a member, or the usual one.
     pub(crate) fn rtt(&self, life: LifeId) -> Option<Duration> {
         let own = self.get(life).and_then(|m| m.peer.srtt_us());

@@ -5,18 +5,9 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use crate::collections::hash::{HashMap, HashState};
+use crate::engine::pace::timeouts::WAIT_MAX;
 use crate::model::LifeId;
 use crate::time::Time;
-
-/// Minimum interval between two equal records to one peer. Longer for distant peers; see
-/// [`RepeatGuard::interval`].
-const REPEAT_INTERVAL_MIN: Duration = Duration::from_millis(100);
-
-/// Minimum interval in round trips.
-const REPEAT_ROUND_TRIPS: u32 = 4;
-
-/// Maximum of the minimum interval.
-const REPEAT_INTERVAL_MAX: Duration = Duration::from_secs(2);
 
 /// Maximum number of remembered records in each half of the memory: 7/8 of 2,048 buckets.
 const RECORDS_MAX: usize = 1792;
@@ -52,12 +43,6 @@ pub(crate) struct RepeatGuard {
 }
 
 impl RepeatGuard {
-    /// Minimum interval between repeats to a peer with this round-trip time and wait in queues.
-    pub(crate) fn interval(rtt: Option<Duration>, queued: Duration) -> Duration {
-        let trips = rtt.map_or(Duration::ZERO, |rtt| rtt * REPEAT_ROUND_TRIPS);
-        (trips + queued).clamp(REPEAT_INTERVAL_MIN, REPEAT_INTERVAL_MAX)
-    }
-
     /// Notes that `key` is sent about `life` to `peer`. Returns false if it was sent within
     /// `interval` before.
     pub(crate) fn allow(
@@ -85,7 +70,7 @@ impl RepeatGuard {
     /// Forgets old records.
     pub(crate) fn prune(&mut self, now: Time) {
         for records in [&mut self.last, &mut self.before] {
-            records.retain(|_, (_, at)| now.since(*at) < REPEAT_INTERVAL_MAX);
+            records.retain(|_, (_, at)| now.since(*at) < WAIT_MAX);
             if records.is_empty() {
                 *records = HashMap::default();
             }
@@ -100,7 +85,7 @@ mod tests {
     #[test]
     fn allow_refuses_equal_record_within_the_interval() {
         let at = |ms: u64| Time::from_micros((1 << 50) + ms * 1000);
-        let interval = REPEAT_INTERVAL_MIN;
+        let interval = Duration::from_millis(100);
         let mut guard = RepeatGuard::default();
         let sent = |incarnation| RepeatKey::Sent(1, incarnation, 1, 0);
         assert!(guard.allow(at(0), LifeId(1), LifeId(2), sent(1), interval));

@@ -16,12 +16,12 @@ use std::time::Duration;
 use rand::seq::{IndexedRandom, SliceRandom};
 
 use crate::collections::token_bucket::TokenBucket;
-use crate::engine::address::proofs;
 use crate::engine::address::queries::{self, Queries};
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::{merge, newcomer, pieces, removal, update};
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
 use crate::model::{Cause, Claim, LifeId, MemberStatus};
@@ -174,7 +174,7 @@ impl Revival {
             return self.give_up(cx);
         }
         // The other side may be much farther away than the members that are present.
-        let timeout = proofs::answer_timeout(cx, attempt.peer.nonce) * (1 << attempt.timeouts);
+        let timeout = cx.timeout(attempt.peer.nonce, Wait::Request) * (1 << attempt.timeouts);
         cx.timers.set(Timer::Revival, cx.now + timeout);
         if let Some((query, _)) = &attempt.summed {
             return cx.send(attempt.peer, &Frame::SideQuery(query.clone()));

@@ -7,6 +7,7 @@ pub(in crate::engine) mod flood;
 pub(in crate::engine) mod health;
 pub(in crate::engine) mod load;
 pub(in crate::engine) mod surge;
+pub(in crate::engine) mod timeouts;
 
 use crate::time::Time;
 use flood::Flood;

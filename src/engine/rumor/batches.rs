@@ -20,12 +20,11 @@ use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::pace::load::QUEUE_TIME_MAX;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::flight::Flight;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
-use crate::engine::rumor::{
-    BRANCH_TRIES, BURST, COALESCE_TIME, FAILED_MAX, RATE, ack_timeout, rumor_room,
-};
+use crate::engine::rumor::{BRANCH_TRIES, BURST, COALESCE_TIME, FAILED_MAX, RATE, rumor_room};
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus, RingRange};
@@ -340,7 +339,7 @@ impl BatchRumors {
 
     /// Time for the acknowledgement of a hop.
     fn ack_timeout(&self, cx: &Context, hop: &BatchHop) -> Duration {
-        let usual = ack_timeout(cx, hop.peer);
+        let usual = cx.timeout(hop.peer, Wait::Hop);
         if hop.branch == Branch::Root {
             // If one collector after the other is late, all members are probably overloaded.
             let factor = 4u32.pow(hop.failed.len() as u32);

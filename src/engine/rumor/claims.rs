@@ -11,11 +11,10 @@ use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
-use crate::engine::rumor::{
-    BRANCH_TRIES, COALESCE_TIME, FAILED_MAX, ack_timeout, record_size, rumor_room,
-};
+use crate::engine::rumor::{BRANCH_TRIES, COALESCE_TIME, FAILED_MAX, record_size, rumor_room};
 use crate::engine::timers::Timer;
 use crate::model::{ClaimRank, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
@@ -197,7 +196,8 @@ impl ClaimRumors {
             .collect();
         cx.send(to, &Frame::Claims(Claims { range: hop.branch.range(cx), records }));
         let delay = if hop.tries < BRANCH_TRIES { Duration::ZERO } else { LATE_TRY_DELAY };
-        let due = cx.now + ack_timeout(cx, hop.peer).max(delay) + cx.pace.load.queue_time(cx.now);
+        let due =
+            cx.now + cx.timeout(hop.peer, Wait::Hop).max(delay) + cx.pace.load.queue_time(cx.now);
         let lives = hop.lives.clone();
         if self.pending.add(due, hop) {
             // Track which peers know these claims.

@@ -20,13 +20,12 @@ use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
 use crate::engine::pace::flood::WAITING_BYTES_MAX;
+use crate::engine::pace::timeouts::{HOP_MIN, Wait};
 use crate::engine::rumor::batches::{self, BatchRumors};
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
 use crate::engine::rumor::window::Window;
-use crate::engine::rumor::{
-    ACK_TIMEOUT_MIN, BRANCH_TRIES, BURST, COALESCE_TIME, FAILED_MAX, RATE, ack_timeout, rumor_room,
-};
+use crate::engine::rumor::{BRANCH_TRIES, BURST, COALESCE_TIME, FAILED_MAX, RATE, rumor_room};
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
 use crate::model::{Held, LifeId, RingRange};
@@ -202,7 +201,7 @@ impl EntryRumors {
             return false;
         } else if self.awaits_acks(cx) {
             cx.pace.load.note_strain(cx.now);
-            self.hold_back(cx, batches, cx.now + ACK_TIMEOUT_MIN);
+            self.hold_back(cx, batches, cx.now + HOP_MIN);
             return false;
         } else {
             log.segment_for(
@@ -337,7 +336,7 @@ impl EntryRumors {
                 cx.send(to, &Frame::Announcement(announcement));
             }
         }
-        let due = cx.now + ack_timeout(cx, hop.peer) * TRIES[hop.tries as usize];
+        let due = cx.now + cx.timeout(hop.peer, Wait::Hop) * TRIES[hop.tries as usize];
         self.await_ack(cx, due, hop);
     }
 
@@ -357,8 +356,7 @@ impl EntryRumors {
     fn on_hop_due(&mut self, cx: &mut Context, mut hop: EntryHop) {
         let now = cx.now;
         let holds = peer_holds(cx, hop.peer, hop.news.owner, hop.news.to);
-        let earliest = hop.sent
-            + cx.pace.load.repair_delay(now).max(cx.pace.health.lag() * 4) * (hop.tries + 1);
+        let earliest = hop.sent + cx.pace.backlog(now) * (hop.tries + 1);
         if !holds && earliest > now {
             return self.await_ack(cx, earliest, hop);
         }
@@ -468,7 +466,7 @@ impl EntryRumors {
         if holds(cx, owner, to) {
             self.announce(cx, owner, to, Branch::Local(range));
         } else if self.pulls.len() < NOTED_MAX {
-            let at = cx.now + cx.ack_timeout(sender);
+            let at = cx.now + cx.timeout(sender, Wait::Answer);
             self.pulls.push_back(Pull { owner, to, range, from: sender, at, tries: 0 });
             self.schedule_pulls(cx);
         }
@@ -532,7 +530,7 @@ impl EntryRumors {
                 }
                 let Some(to) = cx.members.target(pull.from) else { continue };
                 cx.send_rows(to, Purpose::Inform, cx.members.digest_rows(&[pull.owner]));
-                pull.at = cx.now + cx.ack_timeout(pull.from) * (1 << pull.tries);
+                pull.at = cx.now + cx.timeout(pull.from, Wait::Answer) * (1 << pull.tries);
             }
             self.pulls.push_back(pull);
         }

@@ -14,9 +14,10 @@ use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::update;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::pending_acks::PendingAcks;
 use crate::engine::rumor::tree::{self, Branch};
-use crate::engine::rumor::{BRANCH_TRIES, RATE, ack_timeout, record_size, rumor_room};
+use crate::engine::rumor::{BRANCH_TRIES, RATE, record_size, rumor_room};
 use crate::engine::timers::Timer;
 use crate::model::{Cause, ClaimRank, LifeId, RingRange, claim_rank};
 use crate::time::Time;
@@ -272,7 +273,7 @@ impl GroupRumors {
         let records = hop.group.lives.iter().filter_map(record).collect();
         let (range, witness) = (hop.group.branch.map(|branch| branch.range(cx)), hop.group.witness);
         cx.send(to, &Frame::Group(Group { id, range, witness, records }));
-        let due = cx.now + ack_timeout(cx, hop.peer) + cx.pace.load.queue_time(cx.now);
+        let due = cx.now + cx.timeout(hop.peer, Wait::Hop) + cx.pace.load.queue_time(cx.now);
         if self.pending.add(due, id) {
             self.hops.insert(id, hop);
         }

@@ -42,30 +42,9 @@ const RUMOR_BYTES_MAX: usize = 1200;
 const RATE: f64 = 8e6;
 const BURST: f64 = 256.0 * 1024.0;
 
-/// Minimum time for an acknowledgement.
-const ACK_TIMEOUT_MIN: Duration = Duration::from_millis(6);
-
-/// Time for an acknowledgement before any round trip was measured.
-const ACK_TIMEOUT_UNMEASURED: Duration = Duration::from_millis(150);
-
 /// Bytes that the payload of a rumor may have.
 fn rumor_room(cx: &Context) -> usize {
     cx.outbox.room().saturating_sub(64).min(RUMOR_BYTES_MAX)
-}
-
-/// Time within which a peer acknowledges a rumor.
-fn ack_timeout(cx: &Context, peer: LifeId) -> Duration {
-    path_timeout(cx, peer) + cx.pace.health.lag() * 4
-}
-
-/// The same, if nothing waits at this node.
-fn path_timeout(cx: &Context, peer: LifeId) -> Duration {
-    let usual = cx.members.usual_rtt_us(peer);
-    let rtt = cx.members.get(peer).and_then(|m| m.peer.srtt_us()).or(usual);
-    // A round-trip time far above the usual one more likely shows a pause than a long path.
-    let rtt = rtt.map(|us| us.min(usual.map_or(us, |usual| usual.saturating_mul(8))));
-    let timeout = rtt.map_or(ACK_TIMEOUT_UNMEASURED, |us| Duration::from_micros(us.into()) * 3);
-    timeout.max(ACK_TIMEOUT_MIN)
 }
 
 /// Size in bytes of the record of a life; 0 if the life is unknown.

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use crate::engine::context::Context;
 use crate::engine::pace::load::QUEUE_TIME_MAX;
-use crate::engine::rumor::path_timeout;
+use crate::engine::pace::timeouts::Wait;
 use crate::model::LifeId;
 use crate::time::Time;
 
@@ -32,7 +32,9 @@ pub(super) struct Window(VecDeque<Started>);
 impl Window {
     /// Notes a rumor whose last number is `to`.
     pub(super) fn add(&mut self, cx: &Context, to: u64, peers: Vec<LifeId>) {
-        let Some(timeout) = peers.iter().map(|peer| path_timeout(cx, *peer)).min() else { return };
+        let Some(timeout) = peers.iter().map(|peer| cx.timeout(*peer, Wait::Path)).min() else {
+            return;
+        };
         if self.0.len() == RUMORS_MAX {
             self.0.pop_front();
         }

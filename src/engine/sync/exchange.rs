@@ -21,6 +21,7 @@ use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::peer::Request;
 use crate::engine::membership::follow;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::sync::compare::Plan;
 use crate::engine::sync::{Sync, ranges, refused};
 use crate::engine::timers::Timer;
@@ -77,7 +78,7 @@ impl Exchange {
             return true;
         }
         if self.supplier.1 <= cx.now {
-            self.supplier = (peer, cx.now + cx.ack_timeout(peer));
+            self.supplier = (peer, cx.now + cx.timeout(peer, Wait::Answer));
         }
         self.supplier.0 == peer
     }

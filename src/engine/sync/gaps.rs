@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::sync::requests::Requests;
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
@@ -74,7 +75,7 @@ impl Gaps {
         }
         if !self.0.iter().any(|gap| gap.owner == owner && gap.peer == peer) {
             // A member of this zone may be fetching the entries, and will pass them on.
-            let fetch = cx.members.is_remote(peer).then(|| cx.ack_timeout(peer));
+            let fetch = cx.members.is_remote(peer).then(|| cx.timeout(peer, Wait::Answer));
             let at = cx.now + fetch.unwrap_or_default().max(MISSING_REQUEST_DELAY);
             self.add(cx, Gap { at, owner, below: theirs, peer, tries: 0 });
         }
@@ -118,7 +119,7 @@ impl Gaps {
         cx.send_rows(to, Purpose::Inform, rows);
         gap.tries += 1;
         if gap.tries < TRIES_MAX {
-            gap.at = cx.now + cx.ack_timeout(gap.peer) * (1 << gap.tries);
+            gap.at = cx.now + cx.timeout(gap.peer, Wait::Answer) * (1 << gap.tries);
             self.add(cx, gap);
         }
         true

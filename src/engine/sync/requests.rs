@@ -7,12 +7,10 @@ use std::time::Duration;
 
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
+use crate::engine::pace::timeouts::Wait;
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Purpose};
-
-/// Minimum time that a peer has to answer a request for entries.
-pub(super) const ANSWER_TIMEOUT_MIN: Duration = Duration::from_millis(50);
 
 /// Time that a peer has for each message of a transfer that it has begun. Each sign of progress
 /// extends it, however slow the path is.
@@ -60,7 +58,7 @@ impl Requests {
         peer: LifeId,
         owners: &[LifeId],
     ) -> Vec<LifeId> {
-        let until = cx.now + cx.ack_timeout(peer).max(ANSWER_TIMEOUT_MIN);
+        let until = cx.now + cx.timeout(peer, Wait::Request);
         let (mut requested, mut from_owners) = (Vec::new(), Vec::new());
         for owner in owners {
             let Some(member) = cx.members.get(*owner) else { continue };
@@ -125,7 +123,7 @@ impl Requests {
     ) {
         if to == 0 {
             if let Some(request) = self.open.get_mut(&owner).filter(|r| r.peer == sender) {
-                let time = cx.ack_timeout(sender).max(ANSWER_TIMEOUT_MIN);
+                let time = cx.timeout(sender, Wait::Request);
                 (request.announced, request.until) = (0, cx.now + time);
             }
             return;
@@ -156,11 +154,7 @@ impl Requests {
         let Some(request) = self.open.get_mut(&owner).filter(|r| r.peer == sender) else { return };
         request.progress = progress;
         let has_more = request.announced > 0 && !has_arrived(cx, owner, request.announced);
-        let time = if has_more {
-            TRANSFER_TIMEOUT
-        } else {
-            cx.ack_timeout(sender).max(ANSWER_TIMEOUT_MIN)
-        };
+        let time = if has_more { TRANSFER_TIMEOUT } else { cx.timeout(sender, Wait::Request) };
         request.until = cx.now + time;
     }
 

@@ -13,8 +13,8 @@ use crate::engine::link::paths::smaller;
 use crate::engine::log::Log;
 use crate::engine::log::serve::{Piece, Receiver};
 use crate::engine::members::peer::{InFlight, LargeLost, PeerRecent};
+use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::sync::passes::Passes;
-use crate::engine::sync::requests::ANSWER_TIMEOUT_MIN;
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::Frame;
@@ -120,7 +120,7 @@ impl Stream {
 impl Uploads {
     /// Whether this node may turn to another member now, because a peer is busy.
     pub(super) fn may_redirect(&mut self, now: Time) -> bool {
-        let is_allowed = self.redirected + ANSWER_TIMEOUT_MIN <= now;
+        let is_allowed = self.redirected + REQUEST_MIN <= now;
         if is_allowed {
             self.redirected = now;
         }
@@ -266,7 +266,7 @@ fn need(cx: &Context, recent: &PeerRecent, owner: LifeId) -> u64 {
 
 /// Notes that a transfer of an owner's entries to the peer begins.
 fn note_begin(cx: &mut Context, peer: LifeId, owner: LifeId) {
-    let ack_timeout = cx.ack_timeout(peer);
+    let ack_timeout = cx.timeout(peer, Wait::Answer);
     let Some(recent) = cx.members.get(peer).map(|partner| partner.peer.recent()) else { return };
     let need = need(cx, recent, owner);
     let now = cx.now;
@@ -279,7 +279,7 @@ fn note_begin(cx: &mut Context, peer: LifeId, owner: LifeId) {
 fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: usize) -> usize {
     let (peer, owner) = (to.nonce, source.0);
     note_lost(cx, peer, owner);
-    let until = cx.now + cx.ack_timeout(peer);
+    let until = cx.now + cx.timeout(peer, Wait::Answer);
     let mut flight = new_flight(cx, peer, owner, until);
     let limit = cx.outbox.limit_to(peer);
     // On a path of a medium size, those of up to half the limit may arrive.

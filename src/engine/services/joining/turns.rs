@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::services::joining::seed::Admission;
 use crate::engine::services::joining::sweep::FEW;
 use crate::engine::timers::Timer;
@@ -100,7 +101,7 @@ impl Turns {
     fn add(&mut self, cx: &Context, challenge: Admission) {
         if self.current.is_empty() {
             self.since = cx.now;
-            self.round_trips = cx.ack_timeout(challenge.to.nonce).min(TURN_MAX);
+            self.round_trips = cx.timeout(challenge.to.nonce, Wait::Answer).min(TURN_MAX);
         }
         self.current.push(challenge.to.address);
     }
