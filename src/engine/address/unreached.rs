@@ -8,6 +8,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::collections::recent::Recent;
 use crate::engine::context::{Context, WARNING_INTERVAL};
 use crate::engine::link::outbox::Target;
 use crate::error::{Status, shown};
@@ -49,7 +50,7 @@ struct Newcomer {
 /// Newcomers that have not answered their challenges yet.
 #[derive(Debug, Default)]
 pub(crate) struct Unreached {
-    newcomers: Vec<Newcomer>,
+    newcomers: Recent<Newcomer, NEWCOMERS_MAX>,
     /// Times of the latest warnings.
     warnings: Vec<Time>,
 }
@@ -83,9 +84,6 @@ impl Unreached {
         if let Some(newcomer) = self.newcomers.iter_mut().find(|n| n.life == life) {
             newcomer.last = now;
             return now.since(newcomer.first) >= UNREACHED_AFTER;
-        }
-        if self.newcomers.len() >= NEWCOMERS_MAX {
-            self.newcomers.remove(0);
         }
         self.newcomers.push(Newcomer { life, first: now, last: now, warned: None });
         false

@@ -6,9 +6,9 @@
 //! that has reached a member is used again. After each refutation more relays are used, until one
 //! reaches it. After several, only the predecessor on the ring accuses the member.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::collections::recent::RecentKeys;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::model::{LifeId, MemberStatus};
@@ -36,50 +36,42 @@ const REFUTATIONS_MAX: u32 = 2;
 const RELAYS_MAX: usize = 32;
 
 /// A member that direct probes may not reach.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Separated {
     /// The relay that has reached it, while this node has not.
     relay: Option<LifeId>,
     /// Number of suspicions that it has refuted.
     refutations: u32,
-    /// Last sign of separation.
-    last: Time,
 }
 
 /// Members that direct probes may not reach.
-#[derive(Debug, Default)]
-pub(super) struct Indirect(BTreeMap<LifeId, Separated>);
+#[derive(Debug)]
+pub(super) struct Indirect(RecentKeys<LifeId, Separated>);
 
 impl Indirect {
-    fn change(&mut self, now: Time, life: LifeId) -> &mut Separated {
-        self.0.retain(|_, known| known.last + KEPT > now);
-        if self.0.len() >= MEMBERS_MAX && !self.0.contains_key(&life) {
-            self.0.pop_first();
-        }
-        let known =
-            self.0.entry(life).or_insert(Separated { relay: None, refutations: 0, last: now });
-        known.last = now;
-        known
+    /// No such member is known.
+    pub(super) fn new() -> Indirect {
+        Indirect(RecentKeys::new(KEPT, MEMBERS_MAX))
     }
 
     /// Notes that a member has refuted a suspicion.
     pub(super) fn on_refuted(&mut self, now: Time, life: LifeId) {
-        self.change(now, life).refutations += 1;
+        self.0.note(now, life).refutations += 1;
     }
 
     /// Notes that a relay has reached a member, and this node has not. Returns whether that is new.
     pub(super) fn on_relayed(&mut self, now: Time, life: LifeId, relay: LifeId) -> bool {
-        self.change(now, life).relay.replace(relay).is_none()
+        self.0.note(now, life).relay.replace(relay).is_none()
     }
 
     /// Notes that a member has answered this node.
     pub(super) fn on_answered(&mut self, life: LifeId) {
-        self.0.remove(&life);
+        self.0.remove(life);
     }
 
     /// Whether only a relay has reached a member.
     pub(super) fn is_relayed(&self, life: LifeId) -> bool {
-        self.0.get(&life).is_some_and(|known| known.relay.is_some())
+        self.0.get(life).is_some_and(|known| known.relay.is_some())
     }
 
     /// Number of members that only relays have reached.
@@ -89,7 +81,7 @@ impl Indirect {
 
     /// The members that only relays have reached.
     pub(super) fn all_relayed(&self) -> impl Iterator<Item = LifeId> {
-        self.0.iter().filter(|(_, known)| known.relay.is_some()).map(|(life, _)| *life)
+        self.0.iter().filter(|(_, _, known)| known.relay.is_some()).map(|(life, ..)| life)
     }
 
     /// The one of them whose direct probe is longest overdue, with its relay. It counts as probed.
@@ -98,23 +90,24 @@ impl Indirect {
         now: Time,
         is_present: impl Fn(LifeId) -> bool,
     ) -> Option<(LifeId, LifeId)> {
-        let is_due =
-            |known: &Separated| known.relay.is_some() && known.last + RETRY_INTERVAL <= now;
-        let due = self.0.iter_mut().filter(|(life, known)| is_due(known) && is_present(**life));
-        let (life, known) = due.min_by_key(|(_, known)| known.last)?;
-        known.last = now;
-        Some((*life, known.relay?))
+        let relayed =
+            self.0.iter().filter_map(|(life, last, known)| Some((last, life, known.relay?)));
+        let due =
+            relayed.filter(|(last, life, _)| *last + RETRY_INTERVAL <= now && is_present(*life));
+        let (_, life, relay) = due.min()?;
+        self.0.note(now, life).relay = Some(relay);
+        Some((life, relay))
     }
 
     /// Whether only the predecessor on the ring accuses a member.
     pub(super) fn is_contested(&self, life: LifeId) -> bool {
-        self.0.get(&life).is_some_and(|known| known.refutations >= REFUTATIONS_MAX)
+        self.0.get(life).is_some_and(|known| known.refutations >= REFUTATIONS_MAX)
     }
 
     /// The relay that has reached a member before, and the number of relays to use. `usual`: that
     /// number for other members.
     pub(super) fn relays(&self, life: LifeId, usual: usize) -> (Option<LifeId>, usize) {
-        let Some(known) = self.0.get(&life) else { return (None, usual) };
+        let Some(known) = self.0.get(life) else { return (None, usual) };
         let more = usual << known.refutations.min(RELAYS_MAX.ilog2());
         (known.relay, more.min(RELAYS_MAX).max(usual))
     }
@@ -162,7 +155,7 @@ mod tests {
 
     #[test]
     fn refutations_bring_more_relays_until_an_answer() {
-        let mut indirect = Indirect::default();
+        let mut indirect = Indirect::new();
         let mut relays = Vec::new();
         for _ in 0..6 {
             relays.push(indirect.relays(LIFE, 3));
@@ -181,7 +174,7 @@ mod tests {
 
     #[test]
     fn separated_members_are_forgotten_and_bounded() {
-        let mut indirect = Indirect::default();
+        let mut indirect = Indirect::new();
         (0..1000).for_each(|life| indirect.on_refuted(START, LifeId(life)));
         assert_eq!(indirect.0.len(), MEMBERS_MAX);
         indirect.on_refuted(START + KEPT, LIFE);

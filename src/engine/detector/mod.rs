@@ -70,8 +70,8 @@ impl Detector {
             probes: Probes::new(cx),
             suspicions: Suspicions::default(),
             reconnect: Reconnect::new(cx),
-            closed_ports: ClosedPorts::default(),
-            proxies: Proxies::default(),
+            closed_ports: closed_ports::none(),
+            proxies: Proxies::new(),
         }
     }
 

@@ -145,7 +145,7 @@ impl Probes {
             open: HashMap::default(),
             due: BTreeSet::new(),
             next_seq: cx.rng.random(),
-            indirect: Indirect::default(),
+            indirect: Indirect::new(),
         }
     }
 

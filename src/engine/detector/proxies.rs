@@ -5,10 +5,11 @@
 //! member that answers datagrams. So a closed connection counts against a silent member only after
 //! a *control*: a greeting to a member that is alive.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::collections::recent::RecentKeys;
 use crate::time::Time;
 
 /// Time for which a proxy counts after its last sign.
@@ -24,10 +25,10 @@ const CONTROL_KEPT: Duration = Duration::from_secs(10);
 const ADDRESSES_MAX: usize = 1024;
 
 /// What is known of proxies.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Proxies {
-    /// Until when a proxy counts, by the address behind it.
-    before: BTreeMap<SocketAddr, Time>,
+    /// Addresses behind a proxy.
+    before: RecentKeys<SocketAddr>,
     /// Until when a proxy counts for all addresses.
     before_all: Time,
     /// Address and end of the control that is under way.
@@ -39,12 +40,20 @@ pub(super) struct Proxies {
 }
 
 impl Proxies {
+    /// No proxy is known.
+    pub(super) fn new() -> Proxies {
+        Proxies {
+            before: RecentKeys::new(KEPT, ADDRESSES_MAX),
+            before_all: Time::default(),
+            control: None,
+            controlled: Time::default(),
+            waiting: BTreeSet::new(),
+        }
+    }
+
     /// Notes a proxy on the way to an address.
     pub(super) fn note(&mut self, now: Time, address: SocketAddr) {
-        if self.before.len() >= ADDRESSES_MAX {
-            self.before.pop_first();
-        }
-        self.before.insert(address, now + KEPT);
+        self.before.note(now, address);
     }
 
     /// Notes that a proxy has closed the connection of a control.
@@ -54,7 +63,7 @@ impl Proxies {
 
     /// Whether a proxy is on the way to an address.
     pub(super) fn hides(&self, now: Time, address: SocketAddr) -> bool {
-        now < self.before_all || self.before.get(&address).is_some_and(|until| now < *until)
+        now < self.before_all || self.before.has(now, address)
     }
 
     /// Whether a closed connection needs a control.
@@ -84,7 +93,7 @@ impl Proxies {
 
     /// Forgets old signs. Returns whether the time of the control is over.
     pub(super) fn prune(&mut self, now: Time) -> bool {
-        self.before.retain(|_, until| now < *until);
+        self.before.prune(now);
         self.control.is_some_and(|(_, until)| until <= now)
     }
 }

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use rand::Rng;
 
+use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
@@ -44,8 +45,8 @@ pub(super) struct Reconnect {
     at: Time,
     /// Number of turns that follow sooner.
     soon: u32,
-    /// Members that this node has declared dead lately: next contact, and the pause after it.
-    recent: BTreeMap<(Time, LifeId), Duration>,
+    /// Members that this node has declared dead lately: next contact, and its number.
+    recent: BTreeMap<(Time, LifeId), u32>,
 }
 
 impl Reconnect {
@@ -70,7 +71,7 @@ impl Reconnect {
     /// Schedules an early contact with a member that this node has just declared dead.
     pub(super) fn contact_soon(&mut self, cx: &mut Context, life: LifeId) {
         if self.recent.len() < RECENT_MAX {
-            self.recent.insert((cx.now + FIRST_DELAY, life), FIRST_DELAY * 2);
+            self.recent.insert((cx.now + FIRST_DELAY, life), 1);
             self.schedule(cx);
         }
     }
@@ -90,12 +91,13 @@ impl Reconnect {
             return;
         }
         let interval = cx.settings.dead_probe_interval;
-        while let Some(((_, life), pause)) = self.pop_recent(cx.now) {
+        while let Some(((_, life), contacts)) = self.pop_recent(cx.now) {
             if cx.members.dead.contains(life) {
                 cx.notify_accused(life, None);
                 compare(cx, &[life]);
+                let pause = Backoff::new(FIRST_DELAY).nth(contacts);
                 if pause < interval {
-                    self.recent.insert((cx.now + pause, life), pause * 2);
+                    self.recent.insert((cx.now + pause, life), contacts + 1);
                 }
             }
         }
@@ -113,7 +115,7 @@ impl Reconnect {
         self.schedule(cx);
     }
 
-    fn pop_recent(&mut self, now: Time) -> Option<((Time, LifeId), Duration)> {
+    fn pop_recent(&mut self, now: Time) -> Option<((Time, LifeId), u32)> {
         let first = self.recent.first_entry()?;
         (first.key().0 <= now).then(|| first.remove_entry())
     }

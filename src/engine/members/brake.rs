@@ -8,15 +8,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::engine::members::committed::COMMITTED_MAX;
+use crate::engine::pace::timeouts::WAIT_MAX;
 use crate::model::LifeId;
 use crate::time::Time;
-
-/// Maximum interval between repeats. Bounds the delay after a path that lost everything has healed.
-const REPEAT_INTERVAL_MAX: Duration = Duration::from_secs(2);
-
-/// Maximum number of times that the interval doubles: from the shortest round trip to the maximum.
-const DOUBLINGS_MAX: u32 = 8;
 
 /// The last time that entries of an owner were sent to a peer.
 #[derive(Clone, Copy, Debug)]
@@ -52,8 +48,7 @@ impl Brake {
         let last = self.0.get(&owner).filter(|sent| sent.need == need);
         let repeats = last.map_or(0, |sent| sent.repeats + 1);
         // A packet or two may simply be lost.
-        let doublings = repeats.saturating_sub(1).min(DOUBLINGS_MAX);
-        let next = now + (ack_timeout * (1 << doublings)).min(REPEAT_INTERVAL_MAX);
+        let next = now + Backoff::new(ack_timeout).up_to(WAIT_MAX).nth(repeats.saturating_sub(1));
         self.0.insert(owner, Sent { need, next, repeats });
     }
 

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use rand::seq::{IndexedRandom, SliceRandom};
 
+use crate::collections::backoff::Backoff;
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::address::queries::{self, Queries};
 use crate::engine::context::Context;
@@ -174,7 +175,8 @@ impl Revival {
             return self.give_up(cx);
         }
         // The other side may be much farther away than the members that are present.
-        let timeout = cx.timeout(attempt.peer.nonce, Wait::Request) * (1 << attempt.timeouts);
+        let timeout =
+            Backoff::new(cx.timeout(attempt.peer.nonce, Wait::Request)).nth(attempt.timeouts);
         cx.timers.set(Timer::Revival, cx.now + timeout);
         if let Some((query, _)) = &attempt.summed {
             return cx.send(attempt.peer, &Frame::SideQuery(query.clone()));

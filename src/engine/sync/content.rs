@@ -2,11 +2,11 @@
 //! but not the same values. Now and then a node compares checksums with a peer. [`repair`] fetches
 //! differing entries again from their owner.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use rand::Rng;
 
+use crate::collections::recent::Recent;
 use crate::engine::context::Context;
 use crate::engine::sync::hash_budget::{HashBudget, state_size};
 use crate::engine::sync::own_content::{self, OwnContent};
@@ -35,7 +35,7 @@ pub(super) struct Contents {
     from: LifeId,
     open: Option<Query>,
     /// Peers that were sent a difference. Each may reply once.
-    answered: VecDeque<LifeId>,
+    answered: Recent<LifeId, ANSWERED_MAX>,
     repairs: Repairs,
     pub own: OwnContent,
     budget: HashBudget,
@@ -57,7 +57,7 @@ impl Contents {
         let mut contents = Contents {
             from: LifeId::NONE,
             open: None,
-            answered: VecDeque::new(),
+            answered: Recent::default(),
             repairs: Repairs::default(),
             own: OwnContent::default(),
             budget: HashBudget::new(cx.now),
@@ -135,8 +135,7 @@ impl Contents {
             cx.send(to, &Frame::ContentRows(ContentRows { is_answer: true, rows: Vec::new() }));
         } else {
             repair::send_sums(cx, to, true, &owners);
-            self.answered.truncate(ANSWERED_MAX - 1);
-            self.answered.push_front(sender);
+            self.answered.push(sender);
         }
     }
 
@@ -149,8 +148,7 @@ impl Contents {
         let is_expected = if content.is_answer {
             self.take_answer(cx, sender)
         } else {
-            let answered = self.answered.iter().position(|peer| *peer == sender);
-            answered.and_then(|at| self.answered.remove(at)).is_some()
+            self.answered.take(|peer| *peer == sender).is_some()
         };
         let mut reply = Vec::new();
         for row in content.rows {

@@ -12,6 +12,7 @@
 
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
 use crate::engine::log::NUMBER_STEP_MAX;
 use crate::engine::membership::local;
@@ -78,11 +79,9 @@ impl OwnNumbers {
         cx.members.local_mut().log.get_or_alloc().raise_floor_to_end(&store);
         // A member that is broken only now and then must not begin at the shortest pause each time.
         let is_repeated = self.resend_after + cx.settings.content_interval.max(self.pause) > now;
-        self.pause = if is_repeated {
-            (self.pause * 2).min(cx.settings.content_interval).max(RESEND_PAUSE_MIN)
-        } else {
-            RESEND_PAUSE_MIN
-        };
+        let max = cx.settings.content_interval.max(RESEND_PAUSE_MIN);
+        let pauses = Backoff::new(RESEND_PAUSE_MIN).up_to(max);
+        self.pause = if is_repeated { pauses.after(self.pause) } else { pauses.nth(0) };
         (self.wrong, self.resend_after) = (0, now + self.pause);
         // A restored process repeats the numbers of its sealed messages too.
         cx.sealer.end_salt();

@@ -1,10 +1,10 @@
 //! Where journals have ended that are gone: with their life, or because their member has deleted
 //! them. Readers thus learn whether they have missed entries.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::collections::hash::HashMap;
+use crate::collections::recent::Recent;
 use crate::model::LifeRef;
 
 /// Maximum number of journals that are remembered. A further one replaces the oldest.
@@ -29,20 +29,17 @@ type Name = (Box<str>, Arc<str>);
 pub(super) struct Ends {
     ends: HashMap<Name, Vec<End>>,
     /// The names, oldest first.
-    order: VecDeque<Name>,
+    order: Recent<Name, JOURNALS_MAX>,
 }
 
 impl Ends {
     /// Notes that a journal has had an entry with this number.
     pub(super) fn note(&mut self, life: &LifeRef, journal: &str, seq: u64) {
         let name: Name = (life.id.as_str().into(), journal.into());
-        if !self.ends.contains_key(&name) {
-            if self.order.len() >= JOURNALS_MAX
-                && let Some(oldest) = self.order.pop_front()
-            {
-                self.ends.remove(&oldest);
-            }
-            self.order.push_back(name.clone());
+        if !self.ends.contains_key(&name)
+            && let Some(oldest) = self.order.push(name.clone())
+        {
+            self.ends.remove(&oldest);
         }
         let ends = self.ends.entry(name).or_default();
         let known = ends.iter().position(|end| end.life.nonce == life.nonce);

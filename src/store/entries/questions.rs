@@ -4,6 +4,8 @@
 //! a life that has ended, which the reader may have read already. A position does not show which.
 //! So the reader waits until the engine has confirmed that the life here is the latest.
 
+use crate::collections::recent::Recent;
+
 /// Maximum number of positions that are remembered for a life. A further one replaces the oldest.
 const QUESTIONS_MAX: usize = 64;
 
@@ -17,7 +19,7 @@ enum Stage {
 
 /// The unknown lives in positions for one known life, each by its bits in a position.
 #[derive(Default)]
-pub(super) struct Questions(Vec<(u64, Stage)>);
+pub(super) struct Questions(Recent<(u64, Stage), QUESTIONS_MAX>);
 
 impl Questions {
     /// Whether a life is confirmed to be a former one; `None` if no reader has named it.
@@ -27,9 +29,6 @@ impl Questions {
 
     /// Adds a life that no reader has named yet.
     pub(super) fn add(&mut self, bits: u64) {
-        if self.0.len() >= QUESTIONS_MAX {
-            self.0.remove(0);
-        }
         self.0.push((bits, Stage::New));
     }
 

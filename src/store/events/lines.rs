@@ -4,9 +4,9 @@
 //! A host can subscribe only after its node was opened. Lines that nobody has received yet are
 //! therefore kept, so that a host sees how the node was opened.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 
+use crate::collections::recent::Recent;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::store::events::queue::Note;
@@ -49,15 +49,12 @@ pub(crate) trait LineSink: Send + Sync {
 
 /// Lines that no subscription has received, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Backlog(VecDeque<Line>);
+pub(super) struct Backlog(Recent<Line, KEPT_MAX>);
 
 impl Backlog {
     /// Keeps a line.
     pub(super) fn keep(&mut self, line: Line) {
-        if self.0.len() >= KEPT_MAX {
-            self.0.pop_front();
-        }
-        self.0.push_back(line);
+        self.0.push(line);
     }
 
     /// Removes the lines that a subscription to `kinds` wants, and passes their events to `offer`.

@@ -16,6 +16,7 @@ pub(in crate::engine) mod watch;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::model::LifeId;
 use crate::time::Time;
 use watch::Watch;
@@ -33,7 +34,7 @@ const SIZE_KEPT: Duration = Duration::from_secs(600);
 /// lost packets are enough for that. If streams go on to fail although greetings are answered,
 /// the time doubles.
 const RETRY_MIN: Duration = Duration::from_secs(10);
-const DOUBLINGS_MAX: u32 = 5;
+const RETRIES: Backoff = Backoff::new(RETRY_MIN).up_to(RETRY_MIN.saturating_mul(32));
 
 /// Maximum number of members with such a path.
 const PATHS_MAX: usize = 1024;
@@ -116,7 +117,7 @@ impl Paths {
         }
         let pause = match path.failures {
             0 => Duration::ZERO,
-            n => RETRY_MIN * (1 << (n - 1).min(DOUBLINGS_MAX)),
+            n => RETRIES.nth(n - 1),
         };
         path.retry = Some(now + pause);
         path.failures += 1;

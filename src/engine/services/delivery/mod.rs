@@ -16,6 +16,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
@@ -39,10 +40,9 @@ const FANOUT: f64 = 4.0;
 /// Bytes that a member passes on in a second at least. Large values are queried later.
 const RATE_MIN: f64 = 50e6;
 
-/// Pause after the first round of queries, and the longest one. Each is twice as long as the one
-/// before.
-const PAUSE_MIN: Duration = Duration::from_millis(5);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Pauses between rounds of queries. The first is about the time of a repeated rumor; the cap
+/// bounds the delay after a member has returned.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(5)).up_to(Duration::from_secs(1));
 
 /// Maximum number of members queried in one round. All answer at once, and the answers should fit
 /// the buffer of the socket.
@@ -110,7 +110,7 @@ impl Deliveries {
             needed: 0,
             goal: None,
             next: cx.now + spread_time(cx, seq),
-            pause: PAUSE_MIN,
+            pause: PAUSES.nth(0),
             outcome,
         };
         if !delivery.review(cx) {
@@ -217,7 +217,7 @@ impl Deliveries {
             missing.extend(delivery.missing(cx));
             numbers.insert(delivery.seq);
             delivery.next = cx.now + delivery.pause;
-            delivery.pause = (delivery.pause * 2).min(PAUSE_MAX);
+            delivery.pause = PAUSES.after(delivery.pause);
         }
         // Behind the last ones, so that members that do not answer keep none from being queried.
         let last = self.queried;

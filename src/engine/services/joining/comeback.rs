@@ -10,10 +10,10 @@
 //! Packets of another cluster, or under another key, never get here. Nobody accuses a member that
 //! has left, so that one stays out.
 
-use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::collections::recent::Recent;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::services::joining::seeds::{Seeds, send_join};
@@ -32,7 +32,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// Members that look for a former process at this node's address.
 #[derive(Debug, Default)]
 pub(in crate::engine::services) struct Comeback {
-    callers: VecDeque<Target>,
+    callers: Recent<Target, CALLERS_MAX>,
     /// The last one that has got a `JOIN`, and when.
     contacted: Option<(SocketAddr, Time)>,
 }
@@ -51,10 +51,7 @@ impl Comeback {
             return None;
         }
         self.callers.retain(|caller| *caller != from);
-        if self.callers.len() >= CALLERS_MAX {
-            self.callers.pop_front();
-        }
-        self.callers.push_back(from);
+        self.callers.push(from);
         Some(Frame::Prove(cx.address_token(from)))
     }
 
@@ -67,8 +64,7 @@ impl Comeback {
         token: u64,
     ) {
         let is_proven = |caller: &Target| caller.nonce == life && cx.is_proof(*caller, token);
-        let at = self.callers.iter().position(is_proven);
-        let Some(Target { address, .. }) = at.and_then(|at| self.callers.remove(at)) else {
+        let Some(Target { address, .. }) = self.callers.take(is_proven) else {
             return;
         };
         let is_due = self.contacted.is_none_or(|(_, at)| at + INTERVAL <= cx.now);

@@ -6,10 +6,10 @@
 //!    is admitted: it receives a record, the rows of all members, and a first request for a
 //!    comparison.
 
-use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::collections::recent::Recent;
 use crate::engine::Action;
 use crate::engine::address::proofs;
 use crate::engine::address::unreached::{self, NOTICE, Unreached};
@@ -73,10 +73,10 @@ pub(crate) struct Joining {
     /// The address that this node advertised when another one could not reach it there.
     refused: Option<SocketAddr>,
     /// Others to which this node has sent a `JOIN`: former members after a long absence, and hints.
-    former: Vec<SocketAddr>,
+    former: Recent<SocketAddr, REJOIN_MAX>,
     /// Seeds whose challenge this node has answered, and whose record it may not have yet.
-    admissions: Vec<Admission>,
-    confirmations: VecDeque<Confirmation>,
+    admissions: Recent<Admission, ADMISSIONS_MAX>,
+    confirmations: Recent<Confirmation, CONFIRMATIONS_MAX>,
 }
 
 impl Joining {
@@ -88,9 +88,9 @@ impl Joining {
             unreached: Unreached::default(),
             comeback: Comeback::default(),
             refused: None,
-            former: Vec::new(),
-            admissions: Vec::new(),
-            confirmations: VecDeque::new(),
+            former: Recent::default(),
+            admissions: Recent::default(),
+            confirmations: Recent::default(),
         }
     }
 
@@ -101,14 +101,13 @@ impl Joining {
         }
         addresses.truncate(REJOIN_MAX);
         addresses.iter().for_each(|address| send_join(cx, *address));
-        self.former = addresses;
+        self.former = addresses.into_iter().rev().collect();
     }
 
     /// Sends a `JOIN` to an address that is no seed's, and at which a node has answered.
     pub(crate) fn join_at(&mut self, cx: &mut Context, address: SocketAddr) {
         self.former.retain(|former| *former != address);
-        self.former.insert(0, address);
-        self.former.truncate(REJOIN_MAX);
+        self.former.push(address);
         send_join(cx, address);
     }
 
@@ -180,11 +179,8 @@ impl Joining {
         } else if !cx.answer(to, &frame) {
             return;
         }
-        if self.confirmations.len() >= CONFIRMATIONS_MAX {
-            self.confirmations.pop_front();
-        }
         let until = cx.now + CONFIRMATION_TIMEOUT;
-        self.confirmations.push_back(Confirmation { life, source, until });
+        self.confirmations.push(Confirmation { life, source, until });
     }
 
     /// Whether this node has sent a `JOIN` to an address.
@@ -197,8 +193,7 @@ impl Joining {
     /// Takes the challenge of a life that is confirming its record. Returns how the record arrived.
     fn take_confirmation(&mut self, now: Time, life: LifeId) -> Option<ClaimSource> {
         self.confirmations.retain(|c| c.until > now);
-        let at = self.confirmations.iter().position(|c| c.life == life)?;
-        self.confirmations.remove(at).map(|c| c.source)
+        self.confirmations.take(|c| c.life == life).map(|c| c.source)
     }
 
     /// Handles the notice of a node that receives packets of this one, but cannot reach it.
@@ -246,11 +241,8 @@ impl Joining {
 
     /// Notes that this node has answered the challenge of a seed.
     fn note_admission(&mut self, cx: &Context, admission: Admission) {
-        self.admissions = self.unknown_admissions(cx);
+        self.admissions = self.unknown_admissions(cx).into_iter().collect();
         self.admissions.retain(|a| a.to.nonce != admission.to.nonce);
-        if self.admissions.len() >= ADMISSIONS_MAX {
-            self.admissions.remove(0);
-        }
         self.admissions.push(admission);
     }
 

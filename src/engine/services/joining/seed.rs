@@ -70,7 +70,7 @@ pub(in crate::engine::services) struct Seed {
     pub sweep: Sweep,
     /// When the first try that has reached its end has sent its last request.
     pub swept: Option<Time>,
-    /// Pause after the next try.
+    /// The last of the growing pauses between tries; zero before the first.
     pub backoff: Duration,
     /// Time of the next try.
     pub next: Time,
@@ -97,7 +97,7 @@ pub(in crate::engine::services) struct Seed {
 
 impl Seed {
     /// A seed that is looked up at once.
-    pub(in crate::engine::services) fn new(name: &str, now: Time, backoff: Duration) -> Seed {
+    pub(in crate::engine::services) fn new(name: &str, now: Time) -> Seed {
         Seed {
             name: name.to_owned(),
             addresses: Vec::new(),
@@ -111,7 +111,7 @@ impl Seed {
             tries: 0,
             sweep: Sweep::default(),
             swept: None,
-            backoff,
+            backoff: Duration::ZERO,
             next: now,
             is_periodic: false,
             send_error: None,

@@ -7,6 +7,7 @@ use std::time::Duration;
 use rand::Rng;
 use rand::seq::IteratorRandom;
 
+use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashSet;
 use crate::config::nearby::lan_port;
 use crate::engine::context::Context;
@@ -156,7 +157,7 @@ impl Seeds {
         for name in cx.settings.seeds.iter().filter(|name| lan_port(name).is_none()) {
             self.list.push(match old.iter().position(|s| s.name == *name) {
                 Some(i) => old.swap_remove(i),
-                None => Seed::new(name, cx.now, cx.settings.join_retry),
+                None => Seed::new(name, cx.now),
             });
         }
         self.on_timeout(cx);
@@ -486,7 +487,7 @@ impl Seeds {
     pub(crate) fn retry_all(&mut self, cx: &mut Context) {
         for seed in &mut self.list {
             (seed.next, seed.is_periodic) = (cx.now, false);
-            seed.backoff = cx.settings.join_retry;
+            seed.backoff = Duration::ZERO;
             seed.look_up.hasten(cx.now);
             seed.vacant.clear();
         }
@@ -583,7 +584,7 @@ fn look_up_pause(cx: &Context, seed: &Seed) -> Duration {
         (false, false) => settings.seed_interval,
     };
     let min = if is_unresolved { settings.join_retry } else { LOOK_UP_PAUSE };
-    seed.look_up.pause.mul_f64(BACKOFF_FACTOR).max(min).min(max)
+    Backoff::new(min).by(BACKOFF_FACTOR).up_to(max).after(seed.look_up.pause)
 }
 
 /// The pause after a try that begins now. `is_present`: a member has an address of the seed.
@@ -607,9 +608,9 @@ fn next_pause(cx: &mut Context, seed: &mut Seed, is_present: bool) -> Duration {
         settings.seed_interval.mul_f64(cx.rng.random()).max(settings.join_retry)
     } else {
         let max = if is_balancer { settings.seed_interval } else { settings.join_retry_max };
-        let pause = seed.backoff.min(max);
-        seed.backoff = pause.mul_f64(BACKOFF_FACTOR);
-        pause
+        let pauses = Backoff::new(settings.join_retry).by(BACKOFF_FACTOR).up_to(max);
+        seed.backoff = pauses.after(seed.backoff);
+        seed.backoff
     }
 }
 

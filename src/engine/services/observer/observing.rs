@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
@@ -162,7 +163,7 @@ impl Observing {
         cx.request_records(to, &doubted);
         sync.request(cx, server);
         self.turn_to_owner(cx, sync);
-        self.pause = (self.pause * 2).min(INTERVAL);
+        self.pause = Backoff::new(INTERVAL_MIN).up_to(INTERVAL).after(self.pause);
         let pause = if is_waiting { REPEAT_INTERVAL.min(self.pause) } else { self.pause };
         cx.timers.set(Timer::Observe, cx.now + pause);
     }
@@ -245,7 +246,7 @@ impl Observing {
             send_join(cx, to.address);
         }
         joining.seeds.retry_all(cx);
-        self.pause = (self.pause * 2).clamp(INTERVAL_MIN, cx.settings.join_retry_max);
+        self.pause = Backoff::new(INTERVAL_MIN).up_to(cx.settings.join_retry_max).after(self.pause);
         let next = cx.now + self.pause;
         cx.timers.set(Timer::Observe, if outdated > cx.now { next.min(outdated) } else { next });
     }
