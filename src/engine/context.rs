@@ -28,6 +28,7 @@ use crate::engine::pace::timeouts::Wait;
 use crate::engine::telemetry::losses::Losses;
 use crate::engine::telemetry::metrics::{Counters, Times};
 use crate::engine::timers::{Timer, Timers};
+use crate::engine::tuning::Tuning;
 use crate::error::Status;
 use crate::model::event::Level;
 use crate::model::{Cause, LifeId, NodeState};
@@ -69,6 +70,8 @@ pub(super) struct Context {
     pub searches_until: Time,
     /// Settings in force.
     pub settings: Arc<Settings>,
+    /// Thresholds of the mechanisms for large or busy clusters.
+    pub tuning: Tuning,
     /// Entries, members and subscriptions as hosts see them.
     pub store: Arc<Store>,
     /// Who is known.
@@ -479,7 +482,13 @@ impl Context {
 
     /// Notes that a rumor of an owner has caused work.
     pub(super) fn note_load(&mut self, owner: LifeId) {
-        self.pace.load.note(self.now, owner, self.members.peer_count(), self.pace.health.lag());
+        self.pace.load.note(
+            self.now,
+            owner,
+            self.members.peer_count(),
+            self.pace.health.lag(),
+            &self.tuning,
+        );
     }
 
     /// Notes that this node has more entries to send than rumors can carry.
@@ -498,7 +507,7 @@ impl Context {
 
     /// Notes a number of new claims.
     pub(super) fn note_claims(&mut self, claims: usize) {
-        self.pace.surge.note_claims(self.now, claims, self.members.len());
+        self.pace.surge.note_claims(self.now, claims, self.members.len(), &self.tuning);
     }
 
     /// Changes Lifeguard's local health by `points`; more is worse.

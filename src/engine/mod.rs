@@ -51,6 +51,7 @@ mod telemetry;
 #[cfg(test)]
 mod testing;
 mod timers;
+mod tuning;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -124,6 +125,7 @@ pub use telemetry::metrics::{Counters, Times};
 
 pub use crate::model::Metric;
 use timers::{Timer, Timers};
+pub use tuning::Tuning;
 
 /// The protocol of one node.
 pub struct Engine {
@@ -209,6 +211,7 @@ impl Engine {
             losses: Losses::new(now),
             store,
             settings,
+            tuning: Tuning::default(),
         };
         cx.outbox.seals = cx.sealer.is_on();
         if cx.settings.observer {
@@ -261,6 +264,11 @@ impl Engine {
     /// Sets the IP versions of this node's sockets; both if this is not called.
     pub fn set_family(&mut self, family: Family) {
         self.cx.outbox.routes.family = family;
+    }
+
+    /// Replaces the thresholds, before the first input. Only the simulator does so.
+    pub fn set_tuning(&mut self, tuning: Tuning) {
+        (self.cx.tuning, self.cx.members.shared_from) = (tuning, tuning.shared_claims_members);
     }
 
     /// Starts a call at `now`. Late timers show that this process was paused. Note the pause before

@@ -33,12 +33,6 @@ const INTERVAL: Duration = Duration::from_millis(20);
 const WAITING_MAX: usize = 4096;
 const WAITING_MAX_STRANGERS: usize = 256;
 
-/// Maximum number of records that get a `PROVE` at once. Further ones become candidates.
-const SINGLES_MAX: usize = 32;
-
-/// Number of members up to which all records get a `PROVE`, because that is faster.
-const SMALL_CLUSTER: usize = 128;
-
 /// Maximum number of tags of all candidates, because each tag has allocations of its own.
 const CANDIDATE_TAGS_MAX: usize = 1 << 17;
 
@@ -91,7 +85,8 @@ fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: Clai
         _ => return false,
     };
     let (life, unproven) = (record.nonce, &cx.members.unproven);
-    let singles_max = SMALL_CLUSTER.saturating_sub(cx.members.len()).max(SINGLES_MAX);
+    let singles_max =
+        cx.tuning.proven_members.saturating_sub(cx.members.len()).max(cx.tuning.proofs_at_once);
     let is_one_of_many = witness != LifeId::NONE
         || cx.now.since(unproven.candidates_since) < REQUEST_MIN
         || unproven.waiting.len() + unproven.candidates.len() >= singles_max;

@@ -12,9 +12,6 @@ use crate::wire::frame::{Frame, SideQuery, Vouch, VouchQuery};
 /// Maximum number of open queries. A further one replaces the oldest.
 const OPEN_MAX: usize = 1024;
 
-/// Number of lives in a range of a `SIDE_QUERY`, as long as the ranges fit a datagram.
-const RANGE_LIVES: usize = 8;
-
 /// A query that is not answered yet.
 #[derive(Debug)]
 struct Query {
@@ -110,7 +107,8 @@ pub(crate) fn answer(cx: &mut Context, from: Target, query: &VouchQuery) {
 /// A query whether the dead members of `side` are alive at a peer.
 pub(in crate::engine) fn about_side(cx: &Context, to: Target, side: &[&Claim]) -> SideQuery {
     let token = cx.address_token(to);
-    let ranges = side.len().div_ceil(RANGE_LIVES).min(SideQuery::capacity(cx.outbox.room()));
+    let ranges =
+        side.len().div_ceil(cx.tuning.side_range).min(SideQuery::capacity(cx.outbox.room()));
     let both =
         sums(token, ranges, side.iter().copied()).into_iter().zip(sums(token, ranges, alive(cx)));
     SideQuery { token, sums: both.map(|(side, own)| [side, side.wrapping_add(own)]).collect() }

@@ -25,9 +25,8 @@ use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::Vouch;
 
-/// Minimum number of candidates that get a `PROVE` in each round after the first. With many
-/// candidates it is one in this many, so that the number of rounds does not grow.
-const PROVEN_MIN: usize = 16;
+/// Of many candidates, one in this many gets a `PROVE` in each round after the first, so that the
+/// number of rounds does not grow.
 const PROVEN_ONE_IN: usize = 128;
 
 /// Number of rounds after which a candidate gets a `PROVE`.
@@ -79,7 +78,7 @@ impl Vouching {
         let mut lives: Vec<LifeId> =
             candidates.filter(|(_, c)| c.due <= cx.now).map(|(life, _)| *life).collect();
         lives.shuffle(&mut cx.rng);
-        let proven = (lives.len() / PROVEN_ONE_IN).max(PROVEN_MIN);
+        let proven = (lives.len() / PROVEN_ONE_IN).max(cx.tuning.proofs_per_round);
         let (mut vouched, mut unvouched) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         for (i, life) in lives.into_iter().enumerate() {
             let Some(candidate) = cx.members.unproven.candidates.get_mut(&life) else { continue };

@@ -33,10 +33,6 @@ const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of suspects above which the intervals grow, because each connection needs a descriptor.
 const RECONNECTS_MAX: usize = 32;
 
-/// Number of open suspicions from which those of other members wait. Their accusers usually decide.
-/// If thousands were overdue at once, all members would probe all suspects.
-const WATCHED_MAX: usize = 128;
-
 /// Number of suspects up to which a suspicion without any vote requests votes again.
 const UNVOTED_MAX: usize = 4;
 
@@ -169,15 +165,14 @@ impl Suspicions {
             self.remove(life);
             return self.schedule(cx);
         };
+        // Reserve room for crashed members, because stalled ones stay suspect for long.
+        let room = cx.tuning.watched_suspects * if cause < Cause::Refused { 1 } else { 2 };
         match self.all.get(&life) {
             Some(known) if known.incarnation == incarnation && cause > known.cause => {
                 self.raise_cause(cx, life, cause)
             }
             Some(known) if known.incarnation == incarnation => {}
-            // Stopped processes stay suspect for long, and must not keep out ended ones.
-            None if self.all.len() >= WATCHED_MAX * if cause < Cause::Refused { 1 } else { 2 } => {
-                self.has_unwatched = true
-            }
+            None if self.all.len() >= room => self.has_unwatched = true,
             _ => self.start(cx, life, false),
         }
     }
@@ -185,14 +180,16 @@ impl Suspicions {
     /// Starts the suspicions that had to wait, once half of the room is free. Successors on the
     /// ring come first, so that members watch different suspects.
     pub(super) fn watch_more(&mut self, cx: &mut Context) {
-        if self.all.len() > WATCHED_MAX / 2 || !std::mem::take(&mut self.has_unwatched) {
+        if self.all.len() > cx.tuning.watched_suspects / 2
+            || !std::mem::take(&mut self.has_unwatched)
+        {
             return;
         }
         let suspects = cx.members.others().filter(|(_, m)| m.claim.status == MemberStatus::Suspect);
         let mut lives: Vec<LifeId> = suspects.map(|(life, _)| life).collect();
         let (ring, own) = (&cx.members.ring, cx.members.ring.place(cx.me()));
         lives.sort_by_cached_key(|life| ring.place(*life).wrapping_sub(own));
-        for life in lives.into_iter().take(2 * WATCHED_MAX + 1) {
+        for life in lives.into_iter().take(2 * cx.tuning.watched_suspects + 1) {
             self.on_status_changed(cx, life);
         }
     }

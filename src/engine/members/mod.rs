@@ -34,6 +34,7 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use crate::collections::hash::{HashMap, HashSet};
 use crate::collections::life_map::LifeMap;
 use crate::engine::link::outbox::Target;
+use crate::engine::tuning::Tuning;
 use crate::model::{Claim, Held, LifeId, MemberStatus, member_term};
 use crate::store::members::MemberView;
 use crate::store::members::contacts::Contacts;
@@ -68,6 +69,8 @@ pub(in crate::engine) struct Members {
     last_found: Cell<(LifeId, Option<usize>)>,
     /// Highest number of members that the table has had.
     pub len_max: usize,
+    /// See [`Tuning::shared_claims_members`].
+    pub shared_from: usize,
     /// No member in the table has departed before this time.
     pub first_departure: Time,
     contacts: Arc<Contacts>,
@@ -121,6 +124,7 @@ impl Members {
             table: LifeMap::default(),
             last_found: Cell::default(),
             len_max: 0,
+            shared_from: Tuning::default().shared_claims_members,
             first_departure: Time::NEVER,
             contacts,
             ring: Ring::new(cluster),

@@ -8,9 +8,6 @@ use crate::engine::members::member::Member;
 use crate::model::{Cause, Claim, ClaimRef, Held, LifeId, Roots, member_term, state_term};
 use crate::wire::frame::DigestRow;
 
-/// Number of members from which the nodes of a process share their claims.
-const SHARED_FROM: usize = 128;
-
 /// Resolution of the time in a shared claim. Exact times would differ from node to node.
 pub(crate) const SINCE_STEP: Duration = Duration::from_millis(100);
 
@@ -100,7 +97,7 @@ impl Members {
 
     /// A claim in the form in which it is kept.
     pub(crate) fn keep(&self, claim: Claim) -> ClaimRef {
-        if self.len_max < SHARED_FROM || claim.nonce == self.me {
+        if self.len_max < self.shared_from || claim.nonce == self.me {
             return ClaimRef::new(claim);
         }
         self.contacts.share(Claim { since: claim.since.round(SINCE_STEP), ..claim })

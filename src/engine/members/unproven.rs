@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::collections::hash::HashMap;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::claim::ClaimSource;
+use crate::engine::tuning::Tuning;
 use crate::model::{Claim, LifeId};
 use crate::time::Time;
 use crate::wire::frame::Record;
@@ -19,8 +20,7 @@ const ANSWERED_KEPT: Duration = Duration::from_secs(10);
 /// Time after which the failed tries to reach a member at its new address are forgotten.
 const MOVE_KEPT: Duration = Duration::from_secs(60);
 
-/// Number of candidates that make comparisons useless, and for how long at most. They may be false.
-const LEARNING_MIN: usize = 128;
+/// Maximum time for which many candidates postpone comparisons. They may be false.
 const LEARNING_TIME: Duration = Duration::from_secs(2);
 
 /// A life and the address that a record states for it. A false address does not displace the true
@@ -106,8 +106,9 @@ pub(crate) struct Answered {
 
 impl Unproven {
     /// Whether many members are about to be added.
-    pub(crate) fn is_learning(&self, now: Time) -> bool {
-        self.candidates.len() >= LEARNING_MIN && now.since(self.candidates_since) < LEARNING_TIME
+    pub(crate) fn is_learning(&self, now: Time, tuning: &Tuning) -> bool {
+        self.candidates.len() >= tuning.learning_candidates
+            && now.since(self.candidates_since) < LEARNING_TIME
     }
 
     /// Whether a record of this life waits.

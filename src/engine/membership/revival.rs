@@ -29,18 +29,8 @@ use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, SideQuery, Vouch};
 
-/// Minimum number of members that are revived together. Fewer refute their deaths one by one.
-const SIDE_MIN: usize = 32;
-
 /// The members of a side die within this time of their median. Other deaths would spoil its sums.
 const SIDE_TIME: Duration = Duration::from_secs(60);
-
-/// Number of dead members in a statement that show a side.
-const STATED_MIN: usize = 8;
-
-/// Size of the sample, and the number of its members that must answer.
-const SAMPLE: usize = 8;
-const ANSWERS_MIN: usize = 7;
 
 /// Maximum number of open queries, so that they fit the socket buffer of the peer.
 const WINDOW: usize = 8;
@@ -112,7 +102,9 @@ impl Revival {
     /// would have to reach all members.
     pub(crate) fn on_packet(&mut self, cx: &mut Context, from: Target) -> bool {
         let is_there = |claim: &Claim| cx.outbox.routes.towards(claim.address) == from.address;
-        if cx.members.dead.len() < SIDE_MIN || !lost(cx, from.nonce).is_some_and(is_there) {
+        if cx.members.dead.len() < cx.tuning.side_members
+            || !lost(cx, from.nonce).is_some_and(is_there)
+        {
             return false;
         }
         self.start(cx, from.nonce);
@@ -133,7 +125,9 @@ impl Revival {
             row.status == MemberStatus::Alive
                 && lost(cx, row.nonce).is_some_and(|claim| claim.incarnation == row.incarnation)
         };
-        if cx.members.dead.len() < SIDE_MIN || rows.iter().filter(is_back).count() < STATED_MIN {
+        if cx.members.dead.len() < cx.tuning.side_members
+            || rows.iter().filter(is_back).count() < cx.tuning.side_stated
+        {
             return false;
         }
         self.start(cx, sender);
@@ -148,7 +142,7 @@ impl Revival {
         let Some(peer) = cx.members.claim(peer).map(Claim::target) else { return };
         self.next = cx.now + PAUSE;
         let mut side: Vec<_> = cx.members.proven_claims().filter(is_lost).collect();
-        if side.len() < SIDE_MIN {
+        if side.len() < cx.tuning.side_members {
             return;
         }
         let mut times: Vec<Time> = side.iter().map(|claim| claim.since).collect();
@@ -190,13 +184,16 @@ impl Revival {
         let contacts: Vec<_> = contacts.collect();
         self.queries.send(cx, attempt.peer, &contacts);
         if self.queries.len() == 0 && attempt.sample.is_empty() {
-            if attempt.side.len() < SIDE_MIN {
+            if attempt.side.len() < cx.tuning.side_members {
                 return self.give_up(cx);
             }
             let target = |life: &LifeId| cx.members.claim(*life).map(Claim::target);
-            attempt.sample =
-                attempt.side.choose_multiple(&mut cx.rng, SAMPLE).filter_map(target).collect();
-            if attempt.sample.len() < SAMPLE {
+            attempt.sample = attempt
+                .side
+                .choose_multiple(&mut cx.rng, cx.tuning.side_sample)
+                .filter_map(target)
+                .collect();
+            if attempt.sample.len() < cx.tuning.side_sample {
                 return self.give_up(cx);
             }
         }
@@ -231,7 +228,7 @@ impl Revival {
             let address = cx.outbox.routes.towards(to.address);
             to.nonce != sender || !cx.is_proof(Target { address, ..*to }, token)
         });
-        if SAMPLE - attempt.sample.len() >= ANSWERS_MIN
+        if attempt.sample.len() <= cx.tuning.side_silent
             && let Some(attempt) = self.end(cx)
         {
             // There may be a third side.
@@ -291,7 +288,7 @@ fn revive_side(cx: &mut Context, side: &[LifeId]) {
     cx.members.revived_at = cx.now;
     cx.note_claims(lives.len());
     cx.pace.surge.note_spreading(cx.now);
-    lives.truncate(STATED_MIN * 2);
+    lives.truncate(cx.tuning.side_stated * 2);
     for peer in peers {
         if let Some(to) = cx.members.target(peer) {
             cx.send_rows(to, Purpose::Ack, cx.members.digest_rows(&lives));

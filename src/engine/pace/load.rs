@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use crate::engine::tuning::Tuning;
 use crate::model::LifeId;
 use crate::time::Time;
 
-/// There is load if the owner of arriving entries changes this often within this time. One busy
-/// owner is no load, because its entries share rumors anyway.
-const CHANGES_MIN: u32 = 32;
+/// There is load after [`Tuning::load_changes`] of the owner of arriving entries within this time.
+/// One busy owner is no load, because its entries share rumors anyway.
 const CHANGES_TIME: Duration = Duration::from_millis(200);
 
 /// A change counts once for each such lateness of timers, up to this number of times.
@@ -16,10 +16,6 @@ const WEIGHT_MAX: u32 = 8;
 
 /// Time for which load is expected to go on.
 const LOAD_KEPT: Duration = Duration::from_secs(1);
-
-/// With fewer peers, batches save few packets and only add their wait. Such a cluster has load only
-/// while it shows strain: timers are late, or rumors are not acknowledged in time.
-const PEERS_MIN: usize = 7;
 
 /// Minimum time that repairs wait under load.
 const REPAIR_DELAY_MIN: Duration = Duration::from_millis(100);
@@ -59,11 +55,12 @@ impl LoadMeter {
         owner: LifeId,
         peers: usize,
         lag: Duration,
+        tuning: &Tuning,
     ) {
         if lag >= LAG_STEP {
             self.note_strain(now);
         }
-        let is_easy = peers < PEERS_MIN && now >= self.strained_until;
+        let is_easy = peers < tuning.load_peers && now >= self.strained_until;
         if std::mem::replace(&mut self.owner, owner) == owner || is_easy {
             return;
         }
@@ -76,7 +73,7 @@ impl LoadMeter {
         // A node that lacks processor time has load with fewer rumors.
         let weight = (lag.div_duration_f32(LAG_STEP) as u32).clamp(1, WEIGHT_MAX);
         (self.changes.0, self.changed) = (self.changes.0.saturating_add(weight), now);
-        if self.changes.0 >= CHANGES_MIN {
+        if self.changes.0 >= tuning.load_changes {
             self.high_until = self.high_until.max(now + LOAD_KEPT);
         }
     }
@@ -170,7 +167,7 @@ mod tests {
             let (mut meter, mut now) = (LoadMeter::default(), START);
             for n in 0..500 {
                 now += Duration::from_millis(pause_ms);
-                meter.note(now, LifeId(1 + n % owners), 50, Duration::ZERO);
+                meter.note(now, LifeId(1 + n % owners), 50, Duration::ZERO, &Tuning::default());
             }
             assert_eq!(meter.is_high(now), is_high, "{owners} owners, {pause_ms} ms");
             meter.note_return(now + LOAD_KEPT, LOAD_KEPT / 2);

@@ -3,13 +3,10 @@
 
 use std::time::Duration;
 
+use crate::engine::tuning::Tuning;
 use crate::time::Time;
 
-/// Minimum number of members for a surge. With fewer, a tree for each claim is cheap.
-const MEMBERS_MIN: usize = 128;
-
-/// There is a surge after this number of claims within this time. It lasts as long again.
-const CLAIMS_MIN: usize = 16;
+/// There is a surge after [`Tuning::surge_claims`] within this time. It lasts as long again.
 const CLAIMS_TIME: Duration = Duration::from_secs(2);
 
 /// Time after a group or a revival in which the tables of members are expected to differ.
@@ -32,15 +29,21 @@ pub(in crate::engine) struct SurgeMeter {
 
 impl SurgeMeter {
     /// Notes claims that this node announces or has received as rumors.
-    pub(in crate::engine) fn note_claims(&mut self, now: Time, claims: usize, members: usize) {
-        if members < MEMBERS_MIN || claims == 0 {
+    pub(in crate::engine) fn note_claims(
+        &mut self,
+        now: Time,
+        claims: usize,
+        members: usize,
+        tuning: &Tuning,
+    ) {
+        if members < tuning.surge_members || claims == 0 {
             return;
         }
         if now.since(self.first) > CLAIMS_TIME {
             (self.claims, self.first) = (0, now);
         }
         self.claims += claims;
-        if self.claims >= CLAIMS_MIN {
+        if self.claims >= tuning.surge_claims {
             self.high_until = now + CLAIMS_TIME;
         }
     }

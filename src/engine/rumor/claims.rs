@@ -287,7 +287,7 @@ mod tests {
         }
         let (cx, mut rumors) = (&mut engine.cx, ClaimRumors::new(START));
         if is_surge {
-            cx.pace.surge.note_claims(START, 1000, 1000);
+            cx.pace.surge.note_claims(START, 1000, 1000, &cx.tuning);
         }
         let sent = |cx: &Context| cx.counters.frames_sent.iter().sum::<u64>();
         let before = sent(cx);

@@ -46,9 +46,6 @@ const HELD_TIME: Duration = Duration::from_millis(500);
 /// may be behind a partition.
 const FAILED_MAX: usize = 24;
 
-/// Number of claims in a group that shows that many more are under way.
-const SPREADING_MIN: usize = 8;
-
 /// Number of received groups whose repeats are recognized.
 const SEEN_MAX: usize = 64;
 
@@ -317,7 +314,7 @@ impl GroupRumors {
 
 /// Lets comparisons wait if a group has many claims.
 fn note_spreading(cx: &mut Context, claims: usize) {
-    if cx.pace.surge.is_high(cx.now) && claims >= SPREADING_MIN {
+    if cx.pace.surge.is_high(cx.now) && claims >= cx.tuning.spreading_claims {
         cx.pace.surge.note_spreading(cx.now);
     }
 }

@@ -16,10 +16,6 @@ use crate::model::{Held, LifeId, MemberStatus, claim_rank};
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
 
-/// Maximum number of records that are sent for a range without a request. A peer that lacks more
-/// compares with several members at once, and would get all records from each.
-const ABSENT_MAX: usize = 128;
-
 /// Actions that follow from a statement.
 #[derive(Debug, Default)]
 pub(super) struct Plan {
@@ -147,7 +143,7 @@ impl Plan {
             .iter()
             .filter(|life| (lo..=hi).contains(*life) && !listed.contains(*life));
         // Records only: when the peer has a record, it requests the entries.
-        let max = if cx.members.observes() { usize::MAX } else { ABSENT_MAX };
+        let max = if cx.members.observes() { usize::MAX } else { cx.tuning.absent_records };
         let mut records: Vec<LifeId> = absent.copied().take(max).collect();
         records.sort_unstable();
         self.send_records.extend(records);

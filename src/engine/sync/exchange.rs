@@ -30,12 +30,6 @@ use crate::model::event::Level;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Statement};
 
-/// Maximum number of rows of recent changes in one statement.
-const RECENT_ROWS_MAX: usize = 60;
-
-/// Number of missing records in one statement that shows a large difference.
-const MANY_RECORDS: usize = 32;
-
 /// Interval at which a newcomer compares with random peers.
 const BOOTSTRAP_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -74,7 +68,7 @@ impl Exchange {
     /// Returns whether a number of records may be requested from a peer, and notes the request.
     /// Many are requested from one peer at a time, because the others would send the same.
     fn may_request(&mut self, cx: &Context, peer: LifeId, records: usize) -> bool {
-        if records < MANY_RECORDS {
+        if records < cx.tuning.many_records {
             return true;
         }
         if self.supplier.1 <= cx.now {
@@ -444,7 +438,7 @@ fn recent_rows(cx: &Context, peer: LifeId, first: Vec<DigestRow>) -> Vec<DigestR
         .members
         .changed_since(position)
         .filter(|life| !known.contains(life))
-        .take(RECENT_ROWS_MAX);
+        .take(cx.tuning.recent_rows);
     let (room, mut bytes, mut buffer) = (cx.rows_room(), 0, Vec::new());
     let fits = |row: &DigestRow| {
         buffer.clear();

@@ -9,17 +9,8 @@ use crate::engine::sync::stalls;
 use crate::model::LifeId;
 use crate::wire::frame::{Buckets, DigestRow, Frame, Purpose, Statement, kind};
 
-/// Number of datagrams for the rows of all ranges. A longer table goes as one message on a stream.
-const DATAGRAMS_MAX: usize = 8;
-
-/// Maximum size in bytes of one such message. A receiver handles each message at once.
+/// Maximum size in bytes of a message with a table. A receiver handles each message at once.
 const MESSAGE_BYTES: usize = 256 << 10;
-
-/// Up to this many members are compared row by row, which costs no more than sums.
-const ROWS_ONLY_MAX: usize = 128;
-
-/// Number of members above which there are more buckets.
-const MANY_MEMBERS: usize = 1024;
 
 /// Number of highest bits of a nonce that select its bucket: usually, and for many members.
 const BUCKET_BITS: u32 = 6;
@@ -37,7 +28,7 @@ pub(super) fn send_all(cx: &mut Context, requests: &Requests, peer: LifeId) {
 
 /// Whether rumors or proofs are about to remove most of the difference to other members.
 pub(super) fn is_changing(cx: &Context) -> bool {
-    cx.members.unproven.is_learning(cx.now) || cx.pace.surge.is_spreading(cx.now)
+    cx.members.unproven.is_learning(cx.now, &cx.tuning) || cx.pace.surge.is_spreading(cx.now)
 }
 
 fn may_send(cx: &mut Context, peer: LifeId) -> bool {
@@ -55,7 +46,7 @@ pub(super) fn send_buckets(cx: &mut Context, requests: &Requests, peer: LifeId) 
     if is_changing(cx) && !cx.members.is_observer(peer) {
         return;
     }
-    if cx.members.ring.len() <= ROWS_ONLY_MAX {
+    if cx.members.ring.len() <= cx.tuning.rows_only_members {
         return send_all(cx, requests, peer);
     }
     request_table(cx, peer);
@@ -68,7 +59,8 @@ pub(super) fn request_table(cx: &mut Context, peer: LifeId) {
     }
     let n = cx.members.ring.len();
     let has_room = cx.outbox.room() > size_of::<u32>() << BUCKET_BITS_MAX;
-    let bits = if n > MANY_MEMBERS && has_room { BUCKET_BITS_MAX } else { BUCKET_BITS };
+    let bits =
+        if n > cx.tuning.coarse_bucket_members && has_room { BUCKET_BITS_MAX } else { BUCKET_BITS };
     if let Some(to) = cx.members.target(peer) {
         cx.send(to, &Frame::Buckets(Buckets(buckets(cx, bits))));
     }
@@ -128,7 +120,8 @@ fn send_ranges(cx: &mut Context, requests: &Requests, peer: LifeId, ranges: &[(L
         }
     }
     let bytes: usize = frames.iter().map(|(_, body)| body.len()).sum();
-    if bytes <= DATAGRAMS_MAX * cx.outbox.room() || cx.outbox.paths.lacks_streams(peer) {
+    if bytes <= cx.tuning.table_datagrams * cx.outbox.room() || cx.outbox.paths.lacks_streams(peer)
+    {
         for (kind, body) in frames {
             cx.send_encoded(to, kind, &body);
         }

@@ -50,10 +50,6 @@ const WINDOW_MIN: usize = 512 * 1024;
 /// others.
 pub(super) const ACKED_FAST_MAX: Duration = Duration::from_millis(500);
 
-/// Maximum number of peers that are served on streams at a time. `BUSY` sends others to another
-/// member.
-const UPLOADS_MAX: usize = 4;
-
 /// Maximum number of owners that wait for room, for each peer. Others are served at the next
 /// request.
 const BACKLOG_MAX: usize = 1024;
@@ -209,7 +205,8 @@ impl Uploads {
             |peer: &LifeId| cx.members.get(*peer).is_some_and(|m| m.peer.streaming(cx.now) > 0);
         self.peers.retain(|peer, until| *until > cx.now || is_busy(peer));
         // Half of the places are for members alone.
-        let max = if cx.members.is_observer(peer) { UPLOADS_MAX / 2 } else { UPLOADS_MAX };
+        let max =
+            if cx.members.is_observer(peer) { cx.tuning.uploads / 2 } else { cx.tuning.uploads };
         let may_serve = self.peers.contains_key(&peer) || self.peers.len() < max;
         if may_serve {
             // A peer counts as served even before its first bytes are under way.

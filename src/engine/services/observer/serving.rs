@@ -20,10 +20,6 @@ use crate::wire::frame::{DigestRow, Frame, Observe, Purpose, Record};
 /// Time without a packet after which an observer is forgotten. It sends one each second.
 const LEASE: Duration = Duration::from_secs(5);
 
-/// Number of observers from which on a member sends new ones to a random member, so that the seeds
-/// do not serve all of them.
-const SPREAD_MIN: usize = 8;
-
 /// Maximum number of rows in the notice of a change. The next comparison finds the others.
 const NOTICE_ROWS_MAX: usize = change_log::KEPT;
 
@@ -65,7 +61,7 @@ pub(crate) fn on_observe(cx: &mut Context, sync: &mut Sync, from: Target, reques
         cx.send_records(from, &[cx.me()]);
         return sync.request(cx, life);
     }
-    if !is_known && (!has_room || !request.is_handed_on && served >= SPREAD_MIN) {
+    if !is_known && (!has_room || !request.is_handed_on && served >= cx.tuning.observers_served) {
         let is_alive = |m: &Member| m.claim.status == MemberStatus::Alive;
         match cx.members.pick_peers(&mut cx.rng, 1, is_alive).first() {
             Some(other) => return cx.send_records(from, &[*other]),
