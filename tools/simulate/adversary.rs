@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::minimize::{Failing, minimize};
+use gossip_sim::faults::small;
 use gossip_sim::world::pool;
 
 use super::SECOND;
@@ -21,6 +22,7 @@ pub fn runs(options: &Options) -> ExitCode {
         settings: options.settings.clone(),
         invariants: options.invariants,
         regions: options.regions.clone(),
+        small: options.small,
     };
     if let Err(why) = given.check() {
         eprintln!("simulate: {why}");
@@ -76,6 +78,9 @@ pub fn runs(options: &Options) -> ExitCode {
 
 fn report(seed: u64, how: &Adversary, why: &str) {
     println!("seed {seed}: {why}\nrepeat with: {}", how.command(seed));
+    if how.small {
+        println!("thresholds: {:?}", small::tuning(seed));
+    }
 }
 
 fn smaller(failing: Failing, limit: Duration) {

@@ -96,6 +96,9 @@ pub struct Options {
     /// Each adversarial run draws its own settings and kinds of fault
     #[arg(long)]
     pub swarm: bool,
+    /// Each adversarial run draws small thresholds, so that a dozen members act like thousands
+    #[arg(long)]
+    pub small: bool,
     /// Checks the engine's invariants after each step of an adversarial run
     #[arg(long)]
     pub invariants: bool,

@@ -12,7 +12,7 @@ use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 
 use super::inject::Undo;
-use super::{Fault, USUAL_FAULTS};
+use super::{Fault, MASS_FAULTS, USUAL_FAULTS, small};
 use crate::checks::membership::{self, Bounds, Flaps};
 use crate::checks::observing::{self, Observing};
 use crate::checks::{self, bans};
@@ -46,6 +46,8 @@ pub struct Adversary {
     pub invariants: bool,
     /// Regions in the form of [`Regions::parse`]. Each is a zone.
     pub regions: Option<String>,
+    /// The seed draws [small thresholds](small::tuning), with which few members act like many.
+    pub small: bool,
 }
 
 impl Default for Adversary {
@@ -58,13 +60,14 @@ impl Default for Adversary {
             settings: Vec::new(),
             invariants: false,
             regions: None,
+            small: false,
         }
     }
 }
 
 impl std::fmt::Display for Adversary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Adversary { members, time, faults, only, settings, invariants, regions } = self;
+        let Adversary { members, time, faults, only, settings, invariants, regions, small } = self;
         write!(f, "--members {members} --time {} --faults {faults}", time.as_secs_f64())?;
         if !only.is_empty() {
             let names: Vec<String> = only.iter().map(|fault| format!("{fault:?}")).collect();
@@ -72,6 +75,7 @@ impl std::fmt::Display for Adversary {
         }
         settings.iter().try_for_each(|(name, value)| write!(f, " --set '{name}={value}'"))?;
         regions.iter().try_for_each(|regions| write!(f, " --regions {regions}"))?;
+        f.write_str(if *small { " --small" } else { "" })?;
         f.write_str(if *invariants { " --invariants" } else { "" })
     }
 }
@@ -80,6 +84,15 @@ impl Adversary {
     /// Returns the command that repeats the run of a seed.
     pub fn command(&self, seed: u64) -> String {
         format!("tools/simulate.sh --scenario adversary {self} --seed {seed}")
+    }
+
+    /// The kinds of fault that a run draws from.
+    pub fn kinds(&self) -> Vec<Fault> {
+        match self.only[..] {
+            [] if self.small => [USUAL_FAULTS, MASS_FAULTS].concat(),
+            [] => USUAL_FAULTS.to_vec(),
+            _ => self.only.clone(),
+        }
     }
 
     /// Whether a run may have this kind of fault.
@@ -163,6 +176,9 @@ impl Run<'_> {
         };
         let mut world = World::new(seed, calm.clone());
         (world.invariants, world.vote) = (how.invariants, Some(VOTE));
+        if how.small {
+            world.tuning = small::tuning(seed);
+        }
         if let Some(regions) = &how.regions {
             world.regions = Regions::parse(regions).expect("the regions were checked");
         }
@@ -192,7 +208,7 @@ impl Run<'_> {
         // Faults that remove members stop at half of the members. A run of only such faults never
         // reaches its count, so it ends after twice its time.
         let end = until + self.how.time;
-        let kinds = if self.how.only.is_empty() { USUAL_FAULTS } else { &self.how.only };
+        let kinds = self.how.kinds();
         let mut drawn = 0;
         while (drawn < self.how.faults || self.world.now < until) && self.world.now < end {
             let fault = kinds[self.world.rng.random_range(0..kinds.len())];

@@ -65,12 +65,23 @@ faults! {
     /// A broken member states wrong sequence numbers of another one. Drawn only by name.
     Lie,
     /// All members write so fast that entries travel in batches, while another fault begins. Drawn
-    /// only by name, and by swarm runs.
+    /// only by name, by swarm runs, and with small thresholds.
     ManyWriters,
+    /// Several members start at once, while another fault begins. Drawn only by
+    /// name, and with small thresholds, like the next two.
+    ManyJoin,
+    /// Up to half of the members end at once.
+    ManyEnd,
+    /// Two halves are apart until they hold each other dead, or have removed each other. Another
+    /// fault begins as they meet.
+    Split,
 }
 
 /// Kinds that a run draws from if its options name none.
-pub const USUAL_FAULTS: &[Fault] = FAULTS.split_at(FAULTS.len() - 3).0;
+pub const USUAL_FAULTS: &[Fault] = FAULTS.split_at(FAULTS.len() - 6).0;
+
+/// Kinds that start the mechanisms for many members. Runs with small thresholds draw them too.
+pub const MASS_FAULTS: &[Fault] = FAULTS.split_at(FAULTS.len() - 4).1;
 
 impl Fault {
     /// Reads the name that `{:?}` writes, in upper or lower case.

@@ -136,7 +136,7 @@ impl Run<'_> {
     }
 
     /// Schedules the end of a fault, in `from` to `to` milliseconds.
-    fn later(&mut self, from: u64, to: u64, undo: Undo) {
+    pub(super) fn later(&mut self, from: u64, to: u64, undo: Undo) {
         let d = MS
             * u32::try_from(self.world.rng.random_range(from..to)).expect("a few minutes at most");
         self.undo.push((self.world.now + d, undo));
@@ -237,7 +237,9 @@ impl Run<'_> {
             Fault::HotKey | Fault::ManyKeys | Fault::DeleteAll | Fault::Ban => {
                 self.call_host(fault)
             }
-            Fault::ManyWriters => self.many_writers(),
+            Fault::ManyWriters | Fault::ManyJoin | Fault::ManyEnd | Fault::Split => {
+                self.strike_many(fault)
+            }
             Fault::Observe | Fault::Overwrite | Fault::RestartDissenter | Fault::ReplaceAll => {
                 self.test_answers(fault)
             }
@@ -256,25 +258,6 @@ impl Run<'_> {
             | Fault::NamesDown
             | Fault::Attacker => self.disturb_network(fault),
         }
-    }
-
-    fn many_writers(&mut self) -> bool {
-        for i in 0..240u8 {
-            if i == 120 {
-                let other = self.how.only[self.world.rng.random_range(0..self.how.only.len())];
-                if other != Fault::ManyWriters {
-                    self.inject(other);
-                }
-            }
-            let (n, key) = (self.any(), format!("k{}", self.world.rng.random_range(0..12)));
-            match self.world.rng.random_range(0..8) {
-                0 => _ = self.world.delete(n, &key),
-                1 => _ = self.world.set(n, &key, &[i; 300], Some(SECOND)),
-                _ => _ = self.world.set(n, &key, &[i; 40], None),
-            }
-            self.world.run(MS);
-        }
-        true
     }
 
     /// Faults that end or start processes.
@@ -500,7 +483,7 @@ impl Run<'_> {
         true
     }
 
-    fn draw(&mut self, to: usize) -> usize {
+    pub(super) fn draw(&mut self, to: usize) -> usize {
         self.world.rng.random_range(0..to)
     }
 }

@@ -7,7 +7,6 @@
 use std::time::{Duration, Instant};
 
 use super::adversary::{self, Adversary};
-use super::{Fault, USUAL_FAULTS};
 use crate::world::pool;
 
 /// Number of seeds that must pass before a candidate counts as too small.
@@ -69,13 +68,17 @@ fn candidates(how: &Adversary) -> Vec<Adversary> {
             all.push(Adversary { members, ..how.clone() });
         }
     }
-    let kinds: &[Fault] = if how.only.is_empty() { USUAL_FAULTS } else { &how.only };
-    all.extend(without_some(kinds).into_iter().map(|only| Adversary { only, ..how.clone() }));
+    all.extend(
+        without_some(&how.kinds()).into_iter().map(|only| Adversary { only, ..how.clone() }),
+    );
     all.extend(
         without_some(&how.settings)
             .into_iter()
             .map(|settings| Adversary { settings, ..how.clone() }),
     );
+    if how.small {
+        all.push(Adversary { small: false, only: how.kinds(), ..how.clone() });
+    }
     if !how.settings.is_empty() {
         all.push(Adversary { settings: Vec::new(), ..how.clone() });
     }
@@ -100,6 +103,7 @@ fn without_some<T: Clone>(items: &[T]) -> Vec<Vec<T>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::Fault;
 
     #[test]
     fn failing_run_is_reduced_to_its_cause() {

@@ -6,10 +6,12 @@ mod fault;
 pub mod forge;
 mod inject;
 pub mod lies;
+mod masses;
 pub mod minimize;
 mod roll_out;
 pub mod script;
+pub mod small;
 pub mod swarm;
 mod waits;
 
-pub use fault::{FAULTS, Fault, USUAL_FAULTS};
+pub use fault::{FAULTS, Fault, MASS_FAULTS, USUAL_FAULTS};

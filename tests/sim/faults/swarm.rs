@@ -9,7 +9,7 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
 use super::adversary::Adversary;
-use super::{Fault, USUAL_FAULTS};
+use super::{Fault, MASS_FAULTS, USUAL_FAULTS, small};
 
 /// Settings and the values to draw from. All combinations are valid.
 const CHOICES: &[(&str, &[&str])] = &[
@@ -66,7 +66,8 @@ impl Adversary {
     pub fn swarm(&self, seed: u64) -> Adversary {
         let mut rng = SmallRng::seed_from_u64(seed ^ SALT);
         let mut drawn = self.clone();
-        let smaller = SIZES.iter().copied().filter(|size| *size < self.members);
+        let least = if self.small { small::MEMBERS_MIN } else { 0 };
+        let smaller = SIZES.iter().copied().filter(|size| (least..self.members).contains(size));
         let sizes: Vec<usize> = smaller.chain([self.members]).collect();
         drawn.members = *sizes.choose(&mut rng).expect("the given size is one");
         while drawn.only.is_empty() {
@@ -84,8 +85,10 @@ impl Adversary {
         if drawn.regions.is_none() && rng.random_bool(0.25) {
             drawn.regions = REGIONS.choose(&mut rng).map(|text| (*text).to_owned());
         }
-        if self.only.is_empty() && rng.random_bool(0.5) {
-            drawn.only.push(Fault::ManyWriters);
+        if self.only.is_empty() {
+            let (kinds, share) =
+                if drawn.small { (MASS_FAULTS, 0.75) } else { (&[Fault::ManyWriters][..], 0.5) };
+            drawn.only.extend(kinds.iter().filter(|_| rng.random_bool(share)));
         }
         drawn.odd_sealed(seed)
     }

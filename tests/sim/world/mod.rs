@@ -17,7 +17,7 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::engine::drain::{Io, drain};
 use cluster_gossip::engine::{
-    Path, Progress, Reached, Remembered, Report, SendFailure, largest_read,
+    Path, Progress, Reached, Remembered, Report, SendFailure, Tuning, largest_read,
 };
 use cluster_gossip::model::event::kind;
 use cluster_gossip::model::{LifeId, SealMode};
@@ -114,6 +114,8 @@ pub struct World {
     pub trace: u64,
     /// Default settings of every process.
     pub base: Settings,
+    /// Thresholds of every process.
+    pub tuning: Tuning,
     /// Kinds of event to which each node subscribes when it starts. 0: no subscription.
     pub events: u32,
     /// Key for which each node has a consensus check when it starts. Its events, and those of the
@@ -168,6 +170,7 @@ impl World {
             traffic: Traffic::default(),
             trace: 0,
             base: Settings::default(),
+            tuning: Tuning::default(),
             events: kind::ENTRIES | kind::MEMBERS | kind::NODE,
             vote: None,
             record: false,

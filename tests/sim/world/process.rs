@@ -267,8 +267,9 @@ impl World {
             flags.clone(),
             self.contacts.clone(),
         ));
-        let engine =
+        let mut engine =
             Engine::with_hints(settings.clone(), identity, store.clone(), self.now, nearby);
+        engine.set_tuning(self.tuning);
         let queue = self.subscription(&store);
         let small = self.events != 0 && number < 200;
         let consensus = self.vote.filter(|_| small).map(|key| {
