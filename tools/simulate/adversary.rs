@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use gossip_sim::checks::coverage::Coverage;
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::minimize::{Failing, minimize};
 use gossip_sim::faults::small;
@@ -62,6 +63,10 @@ pub fn runs(options: &Options) -> ExitCode {
         start.elapsed(),
         outcome.failures.len(),
     );
+    let missing = Coverage::sum(outcome.done.iter().map(|(_, report)| &report.coverage)).missing();
+    if options.small && !missing.is_empty() {
+        println!("never reached: {}", missing.join(", "));
+    }
     if let (Some(limit), Some(first)) = (options.minimize, outcome.failures.first()) {
         smaller(Failing { seed: first.seed, how: how(first.seed), why: first.why.clone() }, limit);
     }

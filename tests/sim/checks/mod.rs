@@ -5,6 +5,7 @@ pub mod aftermath;
 pub mod agreement;
 pub mod bans;
 pub mod consensus;
+pub mod coverage;
 pub mod events;
 pub mod journals;
 pub mod membership;

@@ -13,6 +13,7 @@ use rand::seq::SliceRandom;
 
 use super::inject::Undo;
 use super::{Fault, MASS_FAULTS, USUAL_FAULTS, small};
+use crate::checks::coverage::Coverage;
 use crate::checks::membership::{self, Bounds, Flaps};
 use crate::checks::observing::{self, Observing};
 use crate::checks::{self, bans};
@@ -138,6 +139,7 @@ pub struct Report {
     /// Virtual time from the end of the faults until all members agreed.
     pub agreed_after: Duration,
     pub trace: u64,
+    pub coverage: Coverage,
 }
 
 /// Runs the scenario. An error begins with the name of the check that failed.
@@ -294,6 +296,7 @@ impl Run<'_> {
         self.report.events = self.world.nodes.iter().map(|n| n.subscriber.events).sum();
         self.report.datagrams = self.world.traffic.datagrams;
         self.report.trace = self.world.trace;
+        self.report.coverage = Coverage::of(&self.world);
         Ok(self.report)
     }
 
