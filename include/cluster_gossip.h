@@ -1218,6 +1218,20 @@ gossip_status gossip_queue_new(size_t lines, gossip_queue *out);
 // GOSSIP_ERR_NOT_SUPPORTED (only Linux has eventfd), GOSSIP_ERR_NO_RESOURCES.
 gossip_status gossip_queue_fd(gossip_queue queue, int32_t *fd);
 
+// Gives `other` one GOSSIP_EVENT_READY with `tag` as soon as a take of `queue` would return at
+// once, which may be now. So one thread, or one descriptor, can wait for any number of queues.
+//
+// That is when `queue` has events, is woken or is freed. Its events stay in it. Call this again
+// before each wait: a reader that is busy then causes no wake-ups. A take may still find nothing,
+// as after gossip_unsubscribe.
+//
+// A queue has one request at a time; a new one replaces it. The request is dropped if `other` is
+// freed. Waiting events with the same tag become one. `other` may have subscriptions, and may
+// notify a further queue.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT (both are the same queue), GOSSIP_ERR_CLOSED (one was freed).
+gossip_status gossip_queue_notify(gossip_queue queue, gossip_queue other, uint64_t tag);
+
 // Takes 1 to `max` events; waits up to timeout_ms for the first. Free *out with
 // gossip_events_free.
 //
@@ -1339,6 +1353,10 @@ gossip_status gossip_queue_free(gossip_queue queue);
 // Code: GOSSIP_ERR_LEFT, _FAILED or _CLOSED. Subscriptions to GOSSIP_EVENT_WARNING or _LOG last
 // until the node is closed. A ban ends none, because it can be lifted.
 #define GOSSIP_EVENT_CLOSED 0x20000000u
+// Another queue is ready: see gossip_queue_notify.
+//
+// Has the tag of that call, and belongs to no node or subscription.
+#define GOSSIP_EVENT_READY 0x40000000u
 // Mask: all events of entries.
 #define GOSSIP_EVENTS_ENTRIES 0x7u
 // Mask: all events of members.
@@ -1374,7 +1392,8 @@ void gossip_events_free(gossip_events *events);
 // The kind of the event: one of GOSSIP_EVENT_*. 0 for NULL. Later versions may add kinds.
 uint32_t gossip_event_kind(const gossip_event *event);
 
-// The tag given to gossip_subscribe_queue; in a callback, the id in the gossip_sub.
+// The tag given to gossip_subscribe_queue or gossip_queue_notify; in a callback, the id in the
+// gossip_sub.
 uint64_t gossip_event_tag(const gossip_event *event);
 
 // The id in the gossip_node from which the event comes.

@@ -105,6 +105,10 @@ pub const GOSSIP_EVENT_INITIAL_DONE: u32 = 0x10000000u32;
 /// Code: GOSSIP_ERR_LEFT, _FAILED or _CLOSED. Subscriptions to GOSSIP_EVENT_WARNING or _LOG last
 /// until the node is closed. A ban ends none, because it can be lifted.
 pub const GOSSIP_EVENT_CLOSED: u32 = 0x20000000u32;
+/// Another queue is ready: see gossip_queue_notify.
+///
+/// Has the tag of that call, and belongs to no node or subscription.
+pub const GOSSIP_EVENT_READY: u32 = 0x40000000u32;
 /// Mask: all events of entries.
 pub const GOSSIP_EVENTS_ENTRIES: u32 = 0x7u32;
 /// Mask: all events of members.
@@ -244,7 +248,8 @@ pub unsafe extern "C" fn gossip_event_kind(event: *const gossip_event) -> u32 {
     unsafe { part(event, 0, |e| e.event().kind) }
 }
 
-/// The tag given to gossip_subscribe_queue; in a callback, the id in the gossip_sub.
+/// The tag given to gossip_subscribe_queue or gossip_queue_notify; in a callback, the id in the
+/// gossip_sub.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_event_tag(event: *const gossip_event) -> u64 {
     // SAFETY: as in gossip_event_kind.

@@ -61,6 +61,35 @@ pub unsafe extern "C" fn gossip_queue_fd(queue: gossip_queue, fd: *mut i32) -> g
     })
 }
 
+/// Gives `other` one GOSSIP_EVENT_READY with `tag` as soon as a take of `queue` would return at
+/// once, which may be now. So one thread, or one descriptor, can wait for any number of queues.
+///
+/// That is when `queue` has events, is woken or is freed. Its events stay in it. Call this again
+/// before each wait: a reader that is busy then causes no wake-ups. A take may still find nothing,
+/// as after gossip_unsubscribe.
+///
+/// A queue has one request at a time; a new one replaces it. The request is dropped if `other` is
+/// freed. Waiting events with the same tag become one. `other` may have subscriptions, and may
+/// notify a further queue.
+///
+/// GOSSIP_ERR_INVALID_ARGUMENT (both are the same queue), GOSSIP_ERR_CLOSED (one was freed).
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_queue_notify(
+    queue: gossip_queue,
+    other: gossip_queue,
+    tag: u64,
+) -> gossip_status {
+    guard(|| {
+        let source = handle::get::<QueueObject>(queue.id)?;
+        let target = handle::get::<QueueObject>(other.id)?;
+        if queue.id == other.id {
+            return Err(invalid("a queue cannot notify itself"));
+        }
+        source.queue.notify(&target.queue, tag);
+        Ok(())
+    })
+}
+
 /// Takes 1 to `max` events; waits up to timeout_ms for the first. Free *out with
 /// gossip_events_free.
 ///

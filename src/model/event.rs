@@ -28,6 +28,7 @@ pub mod kind {
     pub const ASKED: u32 = 0x200_0000;
     pub const INITIAL_DONE: u32 = 0x1000_0000;
     pub const CLOSED: u32 = 0x2000_0000;
+    pub const READY: u32 = 0x4000_0000;
 
     /// A process has started under the id of a departed one. Reported as `MEMBER_RESTARTED`, or as
     /// `MEMBER_JOINED` to subscriptions without that kind: they were notified of the departure.

@@ -29,17 +29,17 @@ use crate::alone::alone;
 // SAFETY, for all of this file: pointers come from live Rust values with their lengths, from C
 // string literals, or from the functions under test, and are used before they are freed.
 
-fn is(status: i32, expected: Status) {
+pub(crate) fn is(status: i32, expected: Status) {
     assert_eq!(Status::from_code(status), Some(expected));
 }
 
 #[track_caller]
-fn ok(status: i32) {
+pub(crate) fn ok(status: i32) {
     assert_eq!(status, 0, "{:?}", Status::from_code(status));
 }
 
 /// Opens a node without seeds, on a port that the system chooses.
-fn node() -> gossip_node {
+pub(crate) fn node() -> gossip_node {
     let mut node = gossip_node { id: 0 };
     let mut errbuf = [0 as c_char; GOSSIP_ERRBUF];
     // SAFETY: see the top.
@@ -59,7 +59,7 @@ fn key(text: &str) -> (*const c_char, usize) {
     (text.as_ptr().cast(), text.len())
 }
 
-fn set_text(node: gossip_node, k: &str, text: &str) -> i32 {
+pub(crate) fn set_text(node: gossip_node, k: &str, text: &str) -> i32 {
     let (k, k_len) = key(k);
     // SAFETY: see the top.
     unsafe { gossip_set_text(node, k, k_len, text.as_ptr().cast(), text.len(), null_mut(), 0) }
@@ -786,14 +786,14 @@ fn statistics_are_read_as_protobuf_writes_them() {
     }
 }
 
-fn queue() -> gossip_queue {
+pub(crate) fn queue() -> gossip_queue {
     let mut queue = gossip_queue { id: 0 };
     // SAFETY: see the top.
     ok(unsafe { gossip_queue_new(0, &mut queue) });
     queue
 }
 
-fn subscribe_queue(
+pub(crate) fn subscribe_queue(
     node: gossip_node,
     what: u32,
     flags: u32,

@@ -11,6 +11,7 @@ mod merged;
 mod metrics;
 mod nearby;
 mod node;
+mod notify;
 #[cfg(target_os = "linux")]
 mod process;
 mod released;

@@ -98,10 +98,22 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_close_nowait, return gossip_close_nowait(it))                                         \
     X(gossip_close, return gossip_close(it))
 
+/* gossip_queue_notify with a valid queue in the other place. */
+static inline gossip_status notify_with_new(gossip_queue it, int is_source) {
+    gossip_queue valid = {0};
+    gossip_status status = gossip_queue_new(0, &valid);
+    if (status != GOSSIP_OK) return status;
+    status = is_source ? gossip_queue_notify(it, valid, 0) : gossip_queue_notify(valid, it, 0);
+    gossip_queue_free(valid);
+    return status;
+}
+
 #define QUEUE_CALLS(X)                                                                   \
     X(gossip_queue_fd, OUT_NUMBER(int32_t, gossip_queue_fd(it, &out)))                   \
     X(gossip_queue_take,                                                                 \
       OUT_POINTER(gossip_events, gossip_events_free, gossip_queue_take(it, 1, 0, &out))) \
+    X(gossip_queue_notify, return notify_with_new(it, 1))                                \
+    X(gossip_queue_notify_other, return notify_with_new(it, 0))                          \
     X(gossip_queue_wake, return gossip_queue_wake(it))                                   \
     X(gossip_queue_free, return gossip_queue_free(it))
 

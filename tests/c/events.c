@@ -331,6 +331,40 @@ TEST(the_fd_is_readable_as_long_as_there_is_something) {
     CHECK_OK(gossip_queue_free(queue));
 }
 
+TEST(one_fd_serves_the_queues_that_notify_its_queue) {
+    const gossip_node node = open_node("events", NULL, NULL);
+    gossip_queue all = {0}, idle = {0}, busy = {0};
+    gossip_events *events = NULL;
+    const gossip_event *event = NULL;
+    CHECK_STILL();
+    CHECK_OK(gossip_queue_new(0, &all));
+    CHECK_OK(gossip_queue_new(0, &idle));
+    CHECK_OK(gossip_queue_new(0, &busy));
+    subscribe(node, GOSSIP_EVENTS_ENTRIES, "t:1", 0, idle, 0);
+    subscribe(node, GOSSIP_EVENTS_ENTRIES, "t:2", 0, busy, 0);
+    CHECK_OK(gossip_queue_notify(idle, all, 1));
+    CHECK_OK(gossip_queue_notify(busy, all, 2));
+    CHECK_EQ(readable(all), 0);
+    CHECK_OK(set_text(node, "t:2", "x"));
+    CHECK_EQ(readable(all), 1);
+    events = take(all, 10, 0);
+    event = gossip_events_at(events, 0);
+    CHECK_EQ(gossip_events_len(events), 1);
+    CHECK_EQ(gossip_event_kind(event), GOSSIP_EVENT_READY);
+    CHECK_EQ(gossip_event_tag(event), 2);
+    CHECK(gossip_event_node(event) == 0 && gossip_event_sub(event) == 0);
+    gossip_events_free(events);
+    CHECK_EQ(readable(all), 0);
+    CHECK_EQ(readable(busy), 1);
+    CHECK_OK(gossip_queue_free(idle));
+    events = take(all, 10, 0);
+    CHECK_EQ(gossip_event_tag(gossip_events_at(events, 0)), 1);
+    gossip_events_free(events);
+    CHECK_OK(gossip_close(node));
+    CHECK_OK(gossip_queue_free(all));
+    CHECK_OK(gossip_queue_free(busy));
+}
+
 typedef struct taking {
     gossip_queue queue;
     gossip_status status;
@@ -665,6 +699,7 @@ int main(void) {
     RUN(an_expired_entry_is_told_as_deleted);
     RUN(changes_of_a_key_come_in_order_once_and_get_is_as_new);
     RUN(the_fd_is_readable_as_long_as_there_is_something);
+    RUN(one_fd_serves_the_queues_that_notify_its_queue);
     RUN(a_second_taker_is_busy_and_wake_ends_the_first);
     RUN(a_wake_before_a_take_is_not_lost);
     RUN(freeing_a_queue_ends_its_take_and_its_subscriptions);

@@ -12,7 +12,7 @@ static atomic_int stop;
 /* ---- load: threads that sleep in the library, wake up and change its state all the time ---- */
 
 static gossip_node loaded;
-static gossip_queue changes;
+static gossip_queue changes, notified;
 
 static void *waits(void *unused) {
     while (!stop) gossip_wait_for_members(loaded, 99, 1);
@@ -23,6 +23,16 @@ static void *takes(void *unused) {
     while (!stop) {
         gossip_events *events = NULL;
         if (gossip_queue_take(changes, 16, 1, &events) == GOSSIP_OK) gossip_events_free(events);
+    }
+    return unused;
+}
+
+static void *notifies(void *unused) {
+    while (!stop) {
+        gossip_events *events = NULL;
+        gossip_queue_notify(changes, notified, 0);
+        if (gossip_queue_take(notified, 1, 1, &events) == GOSSIP_OK) gossip_events_free(events);
+        check_pause();
     }
     return unused;
 }
@@ -62,12 +72,14 @@ static int child_uses_a_node(void) {
     if (gossip_queue_take(queue, 1, PATIENCE_MS, &events) != GOSSIP_OK) return 5;
     gossip_events_free(events);
     if (gossip_state(loaded, &(int32_t){0}) != GOSSIP_ERR_FORKED) return 6;
-    if (gossip_close(own) != GOSSIP_OK || gossip_queue_free(queue) != GOSSIP_OK) return 7;
+    if (gossip_queue_notify(queue, notified, 0) != GOSSIP_ERR_FORKED) return 7;
+    if (gossip_close(own) != GOSSIP_OK || gossip_queue_free(queue) != GOSSIP_OK) return 8;
     return 0;
 }
 
 TEST(children_forked_under_load_open_and_close_nodes) {
-    void *(*const work[])(void *) = {waits, waits, waits, takes, writes, writes, subscribes};
+    void *(*const work[])(void *) = {waits,  waits,  waits,      takes,
+                                     writes, writes, subscribes, notifies};
     enum { THREADS = sizeof work / sizeof *work };
     pthread_t threads[THREADS];
     const int times = (int)check_scaled(3000);
@@ -80,6 +92,7 @@ TEST(children_forked_under_load_open_and_close_nodes) {
     peer = open_node("fork", "peer", seed);
     CHECK_STILL();
     CHECK_OK(gossip_queue_new(0, &changes));
+    CHECK_OK(gossip_queue_new(0, &notified));
     stop = 0;
     for (i = 0; i < THREADS; ++i) CHECK_EQ(pthread_create(&threads[i], NULL, work[i], NULL), 0);
     for (i = 0; i < times && bad == 0; ++i) {
@@ -95,6 +108,7 @@ TEST(children_forked_under_load_open_and_close_nodes) {
     CHECK_OK(gossip_close(peer));
     CHECK_OK(gossip_close(loaded));
     CHECK_OK(gossip_queue_free(changes));
+    CHECK_OK(gossip_queue_free(notified));
     CHECK_EQ(bad, 0);
 }
 

@@ -79,7 +79,7 @@ static gossip_status one_call(unsigned what, unsigned at) {
             return gossip_set_int(node, at % 2 ? "a" : "b", GOSSIP_NUL, at, NULL, 0);
         /* Without the calls at the end of each list, which end the node and the queue. */
         case 8:
-            return queue_calls[at % 3].function(queue.id);
+            return queue_calls[at % 5].function(queue.id);
         default:
             return node_calls[at % 29].function(node.id);
     }

@@ -145,6 +145,7 @@ fn header_constants_match_library() {
         ("GOSSIP_EVENT_ASKED", kind::ASKED),
         ("GOSSIP_EVENT_INITIAL_DONE", kind::INITIAL_DONE),
         ("GOSSIP_EVENT_CLOSED", kind::CLOSED),
+        ("GOSSIP_EVENT_READY", kind::READY),
         ("GOSSIP_EVENTS_ENTRIES", kind::ENTRIES),
         ("GOSSIP_EVENTS_MEMBERS", kind::MEMBERS),
         ("GOSSIP_EVENTS_NODE", kind::NODE),

@@ -130,6 +130,7 @@
     X(gossip_unsubscribe_nowait) \
     X(gossip_queue_new) \
     X(gossip_queue_fd) \
+    X(gossip_queue_notify) \
     X(gossip_queue_take) \
     X(gossip_queue_wake) \
     X(gossip_queue_free) \

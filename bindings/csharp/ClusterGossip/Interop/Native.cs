@@ -102,6 +102,9 @@ namespace ClusterGossip.Interop
         /// </summary>
         internal const uint EventAsked = 0x2000000;
 
+        /// <summary>Another queue is ready: see gossip_queue_notify.</summary>
+        internal const uint EventReady = 0x40000000;
+
         /// <summary>
         /// Value of `holders` in gossip_watch_held: all members that are present when the wait
         /// ends.
@@ -836,6 +839,13 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_queue_fd(ulong queue, int* fd);
 
+        /// <summary>
+        /// Gives `other` one GOSSIP_EVENT_READY with `tag` as soon as a take of `queue` would
+        /// return at once, which may be now.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_queue_notify(ulong queue, ulong other, ulong tag);
+
         /// <summary>Takes 1 to `max` events; waits up to timeout_ms for the first.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_queue_take(
@@ -878,7 +888,8 @@ namespace ClusterGossip.Interop
         internal static extern uint gossip_event_kind(IntPtr @event);
 
         /// <summary>
-        /// The tag given to gossip_subscribe_queue; in a callback, the id in the gossip_sub.
+        /// The tag given to gossip_subscribe_queue or gossip_queue_notify; in a callback, the id in
+        /// the gossip_sub.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern ulong gossip_event_tag(IntPtr @event);

@@ -126,6 +126,8 @@ SUB_VIEW = 0x8
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.
 EVENT_ASKED = 0x2000000
+#: Another queue is ready: see gossip_queue_notify.
+EVENT_READY = 0x40000000
 #: Level of a log line: a failure that the host should know of.
 LOG_ERROR = 1
 #: Level of a log line: a problem that the node can work with.

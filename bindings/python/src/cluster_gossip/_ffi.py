@@ -426,6 +426,9 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # A file descriptor that is readable while a take would return at once, for poll, epoll or an
     # event loop.
     "gossip_queue_fd": (c_int32, (c_uint64, POINTER(c_int32))),
+    # Gives `other` one GOSSIP_EVENT_READY with `tag` as soon as a take of `queue` would return at
+    # once, which may be now.
+    "gossip_queue_notify": (c_int32, (c_uint64, c_uint64, c_uint64)),
     # Takes 1 to `max` events; waits up to timeout_ms for the first.
     "gossip_queue_take": (c_int32, (c_uint64, c_size_t, c_int32, POINTER(c_void_p))),
     # Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none
@@ -443,7 +446,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_events_free": (None, (c_void_p,)),
     # The kind of the event: one of GOSSIP_EVENT_*.
     "gossip_event_kind": (c_uint32, (c_void_p,)),
-    # The tag given to gossip_subscribe_queue; in a callback, the id in the gossip_sub.
+    # The tag given to gossip_subscribe_queue or gossip_queue_notify; in a callback, the id in the
+    # gossip_sub.
     "gossip_event_tag": (c_uint64, (c_void_p,)),
     # The id in the gossip_node from which the event comes.
     "gossip_event_node": (c_uint64, (c_void_p,)),

@@ -34,13 +34,16 @@ impl Batch {
     /// Takes the first mark, and appends its event if there is one.
     pub(super) fn pop(&mut self, state: &mut State, now: Time) {
         let at = state.ready.head;
-        let State { slab, ready, subs, .. } = state;
+        let State { slab, ready, subs, ready_tags, .. } = state;
         let mark = slab.get(at);
         let (slot, hash) = (mark.owner, mark.hash);
         let Some(pending) = subs.get_mut(slot as usize).and_then(Option::as_mut) else {
-            // A subscription outlives its marks; a mark without one must not block the queue.
+            // A subscription outlives its marks, so only the marks of `READY` have none.
             ready.unlink(slab, at);
-            slab.remove(at);
+            if let (MarkKind::Ready(tag), conflated) = slab.remove(at) {
+                ready_tags.remove(&tag);
+                self.events.push(Event { kind: kind::READY, tag, conflated, ..empty_event(now) });
+            }
             return;
         };
         let mut lists = Lists { slab, ready };
@@ -137,11 +140,16 @@ impl Batch {
 
 /// An event of no kind, of which the host is not notified.
 pub(super) fn no_event(subscriber: &Subscriber, now: Time) -> Event {
+    Event { tag: subscriber.tag, node: subscriber.node, sub: subscriber.sub, ..empty_event(now) }
+}
+
+/// An event of no kind and no subscription.
+fn empty_event(now: Time) -> Event {
     Event {
         kind: 0,
-        tag: subscriber.tag,
-        node: subscriber.node,
-        sub: subscriber.sub,
+        tag: 0,
+        node: 0,
+        sub: 0,
         conflated: 1,
         code: 0,
         text: None,
@@ -208,8 +216,8 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
         }
         // `Batch::finish` merges the values.
         MarkKind::Merged => event.kind = kind::MERGED,
-        // `Pending::take_appended` reads journals.
-        MarkKind::Appended(_) | MarkKind::Free(_) => {}
+        // `Pending::take_appended` reads journals, and `Batch::pop` makes `READY`.
+        MarkKind::Appended(_) | MarkKind::Ready(_) | MarkKind::Free(_) => {}
     }
     event
 }

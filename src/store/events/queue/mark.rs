@@ -42,6 +42,8 @@ pub(super) enum MarkKind {
     InitialDone,
     /// The subscription has ended.
     Closed,
+    /// The queue that the host has given this tag is ready. Belongs to no subscription.
+    Ready(u64),
 }
 
 /// Names a journal: the life of its owner, and its key.
@@ -143,7 +145,7 @@ pub(super) const LATEST: [u32; 5] =
 pub(super) struct Mark {
     pub prev: u32,
     pub next: u32,
-    /// Slot of the subscription that it belongs to.
+    /// Slot of the subscription that it belongs to, or [`NIL`].
     pub owner: u32,
     /// Hash of the entry or member in the subscription's index.
     pub hash: u32,

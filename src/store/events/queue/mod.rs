@@ -17,6 +17,7 @@ mod mark;
 mod member_mark;
 mod merged;
 pub(in crate::store) mod merging;
+mod notify;
 mod rows;
 mod state;
 mod subscription;
@@ -33,6 +34,7 @@ use crate::store::events::Event;
 use crate::store::events::queue::batch::Batch;
 use crate::store::events::queue::mark::MarkList;
 pub(in crate::store) use crate::store::events::queue::mark::Note;
+use crate::store::events::queue::notify::{Notified, Request};
 pub use crate::store::events::queue::state::Signal;
 use crate::store::events::queue::state::{State, Wake};
 pub(super) use crate::store::events::queue::subscription::{
@@ -94,6 +96,15 @@ impl Queue {
             signal.raise();
         }
         state.signals.push(signal);
+    }
+
+    /// Gives `other` one event `READY` with `tag` as soon as a take of this queue would return at
+    /// once, which may be now. Replaces an earlier request that is not due yet.
+    pub fn notify(&self, other: &Arc<Queue>, tag: u64) {
+        let other = Arc::<Queue>::downgrade(other);
+        let mut state = self.state.lock();
+        state.request = Some(Request { other, tag });
+        notify::deliver(self.unlock(state));
     }
 
     /// Takes up to `max` events, oldest first; 0 stands for [`BATCH_MAX`]. Returns fewer if their
@@ -215,7 +226,7 @@ impl Queue {
         if state.wake == Wake::No {
             state.wake = Wake::Requested;
         }
-        self.settle(&mut state);
+        notify::deliver(self.unlock(state));
     }
 
     /// Closes the queue: takes return `Closed`, waiting events are dropped, its subscriptions end.
@@ -229,8 +240,8 @@ impl Queue {
         let slab = std::mem::take(&mut state.slab);
         state.ready = MarkList::default();
         state.free = Vec::new();
-        self.settle(&mut state);
-        drop(state);
+        state.ready_tags = Default::default();
+        notify::deliver(self.unlock(state));
         drop(slab);
         for pending in subs.into_iter().flatten() {
             if let Some(owner) = pending.subscriber.owner.upgrade() {
@@ -267,6 +278,14 @@ impl Queue {
                 self.changed.notify_all();
             }
         }
+    }
+
+    /// Ends a change that may have made the queue ready: settles it and releases the lock. Returns
+    /// the request of [`Queue::notify`] if that is due.
+    #[must_use]
+    fn unlock(&self, mut state: MutexGuard<'_, State>) -> Option<Request> {
+        self.settle(&mut state);
+        if state.raised { state.request.take() } else { None }
     }
 
     /// Adds a subscription; `None` if the queue is closed.
@@ -400,8 +419,18 @@ impl Queue {
         let mut state = self.state.lock();
         let (pending, mut lists) = state.find(ticket)?;
         let result = put(pending, &mut lists);
-        self.settle(&mut state);
+        notify::deliver(self.unlock(state));
         Some(result)
+    }
+}
+
+impl Notified for Queue {
+    fn put_ready(&self, tag: u64) -> Option<Request> {
+        let mut state = self.state.lock();
+        if !state.closed {
+            state.mark_ready(tag);
+        }
+        self.unlock(state)
     }
 }
 

@@ -1,6 +1,8 @@
 //! What a queue's lock guards: the marks, the subscriptions, and whether a take would wait.
 
-use crate::store::events::queue::mark::{MarkKind, MarkList, Slab};
+use crate::collections::hash::HashMap;
+use crate::store::events::queue::mark::{MarkKind, MarkList, NIL, Slab};
+use crate::store::events::queue::notify::Request;
 use crate::store::events::queue::subscription::{Lists, Pending, Ticket};
 
 #[derive(Default)]
@@ -17,6 +19,10 @@ pub(super) struct State {
     /// Whether the signals are raised.
     pub(super) raised: bool,
     pub(super) signals: Vec<Box<dyn Signal>>,
+    /// The queue to notify when this one becomes ready.
+    pub(super) request: Option<Request>,
+    /// The marks of `READY`, by tag.
+    pub(super) ready_tags: HashMap<u64, u32>,
 }
 
 /// Whether a take must return `Interrupted`.
@@ -45,6 +51,17 @@ pub trait Signal: Send + Sync {
 impl State {
     pub(super) fn answers_at_once(&self) -> bool {
         !self.ready.is_empty() || self.wake != Wake::No || self.closed
+    }
+
+    /// Appends a mark of `READY`. Each tag has at most one, so that marks do not pile up while
+    /// nobody takes them.
+    pub(super) fn mark_ready(&mut self, tag: u64) {
+        let at = *self.ready_tags.entry(tag).or_insert_with(|| {
+            let at = self.slab.insert(NIL, 0, 0, MarkKind::Ready(tag));
+            self.ready.push(&mut self.slab, at);
+            at
+        });
+        self.slab.get_mut(at).count += 1;
     }
 
     pub(super) fn find(&mut self, ticket: Ticket) -> Option<(&mut Pending, Lists<'_>)> {

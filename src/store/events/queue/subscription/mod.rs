@@ -309,7 +309,8 @@ impl Pending {
             | MarkKind::Appended(_)
             | MarkKind::Merged
             | MarkKind::InitialDone
-            | MarkKind::Closed => {}
+            | MarkKind::Closed
+            | MarkKind::Ready(_) => {}
         }
         taken
     }
