@@ -20,10 +20,8 @@ const (
 	// Maximum number of changes in a batch for a channel, and size of the channel's buffer. Smaller
 	// than batch, because changes that have left the queue are no longer conflated.
 	channelBatch = 64
-	// Timeout of a native wait in milliseconds, where no bell tells of changes. A context that ends
-	// is noticed only after it.
-	sliceMS = 100
-	// Pause before a channel reads again after it found no memory.
+	// Pause before a goroutine reads again after it found no memory: long enough that a lasting
+	// lack keeps no processor busy.
 	memoryPause = 100 * time.Millisecond
 )
 
@@ -55,8 +53,7 @@ type Filter struct {
 // Subscription delivers changes of a node in batches. Make one with [Node.Subscribe]. It ends with
 // [Subscription.Close], or when the node is closed.
 type Subscription struct {
-	queue queueID
-	bell  *bell
+	inbox
 	// Keeps the node reachable: a collected node is closed, and its changes end.
 	node *Node
 	// Keeps a Consensus reachable whose changes these are, for the same reason.
@@ -69,23 +66,20 @@ type Subscription struct {
 	// Why no more changes come; nil if Close was called first.
 	over    error
 	ended   atomic.Bool
-	closed  chan struct{}
 	once    sync.Once
 	cleanup runtime.Cleanup
 }
 
-// ending releases the resources of a subscription. It is a separate type, because a cleanup must
-// not refer to the object that it watches.
-type ending struct {
-	queue queueID
-	bell  *bell
+// inbox has the resources of a subscription. It is a separate type, because a cleanup must not
+// refer to the object that it watches.
+type inbox struct {
+	queue  queueID
+	waiter *waiter
 }
 
-func (e ending) end() {
-	if e.bell != nil {
-		e.bell.remove()
-	}
-	e.queue.free()
+func (i inbox) free() {
+	i.queue.free()
+	i.waiter.close()
 }
 
 // Subscribe subscribes to the node's changes from this call on. Close the subscription after use.
@@ -131,20 +125,19 @@ func (n *Node) Subscribe(filter Filter) (*Subscription, error) {
 
 // subscribe makes a queue, and a subscription of it with call.
 func (n *Node) subscribe(call func(queueID) error) (*Subscription, error) {
-	queue, err := newQueue()
+	waiter, err := addWaiter()
 	if err != nil {
 		return nil, err
 	}
-	bell, err := newBell(queue)
-	if err == nil {
-		err = call(queue)
+	s := &Subscription{inbox: inbox{waiter: waiter}, node: n}
+	if s.queue, err = newQueue(); err == nil {
+		err = call(s.queue)
 	}
 	if err != nil {
-		ending{queue, bell}.end()
+		s.free()
 		return nil, err
 	}
-	s := &Subscription{queue: queue, bell: bell, node: n, closed: make(chan struct{})}
-	s.cleanup = runtime.AddCleanup(s, ending.end, ending{queue, bell})
+	s.cleanup = runtime.AddCleanup(s, inbox.free, s.inbox)
 	return s, nil
 }
 
@@ -199,7 +192,6 @@ func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
 	}
 	defer s.busy.Store(false)
 	defer runtime.KeepAlive(s)
-	rings := s.bell != nil
 	for {
 		if s.ended.Load() {
 			if s.over != nil {
@@ -213,11 +205,7 @@ func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
 			s.awaited = nil
 			return nil, ctx.Err()
 		}
-		timeout := int32(0)
-		if !rings && ctx.Err() == nil {
-			timeout = sliceMS
-		}
-		changes, status, err := s.queue.take(max, timeout, &s.reader)
+		changes, status, err := s.queue.take(max, &s.reader)
 		switch {
 		case err != nil:
 			return nil, err
@@ -232,7 +220,7 @@ func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
 				return changes, nil
 			}
 			continue
-		case status == ErrTimeout, status == ErrInterrupted:
+		case status == ErrTimeout:
 		case s.ended.Load():
 			// Close has freed the queue during the call.
 			continue
@@ -245,16 +233,10 @@ func (s *Subscription) take(ctx context.Context, max int) ([]Change, error) {
 			}
 			return nil, err
 		}
-		if !rings {
-			continue
-		}
-		// False if the subscription has ended meanwhile, or if other code has closed descriptors.
-		if rings = s.bell.arm(); !rings {
-			continue
-		}
+		// This fails only after Close, which also wakes the waiter.
+		s.queue.notify(s.waiter.queue, s.waiter.tag)
 		select {
-		case <-s.bell.ready:
-		case <-s.closed:
+		case <-s.waiter.woken:
 		case <-ctx.Done():
 		}
 	}
@@ -266,8 +248,7 @@ func (s *Subscription) Close() error {
 	s.once.Do(func() {
 		s.cleanup.Stop()
 		s.ended.Store(true)
-		close(s.closed)
-		ending{s.queue, s.bell}.end()
+		s.free()
 	})
 	return nil
 }

@@ -333,7 +333,7 @@ func TestTake(t *testing.T) {
 	fails(t, "take after close", err, cg.ErrClosed)
 }
 
-// The poller wakes exactly the readers whose queues have changes.
+// Exactly the readers whose queues have changes are woken.
 func TestManySleepers(t *testing.T) {
 	const sleepers, rounds = 50, 20
 	node := open(t, nil)
@@ -373,15 +373,13 @@ func TestManySleepers(t *testing.T) {
 // The garbage collector frees a subscription that was not closed.
 func TestForgottenSubscriptions(t *testing.T) {
 	node := open(t, nil)
-	subscribe(t, node, cg.Filter{})
-	before := descriptors(t)
 	for range 100 {
 		if _, err := node.Subscribe(cg.Filter{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	until(t, "their descriptors are closed", func() bool {
+	until(t, "the goroutine that serves them has ended", func() bool {
 		runtime.GC()
-		return descriptors(t) <= before
+		return goroutines("waiter.go") == 0
 	})
 }

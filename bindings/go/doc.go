@@ -28,15 +28,14 @@
 // # Goroutines
 //
 // Any goroutine may call any function or method, unless its documentation says otherwise. Only
-// [Node.Close] and methods with a context may block. A goroutine that waits for members, agreement
-// or acknowledgements holds no file descriptor and no thread: all of them share one thread. The
-// library never calls into Go.
+// [Node.Close] and methods with a context may block. A goroutine that waits for changes, members,
+// agreement or acknowledgements holds no file descriptor and no thread: all of them share one
+// thread. The library never calls into Go.
 //
 // # Changes
 //
 // Each subscription has its own queue in the library. Changes of one key that wait there are
 // conflated: they become one change, with the latest value and their number. A slow reader
 // therefore loses no latest value, delays no other reader, and needs at most as much memory as the
-// state. On Linux, each subscription has a file descriptor. One goroutine of the process waits for
-// all of them, and wakes their readers.
+// state.
 package clustergossip

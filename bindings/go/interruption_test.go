@@ -182,17 +182,17 @@ func TestProgramsInheritNothing(t *testing.T) {
 	opener.Wait()
 }
 
-func TestSubscribeWithoutDescriptors(t *testing.T) {
+func TestSubscribeNeedsNoDescriptor(t *testing.T) {
 	node := open(t, nil)
 	var limit syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	none := limit
 	none.Cur = 3
 	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &none))
-	_, err := node.Subscribe(cg.Filter{})
+	changes, err := node.Subscribe(cg.Filter{})
 	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
-	fails(t, "subscribe", err, cg.ErrNoResources)
-	changes := subscribe(t, node, cg.Filter{})
+	must(t, err)
+	defer changes.Close()
 	set(t, node, "key", cg.Int(1))
 	collect(t, changes, 1)
 }

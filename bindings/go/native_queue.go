@@ -97,18 +97,9 @@ func (q queueID) merge(node nodeID, key string, merge Merge) error {
 		C.int32_t(merge), q.c(), 0, &sub, &buf[0], C.GOSSIP_ERRBUF))
 }
 
-// fd returns the file descriptor that is readable while the queue has changes; -1 if the platform
-// has none.
-func (q queueID) fd() (int, error) {
-	var fd C.int32_t
-	switch status := Status(C.gossip_queue_fd(q.c(), &fd)); status {
-	case statusOK:
-		return int(fd), nil
-	case ErrNotSupported:
-		return -1, nil
-	default:
-		return -1, newError(status, "")
-	}
+// notify gives the other queue one event with the tag, as soon as this one has events.
+func (q queueID) notify(other queueID, tag uint64) {
+	C.gossip_queue_notify(q.c(), other.c(), C.uint64_t(tag))
 }
 
 // heldBatch is a batch of events that could not be packed for lack of memory. The garbage collector
@@ -135,10 +126,10 @@ func (h *heldBatch) release() *C.gossip_events {
 	return h.events
 }
 
-// take takes up to max changes, and waits up to timeoutMS milliseconds for the first. The status is
-// ErrTimeout if none came, and ErrNoResources if the next call must try again.
-func (q queueID) take(max int, timeoutMS int32, reader *changeReader) ([]Change, Status, error) {
-	list := C.shim_take(C.uint64_t(q), C.size_t(max), C.int32_t(timeoutMS), reader.held.release())
+// take takes up to max changes, without waiting. The status is ErrTimeout if there are none, and
+// ErrNoResources if the next call must try again.
+func (q queueID) take(max int, reader *changeReader) ([]Change, Status, error) {
+	list := C.shim_take(C.uint64_t(q), C.size_t(max), 0, reader.held.release())
 	reader.held = nil
 	if list.status != C.GOSSIP_OK {
 		if list.list != nil {

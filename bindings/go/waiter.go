@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// waiters are the goroutines of the process that wait for a condition of a node. They share one
-// queue, so a wait costs no file descriptor. One goroutine takes from that queue, and wakes the
-// waiter with the tag of each event. Queue and goroutine exist only while somebody waits.
+// waiters are the waits and subscriptions of the process. They share one queue, so a goroutine that
+// waits costs no thread. One goroutine takes from that queue, and wakes the waiter with the tag of
+// each event. Queue and goroutine exist only while there are waiters.
 var waiters struct {
 	mu      sync.Mutex
 	queue   queueID
@@ -19,8 +19,10 @@ var waiters struct {
 	lastTag uint64
 }
 
-// waiter is woken by the events of one subscription.
+// waiter is woken by the events with its tag: those of sub, or the notice that the queue of a
+// Subscription is ready. Changes stay in that queue, so that no reader delays another.
 type waiter struct {
+	queue queueID
 	tag   uint64
 	sub   subID
 	woken chan struct{}
@@ -31,39 +33,42 @@ type waiter struct {
 // subscriber subscribes a queue to events, which then have the tag.
 type subscriber func(queue queueID, tag uint64) (subID, error)
 
-// newWaiter returns a waiter, which the caller must close.
+// newWaiter returns the waiter of a new subscription. The caller must close it.
 func newWaiter(subscribe subscriber) (*waiter, error) {
-	w := &waiter{woken: make(chan struct{}, 1), ended: make(chan error, 1)}
-	queue, err := w.register()
+	w, err := addWaiter()
 	if err != nil {
 		return nil, err
 	}
-	if w.sub, err = subscribe(queue, w.tag); err != nil {
+	if w.sub, err = subscribe(w.queue, w.tag); err != nil {
 		w.close()
 		return nil, err
 	}
 	return w, nil
 }
 
-func (w *waiter) register() (queueID, error) {
+// addWaiter returns a waiter that has no events yet. The caller must close it.
+func addWaiter() (*waiter, error) {
 	waiters.mu.Lock()
 	defer waiters.mu.Unlock()
 	if len(waiters.byTag) == 0 {
 		queue, err := newQueue()
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		waiters.queue, waiters.byTag = queue, map[uint64]*waiter{}
 		go wakeAll(queue)
 	}
 	waiters.lastTag++
-	w.tag = waiters.lastTag
+	w := &waiter{queue: waiters.queue, tag: waiters.lastTag,
+		woken: make(chan struct{}, 1), ended: make(chan error, 1)}
 	waiters.byTag[w.tag] = w
-	return waiters.queue, nil
+	return w, nil
 }
 
+// close removes the waiter, and wakes a goroutine that still waits for it.
 func (w *waiter) close() {
 	w.sub.end()
+	wake(w.tag, nil)
 	waiters.mu.Lock()
 	defer waiters.mu.Unlock()
 	delete(waiters.byTag, w.tag)
