@@ -9,7 +9,7 @@ from typing import List
 
 import cluster_gossip as cg
 import pytest
-from cluster_gossip import ConsensusChange, Node, _constants, _native
+from cluster_gossip import ConsensusChange, Node, _constants, _loader
 from conftest import PATIENCE, Open, until
 
 
@@ -201,10 +201,7 @@ def test_asyncio_waits_without_descriptors(
     first, second = pair
 
     def refuse(status: int) -> None:
-        def fd(_: object) -> int:
-            raise cg.errors.make(status)
-
-        monkeypatch.setattr(_native.Queue, "fd", fd)
+        monkeypatch.setattr(_loader.load(), "gossip_queue_fd", lambda queue, out: status)
 
     async def main() -> None:
         # As on Windows, where queues have no descriptor.

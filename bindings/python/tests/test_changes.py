@@ -444,6 +444,37 @@ def test_error_names_the_wrong_argument(node: Node, wanted: Any, words: str) -> 
 # ---- asyncio
 
 
+@pytest.fixture
+def no_descriptors(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Makes the library answer as it does outside Linux."""
+    status = cg._constants.ERR_NOT_SUPPORTED
+    monkeypatch.setattr(cg._loader.load(), "gossip_queue_fd", lambda queue, out: status)
+
+
+@pytest.fixture(params=["descriptor", "thread"])
+def each_way_to_wake(request: pytest.FixtureRequest) -> None:
+    if request.param == "thread":
+        request.getfixturevalue("no_descriptors")
+
+
+@pytest.mark.usefixtures("no_descriptors")
+def test_async_without_descriptors_is_woken_while_a_callback_blocks(node: Node) -> None:
+    read = threading.Event()
+    node.on_change(lambda change: read.wait(2 * PATIENCE))
+
+    async def main() -> None:
+        async with node.changes_async() as changes:
+            asyncio.get_running_loop().call_soon(node.set, "key", 1)
+            assert (await changes.__anext__()).value == 1
+
+    try:
+        asyncio.run(asyncio.wait_for(main(), PATIENCE))
+    finally:
+        read.set()
+    assert not cg._dispatch._started[cg._dispatch.WAKER]._subscriptions
+
+
+@pytest.mark.usefixtures("each_way_to_wake")
 def test_async_iteration(pair: List[Node]) -> None:
     writer, reader = pair
 
@@ -490,6 +521,7 @@ def test_async_many(node: Node) -> None:
     assert asyncio.run(main()) > 5
 
 
+@pytest.mark.usefixtures("each_way_to_wake")
 def test_async_cancel_and_go_on(node: Node) -> None:
     async def main() -> None:
         changes = node.changes_async()
@@ -511,6 +543,7 @@ def test_async_cancel_and_go_on(node: Node) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.usefixtures("each_way_to_wake")
 def test_async_ends_when_the_node_is_closed_elsewhere(node: Node) -> None:
     async def main() -> int:
         changes = node.changes_async(kinds=Kind.ENTRIES)

@@ -183,7 +183,7 @@ class Dispatcher:
 
     def can_be_awaited(self) -> bool:
         """True if the thread exists in this process, and can go on while the caller waits."""
-        is_current = _started.get("dispatcher") is self
+        is_current = self in _started.values()
         return is_current and not self.is_current_thread() and not _green.is_in_loop()
 
     def is_current_thread(self) -> bool:
@@ -239,17 +239,20 @@ class Dispatcher:
         return True
 
 
-#: The dispatcher of the process, once there is one. Not behind a lock, because a signal handler may
-#: interrupt the thread that holds it.
+#: Names of the dispatchers: for the program's callbacks, and to wake tasks where queues have no
+#: descriptor. They are separate, because a callback may wait for a task.
+CALLBACKS, WAKER = "callbacks", "waker"
+#: The dispatchers that have started. Not behind a lock, because a signal handler may interrupt the
+#: thread that holds it.
 _started: Dict[str, Dispatcher] = {}
 
 
-def dispatcher() -> Dispatcher:
-    """Returns the dispatcher of the process. The first call starts it."""
-    found = _started.get("dispatcher")
+def dispatcher(name: str = CALLBACKS) -> Dispatcher:
+    """Returns a dispatcher of the process. The first call starts it."""
+    found = _started.get(name)
     if found is None:
         created = Dispatcher()
-        found = _started.setdefault("dispatcher", created)
+        found = _started.setdefault(name, created)
         if found is not created:
             # Another thread, or a signal handler, has started one meanwhile.
             created.queue.free()
@@ -258,27 +261,26 @@ def dispatcher() -> Dispatcher:
 
 def end_callbacks(node: int) -> None:
     """Ends the callbacks of a closed node, and waits until none of them runs."""
-    current = _started.get("dispatcher")
+    current = _started.get(CALLBACKS)
     if current is not None:
         current.end_node(node)
 
 
 def dispatcher_thread() -> bool:
     """True inside a callback of any node."""
-    current = _started.get("dispatcher")
+    current = _started.get(CALLBACKS)
     return current is not None and current.is_current_thread()
 
 
 class _Fork:
-    """Resets the dispatcher in a forked child, which has no copy of the thread.
+    """Resets the dispatchers in a forked child, which has no copy of their threads.
 
-    The child starts its own dispatcher when it needs one.
+    The child starts its own when it needs them.
     """
 
     def after_fork(self) -> None:
-        current = _started.pop("dispatcher", None)
-        if current is not None:
-            current.after_fork()
+        while _started:
+            _started.popitem()[1].after_fork()
 
 
 _fork = _Fork()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
+from contextlib import suppress
 from ctypes import c_uint64
 from itertools import repeat
 from types import TracebackType
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING, AsyncIterator, Deque, Iterator, List, Optional
 
 from . import _constants, errors
 from ._constants import Kind
+from ._dispatch import WAKER, dispatcher
 from ._native import Queue, Subscribe, Unique, survivors
 from ._records import Change
 from ._times import SLICE_MS, Seconds, deadline, wait_slice
@@ -21,8 +23,6 @@ if TYPE_CHECKING:
 
 # The last event of a feed, because its queue has only one subscription.
 _CLOSED = Kind.CLOSED
-# Interval in seconds at which tasks look for changes where queues have no descriptor.
-_POLL = 0.02
 
 
 class _Feed(Unique):
@@ -181,10 +181,10 @@ class AsyncChanges(_Feed):
     Waits in the running event loop, without a thread. Only one task at a time may iterate. Use and
     close the iterator in the thread of the loop; any thread may close the node.
 
-    Outside Linux, a waiting task looks for changes every 20 ms.
+    Outside Linux, one thread of the process wakes the waiting tasks.
     """
 
-    _waiting: Optional[Tuple[asyncio.AbstractEventLoop, int, asyncio.Future[None]]] = None
+    _waiting: Optional[Tuple[asyncio.AbstractEventLoop, Optional[int], asyncio.Future[None]]] = None
 
     def __aiter__(self) -> AsyncIterator[Change]:
         return self
@@ -222,21 +222,18 @@ class AsyncChanges(_Feed):
     async def _readable(self) -> None:
         if self._waiting is not None:
             raise RuntimeError("another task is waiting for these changes")
-        try:
-            descriptor = self._queue.fd()
-        except errors.GossipError as error:
-            if error.status != _constants.ERR_NOT_SUPPORTED:
-                raise
-            await asyncio.sleep(_POLL)
-            return
+        descriptor = self._queue.fd()
         loop = asyncio.get_running_loop()
         future = loop.create_future()
         self._waiting = (loop, descriptor, future)
         try:
-            # Registered only while we wait, because the descriptor stays readable until the queue
-            # is empty, which would keep the loop busy.
-            loop.add_reader(descriptor, _wake, future)
-            await future
+            if descriptor is None:
+                await _notified(self._queue, future)
+            else:
+                # Registered only while we wait, because the descriptor stays readable until the
+                # queue is empty, which would keep the loop busy.
+                loop.add_reader(descriptor, _wake, future)
+                await future
         finally:
             self._stop_waiting()
 
@@ -246,7 +243,8 @@ class AsyncChanges(_Feed):
         # A closed loop has no readers, and refuses calls.
         if waiting is not None and not waiting[0].is_closed():
             loop, descriptor, future = waiting
-            loop.remove_reader(descriptor)
+            if descriptor is not None:
+                loop.remove_reader(descriptor)
             _wake(future)
 
     def after_fork(self) -> None:
@@ -280,6 +278,21 @@ class AsyncChanges(_Feed):
         trace: Optional[TracebackType],
     ) -> None:
         self.close()
+
+
+async def _notified(queue: Queue, future: asyncio.Future[None]) -> None:
+    """Awaits a future, which another thread ends when the queue has changes."""
+
+    def wake(_: Change) -> None:
+        # The loop may have been closed.
+        with suppress(RuntimeError):
+            future.get_loop().call_soon_threadsafe(_wake, future)
+
+    request = dispatcher(WAKER).subscribe(0, wake, queue.notify, None)
+    try:
+        await future
+    finally:
+        request.unsubscribe(wait=False)
 
 
 def _wake(future: asyncio.Future[None]) -> None:

@@ -251,15 +251,18 @@ class Queue(Unique):
         """Drops the batch of a :meth:`take` that has failed, so that the next one goes on."""
         self._batches.clear()
 
-    def fd(self) -> int:
-        """Returns the queue's file descriptor. Only wait on it; never read or close it."""
+    def fd(self) -> Optional[int]:
+        """Returns the queue's file descriptor, if the system has one. Never read or close it."""
         out = c_int32()
-        check(self.library.gossip_queue_fd(self.id, byref(out)))
+        status = self.library.gossip_queue_fd(self.id, byref(out))
+        if status == _constants.ERR_NOT_SUPPORTED:
+            return None
+        check(status)
         return out.value
 
-    def wake(self) -> None:
-        """Ends a waiting :meth:`take` of another thread, or the next one if none waits."""
-        self.library.gossip_queue_wake(self.id)
+    def notify(self, other: Queue, tag: int, _: c_uint64) -> None:
+        """A ``Subscribe`` for one event, which comes when this queue has changes or is freed."""
+        check(self.library.gossip_queue_notify(self.id, other.id, tag))
 
     def free(self) -> None:
         """Frees the queue. Ends its subscriptions and a waiting :meth:`take` of another thread.
