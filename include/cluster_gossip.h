@@ -372,13 +372,15 @@ gossip_status gossip_key_new(gossip_bytes **out);
 #define GOSSIP_FORMAT_JSON 2
 // Format: the text format of Prometheus.
 #define GOSSIP_FORMAT_PROMETHEUS 3
-// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_for_members.
+// Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members are
+// alive, as in gossip_wait_for_members.
 #define GOSSIP_WAIT_MEMBERS 1
-// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_synced.
+// Value of `wait`: the node is synced, as in gossip_wait_synced.
 #define GOSSIP_WAIT_SYNCED 2
-// Value of `wait` in gossip_wait_explain: a wait of gossip_leave.
+// Value of `wait`: the node has left, and enough members have acknowledged it, as in gossip_leave.
 #define GOSSIP_WAIT_LEFT 3
-// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_topology.
+// Value of `wait`: the members differ from those of the topology with the version `number`, as in
+// gossip_wait_topology.
 #define GOSSIP_WAIT_TOPOLOGY 4
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
@@ -1334,7 +1336,7 @@ gossip_status gossip_queue_free(gossip_queue queue);
 //
 // The entry has the result. If there is none any more, it has no value (GOSSIP_VALUE_NONE).
 #define GOSSIP_EVENT_MERGED 0x800000u
-// Members hold the entry of a gossip_watch_held, or never will.
+// The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 //
 // Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_OK, or the status that says why
 // not, with a text.
@@ -1363,6 +1365,8 @@ gossip_status gossip_queue_free(gossip_queue queue);
 #define GOSSIP_EVENTS_MEMBERS 0x3ff0u
 // Mask: all events of the node itself.
 #define GOSSIP_EVENTS_NODE 0xf0000u
+// Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a result.
+#define GOSSIP_EVENTS_WAIT 0x1050000u
 // Mask: entries, members and node, without warnings and log lines.
 #define GOSSIP_EVENTS_ALL 0xfffffu
 // Level of a log line: a failure that the host should know of.
@@ -1434,7 +1438,7 @@ const gossip_member *gossip_event_member(const gossip_event *event);
 const gossip_topology *gossip_event_topology(const gossip_event *event);
 
 
-/* ---- watches: agreement of all members, and proof that they hold an entry ---- */
+/* ---- watches: conditions of the node, agreement of all members, and proof that they hold an entry ---- */
 
 // Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
 #define GOSSIP_HELD_ALL 0
@@ -1444,12 +1448,36 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 // Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 // for this watch has returned yet. Members agree on another value then, or again.
 #define GOSSIP_WATCH_NEXT 1
+// Flag for gossip_watch_wait: does not explain a timeout, which takes long in a large cluster. For
+// all calls of a loop but the last.
+#define GOSSIP_WATCH_BRIEF 2
 // Code of GOSSIP_EVENT_CONSENSUS: all members agree, and did not before.
 #define GOSSIP_CONSENSUS_REACHED 1
 // Code of GOSSIP_EVENT_CONSENSUS: all members agree on another value than before.
 #define GOSSIP_CONSENSUS_CHANGED 2
 // Code of GOSSIP_EVENT_CONSENSUS: the members do not agree any more.
 #define GOSSIP_CONSENSUS_LOST 3
+
+// Watches until a condition of the node holds. Unlike gossip_wait_synced and its kin, a watch
+// has events, and can be waited for in several calls.
+//
+// - wait: one of GOSSIP_WAIT_*.
+// - number: as that constant says; otherwise ignored.
+// - name: NULL. For waits that are about a text; there is none so far.
+//
+// The first result stays, even if the condition ends again, and GOSSIP_EVENT_HELD reports it.
+// GOSSIP_ERR_TIMEOUT always means "not yet". So a watch for GOSSIP_WAIT_LEFT ends with
+// GOSSIP_ERR_LEFT if too few members acknowledge within leave_timeout. It does not make the node
+// leave: call gossip_leave_nowait.
+//
+// Free the watch with gossip_watch_free. GOSSIP_ERR_INVALID_ARGUMENT.
+gossip_status gossip_watch_node(gossip_node node,
+                                int32_t wait,
+                                uint64_t number,
+                                const char *name,
+                                gossip_watch *out,
+                                char *errbuf,
+                                size_t errbuf_len);
 
 // Watches whether all members agree on the value under a key, or on a part of it.
 //
@@ -1511,14 +1539,16 @@ gossip_status gossip_watch_held(gossip_node node,
                                 char *errbuf,
                                 size_t errbuf_len);
 
-// Waits until a watched condition holds: members agree, or hold the entry.
+// Waits until a watched condition holds.
 //
-// - flags: 0, or GOSSIP_WATCH_NEXT.
+// - flags: 0, or any of GOSSIP_WATCH_NEXT and GOSSIP_WATCH_BRIEF.
 // - entries: receives a list with one entry that has the agreed value: this node's own if it
-//   counts. Empty for gossip_watch_held. May be NULL; otherwise free it with gossip_entries_free.
+//   counts. Empty for other watches than those for consensus. May be NULL; otherwise free it with
+//   gossip_entries_free.
 //
 // GOSSIP_ERR_TIMEOUT: errbuf names the members that disagree, lack the key, or are not proven to
-// hold the entry. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
+// hold the entry. For gossip_watch_node it has the text of gossip_wait_explain, with the watch's
+// age. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
 // GOSSIP_ERR_BANNED or GOSSIP_ERR_FAILED if the node is in that state, GOSSIP_ERR_NOT_FOUND (a
 // member that must hold the entry is unknown, banned or has left), GOSSIP_ERR_LIMIT (the cluster
 // is larger than topology_members), GOSSIP_ERR_WOULD_DEADLOCK (in a callback of the node, if other
@@ -1550,8 +1580,9 @@ gossip_status gossip_watch_answer(gossip_watch watch,
 // Subscribes a callback to the events of a watch. The other arguments are as in gossip_subscribe.
 //
 // kinds: GOSSIP_EVENT_CONSENSUS, GOSSIP_EVENT_HELD and GOSSIP_EVENT_ASKED; also
-// GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. Only changes from now on
-// are reported: read the present state after this call. GOSSIP_ERR_INVALID_ARGUMENT.
+// GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. GOSSIP_EVENTS_WAIT has
+// all that a wait needs. Only changes from now on are reported: read the present state after this
+// call. GOSSIP_ERR_INVALID_ARGUMENT.
 gossip_status gossip_watch_subscribe(gossip_watch watch,
                                      uint32_t kinds,
                                      gossip_event_fn fn,

@@ -86,7 +86,7 @@ pub const GOSSIP_EVENT_APPENDED: u32 = 0x400000u32;
 ///
 /// The entry has the result. If there is none any more, it has no value (GOSSIP_VALUE_NONE).
 pub const GOSSIP_EVENT_MERGED: u32 = 0x800000u32;
-/// Members hold the entry of a gossip_watch_held, or never will.
+/// The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 ///
 /// Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_OK, or the status that says why
 /// not, with a text.
@@ -115,6 +115,8 @@ pub const GOSSIP_EVENTS_ENTRIES: u32 = 0x7u32;
 pub const GOSSIP_EVENTS_MEMBERS: u32 = 0x3ff0u32;
 /// Mask: all events of the node itself.
 pub const GOSSIP_EVENTS_NODE: u32 = 0xf0000u32;
+/// Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a result.
+pub const GOSSIP_EVENTS_WAIT: u32 = 0x1050000u32;
 /// Mask: entries, members and node, without warnings and log lines.
 pub const GOSSIP_EVENTS_ALL: u32 = 0xfffffu32;
 

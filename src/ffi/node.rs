@@ -15,9 +15,9 @@ use crate::ffi::support::handle;
 use crate::ffi::support::input::{SETTINGS_MAX, SHORT_TEXT_MAX, invalid, out, text, timeout};
 use crate::ffi::support::json;
 use crate::ffi::support::row::Row;
-use crate::runtime::api::goal::Goal;
 use crate::runtime::api::node::Node;
 use crate::runtime::host::clock;
+use crate::store::goal::Goal;
 
 /// The node is open and has not reached another member yet.
 pub const GOSSIP_STATE_STARTING: i32 = 1;
@@ -42,14 +42,28 @@ pub const GOSSIP_FORMAT_JSON: i32 = 2;
 /// Format: the text format of Prometheus.
 pub const GOSSIP_FORMAT_PROMETHEUS: i32 = 3;
 
-/// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_for_members.
+/// Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members are
+/// alive, as in gossip_wait_for_members.
 pub const GOSSIP_WAIT_MEMBERS: i32 = 1;
-/// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_synced.
+/// Value of `wait`: the node is synced, as in gossip_wait_synced.
 pub const GOSSIP_WAIT_SYNCED: i32 = 2;
-/// Value of `wait` in gossip_wait_explain: a wait of gossip_leave.
+/// Value of `wait`: the node has left, and enough members have acknowledged it, as in gossip_leave.
 pub const GOSSIP_WAIT_LEFT: i32 = 3;
-/// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_topology.
+/// Value of `wait`: the members differ from those of the topology with the version `number`, as in
+/// gossip_wait_topology.
 pub const GOSSIP_WAIT_TOPOLOGY: i32 = 4;
+
+/// The goal that one of `GOSSIP_WAIT_*` names.
+pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
+    match wait {
+        // No cluster has more members than the address space has bytes.
+        GOSSIP_WAIT_MEMBERS => Ok(Goal::Members(usize::try_from(number).unwrap_or(usize::MAX))),
+        GOSSIP_WAIT_SYNCED => Ok(Goal::Synced),
+        GOSSIP_WAIT_LEFT => Ok(Goal::Left),
+        GOSSIP_WAIT_TOPOLOGY => Ok(Goal::Topology(number)),
+        _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),
+    }
+}
 
 /// Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 /// Waits for a look-up only if the setting `bind` has a host name.
@@ -329,13 +343,7 @@ pub unsafe extern "C" fn gossip_wait_explain(
     // SAFETY: the caller passes an errbuf with room for errbuf_len bytes, or NULL.
     unsafe {
         guard_err(errbuf, errbuf_len, || {
-            let goal = match wait {
-                GOSSIP_WAIT_MEMBERS => Goal::Members(alive),
-                GOSSIP_WAIT_SYNCED => Goal::Synced,
-                GOSSIP_WAIT_LEFT => Goal::Left,
-                GOSSIP_WAIT_TOPOLOGY => Goal::Topology(alive as u64),
-                _ => return Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),
-            };
+            let goal = goal(wait, alive as u64)?;
             let waited = u64::try_from(waited_ms).ok().map(Duration::from_millis);
             handle::get::<NodeObject>(node.id)?.node.explain(goal, waited)
         })

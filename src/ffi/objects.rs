@@ -16,6 +16,7 @@ use crate::runtime::api::watch::Watch;
 use crate::runtime::host::fork::{self, PerProcess};
 use crate::runtime::host::panics;
 use crate::store::events::queue::Queue;
+use crate::time::Time;
 
 /// The object of a `gossip_config`.
 pub(super) struct ConfigObject(pub(super) Mutex<Config>);
@@ -47,6 +48,8 @@ pub(super) struct SubObject {
 pub(super) struct WatchObject {
     pub(super) node: u64,
     pub(super) watch: Watch,
+    /// When it was made, for the explanation of a timeout.
+    pub(super) began: Time,
 }
 
 impl NodeObject {

@@ -1,8 +1,9 @@
-//! watches: agreement of all members, and proof that they hold an entry
+//! watches: conditions of the node, agreement of all members, and proof that they hold an entry
 
 use std::ffi::{c_char, c_void};
 use std::sync::Arc;
 
+use super::node::goal;
 use super::objects::{NodeObject, WatchObject};
 use super::sub::{subscribe_callback, subscribe_queue};
 use super::types::{
@@ -34,6 +35,9 @@ pub const GOSSIP_HELD_MAJORITY: i32 = -1;
 /// Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 /// for this watch has returned yet. Members agree on another value then, or again.
 pub const GOSSIP_WATCH_NEXT: u32 = 1;
+/// Flag for gossip_watch_wait: does not explain a timeout, which takes long in a large cluster. For
+/// all calls of a loop but the last.
+pub const GOSSIP_WATCH_BRIEF: u32 = 2;
 /// Code of GOSSIP_EVENT_CONSENSUS: all members agree, and did not before.
 pub const GOSSIP_CONSENSUS_REACHED: i32 = 1;
 /// Code of GOSSIP_EVENT_CONSENSUS: all members agree on another value than before.
@@ -65,13 +69,51 @@ fn add(node: gossip_node, make: impl FnOnce(&NodeObject, u64) -> Result<Watch>) 
     let id = handle::reserve::<WatchObject>()?;
     match make(&object, id) {
         Ok(watch) => {
-            handle::fill(id, WatchObject { node: node.id, watch });
+            handle::fill(id, WatchObject { node: node.id, watch, began: clock::now() });
             Ok(id)
         }
         Err(error) => {
             handle::cancel::<WatchObject>(id);
             Err(error)
         }
+    }
+}
+
+/// Watches until a condition of the node holds. Unlike gossip_wait_synced and its kin, a watch
+/// has events, and can be waited for in several calls.
+///
+/// - wait: one of GOSSIP_WAIT_*.
+/// - number: as that constant says; otherwise ignored.
+/// - name: NULL. For waits that are about a text; there is none so far.
+///
+/// The first result stays, even if the condition ends again, and GOSSIP_EVENT_HELD reports it.
+/// GOSSIP_ERR_TIMEOUT always means "not yet". So a watch for GOSSIP_WAIT_LEFT ends with
+/// GOSSIP_ERR_LEFT if too few members acknowledge within leave_timeout. It does not make the node
+/// leave: call gossip_leave_nowait.
+///
+/// Free the watch with gossip_watch_free. GOSSIP_ERR_INVALID_ARGUMENT.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_watch_node(
+    node: gossip_node,
+    wait: i32,
+    number: u64,
+    name: *const c_char,
+    out: *mut gossip_watch,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a place for the result, and an errbuf with room for errbuf_len
+    // bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let (place, goal) = (self::out(out)?, goal(wait, number)?);
+            if !name.is_null() {
+                return Err(invalid("this wait takes no name; pass NULL"));
+            }
+            let id = add(node, |object, id| object.node.watch_goal(id, goal))?;
+            place.put(gossip_watch { id });
+            Ok(())
+        })
     }
 }
 
@@ -214,14 +256,16 @@ pub unsafe extern "C" fn gossip_watch_held(
     }
 }
 
-/// Waits until a watched condition holds: members agree, or hold the entry.
+/// Waits until a watched condition holds.
 ///
-/// - flags: 0, or GOSSIP_WATCH_NEXT.
+/// - flags: 0, or any of GOSSIP_WATCH_NEXT and GOSSIP_WATCH_BRIEF.
 /// - entries: receives a list with one entry that has the agreed value: this node's own if it
-///   counts. Empty for gossip_watch_held. May be NULL; otherwise free it with gossip_entries_free.
+///   counts. Empty for other watches than those for consensus. May be NULL; otherwise free it with
+///   gossip_entries_free.
 ///
 /// GOSSIP_ERR_TIMEOUT: errbuf names the members that disagree, lack the key, or are not proven to
-/// hold the entry. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
+/// hold the entry. For gossip_watch_node it has the text of gossip_wait_explain, with the watch's
+/// age. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
 /// GOSSIP_ERR_BANNED or GOSSIP_ERR_FAILED if the node is in that state, GOSSIP_ERR_NOT_FOUND (a
 /// member that must hold the entry is unknown, banned or has left), GOSSIP_ERR_LIMIT (the cluster
 /// is larger than topology_members), GOSSIP_ERR_WOULD_DEADLOCK (in a callback of the node, if other
@@ -240,12 +284,14 @@ pub unsafe extern "C" fn gossip_watch_wait(
     unsafe {
         guard_err(errbuf, errbuf_len, || {
             let (object, node) = find(watch)?;
-            let next = input::flags(flags, GOSSIP_WATCH_NEXT)? != 0;
+            let flags = input::flags(flags, GOSSIP_WATCH_NEXT | GOSSIP_WATCH_BRIEF)?;
+            let next = flags & GOSSIP_WATCH_NEXT != 0;
+            let explains = flags & GOSSIP_WATCH_BRIEF == 0 && !errbuf.is_null();
             let waited = node.node.wait_watch(&object.watch, next, timeout(timeout_ms)?);
             let (round, entry) = match waited {
-                // The explanation takes long in a large cluster.
-                Err(error) if error.status() == Status::Timeout && !errbuf.is_null() => {
-                    node.node.explain_watch(watch.id, &object.watch, next)?
+                Err(error) if error.status() == Status::Timeout && explains => {
+                    let age = clock::now().since(object.began);
+                    node.node.explain_watch(&object.watch, next, Some(age))?
                 }
                 result => result?,
             };
@@ -330,8 +376,9 @@ fn begin(node: u64, watch: gossip_watch) {
 /// Subscribes a callback to the events of a watch. The other arguments are as in gossip_subscribe.
 ///
 /// kinds: GOSSIP_EVENT_CONSENSUS, GOSSIP_EVENT_HELD and GOSSIP_EVENT_ASKED; also
-/// GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. Only changes from now on
-/// are reported: read the present state after this call. GOSSIP_ERR_INVALID_ARGUMENT.
+/// GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. GOSSIP_EVENTS_WAIT has
+/// all that a wait needs. Only changes from now on are reported: read the present state after this
+/// call. GOSSIP_ERR_INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_watch_subscribe(
     watch: gossip_watch,
@@ -379,7 +426,7 @@ pub extern "C" fn gossip_watch_free(watch: gossip_watch) -> gossip_status {
     guard(|| {
         let object = handle::remove::<WatchObject>(watch.id)?;
         if let Ok(node) = handle::get::<NodeObject>(object.node) {
-            node.node.end_watch(watch.id, &object.watch);
+            node.node.end_watch(&object.watch);
         }
         Ok(())
     })

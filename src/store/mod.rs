@@ -14,6 +14,7 @@ pub mod consensus;
 pub mod entries;
 pub mod events;
 pub mod export;
+pub(crate) mod goal;
 pub mod members;
 pub mod merge;
 pub mod statistics;
@@ -69,6 +70,8 @@ pub struct Store {
     /// The subscriptions.
     pub hub: hub::Hub,
     checks: consensus::Checks,
+    /// The watches for goals that have no result yet, with their ids.
+    goals: Mutex<Vec<(u64, Arc<goal::GoalWatch>)>>,
     shards: shards::Shards,
     types: interner::Interner,
     writer: Mutex<writer::Writer>,
@@ -105,6 +108,7 @@ impl Store {
             own: life.nonce,
             hub,
             checks: consensus::Checks::default(),
+            goals: Mutex::default(),
             members,
             contacts,
             shards: shards::Shards::default(),
@@ -354,7 +358,7 @@ impl Store {
         }
         self.hub.node_state(state as i32, why);
         self.check_state();
-        self.waker.progress();
+        self.check_goals();
     }
 
     /// Whether this node has held the same state as a peer since it began or lost its view, or has
@@ -368,7 +372,7 @@ impl Store {
         if self.hub.set_synced(true) {
             self.hub.synced();
             self.check_state();
-            self.waker.progress();
+            self.check_goals();
         }
     }
 
@@ -376,7 +380,7 @@ impl Store {
     pub fn set_unsynced(&self) {
         if !self.is_frozen() && self.hub.set_synced(false) {
             self.check_state();
-            self.waker.progress();
+            self.check_goals();
         }
     }
 
@@ -527,7 +531,7 @@ impl Store {
             return;
         }
         self.hub.member(kind, view);
-        self.waker.progress();
+        self.check_goals();
     }
 }
 

@@ -20,4 +20,5 @@ mod serde;
 mod settings;
 mod views;
 mod waits;
+mod watches;
 mod yielding;

@@ -1,4 +1,4 @@
-/* Tests of the topology as one set, of consensus, and of proof of delivery. */
+/* Tests of the topology as one set, and of watches: consensus, proof of delivery, the node. */
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -304,6 +304,37 @@ TEST(members_are_proven_to_hold_an_entry) {
     CHECK_OK(gossip_close(a));
 }
 
+/* ---- conditions of the node ---- */
+
+TEST(a_queue_learns_when_a_condition_of_the_node_holds) {
+    char message[GOSSIP_ERRBUF];
+    gossip_node a = open_node("c-watch-node", "a", NULL), b;
+    gossip_watch two = {0}, left = {0};
+    gossip_queue queue = {0};
+    gossip_sub sub = {0};
+    CHECK_STILL();
+    CHECK_STATUS(gossip_watch_node(a, 0, 0, NULL, &two, NULL, 0), GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_OK(gossip_watch_node(a, GOSSIP_WAIT_MEMBERS, 2, NULL, &two, NULL, 0));
+    CHECK_OK(gossip_queue_new(0, &queue));
+    CHECK_OK(gossip_watch_subscribe_queue(two, GOSSIP_EVENT_HELD, queue, 0, &sub));
+    CHECK_STATUS(look(two, message), GOSSIP_ERR_TIMEOUT);
+    CHECK(strstr(message, "1 of 2 members are present after ") != NULL);
+    b = join_node(a, "c-watch-node", "b");
+    CHECK_STILL();
+    CHECK_EQ(take_code(queue, GOSSIP_EVENT_HELD), GOSSIP_OK);
+    CHECK_OK(look(two, message));
+
+    CHECK_OK(gossip_watch_node(a, GOSSIP_WAIT_LEFT, 0, NULL, &left, NULL, 0));
+    CHECK_OK(gossip_wait_synced(b, PATIENCE_MS));
+    CHECK_OK(gossip_leave_nowait(a));
+    CHECK_OK(gossip_watch_wait(left, GOSSIP_WATCH_BRIEF, PATIENCE_MS, NULL, NULL, 0));
+    CHECK_OK(gossip_queue_free(queue));
+    CHECK_OK(gossip_close(b));
+    CHECK_OK(gossip_close(a));
+    CHECK_OK(gossip_watch_free(two));
+    CHECK_OK(gossip_watch_free(left));
+}
+
 int main(void) {
     RUN(members_agree_disagree_and_agree_again);
     RUN(a_node_accepts_the_kind_consensus_and_reports_none);
@@ -312,5 +343,6 @@ int main(void) {
     RUN(the_topology_agrees_and_a_tag_narrows_who_counts);
     RUN(a_topology_names_who_came_and_left);
     RUN(members_are_proven_to_hold_an_entry);
+    RUN(a_queue_learns_when_a_condition_of_the_node_holds);
     return check_end();
 }

@@ -149,6 +149,7 @@ fn header_constants_match_library() {
         ("GOSSIP_EVENTS_ENTRIES", kind::ENTRIES),
         ("GOSSIP_EVENTS_MEMBERS", kind::MEMBERS),
         ("GOSSIP_EVENTS_NODE", kind::NODE),
+        ("GOSSIP_EVENTS_WAIT", kind::CONSENSUS | kind::HELD | kind::NODE_STATE),
         // Includes bits for kinds that later versions add.
         ("GOSSIP_EVENTS_ALL", (kind::ENTRIES | kind::MEMBERS | kind::NODE).next_power_of_two() - 1),
         ("GOSSIP_GET_DEPARTED", ffi::state::GOSSIP_GET_DEPARTED),
@@ -159,6 +160,7 @@ fn header_constants_match_library() {
         ("GOSSIP_SUB_PREFIX", ffi::sub::GOSSIP_SUB_PREFIX),
         ("GOSSIP_SUB_VIEW", ffi::sub::GOSSIP_SUB_VIEW),
         ("GOSSIP_WATCH_NEXT", ffi::watch::GOSSIP_WATCH_NEXT),
+        ("GOSSIP_WATCH_BRIEF", ffi::watch::GOSSIP_WATCH_BRIEF),
         ("GOSSIP_SETTING_LIVE", ffi::setting::GOSSIP_SETTING_LIVE),
         ("GOSSIP_SETTING_SECRET", ffi::setting::GOSSIP_SETTING_SECRET),
         ("GOSSIP_ABI_VERSION", ffi::setting::GOSSIP_ABI_VERSION),

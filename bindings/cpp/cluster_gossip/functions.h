@@ -149,6 +149,7 @@
     X(gossip_event_entry) \
     X(gossip_event_member) \
     X(gossip_event_topology) \
+    X(gossip_watch_node) \
     X(gossip_watch_consensus) \
     X(gossip_watch_key) \
     X(gossip_watch_held) \

@@ -162,7 +162,6 @@ impl fmt::Debug for Agreement {
 #[must_use = "dropping it ends the watch"]
 pub struct Consensus {
     node: Node,
-    id: u64,
     watch: Watch,
     /// Calls the function that computes parts of entries.
     computing: Option<Subscription>,
@@ -189,7 +188,7 @@ impl Consensus {
     /// is too large for its topology. `Left`, `Banned`, `Failed`, `Closed`. `WouldDeadlock` inside
     /// a callback of the node, for [`Agreement::computed`].
     pub fn wait(&self, timeout: Option<Duration>) -> Result<Entry> {
-        self.wait_for(false, timeout)
+        self.received(self.node.wait_watch_explained(&self.watch, false, timeout)?)
     }
 
     /// Waits for the next agreement, on another value, or again on the same after it was lost: one
@@ -198,7 +197,7 @@ impl Consensus {
     /// # Errors
     /// Those of [`Consensus::wait`].
     pub fn wait_next(&self, timeout: Option<Duration>) -> Result<Entry> {
-        self.wait_for(true, timeout)
+        self.received(self.node.wait_watch_explained(&self.watch, true, timeout)?)
     }
 
     /// [`Consensus::wait`] without blocking the thread.
@@ -227,16 +226,6 @@ impl Consensus {
         view.map(Entry::new).ok_or_else(|| Status::NotFound.into())
     }
 
-    fn wait_for(&self, next: bool, timeout: Option<Duration>) -> Result<Entry> {
-        match self.node.wait_watch(&self.watch, next, timeout) {
-            Err(error) if error.status() == Status::Timeout => self
-                .node
-                .explain_watch(self.id, &self.watch, next)
-                .and_then(|reached| self.received(reached)),
-            result => result.and_then(|reached| self.received(reached)),
-        }
-    }
-
     /// Events when agreement is reached, changes its value and is lost:
     /// [`Event::ConsensusReached`](crate::Event::ConsensusReached) and the two after it. A slow
     /// reader gets the latest. They end when this object is dropped.
@@ -244,13 +233,13 @@ impl Consensus {
     /// # Errors
     /// As [`Node::get`].
     pub fn changes(&self) -> Result<Changes> {
-        self.node.changes_raw(watch::events(self.id, kind::CONSENSUS))
+        self.node.changes_raw(watch::events(self.watch.id, kind::CONSENSUS))
     }
 }
 
 impl Drop for Consensus {
     fn drop(&mut self) {
-        self.node.end_watch(self.id, &self.watch);
+        self.node.end_watch(&self.watch);
     }
 }
 
@@ -284,7 +273,7 @@ impl Node {
         let mut keys = agreement.keys()?.into_iter();
         let id = next_subscription();
         let watch = self.watch_consensus(id, agreement.voters, keys.next())?;
-        let mut consensus = Consensus { node: self.clone(), id, watch, computing: None };
+        let mut consensus = Consensus { node: self.clone(), watch, computing: None };
         let check = consensus.watch.check()?.clone();
         for key in keys {
             check.add_key(self.store()?, clock::now(), key);

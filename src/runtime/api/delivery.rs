@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::error::{Error, Result, Status};
+use crate::error::{Error, Result};
 use crate::model::Holders;
 use crate::runtime::api::node::{Node, next_subscription};
 use crate::runtime::api::turn::in_turn;
@@ -12,20 +12,18 @@ use crate::runtime::api::watch::Watch;
 /// Ends a watch when the caller does not wait any more.
 struct Waiting<'a> {
     node: &'a Node,
-    id: u64,
     watch: Watch,
 }
 
 impl<'a> Waiting<'a> {
     fn start(node: &'a Node, seq: u64, holders: Holders) -> Result<Waiting<'a>> {
-        let id = next_subscription();
-        Ok(Waiting { node, id, watch: node.watch_held(id, seq, holders)? })
+        Ok(Waiting { node, watch: node.watch_held(next_subscription(), seq, holders)? })
     }
 }
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        self.node.end_watch(self.id, &self.watch);
+        self.node.end_watch(&self.watch);
     }
 }
 
@@ -51,12 +49,7 @@ impl Node {
     /// `Banned`, `Failed`, `Closed`.
     pub fn wait_held(&self, seq: u64, holders: Holders, timeout: Option<Duration>) -> Result<()> {
         let waiting = Waiting::start(self, seq, holders)?;
-        match self.wait_watch(&waiting.watch, false, timeout) {
-            Err(error) if error.status() == Status::Timeout => {
-                self.explain_watch(waiting.id, &waiting.watch, false).map(drop)
-            }
-            result => result.map(drop),
-        }
+        self.wait_watch_explained(&waiting.watch, false, timeout).map(drop)
     }
 
     /// [`Node::wait_held`] without blocking the thread.

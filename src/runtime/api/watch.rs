@@ -1,4 +1,4 @@
-//! Watches: consensus checks and deliveries, as the Rust API and the C ABI wait for them.
+//! Watches: every condition that the Rust API and the C ABI wait for, and the waits themselves.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -15,15 +15,25 @@ use crate::store::Store;
 use crate::store::consensus::{Check, KeyPart, Part, Voters};
 use crate::store::entries::entry::EntryView;
 use crate::store::events::hub::Filter;
+use crate::store::goal::{Goal, GoalWatch};
 use crate::wire::fields::FieldPath;
 
-/// A condition over several members that a node watches. Must be ended with [`Node::end_watch`].
-#[derive(Clone, Debug)]
-pub(crate) enum Watch {
+/// A condition that a node watches. Must be ended with [`Node::end_watch`].
+#[derive(Debug)]
+pub(crate) struct Watch {
+    /// The number that its events carry.
+    pub(crate) id: u64,
+    condition: Condition,
+}
+
+#[derive(Debug)]
+enum Condition {
     /// Members agree on a value.
     Consensus(Arc<Check>),
     /// Members hold an entry.
     Held(Outcome),
+    /// The node itself reaches a goal.
+    Goal(Arc<GoalWatch>),
 }
 
 /// A condition that holds. For a consensus, the number of the agreement, which is passed to
@@ -31,9 +41,14 @@ pub(crate) enum Watch {
 pub(crate) type Reached = (u64, Option<EntryView>);
 
 impl Watch {
+    /// A watch for one wait. It has no events, and need not be ended.
+    pub(crate) fn of(goal: Goal) -> Watch {
+        Watch { id: 0, condition: Condition::Goal(GoalWatch::new(goal)) }
+    }
+
     /// Notes that the host has received an agreement. The next one is another then.
     pub(crate) fn note_read(&self, round: u64) {
-        if let Watch::Consensus(check) = self {
+        if let Condition::Consensus(check) = &self.condition {
             check.note_read(round);
         }
     }
@@ -43,11 +58,9 @@ impl Watch {
     /// # Errors
     /// `InvalidArgument`: it watches for something else.
     pub(crate) fn check(&self) -> Result<&Arc<Check>> {
-        match self {
-            Watch::Consensus(check) => Ok(check),
-            Watch::Held(_) => {
-                Err(Error::new(Status::InvalidArgument, "this watch is not for a consensus"))
-            }
+        match &self.condition {
+            Condition::Consensus(check) => Ok(check),
+            _ => Err(Error::new(Status::InvalidArgument, "this watch is not for a consensus")),
         }
     }
 }
@@ -82,7 +95,8 @@ impl Node {
         let is_topology = key.is_none();
         let key = key.map_or_else(topology, Ok)?;
         let store = self.store()?;
-        Ok(Watch::Consensus(store.add_check(clock::now(), id, voters, key, is_topology)))
+        let check = store.add_check(clock::now(), id, voters, key, is_topology);
+        Ok(Watch { id, condition: Condition::Consensus(check) })
     }
 
     /// Watches until members hold the entry that this node has written with the number `seq`.
@@ -91,23 +105,33 @@ impl Node {
         let noted = outcome.clone();
         self.open_shared()?
             .with_engine(|engine, now| engine.add_delivery(now, id, (seq, holders), noted))??;
-        Ok(Watch::Held(outcome))
+        Ok(Watch { id, condition: Condition::Held(outcome) })
+    }
+
+    /// Watches until the node reaches a goal.
+    #[cfg(feature = "capi")]
+    pub(crate) fn watch_goal(&self, id: u64, goal: Goal) -> Result<Watch> {
+        let watch = GoalWatch::new(goal);
+        self.store()?.add_goal(id, &watch);
+        Ok(Watch { id, condition: Condition::Goal(watch) })
     }
 
     /// Ends a watch and its subscriptions.
-    pub(crate) fn end_watch(&self, id: u64, watch: &Watch) {
+    pub(crate) fn end_watch(&self, watch: &Watch) {
         // If the node is closed, the watch has ended with it.
         let Ok(store) = self.store() else { return };
-        match watch {
-            Watch::Consensus(check) => store.remove_check(check),
-            Watch::Held(outcome) if outcome.get().is_none() => {
+        let id = watch.id;
+        match &watch.condition {
+            Condition::Consensus(check) => store.remove_check(check),
+            Condition::Held(outcome) if outcome.get().is_none() => {
                 let _ = self.shared().with_engine(|engine, _| engine.remove_delivery(id));
                 // Fails if the delivery has ended meanwhile.
                 let error = ended();
                 let _ = outcome.set(Some((error.status(), error.message().to_owned())));
                 store.report_delivery(id, error.status().code(), error.message());
             }
-            Watch::Held(_) => {}
+            Condition::Held(_) => {}
+            Condition::Goal(goal) => store.end_goal(goal, ended()),
         }
         store.end_watch(id);
     }
@@ -119,18 +143,19 @@ impl Node {
             Ok(store) => store,
             Err(error) => return Some(Err(error)),
         };
-        match watch {
-            Watch::Consensus(check) if check.has_ended() => Some(Err(ended())),
-            Watch::Consensus(check) => {
+        match &watch.condition {
+            Condition::Consensus(check) if check.has_ended() => Some(Err(ended())),
+            Condition::Consensus(check) => {
                 let agreement = check.agreement(store, clock::now(), check.after(next));
                 let agreement = agreement.map(|(round, entry)| Ok((round, Some(entry))));
                 agreement.or_else(|| hopeless(store, check).map(Err))
             }
-            Watch::Held(outcome) => match outcome.get() {
+            Condition::Held(outcome) => match outcome.get() {
                 Some(None) => Some(Ok((0, None))),
                 Some(Some((status, text))) => Some(Err(Error::new(*status, text.as_str()))),
-                None => goal::over(store).map(Err),
+                None => store.why_over().map(Err),
             },
+            Condition::Goal(goal) => Some(goal.look(store)?.map(|()| (0, None))),
         }
     }
 
@@ -140,8 +165,8 @@ impl Node {
     /// `WouldDeadlock`: a callback computes the parts of the values, and this is a callback too.
     fn begin_wait(&self, watch: &Watch) -> Result<Option<Waiting>> {
         let dispatcher = &self.shared().dispatcher;
-        match watch {
-            Watch::Consensus(check) if dispatcher.computes(check) => {
+        match &watch.condition {
+            Condition::Consensus(check) if dispatcher.computes(check) => {
                 let text = "the parts of the values are computed in callbacks, which wait for \
                             this one: wait on another thread";
                 let waiting = dispatcher.wait_for();
@@ -169,6 +194,19 @@ impl Node {
         result.unwrap_or_else(|| Err(Status::Timeout.into()))
     }
 
+    /// [`Node::wait_watch`], but the error of a timeout names what is missing.
+    pub(crate) fn wait_watch_explained(
+        &self,
+        watch: &Watch,
+        next: bool,
+        timeout: Option<Duration>,
+    ) -> Result<Reached> {
+        match self.wait_watch(watch, next, timeout) {
+            Err(e) if e.status() == Status::Timeout => self.explain_watch(watch, next, timeout),
+            result => result,
+        }
+    }
+
     /// [`Node::wait_watch`] without blocking the thread.
     pub(crate) async fn wait_watch_async(&self, watch: &Watch, next: bool) -> Result<Reached> {
         if let Some(result) = self.look_at(watch, next) {
@@ -179,21 +217,28 @@ impl Node {
         self.shared().signals.wait_async(|| self.look_at(watch, next)).await
     }
 
-    /// Looks once at a watched condition. The error names what is missing.
-    pub(crate) fn explain_watch(&self, id: u64, watch: &Watch, next: bool) -> Result<Reached> {
+    /// Looks once at a watched condition, after a wait of `waited`. The error names what is missing.
+    pub(crate) fn explain_watch(
+        &self,
+        watch: &Watch,
+        next: bool,
+        waited: Option<Duration>,
+    ) -> Result<Reached> {
         if let Some(result) = self.look_at(watch, next) {
             return result;
         }
-        let text = match watch {
-            Watch::Consensus(check) => {
+        let text = match &watch.condition {
+            Condition::Consensus(check) => {
                 format!("no consensus: {}", check.explain(self.store()?, next))
             }
-            Watch::Held(_) => {
-                let missing =
-                    self.open_shared()?.with_engine(|engine, _| engine.explain_delivery(id))?;
+            Condition::Held(_) => {
+                let missing = self
+                    .open_shared()?
+                    .with_engine(|engine, _| engine.explain_delivery(watch.id))?;
                 missing
                     .unwrap_or_else(|| "the members hold the entry since a moment ago".to_owned())
             }
+            Condition::Goal(watch) => goal::missing(self.open_shared()?, watch.goal, waited)?,
         };
         Err(Error::new(Status::Timeout, text))
     }
@@ -213,5 +258,5 @@ fn hopeless(store: &Store, check: &Check) -> Option<Error> {
         );
         return Some(Error::new(Status::Limit, message));
     }
-    goal::over(store)
+    store.why_over()
 }

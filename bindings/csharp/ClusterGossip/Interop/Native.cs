@@ -38,20 +38,23 @@ namespace ClusterGossip.Interop
         internal const int FormatPrometheus = 3;
 
         /// <summary>
-        /// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_for_members.
+        /// Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members
+        /// are alive, as in gossip_wait_for_members.
         /// </summary>
         internal const int WaitMembers = 1;
 
-        /// <summary>
-        /// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_synced.
-        /// </summary>
+        /// <summary>Value of `wait`: the node is synced, as in gossip_wait_synced.</summary>
         internal const int WaitSynced = 2;
 
-        /// <summary>Value of `wait` in gossip_wait_explain: a wait of gossip_leave.</summary>
+        /// <summary>
+        /// Value of `wait`: the node has left, and enough members have acknowledged it, as in
+        /// gossip_leave.
+        /// </summary>
         internal const int WaitLeft = 3;
 
         /// <summary>
-        /// Value of `wait` in gossip_wait_explain: a wait of gossip_wait_topology.
+        /// Value of `wait`: the members differ from those of the topology with the version
+        /// `number`, as in gossip_wait_topology.
         /// </summary>
         internal const int WaitTopology = 4;
 
@@ -94,7 +97,9 @@ namespace ClusterGossip.Interop
         /// </summary>
         internal const uint SubView = 0x8;
 
-        /// <summary>Members hold the entry of a gossip_watch_held, or never will.</summary>
+        /// <summary>
+        /// The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
+        /// </summary>
         internal const uint EventHeld = 0x1000000;
 
         /// <summary>
@@ -104,6 +109,12 @@ namespace ClusterGossip.Interop
 
         /// <summary>Another queue is ready: see gossip_queue_notify.</summary>
         internal const uint EventReady = 0x40000000;
+
+        /// <summary>
+        /// Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a
+        /// result.
+        /// </summary>
+        internal const uint EventsWait = 0x1050000;
 
         /// <summary>
         /// Value of `holders` in gossip_watch_held: all members that are present when the wait
@@ -123,6 +134,12 @@ namespace ClusterGossip.Interop
         /// or again.
         /// </summary>
         internal const int WatchNext = 1;
+
+        /// <summary>
+        /// Flag for gossip_watch_wait: does not explain a timeout, which takes long in a large
+        /// cluster. For all calls of a loop but the last.
+        /// </summary>
+        internal const int WatchBrief = 2;
     }
 
     /// <summary>
@@ -942,6 +959,12 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern IntPtr gossip_event_topology(IntPtr @event);
 
+        /// <summary>Watches until a condition of the node holds.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_node(
+            ulong node, int wait, ulong number, byte* name, ulong* @out, byte* errbuf, UIntPtr
+            errbufLen);
+
         /// <summary>
         /// Watches whether all members agree on the value under a key, or on a part of it.
         /// </summary>
@@ -967,9 +990,7 @@ namespace ClusterGossip.Interop
             ulong node, ulong seq, int holders, byte* members, UIntPtr membersLen, ulong* @out,
             byte* errbuf, UIntPtr errbufLen);
 
-        /// <summary>
-        /// Waits until a watched condition holds: members agree, or hold the entry.
-        /// </summary>
+        /// <summary>Waits until a watched condition holds.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_watch_wait(
             ulong watch, uint flags, int timeoutMs, IntPtr* entries, byte* errbuf, UIntPtr

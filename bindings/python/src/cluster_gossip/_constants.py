@@ -79,13 +79,15 @@ FORMAT_PROTOBUF = 1
 FORMAT_JSON = 2
 #: Format: the text format of Prometheus.
 FORMAT_PROMETHEUS = 3
-#: Value of `wait` in gossip_wait_explain: a wait of gossip_wait_for_members.
+#: Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members are
+#: alive, as in gossip_wait_for_members.
 WAIT_MEMBERS = 1
-#: Value of `wait` in gossip_wait_explain: a wait of gossip_wait_synced.
+#: Value of `wait`: the node is synced, as in gossip_wait_synced.
 WAIT_SYNCED = 2
-#: Value of `wait` in gossip_wait_explain: a wait of gossip_leave.
+#: Value of `wait`: the node has left, and enough members have acknowledged it, as in gossip_leave.
 WAIT_LEFT = 3
-#: Value of `wait` in gossip_wait_explain: a wait of gossip_wait_topology.
+#: Value of `wait`: the members differ from those of the topology with the version `number`, as in
+#: gossip_wait_topology.
 WAIT_TOPOLOGY = 4
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
@@ -122,12 +124,14 @@ SUB_NO_SELF = 0x2
 SUB_PREFIX = 0x4
 #: Flag of a subscription: a view, whose events of entries add up to what gossip_get returns.
 SUB_VIEW = 0x8
-#: Members hold the entry of a gossip_watch_held, or never will.
+#: The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.
 EVENT_ASKED = 0x2000000
 #: Another queue is ready: see gossip_queue_notify.
 EVENT_READY = 0x40000000
+#: Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a result.
+EVENTS_WAIT = 0x1050000
 #: Level of a log line: a failure that the host should know of.
 LOG_ERROR = 1
 #: Level of a log line: a problem that the node can work with.
@@ -146,6 +150,9 @@ HELD_MAJORITY = -1
 #: Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 #: for this watch has returned yet. Members agree on another value then, or again.
 WATCH_NEXT = 1
+#: Flag for gossip_watch_wait: does not explain a timeout, which takes long in a large cluster. For
+#: all calls of a loop but the last.
+WATCH_BRIEF = 2
 
 
 class NodeState(OpenEnum):

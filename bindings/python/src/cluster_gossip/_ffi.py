@@ -471,6 +471,11 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_event_member": (c_void_p, (c_void_p,)),
     # The present members; NULL unless the kind is GOSSIP_EVENT_TOPOLOGY.
     "gossip_event_topology": (c_void_p, (c_void_p,)),
+    # Watches until a condition of the node holds.
+    "gossip_watch_node": (
+        c_int32,
+        (c_uint64, c_int32, c_uint64, c_char_p, POINTER(c_uint64), c_void_p, c_size_t),
+    ),
     # Watches whether all members agree on the value under a key, or on a part of it.
     "gossip_watch_consensus": (
         c_int32,
@@ -493,7 +498,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         c_int32,
         (c_uint64, c_uint64, c_int32, c_void_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
     ),
-    # Waits until a watched condition holds: members agree, or hold the entry.
+    # Waits until a watched condition holds.
     "gossip_watch_wait": (
         c_int32,
         (c_uint64, c_uint32, c_int32, POINTER(c_void_p), c_void_p, c_size_t),

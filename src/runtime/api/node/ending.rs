@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::Node;
 use crate::error::{Result, Status};
-use crate::runtime::api::goal::Goal;
 use crate::runtime::api::turn::in_turn;
+use crate::store::goal::Goal;
 
 /// Leaving and closing.
 impl Node {

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::Node;
 use crate::error::Result;
-use crate::runtime::api::goal::Goal;
 use crate::runtime::api::topology::Topology;
 use crate::runtime::host::clock;
 use crate::store::events::TopologyChange;
+use crate::store::goal::Goal;
 
 /// The topology.
 impl Node {

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use super::Node;
-use crate::error::{Result, Status};
-use crate::runtime::api::goal::{self, Goal};
+use crate::error::{Error, Result, Status};
 use crate::runtime::api::turn::in_turn;
+use crate::runtime::api::watch::{Reached, Watch};
+use crate::store::goal::Goal;
 
 /// Waiting.
 impl Node {
@@ -51,41 +52,34 @@ impl Node {
         goal: Goal,
         timeout: Option<Duration>,
     ) -> Result<()> {
-        match self.wait_for(goal, timeout) {
-            Err(e) if e.status() == Status::Timeout => self.explain(goal, timeout),
-            result => result,
-        }
+        ended(goal, self.wait_watch_explained(&Watch::of(goal), false, timeout))
     }
 
+    pub(in crate::runtime) async fn wait_async(&self, goal: Goal) -> Result<()> {
+        ended(goal, in_turn(self.wait_watch_async(&Watch::of(goal), false)).await)
+    }
+}
+
+/// Functions that only the C ABI calls.
+#[cfg(feature = "capi")]
+impl Node {
     /// Waits for a goal. The error of a timeout does not name what is missing.
     pub(crate) fn wait_for(&self, goal: Goal, timeout: Option<Duration>) -> Result<()> {
-        let shared = self.open_shared()?;
-        let result = shared.signals.wait(timeout, || self.look(goal));
-        result.unwrap_or_else(|| Err(Status::Timeout.into()))
+        ended(goal, self.wait_watch(&Watch::of(goal), false, timeout))
     }
 
     /// Checks once whether a goal is reached, after a wait of `waited`. The error names what is
     /// missing.
     pub(crate) fn explain(&self, goal: Goal, waited: Option<Duration>) -> Result<()> {
-        match self.look(goal) {
-            Some(result) => result,
-            None => Err(goal::missing(self.open_shared()?, goal, waited)?),
-        }
+        ended(goal, self.explain_watch(&Watch::of(goal), false, waited))
     }
+}
 
-    fn look(&self, goal: Goal) -> Option<Result<()>> {
-        let shared = match self.open_shared() {
-            Ok(shared) => shared,
-            Err(e) => return Some(Err(e)),
-        };
-        goal::look(&shared.store, goal)
-    }
-
-    pub(in crate::runtime) async fn wait_async(&self, goal: Goal) -> Result<()> {
-        in_turn(async {
-            self.shared().check_process()?;
-            self.shared().signals.wait_async(|| self.look(goal)).await
-        })
-        .await
-    }
+/// The result of a wait in one call. There, a departure that too few members have acknowledged is
+/// a `Timeout`, whether the caller's time is over or `leave_timeout`.
+fn ended(goal: Goal, result: Result<Reached>) -> Result<()> {
+    result.map(drop).map_err(|error| match (goal, error.status()) {
+        (Goal::Left, Status::Left) => Error::new(Status::Timeout, error.message()),
+        _ => error,
+    })
 }

@@ -1,0 +1,122 @@
+//! Goals: conditions of the node itself that a caller can wait for, and the watches for them.
+//!
+//! A new kind of wait is a variant of [`Goal`] with its line in [`Goal::look`]. Whatever changes
+//! its result must call [`Store::check_goals`].
+//!
+//! Locks: the list of watches; under it those of the node's state and of the members.
+
+use std::sync::{Arc, OnceLock};
+
+use crate::error::{Error, Result, Status};
+use crate::model::NodeState;
+use crate::model::event::kind;
+use crate::store::Store;
+use crate::store::events::queue::Note;
+
+/// A condition of a node that a caller waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Goal {
+    /// This number of members is present, the node included.
+    Members(usize),
+    /// The node has once held the same state as a peer, has no seeds, or has founded a cluster.
+    Synced,
+    /// The node has left, and enough members have acknowledged that.
+    Left,
+    /// The present members differ from those of this version of the topology.
+    Topology(u64),
+}
+
+impl Goal {
+    /// Result of a wait, if the goal is reached or cannot be reached any more. Never `Timeout`.
+    fn look(self, store: &Store) -> Option<Result<()>> {
+        let is_reached = match self {
+            Goal::Left => return store.departure(),
+            Goal::Members(count) => store.members.present() >= count,
+            Goal::Synced => store.is_synced(),
+            Goal::Topology(version) => store.members.version() != version,
+        };
+        store.why_over().map(Err).or(is_reached.then_some(Ok(())))
+    }
+}
+
+/// A goal and its first result, which stays: a caller that looks late misses nothing.
+#[derive(Debug)]
+pub(crate) struct GoalWatch {
+    pub(crate) goal: Goal,
+    result: OnceLock<Result<()>>,
+}
+
+impl GoalWatch {
+    /// A watch that learns its result only by [`GoalWatch::look`], until [`Store::add_goal`].
+    pub(crate) fn new(goal: Goal) -> Arc<GoalWatch> {
+        Arc::new(GoalWatch { goal, result: OnceLock::new() })
+    }
+
+    /// The result; `None` while the goal can still be reached.
+    pub(crate) fn look(&self, store: &Store) -> Option<Result<()>> {
+        if let Some(result) = self.goal.look(store) {
+            // Fails if there is an earlier result.
+            let _ = self.result.set(result);
+        }
+        self.result.get().cloned()
+    }
+}
+
+impl Store {
+    /// Follows a watch until it has a result, and reports that as the event `HELD` of `id`.
+    pub(crate) fn add_goal(&self, id: u64, watch: &Arc<GoalWatch>) {
+        let mut goals = self.goals.lock();
+        if watch.look(self).is_none() {
+            goals.push((id, watch.clone()));
+        }
+    }
+
+    /// Ends a watch with `error`, unless it has a result.
+    pub(crate) fn end_goal(&self, watch: &GoalWatch, error: Error) {
+        if watch.result.set(Err(error)).is_ok() {
+            self.check_goals();
+        }
+    }
+
+    /// Reports the watches that have a result now, and wakes the callers that wait.
+    pub(super) fn check_goals(&self) {
+        let mut ended = Vec::new();
+        self.goals.lock().retain(|(id, watch)| {
+            watch.look(self).map(|result| ended.push((*id, result))).is_none()
+        });
+        for (id, result) in ended {
+            let (status, text) = match &result {
+                Ok(()) => (Status::Ok, ""),
+                Err(error) => (error.status(), error.message()),
+            };
+            let (code, text) = (status.code(), text.into());
+            self.hub.watch(id, &Note { kind: kind::HELD, code, text, ..Note::default() });
+        }
+        self.waker.progress();
+    }
+
+    /// Why the node's view of the cluster does not change any more, or not for now.
+    pub(crate) fn why_over(&self) -> Option<Error> {
+        let progress = self.progress.lock();
+        let (status, text) = match progress.state {
+            NodeState::Leaving => (Status::Left, "this node leaves the cluster"),
+            NodeState::Left => (Status::Left, "this node has left the cluster"),
+            NodeState::Banned => (Status::Banned, "this node is banned"),
+            NodeState::Failed => (Status::Failed, "this node has failed"),
+            NodeState::Starting | NodeState::Joined | NodeState::Alone => return None,
+        };
+        Some(Error::new(status, format!("{text}: {}", progress.why)))
+    }
+
+    /// How leaving has ended: with `Left` if too few members have acknowledged it.
+    fn departure(&self) -> Option<Result<()>> {
+        let progress = self.progress.lock();
+        let (status, text) = match (progress.leave, progress.state) {
+            (Some(true), _) => return Some(Ok(())),
+            (Some(false), _) => (Status::Left, "this node has left, but not all know"),
+            (None, NodeState::Failed) => (Status::Failed, "this node has failed"),
+            (None, _) => return None,
+        };
+        Some(Err(Error::new(status, format!("{text}: {}", progress.why))))
+    }
+}
