@@ -592,16 +592,15 @@ def test_async_wait_that_succeeded_does_not_look_again(
 ) -> None:
     node = open_node()
     other = open_node(node)
-    look = node._look
+    look = cg._watch.Watch.look
 
-    def look_and_lose_the_other(wait: int, alive: int, timeout_ms: int) -> int:
-        status = look(wait, alive, timeout_ms)
-        if status == cg._constants.OK:
+    def look_and_lose_the_other(watch: cg._watch.Watch, flags: int, timeout_ms: int) -> None:
+        look(watch, flags, timeout_ms)
+        if watch.node is node:
             other.leave()
             until("the other member is gone", lambda: len(node.members()) == 1)
-        return status
 
-    monkeypatch.setattr(node, "_look", look_and_lose_the_other)
+    monkeypatch.setattr(cg._watch.Watch, "look", look_and_lose_the_other)
     asyncio.run(node.wait_for_members_async(2, timeout=PATIENCE))
     assert len(node.members()) == 1
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import os
 import threading
@@ -107,20 +108,28 @@ def test_acknowledgement_after_a_slice_counts(pair: List[Node]) -> None:
         def __getattr__(self, name: str) -> Any:
             return getattr(library, name)
 
-        def gossip_leave(self, node: int, timeout_ms: int) -> int:
+        def gossip_watch_wait(self, *arguments: object) -> int:
             if self.has_waited:
-                status: int = library.gossip_leave(node, timeout_ms)
+                status: int = library.gossip_watch_wait(*arguments)
                 return status
             self.has_waited = True
-            library.gossip_leave_nowait(node)
             until("it has left", lambda: leaves.state == cg.NodeState.LEFT)
             return _constants.ERR_TIMEOUT
 
-    leaves._library = Slow()  # type: ignore[assignment]
+    slow = leaves._library = Slow()  # type: ignore[assignment]
     try:
-        assert leaves.leave(PATIENCE)
+        assert leaves.leave(PATIENCE) and slow.has_waited
     finally:
         leaves._library = library
+
+
+def test_unacknowledged_departure_is_false_without_a_timeout(open_node: Open) -> None:
+    node = open_node(leave_timeout="0ms")
+    other = open_node(node)
+    node.wait_for_members(2, PATIENCE)
+    other.kill()
+    assert asyncio.run(node.leave_async()) is False
+    assert node.leave() is False
 
 
 def test_close_by_many_threads_at_once(node: Node) -> None:

@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import operator
-import time
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional
 
-from . import _constants, _green, _heartbeat, _records, errors
-from ._constants import Kind
+from . import _constants, _heartbeat, _records, errors
+from ._constants import WAIT_MEMBERS, WAIT_SYNCED, WAIT_TOPOLOGY
 from ._native import Key, take, take_bytes
 from ._open_node import COUNT_MAX
 from ._records import Ban, Member, Topology, Value
 from ._settings import c_text
 from ._state import State
-from ._times import Seconds, deadline, ttl_in_ms, wait_seconds, wait_slice
-from ._watch import Consensus, Holders, Part, consensus, held
+from ._times import Seconds, ttl_in_ms
+from ._watch import Consensus, Holders, Part, consensus, goal, held
 
 
 def _member_count(alive: int) -> int:
@@ -54,7 +52,7 @@ class Members(State):
         missing. Raises :class:`LeftError`, :class:`BannedError` or :class:`FailedError` at once if
         the node is in that state.
         """
-        self._wait(_constants.WAIT_MEMBERS, _member_count(alive), timeout)
+        goal(self, WAIT_MEMBERS, _member_count(alive)).wait_once(timeout)
 
     def wait_synced(self, timeout: Optional[Seconds] = None) -> None:
         """Waits until this node's view is complete.
@@ -63,23 +61,23 @@ class Members(State):
         seeds, or has founded a cluster. ``timeout`` and the errors are as in
         :meth:`wait_for_members`.
         """
-        self._wait(_constants.WAIT_SYNCED, 0, timeout)
+        goal(self, WAIT_SYNCED).wait_once(timeout)
 
     @property
     def is_synced(self) -> bool:
         """True if the node is synced and can take part: :meth:`wait_synced` would succeed now."""
-        status = self._look(_constants.WAIT_SYNCED, 0, 0)
+        status: int = self._library.gossip_wait_synced(self._id, 0)
         if status == _constants.ERR_FORKED:
             raise errors.make(status)
         return status == _constants.OK
 
     async def wait_for_members_async(self, alive: int, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_for_members`, for asyncio."""
-        await self._wait_async(_constants.WAIT_MEMBERS, _member_count(alive), timeout)
+        await goal(self, WAIT_MEMBERS, _member_count(alive)).wait_once_async(timeout)
 
     async def wait_synced_async(self, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_synced`, for asyncio."""
-        await self._wait_async(_constants.WAIT_SYNCED, 0, timeout)
+        await goal(self, WAIT_SYNCED).wait_once_async(timeout)
 
     def topology(self) -> Topology:
         """Reads the present members as one set, with a version and a hash.
@@ -102,64 +100,13 @@ class Members(State):
         Use it to end work that is only right for these members. ``timeout`` and the errors are as
         in :meth:`wait_for_members`.
         """
-        self._wait(_constants.WAIT_TOPOLOGY, topology.version, timeout)
+        goal(self, WAIT_TOPOLOGY, topology.version).wait_once(timeout)
 
     async def wait_topology_async(
         self, topology: Topology, timeout: Optional[Seconds] = None
     ) -> None:
         """Like :meth:`wait_topology`, for asyncio."""
-        await self._wait_async(_constants.WAIT_TOPOLOGY, topology.version, timeout)
-
-    def _look(self, wait: int, alive: int, timeout_ms: int) -> int:
-        """Waits for at most ``timeout_ms`` and returns the status. ``wait`` is ``WAIT_...``."""
-        if wait == _constants.WAIT_TOPOLOGY:
-            changed: int = self._library.gossip_wait_topology(self._id, alive, timeout_ms)
-            return changed
-        if wait == _constants.WAIT_SYNCED:
-            status: int = self._library.gossip_wait_synced(self._id, timeout_ms)
-        else:
-            status = self._library.gossip_wait_for_members(self._id, alive, timeout_ms)
-        return status
-
-    def _explain(self, wait: int, alive: int, start: float) -> None:
-        """Looks once more, and raises the error that says what is missing since ``start``."""
-        waited_ms = int((time.monotonic() - start) * 1000)
-        self._open_call(self._library.gossip_wait_explain, self._id, wait, alive, waited_ms)
-
-    def _wait(self, wait: int, alive: int, timeout: Optional[Seconds]) -> None:
-        start = time.monotonic()
-        end = deadline(timeout)
-        while True:
-            status = _green.wait(lambda ms: self._look(wait, alive, ms), wait_slice(end))
-            if status == _constants.OK:
-                return
-            if status != _constants.ERR_TIMEOUT or (end is not None and time.monotonic() >= end):
-                self._explain(wait, alive, start)
-                return
-
-    async def _wait_async(self, wait: int, alive: int, timeout: Optional[Seconds]) -> None:
-        start = time.monotonic()
-        left = wait_seconds(timeout)
-
-        async def until_there() -> int:
-            async with self.changes_async(kinds=Kind.MEMBERS | Kind.NODE) as changes:
-                while True:
-                    status = self._look(wait, alive, 0)
-                    if status != _constants.ERR_TIMEOUT:
-                        return status
-                    await changes.wait()
-                    changes._drop()
-
-        # asyncio.wait_for with a timeout of 0 does not start the task.
-        if left is None or left > 0:
-            try:
-                if await asyncio.wait_for(until_there(), left) == _constants.OK:
-                    return
-            except errors.GossipError:
-                raise
-            except asyncio.TimeoutError:
-                pass
-        self._explain(wait, alive, start)
+        await goal(self, WAIT_TOPOLOGY, topology.version).wait_once_async(timeout)
 
     # ---- agreement and delivery
 
@@ -214,21 +161,13 @@ class Members(State):
         Raises :class:`NotFoundError` if a member in a list is unknown, banned or has left, and
         :class:`LimitError` if too many members refuse the entry.
         """
-        watch = held(self, seq, holders)
-        try:
-            watch.wait(0, timeout)
-        finally:
-            watch.close()
+        held(self, seq, holders).wait_once(timeout)
 
     async def wait_held_async(
         self, seq: int, holders: Holders = "all", timeout: Optional[Seconds] = None
     ) -> None:
         """Like :meth:`wait_held`, for asyncio."""
-        watch = held(self, seq, holders)
-        try:
-            await watch.wait_async(0, timeout)
-        finally:
-            watch.close()
+        await held(self, seq, holders).wait_once_async(timeout)
 
     def set_and_wait(
         self,

@@ -5,17 +5,17 @@ This file opens, describes and ends it. Its base classes have the other methods,
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import json
 import os
-import time
 import weakref
 from ctypes import byref, c_int32, c_size_t, c_uint64
 from types import TracebackType
 from typing import TYPE_CHECKING, Dict, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _constants, _exit, _green, _loader, errors
+from . import _constants, _exit, _loader, errors
 from ._constants import NodeState
 from ._dispatch import dispatcher_thread, end_callbacks
 from ._members import Members
@@ -23,7 +23,8 @@ from ._native import check, survivors, take_bytes
 from ._records import Member
 from ._settings import c_text, encode, takes_secrets
 from ._threads import on_own_thread
-from ._times import Seconds, deadline, wait_slice
+from ._times import Seconds, wait_seconds
+from ._watch import goal
 
 if TYPE_CHECKING:
     # Type checkers bring their own copy, so the package needs no dependency.
@@ -283,24 +284,13 @@ class Node(Members):
         shorter. Returns True if enough members have acknowledged, otherwise False; the departure is
         announced in both cases. The node can still be read, but not written.
         """
-        status = self._leave(deadline(timeout))
-        if status not in (_constants.OK, _constants.ERR_TIMEOUT):
-            raise errors.make(status)
-        return status == _constants.OK
-
-    def _leave(self, end: Optional[float]) -> int:
-        state = c_int32()
-        while True:
-            # The library stops waiting after leave_timeout. Read the state first: once the node has
-            # left, the status that follows is final.
-            self._library.gossip_state(self._id, byref(state))
-            status = _green.wait(
-                lambda ms: self._library.gossip_leave(self._id, ms), wait_slice(end)
-            )
-            has_left = state.value == NodeState.LEFT
-            has_passed = end is not None and time.monotonic() >= end
-            if status != _constants.ERR_TIMEOUT or has_left or has_passed:
-                return status
+        left = wait_seconds(timeout)
+        check(self._library.gossip_leave_nowait(self._id))
+        try:
+            goal(self, _constants.WAIT_LEFT).wait_once(left)
+        except (errors.TimeoutError, errors.LeftError):
+            return False
+        return True
 
     async def leave_async(self, timeout: Optional[Seconds] = None) -> bool:
         """Like :meth:`leave`, for asyncio. The node leaves also if the task is cancelled."""
@@ -329,7 +319,9 @@ class Node(Members):
         # by this one.
         try:
             if leave:
-                self._leave(None)
+                # The node is closed even if it has failed.
+                with contextlib.suppress(errors.GossipError):
+                    Node.leave(self)
         finally:
             self._library.gossip_close(self._id)
         end_callbacks(self._id)

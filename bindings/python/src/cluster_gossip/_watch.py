@@ -1,10 +1,10 @@
-"""Conditions over several members: consensus, and proof that members hold an entry."""
+"""Watches, on which every wait is built: conditions of the node, consensus, proof of delivery."""
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import ctypes
-import time
 import weakref
 from ctypes import byref, c_uint64, c_void_p
 from types import TracebackType
@@ -59,21 +59,22 @@ class Watch(Unique):
         node._open_call(start, node._id, *arguments, byref(self._native))
         self.id: int = self._native.value
 
-    def look(self, flags: int, timeout_ms: int, explain: bool = False) -> Optional[Entry]:
-        """Waits for at most ``timeout_ms``. Returns the entry with the agreed value.
+    def look(self, flags: int, timeout_ms: int) -> Optional[Entry]:
+        """Waits for at most ``timeout_ms``. Returns the entry with the agreed value, if any.
 
-        Raises TimeoutError if the condition does not hold. With ``explain`` the message says why.
+        Raises TimeoutError if the condition does not hold yet. Its message says why, unless the
+        flags have ``WATCH_BRIEF``.
         """
         out = c_void_p()
         errbuf = ErrBuf.lend()
         try:
-            address, size = (errbuf.address, _constants.ERRBUF) if explain else (None, 0)
-            wait = self.library.gossip_watch_wait
+            wait, address = self.library.gossip_watch_wait, errbuf.address
             status = _green.wait(
-                lambda ms: wait(self.id, flags, ms, byref(out), address, size), timeout_ms
+                lambda ms: wait(self.id, flags, ms, byref(out), address, _constants.ERRBUF),
+                timeout_ms,
             )
             if status:
-                raise errbuf.error(status) if explain else errors.make(status)
+                raise errbuf.error(status)
             found = _records.entries(copy_bytes(self.library.gossip_entries_packed, out))
             return found[0] if found else None
         finally:
@@ -81,54 +82,45 @@ class Watch(Unique):
             errbuf.give_back()
 
     def wait(self, flags: int, timeout: Optional[Seconds]) -> Optional[Entry]:
-        """Waits until the condition holds."""
+        """Waits until the condition holds, in slices between which Python handles signals."""
         end = deadline(timeout)
         must_return = self.is_computed and dispatcher_thread()
-        while end is None or time.monotonic() < end:
-            try:
-                return self.look(flags, 0 if must_return else wait_slice(end))
-            except errors.GossipError as error:
-                if error.status != _constants.ERR_TIMEOUT:
-                    break
+        while slice_ms := wait_slice(end):
+            with contextlib.suppress(errors.TimeoutError):
+                return self.look(flags | _constants.WATCH_BRIEF, 0 if must_return else slice_ms)
             if must_return:
                 raise errors.make(
                     _constants.ERR_WOULD_DEADLOCK,
                     "the parts of the values are computed in callbacks, which wait for this one: "
                     "wait on another thread",
                 )
-        return self.look(flags, 0, explain=True)
+        return self.look(flags, 0)
 
     async def wait_async(self, flags: int, timeout: Optional[Seconds]) -> Optional[Entry]:
         """Like :meth:`wait`, for asyncio."""
         left = wait_seconds(timeout)
 
         async def until_there() -> Optional[Entry]:
-            async with AsyncChanges(self.node, self.subscriber(_WAKING)) as changes:
+            async with AsyncChanges(self.node, self.subscriber(_constants.EVENTS_WAIT)) as changes:
                 while True:
-                    try:
-                        return self.look(flags, 0)
-                    except errors.GossipError as error:
-                        if error.status != _constants.ERR_TIMEOUT:
-                            raise
+                    with contextlib.suppress(errors.TimeoutError):
+                        return self.look(flags | _constants.WATCH_BRIEF, 0)
                     await changes.wait()
                     changes._drop()
 
-        failure: Optional[errors.GossipError] = None
-        # asyncio.wait_for with a timeout of 0 does not start the task.
-        if left is None or left > 0:
-            try:
-                return await asyncio.wait_for(until_there(), left)
-            except errors.GossipError as error:
-                failure = error
-            except asyncio.TimeoutError:
-                pass
-        try:
-            return self.look(flags, 0, explain=True)
-        except errors.GossipError as error:
-            if failure is not None and error.status == _constants.ERR_TIMEOUT:
-                # The condition can still come to hold, but the wait for changes has failed.
-                raise failure from None
-            raise
+        with contextlib.suppress(asyncio.TimeoutError):
+            return await asyncio.wait_for(until_there(), left)
+        return self.look(flags, 0)
+
+    def wait_once(self, timeout: Optional[Seconds]) -> None:
+        """Waits until the condition holds, and ends the watch."""
+        with contextlib.closing(self):
+            self.wait(0, timeout)
+
+    async def wait_once_async(self, timeout: Optional[Seconds]) -> None:
+        """Like :meth:`wait_once`, for asyncio."""
+        with contextlib.closing(self):
+            await self.wait_async(0, timeout)
 
     def subscriber(self, kinds: int) -> Subscribe:
         """Returns a function that subscribes a queue to events of this watch."""
@@ -146,10 +138,6 @@ class Watch(Unique):
     def after_fork(self) -> None:
         # The native watch belongs to the parent.
         self._finalizer.detach()
-
-
-#: Changes after which a condition may hold, or may have become impossible.
-_WAKING = int(Kind.CONSENSUS | Kind.NODE_STATE) | _constants.EVENT_HELD
 
 
 class Consensus(Unique):
@@ -173,12 +161,9 @@ class Consensus(Unique):
 
         None if the members do not agree.
         """
-        try:
-            return self._watch.look(0, 0)
-        except errors.GossipError as error:
-            if error.status != _constants.ERR_TIMEOUT:
-                raise
-            return None
+        with contextlib.suppress(errors.TimeoutError):
+            return self._watch.look(_constants.WATCH_BRIEF, 0)
+        return None
 
     def wait(self, timeout: Optional[Seconds] = None) -> Entry:
         """Waits until all members agree, and returns an entry with the agreed value.
@@ -322,6 +307,11 @@ def consensus(
         watch.close()
         raise
     return found
+
+
+def goal(node: OpenNode, wait: int, number: int = 0) -> Watch:
+    """Watches until a condition of the node holds. ``wait`` is one of ``WAIT_...``."""
+    return Watch(node, node._library.gossip_watch_node, wait, number, None)
 
 
 def held(node: OpenNode, seq: int, holders: Holders) -> Watch:
