@@ -124,7 +124,7 @@ documents_only_public() {
     for target in net8.0 netstandard2.0; do
         docs=$(cat "$NUGET_PACKAGES"/clustergossip/*/lib/$target/ClusterGossip.xml)
         [[ $docs == *'name="M:ClusterGossip.Node.Leave(System.Nullable{System.TimeSpan})"'* &&
-            $docs != *ClusterGossip.Interop* && $docs != *Node.TryLeave* ]] || return 1
+            $docs != *ClusterGossip.Interop* && $docs != *Node.CheckWithWords* ]] || return 1
     done
 }
 check "the package documents only public items" documents_only_public

@@ -276,7 +276,8 @@ namespace ClusterGossip
             {
                 if (nodeHasFailed)
                 {
-                    Node.ThrowFailure();
+                    // Throws at once, with the reason.
+                    Node.WaitSynced(TimeSpan.Zero);
                 }
                 if (!inbox.Take(queue, timeoutMs))
                 {

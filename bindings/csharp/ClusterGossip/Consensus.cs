@@ -34,18 +34,7 @@ namespace ClusterGossip
         /// The present agreement: an entry with the agreed value, this node's own if it counts.
         /// Null if the members do not agree.
         /// </summary>
-        public Entry? Entry
-        {
-            get
-            {
-                int status = watch.Look(0, 0, out Entry? entry);
-                if (status != (int)GossipStatus.Timeout)
-                {
-                    Errors.Check(status);
-                }
-                return entry;
-            }
-        }
+        public Entry? Entry => watch.Look(0, 0, isLast: false, out Entry? entry) ? entry : null;
 
         /// <summary>Waits until all members agree.</summary>
         /// <param name="timeout">

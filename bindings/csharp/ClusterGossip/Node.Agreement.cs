@@ -79,12 +79,8 @@ namespace ClusterGossip
         /// <exception cref="GossipException">As for <see cref="WaitForMembers"/>.</exception>
         /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
         public void WaitTopology(Topology topology, TimeSpan? timeout = null,
-            CancellationToken cancellationToken = default)
-        {
-            ulong version = Version(topology);
-            Wait(MembersDiffer(version), Constants.WaitTopology, (int)version, timeout,
-                cancellationToken);
-        }
+            CancellationToken cancellationToken = default) =>
+            Wait(Constants.WaitTopology, Version(topology), timeout, cancellationToken);
 
         /// <summary>Like <see cref="WaitTopology"/>, without blocking a thread.</summary>
         /// <param name="topology">The topology.</param>
@@ -94,15 +90,8 @@ namespace ClusterGossip
         /// A task that ends when the members differ, and fails like <see cref="WaitTopology"/>.
         /// </returns>
         public Task WaitTopologyAsync(Topology topology, TimeSpan? timeout = null,
-            CancellationToken cancellationToken = default)
-        {
-            ulong version = Version(topology);
-            return WaitAsync(MembersDiffer(version), Constants.WaitTopology, (int)version, timeout,
-                cancellationToken);
-        }
-
-        private Func<int, int> MembersDiffer(ulong version) =>
-            timeoutMs => Native.gossip_wait_topology(handle.Id, version, timeoutMs);
+            CancellationToken cancellationToken = default) =>
+            WaitAsync(Constants.WaitTopology, Version(topology), timeout, cancellationToken);
 
         /// <summary>
         /// Returns a token for work that is only right for the members of a topology. It is

@@ -1,5 +1,4 @@
 using System;
-using System.Diagnostics;
 using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip.Interop;
@@ -28,7 +27,7 @@ namespace ClusterGossip
         /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
         public void WaitForMembers(int alive, TimeSpan? timeout = null,
             CancellationToken cancellationToken = default) =>
-            Wait(MembersThere(alive), Constants.WaitMembers, alive, timeout, cancellationToken);
+            Wait(Constants.WaitMembers, MemberCount(alive), timeout, cancellationToken);
 
         /// <summary>
         /// Waits until this node's view is complete: it has once equalled the view of a peer, or
@@ -43,7 +42,7 @@ namespace ClusterGossip
         /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
         public void WaitSynced(TimeSpan? timeout = null,
             CancellationToken cancellationToken = default) =>
-            Wait(Synced, Constants.WaitSynced, 0, timeout, cancellationToken);
+            Wait(Constants.WaitSynced, 0, timeout, cancellationToken);
 
         /// <summary>Like <see cref="WaitForMembers"/>, without blocking a thread.</summary>
         /// <param name="alive">Number of members.</param>
@@ -57,11 +56,8 @@ namespace ClusterGossip
         /// <see cref="WaitForMembers"/>.
         /// </returns>
         public Task WaitForMembersAsync(int alive, TimeSpan? timeout = null,
-            CancellationToken cancellationToken = default)
-        {
-            return WaitAsync(MembersThere(alive), Constants.WaitMembers, alive, timeout,
-                cancellationToken);
-        }
+            CancellationToken cancellationToken = default) =>
+            WaitAsync(Constants.WaitMembers, MemberCount(alive), timeout, cancellationToken);
 
         /// <summary>Like <see cref="WaitSynced"/>, without blocking a thread.</summary>
         /// <param name="timeout">
@@ -74,7 +70,7 @@ namespace ClusterGossip
         /// </returns>
         public Task WaitSyncedAsync(TimeSpan? timeout = null,
             CancellationToken cancellationToken = default) =>
-            WaitAsync(Synced, Constants.WaitSynced, 0, timeout, cancellationToken);
+            WaitAsync(Constants.WaitSynced, 0, timeout, cancellationToken);
 
         /// <summary>Like <see cref="Leave"/>, without blocking a thread.</summary>
         /// <param name="timeout">
@@ -93,132 +89,36 @@ namespace ClusterGossip
             Check(Native.gossip_leave_nowait(handle.Id));
             try
             {
-                await WaitAsync(
-                    _ =>
-                    {
-                        // Read the state first: once the node has left, the status that follows is
-                        // final.
-                        bool left = State == NodeState.Left;
-                        int status = Native.gossip_leave(handle.Id, 0);
-                        return left && status == (int)GossipStatus.Timeout
-                            ? (int)GossipStatus.Ok
-                            : status;
-                    },
-                    Constants.WaitLeft,
-                    0,
-                    timeout,
-                    cancellationToken).ConfigureAwait(false);
+                await WaitAsync(Constants.WaitLeft, 0, timeout, cancellationToken)
+                    .ConfigureAwait(false);
+                return true;
             }
-            catch (GossipTimeoutException)
+            catch (GossipException error)
+                when (error.Status == GossipStatus.Timeout || error.Status == GossipStatus.Left)
             {
                 return false;
             }
-            return Native.gossip_leave(handle.Id, 0) == (int)GossipStatus.Ok;
         }
 
-        private Func<int, int> MembersThere(int alive)
-        {
-            if (alive < 0)
-            {
-                throw new ArgumentOutOfRangeException(nameof(alive),
-                    "a number of members is not negative");
-            }
-            return timeoutMs => Native.gossip_wait_for_members(handle.Id, (UIntPtr)(uint)alive,
-                timeoutMs);
-        }
+        private static ulong MemberCount(int alive) => alive >= 0
+            ? (ulong)alive
+            : throw new ArgumentOutOfRangeException(nameof(alive),
+                "a number of members is not negative");
 
-        private int Synced(int timeoutMs) => Native.gossip_wait_synced(handle.Id, timeoutMs);
-
-        /// <summary>Throws the exception that says why this node has failed.</summary>
-        internal void ThrowFailure() => Explain(Constants.WaitSynced, 0, new Stopwatch());
-
-        /// <summary>
-        /// Looks once more after a wait that has failed, and throws the exception that says what is
-        /// missing. <paramref name="wait"/> is one of <c>Constants.Wait...</c>.
-        /// </summary>
-        private unsafe void Explain(int wait, int alive, Stopwatch waited)
-        {
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* e = error)
-            {
-                int status = Native.gossip_wait_explain(
-                    handle.Id, wait, (UIntPtr)(uint)alive, waited.ElapsedMilliseconds, e,
-                    (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                if (status != (int)GossipStatus.Ok && IsDisposed)
-                {
-                    // To close a node, it leaves first. The reason for the caller is the close.
-                    Errors.Check((int)GossipStatus.Closed);
-                }
-                CheckWithWords(status);
-            }
-        }
-
-        private void Wait(Func<int, int> look, int wait, int alive, TimeSpan? timeout,
-            CancellationToken cancellationToken)
-        {
-            Stopwatch waited = Stopwatch.StartNew();
-            Deadline deadline = new Deadline(timeout);
-            while (true)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                int status = look(deadline.Slice);
-                GC.KeepAlive(this);
-                if (status == (int)GossipStatus.Ok)
-                {
-                    return;
-                }
-                if (status != (int)GossipStatus.Timeout || deadline.HasPassed)
-                {
-                    Explain(wait, alive, waited);
-                    return;
-                }
-                Interrupts.Check();
-            }
-        }
-
-        /// <summary>
-        /// Checks the condition now, and again after each event that could change it.
-        /// </summary>
-        private async Task WaitAsync(Func<int, int> look, int wait, int alive, TimeSpan? timeout,
+        private void Wait(int wait, ulong number, TimeSpan? timeout,
             CancellationToken cancellationToken)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            Stopwatch waited = Stopwatch.StartNew();
-            using Changes changes = Changes(
-                new ChangeFilter { Kinds = ChangeKind.Members | ChangeKind.Node },
-                CancellationToken.None);
-            using CancellationTokenSource both =
-                CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            Deadline deadline = new Deadline(timeout);
-            if (!deadline.IsNever)
-            {
-                both.CancelAfter(deadline.Left);
-            }
-            while (true)
-            {
-                int status = look(0);
-                if (status == (int)GossipStatus.Ok)
-                {
-                    return;
-                }
-                if (status != (int)GossipStatus.Timeout || deadline.HasPassed)
-                {
-                    Explain(wait, alive, waited);
-                    return;
-                }
-                try
-                {
-                    await changes.WaitAsync(both.Token).ConfigureAwait(false);
-                }
-                catch (OperationCanceledException)
-                {
-                    cancellationToken.ThrowIfCancellationRequested();
-                    Explain(wait, alive, waited);
-                    return;
-                }
-                changes.Drop();
-            }
+            using Watch watch = Watch.Goal(this, handle.Id, wait, number);
+            watch.Wait(0, timeout, cancellationToken);
+        }
+
+        private async Task WaitAsync(int wait, ulong number, TimeSpan? timeout,
+            CancellationToken cancellationToken)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            using Watch watch = Watch.Goal(this, handle.Id, wait, number);
+            await watch.WaitAsync(0, timeout, cancellationToken).ConfigureAwait(false);
         }
     }
 }

@@ -185,7 +185,7 @@ namespace ClusterGossip
         /// <summary>
         /// Whether the node's view is complete, as after <see cref="WaitSynced"/>.
         /// </summary>
-        public bool IsSynced => Synced(0) == (int)GossipStatus.Ok;
+        public bool IsSynced => Native.gossip_wait_synced(handle.Id, 0) == (int)GossipStatus.Ok;
 
         /// <summary>Whether the node is closed or closing.</summary>
         public bool IsDisposed => Volatile.Read(ref closing) != 0;
@@ -298,7 +298,9 @@ namespace ClusterGossip
         /// </returns>
         public bool Leave(TimeSpan? timeout = null)
         {
-            int status = TryLeave(timeout);
+            // One call, because nothing cancels it and leave_timeout bounds it.
+            int status = Native.gossip_leave(handle.Id, new Deadline(timeout).LeftMs);
+            GC.KeepAlive(this);
             if (status == (int)GossipStatus.Timeout)
             {
                 return false;
@@ -417,25 +419,6 @@ namespace ClusterGossip
             }
         }
 
-        /// <summary>Like <see cref="Leave"/>, but returns the status instead of throwing.</summary>
-        private int TryLeave(TimeSpan? timeout)
-        {
-            Deadline deadline = new Deadline(timeout);
-            while (true)
-            {
-                // The library stops waiting after leave_timeout. Read the state first: once the
-                // node has left, the status that follows is final.
-                NodeState state = State;
-                int status = Native.gossip_leave(handle.Id, deadline.Slice);
-                GC.KeepAlive(this);
-                if (status != (int)GossipStatus.Timeout || state == NodeState.Left
-                    || deadline.HasPassed)
-                {
-                    return status;
-                }
-            }
-        }
-
         /// <summary>
         /// Closes the node, or waits for the caller that closes it. Then waits for the node's
         /// running handlers, unless a handler has made the call.
@@ -465,7 +448,7 @@ namespace ClusterGossip
                 {
                     // Ignore the status: the node may have left already, be banned or have failed,
                     // or the exit hook has closed it first. Close it in all cases.
-                    TryLeave(null);
+                    Native.gossip_leave(handle.Id, Timeout.Infinite);
                 }
             }
             finally

@@ -22,20 +22,17 @@ namespace ClusterGossip.Interop
                 : Now + (long)Math.Ceiling(timeout!.Value.TotalMilliseconds);
         }
 
-        internal bool IsNever => end == long.MaxValue;
-
-        internal bool HasPassed => !IsNever && Now >= end;
+        internal bool HasPassed => Now >= end;
 
         /// <summary>
-        /// The remaining time, limited to the range of a timer: an int of milliseconds.
+        /// The remaining time in milliseconds, as timers and the library take it: -1 for ever.
         /// </summary>
-        internal TimeSpan Left =>
-            TimeSpan.FromMilliseconds(Math.Max(0, Math.Min(int.MaxValue, end - Now)));
+        internal int LeftMs => end == long.MaxValue
+            ? Timeout.Infinite
+            : (int)Math.Max(0, Math.Min(int.MaxValue, end - Now));
 
         /// <summary>Maximum time of the next native wait in milliseconds.</summary>
-        internal int Slice => IsNever
-                    ? Constants.SliceMs
-                    : (int)Math.Max(0, Math.Min(Constants.SliceMs, end - Now));
+        internal int Slice => (int)Math.Max(0, Math.Min(Constants.SliceMs, end - Now));
 
         private static long Now =>
             (long)(Stopwatch.GetTimestamp() * (1000.0 / Stopwatch.Frequency));

@@ -1,17 +1,21 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Runtime.ExceptionServices;
 using System.Threading;
 
 namespace ClusterGossip.Interop
 {
-    /// <summary>A condition over several members that the library watches for a node.</summary>
+    /// <summary>A condition that the library watches for a node. Every wait is built on it.</summary>
     internal sealed unsafe partial class Watch : IDisposable
     {
         private readonly WatchHandle handle = new WatchHandle();
 
         // Keeps the node from being collected, and so closed.
         private readonly Node node;
+
+        // Whether a node that leaves because it is disposed of fails the wait as a closed one.
+        private bool hidesLeaving;
 
         private Watch(Node node)
         {
@@ -20,6 +24,17 @@ namespace ClusterGossip.Interop
 
         /// <summary>The dispatcher that computes parts of the values, if there is one.</summary>
         internal Dispatcher? Computer { get; set; }
+
+        /// <summary>Watches the node itself. wait is one of <c>Constants.Wait...</c>.</summary>
+        internal static Watch Goal(Node node, ulong nodeId, int wait, ulong number)
+        {
+            Watch watch = new Watch(node) { hidesLeaving = wait != Constants.WaitLeft };
+            ulong id;
+            Errors.Check(
+                Native.gossip_watch_node(nodeId, wait, number, null, &id, null, UIntPtr.Zero));
+            watch.handle.Own(id);
+            return watch;
+        }
 
         internal static Watch Consensus(Node node, ulong nodeId, Agreement on)
         {
@@ -95,66 +110,55 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
-        /// Waits up to timeoutMs and returns the status. <paramref name="entry"/> has the agreed
-        /// value, if there is one.
+        /// Waits up to timeoutMs. False if the condition does not hold yet; the last look of a wait
+        /// throws instead, with what is missing. <paramref name="entry"/> has the agreed value, if
+        /// there is one.
         /// </summary>
-        internal int Look(uint flags, int timeoutMs, out Entry? entry)
+        internal bool Look(uint flags, int timeoutMs, bool isLast, out Entry? entry)
         {
+            byte[] error = Scratch.Current.Error;
             IntPtr entries;
-            entry = null;
-            int status = Native.gossip_watch_wait(
-                handle.Id, flags, timeoutMs, &entries, null, UIntPtr.Zero);
+            int status;
+            fixed (byte* e = error)
+            {
+                status = Native.gossip_watch_wait(handle.Id,
+                    isLast ? flags : flags | Constants.WatchBrief, timeoutMs, &entries, e,
+                    (UIntPtr)(uint)error.Length);
+            }
             // Until here, no finalizer may free the watch.
             GC.KeepAlive(this);
-            if (status == 0)
+            entry = null;
+            if (status == (int)GossipStatus.Timeout && !isLast)
             {
-                List<Entry> found = Packed.Entries(entries, node.Codecs);
-                entry = found.Count == 0 ? null : found[0];
+                return false;
             }
-            return status;
+            if (status == (int)GossipStatus.Left && hidesLeaving && node.IsDisposed)
+            {
+                Errors.Check((int)GossipStatus.Closed);
+            }
+            Node.CheckWithWords(status);
+            entry = Packed.Entries(entries, node.Codecs).FirstOrDefault();
+            return true;
         }
 
-        /// <summary>
-        /// Looks once more after a wait that has failed, and throws the exception that says what is
-        /// missing.
-        /// </summary>
-        private Entry? Explain(uint flags)
-        {
-            Scratch scratch = Scratch.Current;
-            IntPtr entries;
-            fixed (byte* e = scratch.Error)
-            {
-                Node.CheckWithWords(Native.gossip_watch_wait(handle.Id, flags, 0, &entries,
-                    e, (UIntPtr)(uint)scratch.Error.Length));
-            }
-            GC.KeepAlive(this);
-            List<Entry> found = Packed.Entries(entries, node.Codecs);
-            return found.Count == 0 ? null : found[0];
-        }
-
+        /// <summary>Waits in slices, between which the thread can be cancelled.</summary>
         internal Entry? Wait(uint flags, TimeSpan? timeout, CancellationToken cancellationToken)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             Deadline deadline = new Deadline(timeout);
             bool mustReturn = Computer != null && Computer == Dispatcher.Current;
-            while (true)
+            Entry? entry;
+            while (!Look(flags, mustReturn ? 0 : deadline.Slice, deadline.HasPassed, out entry))
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                int status = Look(flags, mustReturn ? 0 : deadline.Slice, out Entry? entry);
-                if (status == (int)GossipStatus.Ok)
-                {
-                    return entry;
-                }
-                if (status != (int)GossipStatus.Timeout || deadline.HasPassed)
-                {
-                    return Explain(flags);
-                }
                 if (mustReturn)
                 {
                     throw Errors.Make(GossipStatus.WouldDeadlock,
                         "this thread computes the parts of the values: wait on another thread");
                 }
                 Interrupts.Check();
+                cancellationToken.ThrowIfCancellationRequested();
             }
+            return entry;
         }
 
         /// <summary>
