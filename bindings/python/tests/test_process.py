@@ -194,8 +194,8 @@ def test_multiprocessing_with_fork() -> None:
 
 
 WAITS = {
-    "wait_for_members": ("node.wait_for_members(2)", "_wait"),
-    "wait_synced": ("node.wait_synced()", "_wait"),
+    "wait_for_members": ("node.wait_for_members(2)", "look"),
+    "wait_synced": ("node.wait_synced()", "look"),
     "for": ("for _ in node.changes(key='never'): pass", "__next__"),
     "take": ("node.changes(key='never').take()", "take"),
     "asyncio": (
@@ -248,7 +248,7 @@ def test_ctrl_c_can_be_caught_and_the_node_goes_on() -> None:
         node = Node(cluster="interrupt", bind="127.0.0.1:0")
         main_thread = threading.get_ident()
         def interrupt():
-            while not any(f.f_code.co_name == "_wait" for f in frames()):
+            while not any(f.f_code.co_name == "look" for f in frames()):
                 time.sleep(0.01)
             os.kill(os.getpid(), signal.SIGINT)
         def frames():
@@ -267,6 +267,29 @@ def test_ctrl_c_can_be_caught_and_the_node_goes_on() -> None:
         """
     )
     assert out == "interrupted\n1\n"
+
+
+def test_wait_survives_a_fork_and_a_callback_may_wait() -> None:
+    out = run(
+        """
+        node = Node(cluster="fork-wait", bind="127.0.0.1:0")
+        def is_waiting(frame):
+            return frame and (frame.f_code.co_name == "look" or is_waiting(frame.f_back))
+        joined = threading.Event()
+        node.on_change(lambda _: (node.wait_for_members(2), joined.set()), key="go")
+        node.set("go", 1)
+        while not any(map(is_waiting, sys._current_frames().values())):
+            time.sleep(0.01)
+        pid = os.fork()
+        if pid == 0:
+            node.close()
+            sys.exit(0)
+        assert os.waitpid(pid, 0)[1] == 0 and not joined.is_set()
+        with Node(cluster="fork-wait", bind="127.0.0.1:0", seeds=[node.address]):
+            print(joined.wait(60))
+        """
+    )
+    assert out == "True\n"
 
 
 def test_signal_handler_may_close_the_node() -> None:
