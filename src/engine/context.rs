@@ -499,12 +499,6 @@ impl Context {
         }
     }
 
-    /// Notes how long a timer or a packet may have waited for this node.
-    pub(super) fn note_delay(&mut self, delay: Duration) {
-        self.pace.health.note_lateness(self.now, delay);
-        self.pace.load.note_delay(self.now, delay);
-    }
-
     /// Notes a number of new claims.
     pub(super) fn note_claims(&mut self, claims: usize) {
         self.pace.surge.note_claims(self.now, claims, self.members.len(), &self.tuning);

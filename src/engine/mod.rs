@@ -278,7 +278,7 @@ impl Engine {
         let due = self.cx.timers.next().max(self.cx.pace.health.woke());
         (self.cx.now, self.cx.began) = (now, now);
         let late = now.since(due);
-        self.cx.note_delay(late.min(PAUSE_MIN));
+        self.cx.pace.note_delay(now, late.min(PAUSE_MIN));
         if late >= PAUSE_MIN {
             self.on_pause(late);
         }
@@ -354,7 +354,7 @@ impl Engine {
     fn announce(&mut self, life: LifeId) {
         let cx = &mut self.cx;
         cx.note_claims(1);
-        if cx.pace.surge.is_high(cx.now) && cx.is_staying() {
+        if cx.pace.expects_groups(cx.now) && cx.is_staying() {
             self.group_rumors.announce(cx, life);
         } else {
             self.claim_rumors.announce(cx, life);
@@ -380,10 +380,10 @@ impl Engine {
             _ if outcome != MergeOutcome::Applied => {}
             ClaimSource::Tree(range) => self.claim_rumors.spread(cx, Branch::Local(range), &[life]),
             // Groups go on whether their claims are new or not.
-            _ if proven.proof == ClaimSource::Vouched && cx.pace.surge.is_high(cx.now) => {}
+            _ if proven.proof == ClaimSource::Vouched && cx.pace.expects_groups(cx.now) => {}
             _ => self.claim_rumors.note_learned(cx.now, life, rank),
         }
-        if cx.pace.surge.is_high(cx.now) && !matches!(proven.source, ClaimSource::Tree(_)) {
+        if cx.pace.expects_groups(cx.now) && !matches!(proven.source, ClaimSource::Tree(_)) {
             return; // no sender waits, and a packet for each record would be too many
         }
         for sender in proven.senders {

@@ -147,7 +147,7 @@ impl Vouching {
             }
         }
         // In a surge the sender probably lacks the entries too. Comparisons bring them afterwards.
-        if cx.pace.surge.is_high(cx.now) { Vec::new() } else { acknowledged }
+        if cx.pace.expects_groups(cx.now) { Vec::new() } else { acknowledged }
     }
 }
 

@@ -238,7 +238,7 @@ impl Probes {
         }
         let Some(to) = cx.members.target(target) else { return };
         let (direct, whole) = timeouts(cx, target, &reason);
-        let lag = cx.pace.health.lag().max(cx.pace.load.queue_time(cx.now) / 2);
+        let queued = cx.pace.probe_backlog(cx.now);
         self.next_seq = self.next_seq.wrapping_add(1);
         let seq = self.next_seq;
         // After each change, whole digests to other zones would cost more bytes than the change.
@@ -254,8 +254,9 @@ impl Probes {
             is_repeated: false,
             introductions: 0,
             stage: Stage::Direct,
-            due: cx.now + direct + lag * 2,
-            ends_at: cx.now + whole + lag * 4,
+            due: cx.now + direct + queued,
+            // Each of the two stages may wait in queues.
+            ends_at: cx.now + whole + queued * 2,
             connection: None,
             relays: Vec::new(),
             nacks: 0,

@@ -58,7 +58,7 @@ impl Engine {
     /// repeat its requests, and make all queues longer.
     pub fn note_backlog(&mut self, now: Time, since: Time) {
         self.cx.now = now;
-        self.cx.note_delay(now.since(since));
+        self.cx.pace.note_delay(now, now.since(since));
     }
 
     /// Handles new writes of hosts to the store.

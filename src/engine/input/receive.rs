@@ -311,10 +311,9 @@ impl Engine {
                 }
             }
             Frame::Segment(segment) => {
-                // Under load a sender always has newer entries. A request for the rest would start
-                // a transfer without end, beside the batches.
+                // A request for the rest would start an endless transfer beside the batches.
                 let is_small = sender.path == Path::Datagram && !segment.head.reset;
-                let is_enough = is_small && cx.pace.load.is_high(cx.now);
+                let is_enough = is_small && cx.pace.expects_batches(cx.now);
                 let owners = if is_enough { &mut touched.rumored } else { &mut touched.lives };
                 owners.push(segment.head.owner);
                 self.sync.on_segment(cx, life, &segment);

@@ -261,9 +261,8 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     let age_max = if is_stalled { cx.settings.suspicion_stalled } else { OLD_CLAIM };
     let age = Duration::from_millis(record.age_ms).saturating_add(queued);
     // An accuser that was suspect itself shortly before may have been cut off from all members.
-    // In a surge that is not assumed of newcomers, because they make most accusations.
     let was_away = accuser
-        .filter(|a| a.claim.incarnation > 1 || !cx.pace.surge.is_high(cx.now))
+        .filter(|a| a.claim.incarnation > 1 || !cx.pace.trusts_newcomers(cx.now))
         .is_some_and(|a| a.claim.since + OLD_CLAIM > cx.now.back(age));
     let is_doubtful = age > age_max || is_troubled || was_away;
     if is_doubtful {

@@ -286,8 +286,7 @@ fn revive_side(cx: &mut Context, side: &[LifeId]) {
     cx.counters.members_revived += lives.len() as u64;
     cx.log(Level::Info, || format!("a partition has healed: {} members are back", lives.len()));
     cx.members.revived_at = cx.now;
-    cx.note_claims(lives.len());
-    cx.pace.surge.note_spreading(cx.now);
+    cx.pace.note_revival(cx.now, lives.len(), cx.members.len(), &cx.tuning);
     lives.truncate(cx.tuning.side_stated * 2);
     for peer in peers {
         if let Some(to) = cx.members.target(peer) {

@@ -1,14 +1,19 @@
 //! How fast this node may work, and how long it waits: its health, load, floods, surges, budgets.
 //!
-//! The room only measures and answers. It sends nothing.
+//! The room only measures and answers. It sends nothing. Rooms ask it [`questions`] and for
+//! [`timeouts`].
 
 pub(in crate::engine) mod budgets;
 pub(in crate::engine) mod flood;
 pub(in crate::engine) mod health;
 pub(in crate::engine) mod load;
+mod questions;
 pub(in crate::engine) mod surge;
 pub(in crate::engine) mod timeouts;
 
+use std::time::Duration;
+
+use crate::engine::tuning::Tuning;
 use crate::time::Time;
 use flood::Flood;
 use health::LocalHealth;
@@ -37,5 +42,23 @@ impl Pace {
             flood: Flood::default(),
             surge: SurgeMeter::default(),
         }
+    }
+
+    /// Notes how long a timer or a packet may have waited for this node.
+    pub(in crate::engine) fn note_delay(&mut self, now: Time, delay: Duration) {
+        self.health.note_lateness(now, delay);
+        self.load.note_delay(now, delay);
+    }
+
+    /// Notes that the other side of a partition is back. All members learn of that in a moment.
+    pub(in crate::engine) fn note_revival(
+        &mut self,
+        now: Time,
+        revived: usize,
+        members: usize,
+        tuning: &Tuning,
+    ) {
+        self.surge.note_claims(now, revived, members, tuning);
+        self.surge.note_spreading(now);
     }
 }

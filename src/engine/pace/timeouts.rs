@@ -163,6 +163,12 @@ impl Pace {
         (way + (row.queued)(self, now)).clamp(row.total.0, row.total.1)
     }
 
+    /// Time by which each stage of a probe is longer, because the probe and its answer may wait in
+    /// queues. It is apart from the rows, because neither settings nor local health scale it.
+    pub(in crate::engine) fn probe_backlog(&self, now: Time) -> Duration {
+        (self.health.lag() * 2).max(self.load.queue_time(now))
+    }
+
     /// Time for which a packet and its answer may wait in queues, under load or for a processor.
     pub(in crate::engine) fn backlog(&self, now: Time) -> Duration {
         self.load.repair_delay(now).max(self.health.lag() * LAGS)

@@ -326,7 +326,7 @@ impl Engine {
                 "load_lag_microseconds",
                 "Time that entries of this node need to spread while many members write; 0 without \
                  such load",
-                usize::try_from(cx.pace.load.queue_time(cx.now).as_micros()).unwrap_or(usize::MAX),
+                usize::try_from(cx.pace.spread_time(cx.now).as_micros()).unwrap_or(usize::MAX),
             )
             .placed(Place::AlsoInSeconds("load_lag_seconds")),
             gauge(

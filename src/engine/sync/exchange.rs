@@ -88,8 +88,7 @@ impl Sync {
         let head = cx.members.changes.head();
         let has_differed = std::mem::replace(&mut self.exchange.has_differed, false);
         let is_behind = |m: &crate::engine::members::member::Member| m.peer.contact().proven < head;
-        // Overloaded members always differ, and more comparisons would only add to their queues.
-        let is_busy = cx.pace.load.is_overload(cx.now) || ranges::is_changing(cx);
+        let is_busy = !cx.pace.may_compare_more(cx.now) || ranges::is_changing(cx);
         if !cx.settings.rumors || has_differed && !is_busy {
             let fanout = cx.settings.gossip_fanout;
             for peer in cx.members.pick_peers(&mut cx.rng, fanout, is_behind) {
@@ -211,7 +210,7 @@ impl Sync {
         }
         let is_comparison = statement.digest.is_some() || statement.range.is_some();
         let is_outdated = cx.members.is_remote(sender)
-            || cx.pace.load.is_high(cx.now) && !cx.members.is_observer(sender);
+            || cx.pace.expects_batches(cx.now) && !cx.members.is_observer(sender);
         plan.send.iter().for_each(|owner| refused::notify(cx, sender, *owner));
         if is_comparison && is_outdated && cx.settings.rumors {
             offer(cx, to, &plan.send);

@@ -63,7 +63,7 @@ impl Gaps {
             .and_then(|p| p.peer.recent().committed.watermark(owner))
             .unwrap_or(0);
         // Under load each comparison finds differences, so the next one can request what is left.
-        let is_loaded = cx.pace.load.is_high(cx.now);
+        let is_loaded = cx.pace.expects_batches(cx.now);
         if is_loaded && theirs > member.log.held().watermark {
             // The peer of an earlier request may be gone, or lack the entries too.
             self.0.retain(|gap| gap.owner != owner || gap.tries == 0);
@@ -83,7 +83,7 @@ impl Gaps {
     }
 
     fn add(&mut self, cx: &mut Context, mut gap: Gap) {
-        gap.at += cx.pace.load.repair_delay(cx.now);
+        gap.at += cx.pace.repair_delay(cx.now);
         let place = self.0.partition_point(|g| g.at <= gap.at);
         self.0.insert(place, gap);
         self.schedule(cx);

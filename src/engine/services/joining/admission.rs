@@ -37,7 +37,7 @@ impl Newcomers {
         sync: &mut Sync,
         record: Record,
     ) {
-        let is_busy = cx.pace.surge.is_high(cx.now) || !self.waiting.is_empty();
+        let is_busy = cx.pace.queues_newcomers(cx.now) || !self.waiting.is_empty();
         if !is_busy || !is_new(cx, &record) {
             return admit(cx, sync, record);
         }
