@@ -213,7 +213,7 @@ impl Context {
         };
         let is_needed = matches!(kind, kind::STATEMENT | kind::PING | kind::ACK)
             && self.members.get(to.nonce).is_some_and(is_hidden)
-            && !self.members.observes();
+            && self.members.role().informs();
         is_needed.then(|| (kind::WITHHOLDING, Frame::Withholding.encode()))
     }
 
@@ -229,12 +229,15 @@ impl Context {
 
     /// The forms in which to send to `to`.
     fn forms(&self, to: Target) -> Forms {
-        // A copy of this node may have other keys by now. An observer of an older release does not
-        // send its record again when it changes.
-        let shows_keys = self.sealer.has_choice()
-            && to.nonce != self.me()
-            && !(self.members.is_observer(to.nonce) && self.sealer.arrivals.contains(to.nonce));
+        // A copy of this node may have other keys by now.
+        let shows_keys =
+            self.sealer.has_choice() && to.nonce != self.me() && !self.seals_unreported(to.nonce);
         self.sealer.forms(to, shows_keys.then(|| self.members.claim(to.nonce)).flatten())
+    }
+
+    /// Whether the packets of a peer show that it seals, while its record may be outdated.
+    pub(super) fn seals_unreported(&self, peer: LifeId) -> bool {
+        !self.members.role_of(peer).reports_changes() && self.sealer.arrivals.contains(peer)
     }
 
     /// Sends a frame to an address that the sender of the current packet has not proven. Sends
@@ -276,13 +279,13 @@ impl Context {
     /// Sends the records of all lives in `lives` that are known. Those of observers stay here, and
     /// an observer sends none.
     pub(super) fn send_records(&mut self, to: Target, lives: &[LifeId]) {
-        if self.members.observes() {
+        if !self.members.role().informs() {
             return;
         }
         let mut body = Vec::new();
         for life in &self.with_successors(lives) {
-            let is_observer = self.members.is_observer(*life);
-            let claim = self.members.claim(*life).filter(|_| !is_observer);
+            let claim =
+                self.members.claim(*life).filter(|_| self.members.role_of(*life).is_listed());
             let Some(claim) = claim else { continue };
             let start = body.len();
             claim.to_record(self.now).put(&mut body);
@@ -328,7 +331,7 @@ impl Context {
 
     /// Sends a member its own accusation, and requests its record: a member that is alive refutes.
     pub(super) fn notify_accused(&mut self, life: LifeId, address: Option<SocketAddr>) {
-        if self.members.observes() {
+        if !self.members.role().informs() {
             return;
         }
         let Some(claim) = self.members.claim(life) else { return };

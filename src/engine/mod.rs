@@ -300,7 +300,7 @@ impl Engine {
     fn settle(&mut self) {
         while let Some(effect) = self.cx.effects.pop() {
             let cx = &mut self.cx;
-            if cx.members.observes() && !observer::is_effect_of_observer(&effect) {
+            if !observer::needs_effect(cx.members.role(), &effect) {
                 continue;
             }
             match effect {

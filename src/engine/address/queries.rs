@@ -94,7 +94,7 @@ pub(crate) fn answer(cx: &mut Context, from: Target, query: &VouchQuery) {
     let (token, mut alive, mut buffer) = (query.token, 0, Vec::new());
     cx.members.prefetch(query.lives.iter().map(|(life, _)| *life));
     for (i, (life, checksum)) in query.lives.iter().enumerate() {
-        let member = cx.members.get(*life).filter(|_| !cx.members.is_observer(*life));
+        let member = cx.members.get(*life).filter(|_| cx.members.role_of(*life).is_listed());
         let is_alive = member.is_some_and(|m| {
             m.claim.status == MemberStatus::Alive
                 && VouchQuery::checksum(token, &m.claim, &mut buffer) == *checksum

@@ -140,7 +140,7 @@ pub(crate) fn report(cx: &mut Context, id: &str, to: Target, advertised: SocketA
 
 /// Notes that this node advertises another address.
 pub(crate) fn on_moved(cx: &mut Context) {
-    let is_known = cx.members.len() > 1 && !cx.members.observes();
+    let is_known = cx.members.len() > 1;
     cx.members.unproven.own_move = is_known.then_some(cx.members.local().claim.incarnation);
 }
 

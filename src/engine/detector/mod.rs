@@ -424,7 +424,7 @@ impl Detector {
     pub(super) fn on_wrong_target(&mut self, cx: &mut Context, at: Target, token: u64) {
         let is_there =
             |m: &Member| cx.outbox.routes.towards(m.claim.address) == at.address && m.is_present();
-        let is_peer = at.nonce != cx.me() && !cx.members.is_observer(at.nonce);
+        let is_peer = at.nonce != cx.me() && cx.members.role_of(at.nonce).is_listed();
         if !is_peer || !cx.members.get(at.nonce).is_some_and(is_there) {
             return;
         }

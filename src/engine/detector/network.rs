@@ -69,7 +69,7 @@ impl Detector {
         let Some(life) = greeted_at(cx, to) else { return };
         if cx.outbox.paths.lacks_streams(life) {
             self.check_path(cx, life, Lost::Greeting(symptom));
-        } else if cx.members.is_observer(life) {
+        } else if !cx.members.role_of(life).answers_probes() {
             path::on_stream_lost(cx, life);
         } else {
             self.check_path(cx, life, Lost::Stream(SendFailure::Broken, symptom.into()));
@@ -117,7 +117,7 @@ impl Detector {
             if cx.outbox.paths.watch.is_denied(cx.now, life) {
                 path::on_stream_lost(cx, life);
             }
-        } else if cx.members.is_observer(life) {
+        } else if !cx.members.role_of(life).answers_probes() {
             // It ends without notice, so a failure is worth no warning.
             if why != SendFailure::QueueFull {
                 cx.outbox.paths.on_stream_failed(cx.now, life);
@@ -135,8 +135,7 @@ impl Detector {
     }
 
     fn check_path(&mut self, cx: &mut Context, life: LifeId, lost: Lost) {
-        // Observers answer no probe.
-        if !cx.members.is_observer(life)
+        if cx.members.role_of(life).answers_probes()
             && !self.probes.any(life, |r| matches!(r, ProbeReason::Path(_)))
         {
             self.probes.start(cx, life, ProbeReason::Path(lost));

@@ -138,6 +138,6 @@ pub(super) fn on_own_failure(
 
 fn name(cx: &Context, life: LifeId) -> String {
     let Some(claim) = cx.members.claim(life) else { return String::new() };
-    let role = if cx.members.is_observer(life) { "observer" } else { "member" };
+    let role = cx.members.role_of(life).word();
     format!("{role} {} at {}", claim.label(), claim.address)
 }

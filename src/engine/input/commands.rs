@@ -45,7 +45,7 @@ impl Engine {
             self.joining.seeds.on_settings(cx);
         }
         let heartbeat = |s: &Settings| (s.heartbeat_interval, s.heartbeat_expiration);
-        if heartbeat(&old) != heartbeat(&settings) && !cx.members.observes() {
+        if heartbeat(&old) != heartbeat(&settings) && cx.members.role().writes() {
             self.heartbeat.on_settings(cx);
             local::drain(cx);
         }
@@ -99,9 +99,7 @@ impl Engine {
     /// # Errors
     /// Those of [`Engine::ban`]. `InvalidArgument`: an option is out of range.
     pub fn ban_with(&mut self, now: Time, id: &str, options: BanOptions) -> Result<()> {
-        if self.observes() {
-            return Err(Status::Observer.into());
-        }
+        self.require_member()?;
         self.begin(now);
         housekeeping::expire(&mut self.cx);
         let result = self.bans.ban(&mut self.cx, id, options);
@@ -115,9 +113,7 @@ impl Engine {
     /// # Errors
     /// `InvalidArgument`: not a member id. All errors of `set`.
     pub fn unban(&mut self, now: Time, id: &str) -> Result<()> {
-        if self.observes() {
-            return Err(Status::Observer.into());
-        }
+        self.require_member()?;
         self.begin(now);
         housekeeping::expire(&mut self.cx);
         let result = self.bans.unban(&mut self.cx, id);
@@ -130,12 +126,14 @@ impl Engine {
     /// # Errors
     /// `InvalidArgument`: the member is present. `Observer`.
     pub fn forget(&mut self, now: Time, id: &str) -> Result<()> {
-        if self.observes() {
-            return Err(Status::Observer.into());
-        }
+        self.require_member()?;
         self.begin(now);
         let result = removal::end_grace_of(&mut self.cx, id);
         self.finish();
         result
+    }
+
+    fn require_member(&self) -> Result<()> {
+        if self.observes() { Err(Status::Observer.into()) } else { Ok(()) }
     }
 }

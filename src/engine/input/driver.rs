@@ -7,15 +7,14 @@ use std::time::Duration;
 use crate::engine::address::{proofs, unreached};
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::input::observer::is_timer_of_observer;
-use crate::engine::input::rejected;
+use crate::engine::input::observer::needs_timer;
 use crate::engine::link::paths::{IPV4_DATAGRAM, smaller};
 use crate::engine::membership::local;
 use crate::engine::membership::{pieces, removal};
 use crate::engine::services::delivery::Outcome;
 use crate::engine::services::housekeeping;
 use crate::engine::services::observer::serving;
-use crate::engine::services::{key_proofs, renaming};
+use crate::engine::services::renaming;
 use crate::engine::timers::Timer;
 use crate::engine::{Engine, Path, Progress, Reached, Report, SendFailure};
 use crate::error::Result;
@@ -65,7 +64,7 @@ impl Engine {
     pub fn handle_dirty(&mut self, now: Time) {
         self.begin(now);
         housekeeping::expire(&mut self.cx);
-        if !self.observes() {
+        if self.cx.members.role().writes() {
             self.heartbeat.on_changed(&mut self.cx);
         }
         local::drain_if_due(&mut self.cx);
@@ -91,7 +90,7 @@ impl Engine {
 
     fn on_timer(&mut self, timer: Timer) {
         let cx = &mut self.cx;
-        if cx.members.observes() && !is_timer_of_observer(timer) {
+        if !needs_timer(cx.members.role(), timer) {
             return;
         }
         if matches!(
@@ -147,42 +146,7 @@ impl Engine {
             Timer::Bootstrap => self.sync.on_bootstrap(cx),
             Timer::Observe => self.observing.on_timeout(cx, &mut self.sync, &mut self.joining),
             Timer::Notice => serving::on_notice_timeout(cx),
-            Timer::Housekeeping => {
-                housekeeping::schedule(cx);
-                housekeeping::prune(cx, &mut self.pruned);
-                housekeeping::retry_streams(cx);
-                self.detector.prune(cx);
-                serving::prune(cx);
-                self.own_numbers.correct(cx);
-                self.sync.look_at_own_content(cx);
-                self.copies.look(cx);
-                self.copies.look_at_seed(cx, self.joining.unknown_admissions(cx).last());
-                self.foreign_key.look(cx);
-                key_proofs::look(cx);
-                self.latest.repeat(cx, &mut self.sync);
-                self.sync.offer_journals(cx);
-                if !cx.members.observes() {
-                    let expired = self.heartbeat.check_others(cx);
-                    self.bans.ban_expired(cx, &expired);
-                    self.isolation.look(cx);
-                    self.path_faults.look(cx, &mut self.detector);
-                }
-                rejected::warn_of_unused_keys(cx);
-                if let Some(summary) = cx.losses.take_summary() {
-                    cx.log(Level::Warn, || summary);
-                }
-                if let Some(pause) = self.isolation.seed_pause(cx) {
-                    self.joining.seeds.retry_within(cx, pause);
-                }
-                self.joining.seeds.hurry_if_lonely(cx);
-                self.bans.prune(cx);
-                self.sync.prune(cx);
-                self.claim_rumors.prune(cx.now);
-                let members = &cx.members;
-                let is_known =
-                    |life| members.contains(life) || members.departed.get(life).is_some();
-                cx.sealer.arrivals.prune(members.len() + members.departed.len(), is_known);
-            }
+            Timer::Housekeeping => self.keep_house(),
         }
     }
 
@@ -241,7 +205,7 @@ impl Engine {
         }
         self.joining.seeds.on_send_failed(to, error);
         cx.log(Level::Debug, || format!("sending to {to} failed: {error}"));
-        if path == Path::Stream && !cx.members.observes() {
+        if path == Path::Stream && !cx.members.role().follows_server() {
             self.detector.on_stream_failed(cx, to, why, error);
         }
         self.finish();
@@ -378,7 +342,9 @@ impl Engine {
         if former != address {
             self.detector.on_address_changed(&mut self.cx);
             self.update_contact(|contact| contact.address = address);
-            unreached::on_moved(&mut self.cx);
+            if self.cx.members.role().is_listed() {
+                unreached::on_moved(&mut self.cx);
+            }
             self.copies.on_moved(&mut self.cx, former);
             self.cx.effects.push(Effect::MayBeRestored);
         }

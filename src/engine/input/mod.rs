@@ -2,10 +2,12 @@
 //!
 //! The files here have the methods of [`crate::engine::Engine`]. They check an input and pass it to
 //! the room that it concerns. [`driver`] takes the calls of the driver, and [`commands`] those of
-//! hosts. [`receive`] decodes packets, with [`senders`], [`rejected`] and [`replays`]. [`observer`]
-//! chooses what an observer handles. [`roll_out`] changes keys, and [`nearby`] connects the ways to
-//! find members without a seed. Frames: `COMPRESSED`, `PADDING`, `CLUSTER`.
+//! hosts. [`chores`] is the work of each second. [`receive`] decodes packets, with [`senders`],
+//! [`rejected`] and [`replays`]. [`observer`] chooses what an observer handles. [`roll_out`]
+//! changes keys, and [`nearby`] connects the ways to find members without a seed. Frames:
+//! `COMPRESSED`, `PADDING`, `CLUSTER`.
 
+mod chores;
 pub(in crate::engine) mod commands;
 pub(in crate::engine) mod driver;
 pub(in crate::engine) mod nearby;

@@ -21,6 +21,7 @@ impl Engine {
         }
         self.begin(now);
         match self.open_beacon(from, bytes) {
+            Ok(_) if !self.cx.members.role().informs() => {}
             Ok((nonce, token)) => {
                 self.beacons.on_beacon(&mut self.cx, Target { address: from, nonce }, token);
             }

@@ -8,6 +8,7 @@ use crate::engine::effects::Effect;
 use crate::engine::input::receive;
 use crate::engine::input::senders::Sender;
 use crate::engine::link::outbox::Target;
+use crate::engine::members::role::{Relation, Role};
 use crate::engine::membership::follow;
 use crate::engine::membership::merge::MergeOutcome;
 use crate::engine::services::joining::seeds::send_join;
@@ -19,25 +20,28 @@ use crate::model::{LifeId, MemberStatus};
 use crate::store::members::MemberView;
 use crate::wire::frame::{Challenge, Frame, Observe, Record};
 
-/// Whether an observer needs this timer. The others belong to tasks of members.
-pub(in crate::engine) fn is_timer_of_observer(timer: Timer) -> bool {
+/// Whether a role needs a timer. An observer has none of the tasks of members.
+pub(in crate::engine) fn needs_timer(role: Role, timer: Timer) -> bool {
     use Timer::*;
-    matches!(
-        timer,
-        Expiry | Gap | Repair | Backlog | Topology | Bans | Seeds | Observe | Housekeeping
-    ) || matches!(timer, Hints | Beacon)
+    role == Role::Member
+        || matches!(timer, Expiry | Gap | Repair | Backlog | Topology | Bans | Housekeeping)
+        || matches!(timer, Seeds | Hints | Beacon | Observe)
 }
 
-/// Whether this effect concerns an observer. The others lead to tasks of members.
-pub(in crate::engine) fn is_effect_of_observer(effect: &Effect) -> bool {
+/// Whether an effect concerns a role. Most of them lead to tasks of members.
+pub(in crate::engine) fn needs_effect(role: Role, effect: &Effect) -> bool {
     use Effect::*;
-    matches!(effect, RingChanged | BansChanged | Removed(_) | PathChanged(_) | Answered { .. })
+    role == Role::Member
+        || matches!(
+            effect,
+            RingChanged | BansChanged | Removed(_) | PathChanged(_) | Answered { .. }
+        )
 }
 
 impl Engine {
     /// Whether this node is an observer, and no member.
     pub fn observes(&self) -> bool {
-        self.cx.members.observes()
+        self.cx.members.role() == Role::Observer
     }
 
     /// This node's own record as hosts see it. An observer is not in the list of members.
@@ -45,40 +49,48 @@ impl Engine {
         self.cx.members.local().claim.view(None, true)
     }
 
-    /// Handles a frame that has arrived at an observer. Only its server informs it.
-    pub(in crate::engine) fn handle_frame_at_observer(
+    /// Handles a frame of the member that serves this observer.
+    pub(in crate::engine) fn handle_server_frame(
         &mut self,
         sender: Sender,
         frame: Frame<'_>,
         touched: &mut Touched,
     ) {
         let life = sender.life;
-        let from = Target { address: sender.address, nonce: life };
-        let is_server = follow::server(&self.cx) == life;
         match frame {
-            Frame::Challenge(challenge) => self.answer_challenge(sender, challenge),
-            Frame::Members(records) if is_server => self.follow(life, &records, touched),
-            Frame::Members(records) => self.handle_answer(from, &records, touched),
-            Frame::WrongTarget(former, _) if self.is_server_at(former, sender.address) => {
-                self.observing.on_lost(&mut self.cx, former);
-            }
-            Frame::Prove(token) => receive::handle_prove(&mut self.cx, sender, token),
-            Frame::MembersRequest(_) if is_server => {
+            Frame::Members(records) => self.follow(life, &records, touched),
+            Frame::MembersRequest(_) => {
                 // The server has forgotten this node, for example during a pause.
                 self.observing.on_lost(&mut self.cx, life);
                 send_join(&mut self.cx, sender.address);
             }
-            Frame::Busy(_) if is_server => self.sync.on_busy(&mut self.cx, life, LifeId::NONE),
-            Frame::Statement(_)
-            | Frame::Segment(_)
+            Frame::Busy(_) => self.sync.on_busy(&mut self.cx, life, LifeId::NONE),
+            Frame::Statement(statement) => {
+                self.handle_statement((life, Relation::Server), statement)
+            }
+            Frame::Segment(_)
             | Frame::Part(_)
             | Frame::TransferBegin(..)
             | Frame::Buckets(_)
-            | Frame::Orphans(_)
-                if is_server =>
-            {
-                self.handle_member_frame(sender, frame, touched);
+            | Frame::Orphans(_) => self.handle_member_frame(sender, frame, touched),
+            _ => self.handle_bystander_frame(sender, frame, touched),
+        }
+    }
+
+    /// Handles a frame that an observer takes from any node, because it may lead to a new server.
+    pub(in crate::engine) fn handle_bystander_frame(
+        &mut self,
+        sender: Sender,
+        frame: Frame<'_>,
+        touched: &mut Touched,
+    ) {
+        match frame {
+            Frame::Challenge(challenge) => self.answer_challenge(sender, challenge),
+            Frame::Members(records) => self.handle_answer(sender.source(), &records, touched),
+            Frame::WrongTarget(former, _) if self.is_server_at(former, sender.address) => {
+                self.observing.on_lost(&mut self.cx, former);
             }
+            Frame::Prove(token) => receive::handle_prove(&mut self.cx, sender, token),
             _ => {}
         }
     }
@@ -131,7 +143,7 @@ impl Engine {
 
     /// Handles a frame of an observer that this member serves. It may compare and request, and
     /// changes nothing here.
-    pub(in crate::engine) fn handle_frame_of_observer(
+    pub(in crate::engine) fn handle_observer_frame(
         &mut self,
         sender: Sender,
         frame: Frame<'_>,
@@ -141,8 +153,11 @@ impl Engine {
         match frame {
             Frame::Observe(request) => self.handle_observe(sender, request),
             Frame::MembersRequest(lives) => touched.requested.extend(lives),
-            Frame::Statement(_) | Frame::TransferBegin(LifeId::NONE, _) => {
-                self.handle_member_frame(sender, frame, touched)
+            Frame::Statement(statement) => {
+                self.handle_statement((life, Relation::Observer), statement)
+            }
+            Frame::TransferBegin(LifeId::NONE, to) => {
+                self.sync.on_transfer_begin(cx, life, LifeId::NONE, to)
             }
             Frame::Buckets(buckets) => self.sync.on_buckets(cx, life, &buckets),
             Frame::Prove(token) => receive::handle_prove(cx, sender, token),

@@ -12,6 +12,7 @@ use crate::engine::input::{rejected, replays};
 use crate::engine::link::outbox::{Form, Target};
 use crate::engine::link::sealing::Opened;
 use crate::engine::members::claim::ClaimSource;
+use crate::engine::members::role::Relation;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::services::delivery::proof;
 use crate::engine::services::housekeeping;
@@ -21,7 +22,7 @@ use crate::engine::telemetry::metrics;
 use crate::engine::{Engine, Path};
 use crate::model::{LifeId, NodeState, SealMode, claim_rank};
 use crate::wire::codec::Malformed;
-use crate::wire::frame::{Challenge, Frame, Ping, Purpose, Record, Vouch, kind};
+use crate::wire::frame::{Challenge, Frame, Ping, Purpose, Record, Statement, Vouch, kind};
 use crate::wire::packet::{self, Reject, STRANGER_MAX};
 use crate::wire::sealed;
 
@@ -72,7 +73,8 @@ impl Engine {
     fn answers_name(&mut self, from: SocketAddr, path: Path, bytes: &[u8]) -> bool {
         let Ok((head, mut frames)) = packet::open(bytes, packet::ANY_CLUSTER) else { return false };
         let is_request = matches!(frames.next(), Some(Ok((kind::CLUSTER, []))));
-        let is_open = self.cx.settings.seal != SealMode::Require && !self.cx.members.observes();
+        let is_open =
+            self.cx.settings.seal != SealMode::Require && self.cx.members.role().informs();
         if is_request && is_open && path == Path::Datagram {
             self.cx.sealer.begin_packet(from, Form::Plain);
             let name = self.cx.settings.cluster.clone();
@@ -163,7 +165,7 @@ impl Engine {
         if cx.work.read() > STRANGER_MAX && !cx.members.contains(head.sender) {
             return identify(cx, sender);
         }
-        let is_expected = self.revival.on_packet(cx, back);
+        let is_expected = cx.members.role().joins() && self.revival.on_packet(cx, back);
         let mut touched = Touched::default();
         for frame in frames {
             // Compressed frames are valid on streams only, because a small datagram could expand to
@@ -211,8 +213,7 @@ impl Engine {
     ) -> Result<(), Malformed> {
         self.cx.counters.frames_received[metrics::frame_slot(kind)] += 1;
         self.cx.silence.on_received(kind);
-        let is_member = self.cx.members.contains(sender.life);
-        if !is_member && !is_introduction(kind) {
+        if !self.cx.members.contains(sender.life) && !is_introduction(kind) {
             if expects_answer(kind) {
                 identify(&mut self.cx, sender);
             } else {
@@ -238,16 +239,15 @@ impl Engine {
         {
             return Ok(());
         }
-        if let Frame::Salt(salt) = frame {
-            replays::on_salt(&mut self.cx, sender.address, salt);
-        } else if self.cx.members.observes() {
-            self.handle_frame_at_observer(sender, frame, touched);
-        } else if self.cx.members.is_observer(sender.life) {
-            self.handle_frame_of_observer(sender, frame, touched);
-        } else if is_member {
-            self.handle_member_frame(sender, frame, touched);
-        } else {
-            self.handle_stranger_frame(sender, frame, touched);
+        // Not once for the packet, because an earlier frame may have introduced the sender.
+        let relation = self.cx.members.relation(sender.life);
+        match (relation, frame) {
+            (_, Frame::Salt(salt)) => replays::on_salt(&mut self.cx, sender.address, salt),
+            (Relation::Member, frame) => self.handle_member_frame(sender, frame, touched),
+            (Relation::Observer, frame) => self.handle_observer_frame(sender, frame, touched),
+            (Relation::Stranger, frame) => self.handle_stranger_frame(sender, frame, touched),
+            (Relation::Server, frame) => self.handle_server_frame(sender, frame, touched),
+            (Relation::Bystander, frame) => self.handle_bystander_frame(sender, frame, touched),
         }
         self.settle();
         Ok(())
@@ -305,10 +305,7 @@ impl Engine {
             }
             Frame::Statement(statement) if self.revival.on_rows(cx, life, &statement.rows) => {}
             Frame::Statement(statement) => {
-                // The answer may be large, so one packet gets one.
-                if statement.purpose != Purpose::Request || cx.reply.may_compare() {
-                    self.sync.on_statement(cx, life, statement);
-                }
+                self.handle_statement((life, Relation::Member), statement)
             }
             Frame::Segment(segment) => {
                 // A request for the rest would start an endless transfer beside the batches.
@@ -334,7 +331,9 @@ impl Engine {
             }
             Frame::Ping(ping) => self.handle_ping(sender, ping),
             Frame::Ack(ack) => match self.detector.on_ack(cx, life, ack) {
-                Some(Comparison::Equal(position)) => self.sync.on_equal(cx, life, position),
+                Some(Comparison::Equal(position)) => {
+                    self.sync.on_equal(cx, (life, Relation::Member), position)
+                }
                 Some(Comparison::Different) => self.sync.request(cx, life),
                 None => {}
             },
@@ -423,6 +422,18 @@ impl Engine {
         }
     }
 
+    /// Handles `STATEMENT`.
+    pub(in crate::engine) fn handle_statement(
+        &mut self,
+        sender: (LifeId, Relation),
+        statement: Statement,
+    ) {
+        // The answer may be large, so one packet gets one.
+        if statement.purpose != Purpose::Request || self.cx.reply.may_compare() {
+            self.sync.on_statement(&mut self.cx, sender, statement);
+        }
+    }
+
     fn handle_records(&mut self, sender: LifeId, records: Vec<Record>, touched: &mut Touched) {
         for record in records {
             let (life, rank) = (record.nonce, claim_rank(record.incarnation, record.status));
@@ -486,7 +497,7 @@ impl Engine {
             cx.answer(sender.source(), &ack);
         }
         if is_equal {
-            self.sync.on_equal(cx, sender.life, cx.members.changes.head());
+            self.sync.on_equal(cx, (sender.life, Relation::Member), cx.members.changes.head());
         }
     }
 }

@@ -32,11 +32,9 @@ impl Engine {
         present.chain(members.observers.values()).map(|m| &*m.claim)
     }
 
-    /// The mode of a peer. An observer of an older release does not send its record again when it
-    /// changes, but its packets show that it seals.
+    /// The mode of a peer. Its packets count too, if its record may be outdated.
     fn mode_of(&self, peer: &Claim) -> SealMode {
-        let cx = &self.cx;
-        let seals = cx.members.is_observer(peer.nonce) && cx.sealer.arrivals.contains(peer.nonce);
+        let seals = self.cx.seals_unreported(peer.nonce);
         peer.sealing.mode.max(if seals { SealMode::Accept } else { SealMode::Off })
     }
 
@@ -72,7 +70,7 @@ impl Engine {
         let (observers, members): (Vec<&Claim>, Vec<&Claim>) = self
             .sealing_peers()
             .filter(is_lost)
-            .partition(|peer| cx.members.is_observer(peer.nonce));
+            .partition(|peer| !cx.members.role_of(peer.nonce).is_listed());
         let observer = |peer: &Claim| format!("{} at {}", shown(&peer.label()), peer.address);
         let lists = [
             list("members", &members, |peer| shown(&peer.label())),

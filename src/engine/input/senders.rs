@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::engine::Path;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
+use crate::engine::members::role::Relation;
 use crate::engine::membership::removal::later_life;
 use crate::model::LifeId;
 use crate::wire::frame::Frame;
@@ -76,8 +77,8 @@ pub(in crate::engine) fn locate(cx: &mut Context, at: Target) {
         return; // this packet has proven it
     }
     let frame = if routes.is_detour(address, at.address) {
-        if cx.members.observes() || cx.members.is_observer(at.nonce) {
-            return; // neither side takes a proof, so each one would cause the next request
+        if cx.members.relation(at.nonce) != Relation::Member {
+            return; // only members exchange proofs; otherwise each answer would cause a new request
         }
         // The packet may be forged, so the old detour stays until the member answers.
         Frame::Prove(cx.address_token(at))
@@ -122,7 +123,7 @@ pub(in crate::engine) fn answer_where_sent(cx: &mut Context, to: Target, sender:
 
 /// Requests the record of a sender that is not a member. Answers once per packet.
 pub(in crate::engine) fn identify(cx: &mut Context, sender: Sender) {
-    if cx.members.observes() {
+    if cx.members.role().follows_server() {
         return; // its server introduces itself
     }
     if cx.members.is_waiting(sender.life) || !cx.reply.may_answer_stranger() {

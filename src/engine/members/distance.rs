@@ -21,7 +21,9 @@ impl Members {
 
     /// Whether a life is a member of another zone than this node.
     pub(crate) fn is_remote(&self, life: LifeId) -> bool {
-        self.zone(life) != self.zone(self.me) && !self.is_observer(life) && !self.observes()
+        self.zone(life) != self.zone(self.me)
+            && self.role().is_listed()
+            && self.role_of(life).is_listed()
     }
 
     /// The present members of a zone; all members unless zones apply.

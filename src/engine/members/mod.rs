@@ -19,6 +19,7 @@ pub(in crate::engine) mod memory;
 pub(in crate::engine) mod peer;
 pub(in crate::engine) mod repeat_guard;
 pub(in crate::engine) mod ring;
+pub(in crate::engine) mod role;
 pub(in crate::engine) mod sums;
 pub(in crate::engine) mod unproven;
 pub(in crate::engine) mod zones;
@@ -179,16 +180,6 @@ impl Members {
     /// Whether this life is a member whose state is kept here, or an observer.
     pub(super) fn contains(&self, life: LifeId) -> bool {
         self.slot(life).is_some() || self.observers.contains_key(&life)
-    }
-
-    /// Whether this node is an observer, and no member.
-    pub(super) fn observes(&self) -> bool {
-        self.following.is_some()
-    }
-
-    /// Whether a life is an observer: this node, or one that it serves.
-    pub(super) fn is_observer(&self, life: LifeId) -> bool {
-        self.observes() && life == self.me || self.observers.contains_key(&life)
     }
 
     /// This node.

@@ -75,7 +75,7 @@ impl Members {
 
     /// Whether a row of the table is a present member. An observer is none.
     pub(super) fn is_counted(&self, member: &Member) -> bool {
-        member.is_present() && !(self.observes() && member.claim.nonce == self.me)
+        member.is_present() && (self.role().is_listed() || member.claim.nonce != self.me)
     }
 
     /// A member's share of the fingerprints; zero unless present.

@@ -15,6 +15,7 @@ use crate::engine::link::outbox::Target;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
+use crate::engine::members::role::Relation;
 use crate::engine::members::sums::SINCE_STEP;
 use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting, refute};
 use crate::engine::membership::{newcomer, pieces, removal, update};
@@ -330,7 +331,7 @@ pub(crate) fn merge_new_life(
         return MergeOutcome::Stale;
     }
     // Only the server can show that the members which take the room of an observer are gone.
-    let is_server = cx.members.following.as_ref().is_some_and(|f| f.server == claim.nonce);
+    let is_server = cx.members.relation(claim.nonce) == Relation::Server;
     if known.is_none() && !removal::make_room(cx) && !is_server {
         cx.counters.members_refused += 1;
         let max = cx.settings.max_members;
@@ -472,7 +473,7 @@ fn answer_with(
     record: &Record,
     source: ClaimSource,
 ) {
-    if cx.members.observes() {
+    if !cx.members.role().informs() {
         return;
     }
     let is_own = sender == record.nonce;

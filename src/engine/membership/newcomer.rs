@@ -52,7 +52,7 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
 /// Warns the host if this node lacks the IP version of a member.
 pub(crate) fn warn_if_unreachable(cx: &mut Context, claim: &Claim) {
     let family = cx.outbox.routes.family;
-    if family.reaches(claim.address) || cx.members.observes() {
+    if family.reaches(claim.address) || cx.members.role().follows_server() {
         return;
     }
     cx.warn("ip_version", Status::NotSupported, || {

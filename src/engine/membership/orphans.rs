@@ -20,7 +20,7 @@ pub(crate) fn is_shared(cx: &Context, claim: &Claim) -> bool {
 pub(crate) fn adopt(cx: &mut Context, record: &Record) -> bool {
     let life = record.nonce;
     if cx.members.get(life).is_some() {
-        return !cx.members.is_observer(life);
+        return cx.members.role_of(life).is_listed();
     }
     // A former member was removed here on purpose.
     let is_known = cx.members.was_member(life)

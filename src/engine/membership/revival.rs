@@ -135,8 +135,7 @@ impl Revival {
     }
 
     fn start(&mut self, cx: &mut Context, peer: LifeId) {
-        let is_observed = cx.members.observes() || cx.members.is_observer(peer);
-        if self.attempt.is_some() || cx.now < self.next || is_observed || !cx.is_staying() {
+        if self.attempt.is_some() || cx.now < self.next || !cx.is_staying() {
             return;
         }
         let Some(peer) = cx.members.claim(peer).map(Claim::target) else { return };

@@ -17,7 +17,7 @@ pub(super) const PREFETCHED: usize = 64;
 pub(crate) fn insert_local(cx: &mut Context, claim: Claim) {
     let life = claim.nonce;
     cx.members.insert(claim);
-    if cx.members.is_observer(life) {
+    if !cx.members.role_of(life).is_listed() {
         return; // it knows itself, but is no member
     }
     show(cx, life);
@@ -47,7 +47,7 @@ pub(crate) fn refresh(cx: &mut Context, life: LifeId) {
 
 /// Reports a changed claim to hosts, peers and the other rooms. `event`: one of [`kind`].
 pub(crate) fn report(cx: &mut Context, life: LifeId, event: u32) {
-    if cx.members.is_observer(life) {
+    if !cx.members.role_of(life).is_listed() {
         return;
     }
     let Some(view) = show(cx, life) else { return };

@@ -84,7 +84,7 @@ impl Engine {
 
     fn write_observers(&self, page: &mut String) -> std::fmt::Result {
         let members = &self.cx.members;
-        if !members.observes() {
+        if !members.role().follows_server() {
             return writeln!(page, "observers served here: {}", members.observers.len());
         }
         match members.get(follow::server(&self.cx)) {
@@ -105,7 +105,7 @@ impl Engine {
             let (observers, members): (Vec<&Claim>, Vec<&Claim>) = self
                 .sealing_peers()
                 .filter(has)
-                .partition(|peer| self.cx.members.is_observer(peer.nonce));
+                .partition(|peer| !self.cx.members.role_of(peer.nonce).is_listed());
             let (id, have) = (key.id(), members.len());
             write!(
                 page,
@@ -117,7 +117,8 @@ impl Engine {
             }
         }
         for claim in self.unsealed().take(MEMBER_LINES_MAX) {
-            let role = if self.cx.members.is_observer(claim.nonce) { "observer " } else { "" };
+            let role =
+                if !self.cx.members.role_of(claim.nonce).is_listed() { "observer " } else { "" };
             writeln!(page, "  {role}{} sends plain packets", claim.label())?;
         }
         Ok(())
@@ -125,7 +126,7 @@ impl Engine {
 
     fn write_members(&self, page: &mut String, now: Time) -> std::fmt::Result {
         let store = &self.cx.store;
-        let all = self.cx.members.len() - usize::from(self.observes());
+        let all = self.cx.members.len() - usize::from(!self.cx.members.role().is_listed());
         let present = store.members.present();
         writeln!(
             page,
@@ -133,7 +134,7 @@ impl Engine {
             all.saturating_sub(present)
         )?;
         let members =
-            self.cx.members.iter().filter(|(life, _)| !self.cx.members.is_observer(*life));
+            self.cx.members.iter().filter(|(life, _)| self.cx.members.role_of(*life).is_listed());
         let mut members: Vec<&Member> = members.map(|(_, member)| member).collect();
         members.sort_by(|a, b| a.claim.life.id.cmp(&b.claim.life.id));
         for member in members.iter().take(MEMBER_LINES_MAX) {
@@ -198,7 +199,7 @@ impl Engine {
 
     /// Number of present members, and of departed ones whose state is kept.
     fn member_counts(&self) -> (usize, usize) {
-        let own = usize::from(!self.observes());
+        let own = usize::from(self.cx.members.role().is_listed());
         let all = self.cx.members.len() - 1 + own;
         let present = self.cx.members.peer_count() + own;
         (present, all.saturating_sub(present))

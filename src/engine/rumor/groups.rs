@@ -219,7 +219,7 @@ impl GroupRumors {
         }
         let counts = |(life, rank): &&(LifeId, ClaimRank)| {
             cx.members.claim(*life).is_some_and(|claim| claim.rank() >= *rank)
-                && !cx.members.is_observer(*life)
+                && cx.members.role_of(*life).is_listed()
         };
         let mut lives: BTreeSet<LifeId> =
             group.claims.iter().filter(counts).map(|claim| claim.0).collect();

@@ -120,7 +120,7 @@ impl Copies {
     /// of an older release sends its record there, except in answer to an outdated one. Call it
     /// about once a second.
     pub(crate) fn look_at_seed(&mut self, cx: &mut Context, admission: Option<&Admission>) {
-        let is_alone = cx.members.peer_count() == 0 && cx.is_staying() && !cx.members.observes();
+        let is_alone = cx.members.peer_count() == 0 && cx.is_staying();
         let Some(&Admission { to, token, .. }) = admission.filter(|_| is_alone) else {
             self.request_at = None;
             return;

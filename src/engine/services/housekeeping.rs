@@ -97,21 +97,18 @@ pub(in crate::engine) fn prune(cx: &mut Context, pruned: &mut usize) {
     }
     let peers = cx.members.len() + cx.members.observers.len();
     let turn = (peers / PRUNE_ROUNDS).max(PRUNE_MIN);
-    let mut returned = Vec::new();
+    // Only the owner is sure which of its entries are missing here.
+    let (asks_owners, mut returned) = (!cx.members.role().follows_server(), Vec::new());
     for member in cx.members.iter_mut().skip(*pruned).take(turn) {
         member.peer.prune(now, &state);
         if let Some(log) = member.log.get_mut() {
             log.prune_partial(now);
         }
-        if member.log.is_quarantined() && member.is_responsive() {
+        if asks_owners && member.log.is_quarantined() && member.is_responsive() {
             returned.push(member.claim.target());
         }
     }
     *pruned = if *pruned + turn < peers { *pruned + turn } else { 0 };
-    // Only the owner is sure which of its entries are missing here. It does not serve observers.
-    if cx.members.observes() {
-        returned.clear();
-    }
     for to in returned {
         cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[to.nonce]));
     }

@@ -30,7 +30,7 @@ pub(crate) fn look(cx: &mut Context) {
         return;
     }
     // An observer sends to few members, so it needs proofs only where ids cannot decide.
-    let doubt = if cx.members.observes() { Has::Perhaps } else { Has::Probably };
+    let doubt = if cx.members.role().follows_server() { Has::Perhaps } else { Has::Probably };
     let peers = cx.members.others().map(|(_, m)| m).chain(cx.members.observers.values());
     let due = peers.filter(|peer| unproven(cx, peer, doubt).next().is_some());
     let due: Vec<LifeId> = due.map(|peer| peer.claim.nonce).take(ASKED_MAX).collect();

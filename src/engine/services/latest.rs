@@ -97,7 +97,7 @@ impl Latest {
 /// Whether this node can request a comparison from a life.
 fn can_answer(cx: &Context, life: LifeId) -> bool {
     let is_reached = |m: &Member| m.is_present() && cx.outbox.routes.reaches(m.claim.address);
-    !cx.members.observes() && cx.members.get(life).is_some_and(is_reached)
+    !cx.members.role().follows_server() && cx.members.get(life).is_some_and(is_reached)
 }
 
 /// Requests a comparison from each life, and from one peer for all that cannot answer.
@@ -106,10 +106,11 @@ fn request(cx: &mut Context, sync: &mut Sync, lives: &[LifeId]) {
         return;
     }
     let mut peers: Vec<LifeId> = lives.iter().copied().filter(|l| can_answer(cx, *l)).collect();
-    if peers.len() < lives.len() && cx.members.observes() {
-        peers.push(follow::server(cx));
-    } else if peers.len() < lives.len() {
-        peers.extend(cx.members.pick_peers(&mut cx.rng, 1, Member::is_responsive));
+    if peers.len() < lives.len() {
+        match cx.members.role().follows_server() {
+            true => peers.push(follow::server(cx)),
+            false => peers.extend(cx.members.pick_peers(&mut cx.rng, 1, Member::is_responsive)),
+        }
     }
     peers.sort_unstable();
     peers.dedup();

@@ -38,7 +38,7 @@ impl PathFaults {
         let faults = relayed.chain(cx.outbox.paths.without_streams().map(|life| ("tcp", life)));
         let alive = |life| cx.members.claim(life).filter(|c| c.status == MemberStatus::Alive);
         self.since = faults
-            .filter(|(_, life)| alive(*life).is_some() && !cx.members.is_observer(*life))
+            .filter(|(_, life)| alive(*life).is_some() && cx.members.role_of(*life).is_listed())
             .map(|fault| (fault, self.since.get(&fault).copied().unwrap_or(cx.now)))
             .collect();
         let lasting = self.since.iter().filter(|(_, since)| cx.now.since(**since) >= LASTING);

@@ -14,7 +14,7 @@ use crate::wire::value::{self, Plain};
 
 /// Publishes the name of a member that has an alias.
 pub(crate) fn publish(cx: &Context) {
-    if cx.settings.cluster_alias.is_empty() || cx.members.observes() {
+    if cx.settings.cluster_alias.is_empty() || !cx.members.role().writes() {
         return;
     }
     let (type_url, value) = value::encode(Plain::Text(&cx.settings.cluster));
@@ -26,8 +26,8 @@ pub(crate) fn publish(cx: &Context) {
 /// for as long as the seeds differ.
 pub(crate) fn follow(cx: &mut Context) {
     // An observer follows its server, so the command needs no alias.
-    let (settings, observes) = (cx.settings.clone(), cx.members.observes());
-    if settings.cluster_alias.is_empty() && !observes {
+    let (settings, takes_any) = (cx.settings.clone(), cx.members.role().follows_server());
+    if settings.cluster_alias.is_empty() && !takes_any {
         return;
     }
     // Banned members count, because they are on the ring.
@@ -38,7 +38,7 @@ pub(crate) fn follow(cx: &mut Context) {
             Plain::Text(name) => Some(name),
             _ => None,
         });
-    let is_known = |name: &&str| observes || settings.cluster_names().any(|own| own == *name);
+    let is_known = |name: &&str| takes_any || settings.cluster_names().any(|own| own == *name);
     let name = names.filter(is_known).min().unwrap_or(&settings.cluster);
     if cx.members.set_hash_seed(cluster_tag(name)) {
         cx.log(Level::Info, || format!("the ring now follows the cluster name {name:?}"));

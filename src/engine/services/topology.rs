@@ -71,7 +71,7 @@ impl Topology {
         if std::mem::replace(&mut self.version, version) != version {
             cx.store.hub.topology();
         }
-        if cx.members.observes() {
+        if !cx.members.role().writes() {
             return;
         }
         let spread = u32::try_from(topology.members)

@@ -9,6 +9,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::paths::watch::Sent;
 use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, has_passed};
+use crate::engine::members::role::Relation;
 use crate::engine::membership::{follow, orphans, pieces, refute};
 use crate::engine::sync::send::{ACKED_FAST_MAX, STREAM_TIMEOUT, WINDOW_MAX};
 use crate::engine::sync::stalls;
@@ -17,8 +18,10 @@ use crate::time::Time;
 use crate::wire::frame::DigestRow;
 
 /// Actions that follow from a statement.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Plan {
+    /// What the peer is to this node.
+    relation: Relation,
     /// Owners whose entries the peer lacks.
     pub send: Vec<LifeId>,
     /// Owners whose entries this node lacks.
@@ -30,6 +33,12 @@ pub(super) struct Plan {
 }
 
 impl Plan {
+    /// No action yet.
+    pub(super) fn new(relation: Relation) -> Plan {
+        let [send, request, send_records, request_records] = Default::default();
+        Plan { relation, send, request, send_records, request_records }
+    }
+
     /// Whether both sides know and hold the same.
     pub(super) fn is_empty(&self) -> bool {
         self.send.is_empty()
@@ -40,28 +49,31 @@ impl Plan {
 
     /// Leaves out what observers do not take part in: only members send entries and records.
     /// Returns the members that the server of this observer does not know.
-    pub(super) fn observe(&mut self, is_of_observer: bool, observes: bool) -> Vec<LifeId> {
-        if is_of_observer {
-            self.request.clear();
-            self.request_records.clear();
+    pub(super) fn restrict(&mut self) -> Vec<LifeId> {
+        match self.relation {
+            Relation::Observer => {
+                self.request.clear();
+                self.request_records.clear();
+                Vec::new()
+            }
+            Relation::Server => {
+                self.send.clear();
+                std::mem::take(&mut self.send_records)
+            }
+            _ => Vec::new(),
         }
-        if !observes {
-            return Vec::new();
-        }
-        self.send.clear();
-        std::mem::take(&mut self.send_records)
     }
 
     /// Compares one row of `sender`, and notes what it states to hold.
     pub(super) fn compare(&mut self, cx: &mut Context, sender: LifeId, row: &DigestRow) {
-        if !cx.members.is_observer(sender) {
+        if self.relation != Relation::Observer {
             note_owner_state(cx, sender, row);
         }
         if !cx.members.contains(row.nonce) {
             self.compare_unknown(cx, sender, row);
             if cx.members.get(row.nonce).is_some_and(|m| orphans::is_shared(cx, &m.claim)) {
                 self.compare_entries(cx, row);
-                commit(cx, sender, row);
+                commit(cx, (sender, self.relation), row);
             }
             return;
         }
@@ -69,7 +81,7 @@ impl Plan {
         let rank = claim_rank(row.incarnation, row.status).cmp(&member.claim.rank());
         match rank {
             // An observer never contradicts its server.
-            Ordering::Less if cx.members.observes() => {
+            Ordering::Less if self.relation == Relation::Server => {
                 if cx.may_request_record(sender, row) {
                     self.request_records.push(row.nonce);
                 }
@@ -88,13 +100,13 @@ impl Plan {
         if rank == Ordering::Greater && row.nonce != cx.me() && cx.may_request_record(sender, row) {
             self.request_records.push(row.nonce);
         }
-        commit(cx, sender, row);
+        commit(cx, (sender, self.relation), row);
     }
 
     fn compare_unknown(&mut self, cx: &mut Context, sender: LifeId, row: &DigestRow) {
         let rank = claim_rank(row.incarnation, row.status);
         match cx.members.departed.get(row.nonce).map(|d| d.claim.rank()) {
-            Some(known) if known > rank && !cx.members.observes() => {
+            Some(known) if known > rank && self.relation != Relation::Server => {
                 self.send_records.push(row.nonce);
             }
             Some(known) if known == rank => {}
@@ -143,7 +155,8 @@ impl Plan {
             .iter()
             .filter(|life| (lo..=hi).contains(*life) && !listed.contains(*life));
         // Records only: when the peer has a record, it requests the entries.
-        let max = if cx.members.observes() { usize::MAX } else { cx.tuning.absent_records };
+        let max =
+            if self.relation == Relation::Server { usize::MAX } else { cx.tuning.absent_records };
         let mut records: Vec<LifeId> = absent.copied().take(max).collect();
         records.sort_unstable();
         self.send_records.extend(records);
@@ -186,11 +199,11 @@ fn note_owner_state(cx: &mut Context, sender: LifeId, row: &DigestRow) {
 }
 
 /// Notes what `sender` states to hold of an owner: its committed offset.
-fn commit(cx: &mut Context, sender: LifeId, row: &DigestRow) {
+fn commit(cx: &mut Context, (sender, relation): (LifeId, Relation), row: &DigestRow) {
     if row.nonce == cx.me() && cx.is_outdated() {
         return;
     }
-    if row.nonce == cx.me() && !cx.members.is_observer(sender) {
+    if row.nonce == cx.me() && relation != Relation::Observer {
         cx.times.note_acknowledged(cx.now, row.held.watermark);
     }
     let is_tracked = cx.members.tracked.contains_key(&row.nonce);

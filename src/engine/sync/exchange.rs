@@ -20,6 +20,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::peer::Request;
+use crate::engine::members::role::Relation;
 use crate::engine::membership::follow;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::sync::compare::Plan;
@@ -170,7 +171,7 @@ impl Sync {
     pub(crate) fn on_statement(
         &mut self,
         cx: &mut Context,
-        sender: LifeId,
+        (sender, relation): (LifeId, Relation),
         mut statement: Statement,
     ) {
         let Some(member) = cx.members.get_mut(sender) else { return };
@@ -190,7 +191,7 @@ impl Sync {
             cx.effects.push(Effect::Answered { peer: sender, sent, is_equal });
         }
         if let Some(position) = equal_at {
-            self.on_equal(cx, sender, position);
+            self.on_equal(cx, (sender, relation), position);
             if statement.purpose == Purpose::Request {
                 let equal = Statement {
                     id: statement.id,
@@ -200,7 +201,7 @@ impl Sync {
             }
             return;
         }
-        let plan = self.compare(cx, sender, to, &statement);
+        let plan = self.compare(cx, (to, relation), &statement);
         // Rows explain the difference if this node would have the peer's digest with them.
         let is_explained = statement
             .digest
@@ -210,7 +211,7 @@ impl Sync {
         }
         let is_comparison = statement.digest.is_some() || statement.range.is_some();
         let is_outdated = cx.members.is_remote(sender)
-            || cx.pace.expects_batches(cx.now) && !cx.members.is_observer(sender);
+            || cx.pace.expects_batches(cx.now) && relation != Relation::Observer;
         plan.send.iter().for_each(|owner| refused::notify(cx, sender, *owner));
         if is_comparison && is_outdated && cx.settings.rumors {
             offer(cx, to, &plan.send);
@@ -222,29 +223,27 @@ impl Sync {
             is_explained,
             is_first_reply: request.is_some_and(|r| !r.with_rows),
         };
-        self.answer(cx, to, statement, found);
+        self.answer(cx, (to, relation), statement, found);
     }
 
     /// Compares a statement, and sends and requests the records that differ.
     fn compare(
         &mut self,
         cx: &mut Context,
-        sender: LifeId,
-        to: Target,
+        (to, relation): (Target, Relation),
         statement: &Statement,
     ) -> Plan {
-        let mut plan = Plan::default();
+        let (sender, mut plan) = (to.nonce, Plan::new(relation));
         for row in &statement.rows {
             plan.compare(cx, sender, row);
         }
         if let Some(range) = statement.range {
             plan.compare_absent(cx, range, &statement.rows);
         }
-        let is_of_observer = cx.members.is_observer(sender);
-        for absent in plan.observe(is_of_observer, cx.members.observes()) {
+        for absent in plan.restrict() {
             follow::on_absent(cx, absent);
         }
-        if statement.digest.is_some() && !is_of_observer {
+        if statement.digest.is_some() && relation != Relation::Observer {
             cx.counters.exchanges_different += 1;
             // Entries that a rumor may still bring are no reason to compare with more peers; see
             // `gaps`.
@@ -266,9 +265,14 @@ impl Sync {
     }
 
     /// Answers a statement of `to`.
-    fn answer(&mut self, cx: &mut Context, to: Target, statement: Statement, found: Found) {
+    fn answer(
+        &mut self,
+        cx: &mut Context,
+        (to, relation): (Target, Relation),
+        statement: Statement,
+        found: Found,
+    ) {
         let (sender, lacking) = (to.nonce, found.lacking);
-        let is_of_observer = cx.members.is_observer(sender);
         let lives = |rows: &[DigestRow]| rows.iter().map(|r| r.nonce).collect::<Vec<_>>();
         match statement.purpose {
             Purpose::Request if statement.rows.is_empty() => {
@@ -279,15 +283,19 @@ impl Sync {
                 let requested = self.request_entries(cx, sender, lacking);
                 self.reply(cx, to, statement.id, cx.members.digest_rows(&requested));
                 if !found.is_explained {
+                    let is_of_observer = relation == Relation::Observer;
                     self.exchange.has_differed |= !is_of_observer;
-                    ranges::send_buckets(cx, &self.requests, sender);
+                    // No rumor brings the difference to an observer.
+                    if is_of_observer || !ranges::is_changing(cx) {
+                        ranges::send_buckets(cx, &self.requests, sender);
+                    }
                 }
             }
             // It has the missing entries and records by now, and compares by itself.
-            Purpose::Reply if is_of_observer => {}
+            Purpose::Reply if relation == Relation::Observer => {}
             // The server ignores rows of members that it does not know. Only its own table shows
             // that it lacks them.
-            Purpose::Reply if cx.members.observes() => {
+            Purpose::Reply if relation == Relation::Server => {
                 follow::on_reply(cx, found.is_explained.then_some(&statement.rows));
                 let requested = self.request_entries(cx, sender, lacking);
                 cx.send_rows(to, Purpose::Inform, cx.members.digest_rows(&requested));
@@ -333,7 +341,7 @@ impl Sync {
         peer: LifeId,
         mut owners: Vec<LifeId>,
     ) -> Vec<LifeId> {
-        if cx.settings.rumors && !self.is_bootstrapping(cx) && !cx.members.observes() {
+        if cx.settings.rumors && !self.is_bootstrapping(cx) && !cx.members.role().follows_server() {
             owners.retain(|owner| !self.gaps.defer(cx, peer, *owner));
         }
         self.requests.open(cx, peer, &owners)
@@ -353,10 +361,15 @@ impl Sync {
     }
 
     /// Notes that a peer holds everything that this node held at `position` of the change log.
-    pub(crate) fn on_equal(&mut self, cx: &mut Context, peer: LifeId, position: u64) {
+    pub(crate) fn on_equal(
+        &mut self,
+        cx: &mut Context,
+        (peer, relation): (LifeId, Relation),
+        position: u64,
+    ) {
         cx.counters.exchanges_equal += 1;
         // An observer proves nothing about the members.
-        let is_observer = cx.members.is_observer(peer);
+        let is_observer = relation == Relation::Observer;
         if !is_observer {
             self.exchange.agreed = self.exchange.agreed.max(position);
         }
@@ -372,8 +385,8 @@ impl Sync {
             return;
         }
         self.exchange.bootstrap_until = self.exchange.bootstrap_until.min(cx.now);
-        follow::agree_on_all(cx);
-        if cx.members.observes() {
+        if relation == Relation::Server {
+            follow::agree_on_all(cx);
             cx.store.set_synced();
         } else if !cx.store.is_synced() {
             cx.effects.push(Effect::Equal(peer));

@@ -66,7 +66,7 @@ impl Offers {
 /// The departed lives whose journals this node sends, ascending.
 fn offered(cx: &Context) -> Vec<LifeId> {
     let has_departed = cx.members.len() > cx.members.ring.len() || cx.members.orphans.len() > 0;
-    if !has_departed || !cx.is_staying() || cx.members.observes() {
+    if !has_departed || !cx.is_staying() {
         return Vec::new();
     }
     let is_offered = |claim: &Claim| {

@@ -35,7 +35,7 @@ pub(super) fn report_reuse(cx: &mut Context, budget: &mut HashBudget, segment: &
     };
     if segment.head.from < watermark
         && segment.entries().take_while(|entry| entry.seq <= watermark).any(is_other)
-        && !cx.members.observes()
+        && cx.members.role().informs()
         && cx.may_request_numbers(owner)
         && budget.spend(cx, &[owner])
     {

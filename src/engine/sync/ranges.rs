@@ -43,9 +43,6 @@ fn may_send(cx: &mut Context, peer: LifeId) -> bool {
 
 /// Sends sums, so that the peer can find the ranges that differ. With few members sends all rows.
 pub(super) fn send_buckets(cx: &mut Context, requests: &Requests, peer: LifeId) {
-    if is_changing(cx) && !cx.members.is_observer(peer) {
-        return;
-    }
     if cx.members.ring.len() <= cx.tuning.rows_only_members {
         return send_all(cx, requests, peer);
     }

@@ -52,7 +52,7 @@ pub(super) fn notify(cx: &mut Context, peer: LifeId, owner: LifeId) {
     let (Some(partner), Some(member)) = (cx.members.get(peer), cx.members.get(owner)) else {
         return;
     };
-    if member.log.refused().next().is_none() || cx.members.is_observer(peer) {
+    if member.log.refused().next().is_none() || !cx.members.role_of(peer).keeps_refusals() {
         return;
     }
     let Some(theirs) = partner.peer.recent().committed.get(owner) else { return };

@@ -76,7 +76,7 @@ impl Requests {
                 self.open.retain(|_, r| r.until > cx.now);
             }
             let from_owner = was_in_vain
-                && !cx.members.observes()
+                && !cx.members.role().follows_server()
                 && *owner != peer
                 && member.is_present()
                 && from_owners.len() < OWNERS_ASKED_MAX;

@@ -186,7 +186,7 @@ impl Uploads {
         {
             return;
         }
-        self.refused.retain(|observer| cx.members.is_observer(*observer));
+        self.refused.retain(|observer| !cx.members.role_of(*observer).has_priority());
         if let Some(observer) = self.refused.pop_front() {
             self.peers.remove(&peer);
             self.peers.insert(observer, cx.now + STREAM_TIMEOUT);
@@ -205,15 +205,15 @@ impl Uploads {
             |peer: &LifeId| cx.members.get(*peer).is_some_and(|m| m.peer.streaming(cx.now) > 0);
         self.peers.retain(|peer, until| *until > cx.now || is_busy(peer));
         // Half of the places are for members alone.
-        let max =
-            if cx.members.is_observer(peer) { cx.tuning.uploads / 2 } else { cx.tuning.uploads };
+        let has_priority = cx.members.role_of(peer).has_priority();
+        let max = if has_priority { cx.tuning.uploads } else { cx.tuning.uploads / 2 };
         let may_serve = self.peers.contains_key(&peer) || self.peers.len() < max;
         if may_serve {
             // A peer counts as served even before its first bytes are under way.
             self.peers.insert(peer, cx.now);
             self.refused.retain(|observer| *observer != peer);
-        } else if cx.members.is_observer(peer) && !self.refused.contains(&peer) {
-            self.refused.retain(|observer| cx.members.is_observer(*observer));
+        } else if !has_priority && !self.refused.contains(&peer) {
+            self.refused.retain(|observer| !cx.members.role_of(*observer).has_priority());
             self.refused.push_back(peer);
         }
         may_serve
@@ -411,7 +411,7 @@ fn next_piece(
     // The peer does not know yet what is under way.
     let is_stated = flight.part.0 == 0 || flight.part.0 == stated.0;
     let part = if is_stated { flight.part.max(stated) } else { flight.part };
-    let is_observer = cx.members.is_observer(peer);
+    let is_observer = !cx.members.role_of(peer).keeps_refusals();
     let receiver = Receiver { held: &theirs, reset, after: flight.after, part, cuts, is_observer };
     let next = |log: &Log| log.piece_for(owner, receiver, room, cx.now);
     copy.filter(|copy| log.may_serve_from(copy, theirs.watermark))

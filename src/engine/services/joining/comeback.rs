@@ -96,7 +96,7 @@ fn is_wanted(cx: &Context, seeds: &Seeds, caller: LifeId) -> bool {
     };
     is_free
         && (seeds.are_self() || !cx.settings.is_anonymous())
-        && !cx.members.observes()
+        && cx.members.role().joins()
         && cx.members.claim(caller).is_none()
 }
 

@@ -40,7 +40,7 @@ impl Founding {
         seeds: &[Seed],
     ) -> Time {
         // An observer is no cluster by itself.
-        if cx.store.state() != NodeState::Starting || cx.members.observes() {
+        if cx.store.state() != NodeState::Starting || !cx.members.role().joins() {
             self.restart();
             return Time::NEVER;
         }
@@ -82,7 +82,7 @@ impl Founding {
     /// What a warning about silent seeds adds: what this node will do about them.
     pub(in crate::engine::services) fn outlook(cx: &Context, seeds: &[Seed]) -> &'static str {
         let is_candidate = cx.store.state() == NodeState::Starting
-            && !cx.members.observes()
+            && cx.members.role().joins()
             && seeds.iter().any(Seed::includes_self);
         match (is_candidate, cx.settings.bootstrap_timeout.is_zero()) {
             (false, _) => "",

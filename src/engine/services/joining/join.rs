@@ -275,7 +275,7 @@ impl Joining {
         }
         let is_new_seed = self.seeds.at(from.address).next().is_some()
             && !cx.members.contains(from.nonce)
-            && !cx.members.observes();
+            && cx.members.role().joins();
         if is_new_seed && !self.seeds.turns.admits(cx, admission) {
             return;
         }

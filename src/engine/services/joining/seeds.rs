@@ -266,7 +266,7 @@ impl Seeds {
         seed.sweep.left = left;
         if server(cx) != LifeId::NONE {
             seed.sweep.left.clear();
-        } else if !is_lonely(cx) {
+        } else if cx.members.has_company() {
             // All members together still try each address a few times.
             let share = FEW * seed.addresses.len() / (cx.members.peer_count() + 1);
             seed.sweep.left.truncate(share.max(SHARE_MIN));
@@ -420,7 +420,7 @@ impl Seeds {
     ) -> bool {
         let is_open = |s: &&mut Seed| s.may_balance() && s.expected_challenges > 0 && !s.is_self();
         let mut open = self.list.iter_mut().filter(is_open);
-        let Some(first) = open.next().filter(|_| is_lonely(cx)) else { return false };
+        let Some(first) = open.next().filter(|_| !cx.members.has_company()) else { return false };
         if open.next().is_none() {
             first.note_answer(cx.now, life);
         }
@@ -507,7 +507,7 @@ impl Seeds {
 
     /// Shortens the long pauses of a member, if it has lost all others.
     pub(crate) fn hurry_if_lonely(&mut self, cx: &mut Context) {
-        if !is_lonely(cx) {
+        if cx.members.has_company() {
             return;
         }
         let pause = cx.settings.join_retry_max.mul_f64(1.0 + JITTER);
@@ -521,14 +521,10 @@ impl Seeds {
     }
 }
 
-/// Whether this node has no other member, or as an observer no server.
-pub(in crate::engine::services) fn is_lonely(cx: &Context) -> bool {
-    if cx.members.observes() { server(cx) == LifeId::NONE } else { cx.members.peer_count() == 0 }
-}
-
 /// The addresses that need no request. An observer contacts members too, until one serves it.
 fn present(cx: &Context) -> HashSet<SocketAddr> {
-    let others = cx.members.others().filter(|(_, m)| m.is_present() && !cx.members.observes());
+    let joins = cx.members.role().joins();
+    let others = cx.members.others().filter(|(_, m)| m.is_present() && joins);
     others.map(|(_, m)| m.claim.address).collect()
 }
 
@@ -542,7 +538,7 @@ fn is_taken(cx: &Context, seed: &Seed, at: SocketAddr, present: &HashSet<SocketA
 fn is_own_range(cx: &Context, seed: &Seed) -> bool {
     let own = cx.members.local().claim.address.ip();
     let is_here = |at: &SocketAddr| seed.advertised(*at, own).ip() == own;
-    !cx.members.observes()
+    cx.members.role().joins()
         && !seed.own_addresses.is_empty()
         && cx.settings.port_range().is_some_and(|ports| {
             seed.addresses.iter().all(|at| is_here(at) && ports.contains(&at.port()))
@@ -564,7 +560,7 @@ fn look_up(cx: &mut Context, seed: &mut Seed) {
     let now = cx.now;
     if seed.look_up.begin(now) {
         cx.actions.push_back(Action::Resolve(seed.name.clone()));
-    } else if (is_lonely(cx) || !seed.is_reported)
+    } else if (!cx.members.has_company() || !seed.is_reported)
         && let Some(why) = seed.look_up.fault(&seed.name, now)
     {
         let text = || format!("seed {}: {why}. Check that this host reaches it", seed.name);
@@ -575,7 +571,8 @@ fn look_up(cx: &mut Context, seed: &mut Seed) {
 /// The pause after a look-up that has just ended.
 fn look_up_pause(cx: &Context, seed: &Seed) -> Duration {
     let (settings, is_unresolved) = (&cx.settings, seed.addresses.is_empty());
-    let max = match (is_lonely(cx), is_unresolved) {
+    let is_lonely = !cx.members.has_company();
+    let max = match (is_lonely, is_unresolved) {
         // With jitter and the handshake, a new address is then reached within `join_retry_max`.
         (true, _) => settings.join_retry_max / 2,
         (false, true) => settings.join_retry_max,
@@ -589,12 +586,12 @@ fn look_up_pause(cx: &Context, seed: &Seed) -> Duration {
 
 /// The pause after a try that begins now. `is_present`: a member has an address of the seed.
 fn next_pause(cx: &mut Context, seed: &mut Seed, is_present: bool) -> Duration {
-    let has_company = !is_lonely(cx);
+    let has_company = cx.members.has_company();
     // Each try through a load balancer reaches one member, so it takes several to find all clusters
     // that have formed behind it.
     let is_behind = || cx.members.get(seed.answerer).is_some_and(|m| m.is_present());
     let is_balancer = has_company
-        && !cx.members.observes()
+        && cx.members.role().joins()
         && (!seed.balancers.is_empty() || seed.may_balance() && !is_present && is_behind());
     seed.has_balanced |= is_balancer;
     let is_settled = seed.answered.is_some() || seed.is_own_range;
@@ -629,10 +626,10 @@ fn connect(cx: &mut Context, seed: &Seed) -> bool {
 /// member that has ended, or to one of several clusters.
 fn ports(cx: &Context, seed: &Seed) -> (bool, bool) {
     // An observer is served at the port from which it sends.
-    if !seed.may_balance() || cx.members.observes() || seed.notice.is_some() {
+    if !seed.may_balance() || !cx.members.role().joins() || seed.notice.is_some() {
         return (true, false);
     }
-    if !is_lonely(cx) {
+    if cx.members.has_company() {
         // In turns, so that an absent seed costs no more packets. Not to a plain member, which
         // would look for this node at the closed port if it has moved.
         let is_other =

@@ -47,7 +47,7 @@ impl Survey {
             *self = Survey::default();
             return Time::NEVER;
         }
-        if cx.members.observes() || !seeds.iter().any(Seed::includes_self) {
+        if !cx.members.role().joins() || !seeds.iter().any(Seed::includes_self) {
             return Time::NEVER;
         }
         let (own, next) =

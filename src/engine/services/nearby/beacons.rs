@@ -13,7 +13,7 @@ use rand::Rng;
 use crate::engine::Action;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::{Form, Target};
-use crate::engine::services::nearby::hints::{has_company, is_wanted, knock_back, note_neighbor};
+use crate::engine::services::nearby::hints::{is_wanted, knock_back, note_neighbor};
 use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::LifeId;
@@ -109,8 +109,8 @@ impl Beacons {
 
     /// Sends beacons more often if the last other member is gone.
     pub(crate) fn on_ring_changed(&mut self, cx: &mut Context) {
-        self.had_company |= has_company(cx);
-        if self.is_on() && !has_company(cx) {
+        self.had_company |= cx.members.has_company();
+        if self.is_on() && !cx.members.has_company() {
             let next = cx.timers.get(Timer::Beacon).min(cx.now + INTERVAL_ALONE);
             cx.timers.set(Timer::Beacon, next);
         }
@@ -121,10 +121,10 @@ impl Beacons {
         if !cx.is_staying() {
             return;
         }
-        let (age, has_company) = (cx.now.since(self.since), has_company(cx));
+        let (age, has_company) = (cx.now.since(self.since), cx.members.has_company());
         self.had_company |= has_company;
-        let observes = cx.members.observes();
-        let is_due = if observes { !has_company } else { self.is_speaker(cx) };
+        let joins = cx.members.role().joins();
+        let is_due = if joins { self.is_speaker(cx) } else { !has_company };
         if is_due {
             self.send(cx);
         }
@@ -136,7 +136,7 @@ impl Beacons {
         let pause = match age < SEARCH_TIME {
             true => (age / 2).max(INTERVAL_MIN),
             // An observer may lose its server at any time.
-            false if has_company && !observes => INTERVAL,
+            false if has_company && joins => INTERVAL,
             false => INTERVAL_ALONE,
         };
         let pause = pause.mul_f64(cx.rng.random_range(0.9..1.1));
@@ -151,7 +151,7 @@ impl Beacons {
     fn send(&mut self, cx: &mut Context) {
         let mut token = cx.rng.random_range(1..u64::MAX >> FLAG_BITS) << FLAG_BITS;
         token |= if self.is_second { FOR_STAND_IN } else { 0 };
-        token |= if cx.members.observes() { OF_OBSERVER } else { 0 };
+        token |= if cx.members.role().joins() { 0 } else { OF_OBSERVER };
         self.is_second = !self.is_second;
         self.sent = [(token, ANSWERS_MAX), self.sent[0]];
         let anybody = Target { address: ([0, 0, 0, 0], 0).into(), nonce: LifeId::NONE };
@@ -169,7 +169,7 @@ impl Beacons {
 
     /// Handles a beacon of this cluster.
     pub(crate) fn on_beacon(&mut self, cx: &mut Context, from: Target, token: u64) {
-        if cx.members.observes() || !cx.is_staying() {
+        if !cx.is_staying() {
             return;
         }
         let ring = &cx.members.ring;

@@ -14,7 +14,6 @@ use rand::seq::SliceRandom;
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
-use crate::engine::membership::follow::server;
 use crate::engine::services::joining::seeds::Seeds;
 use crate::engine::timers::Timer;
 use crate::engine::{Action, Nearby};
@@ -109,7 +108,7 @@ impl Hints {
             return;
         }
         self.next_knock = Time::NEVER;
-        let (age, has_company) = (cx.now.since(self.started), has_company(cx));
+        let (age, has_company) = (cx.now.since(self.started), cx.members.has_company());
         self.had_company |= has_company;
         // An address of the last run may belong to another cluster by now.
         let prefers_seeds = cx.settings.is_anonymous() && !seeds.are_self();
@@ -148,7 +147,7 @@ impl Hints {
         let own = cx.members.local().claim.address;
         self.hints.iter_mut().filter(|h| h.is_port).for_each(|h| h.address.set_ip(own.ip()));
         let mut taken: HashSet<SocketAddr> = [own].into_iter().collect();
-        if cx.members.observes() {
+        if cx.members.role().follows_server() {
             // It needs a server, whether it knows the member or not.
             if has_company {
                 return Vec::new();
@@ -209,15 +208,10 @@ impl Hints {
     }
 }
 
-/// Whether another member is present, or serves this observer.
-pub(in crate::engine::services) fn has_company(cx: &Context) -> bool {
-    if cx.members.observes() { server(cx) != LifeId::NONE } else { cx.members.peer_count() > 0 }
-}
-
 /// Whether this node gains something by a `JOIN` to a life.
 pub(in crate::engine::services) fn is_wanted(cx: &Context, life: LifeId) -> bool {
-    match cx.members.observes() {
-        true => !has_company(cx),
+    match cx.members.role().follows_server() {
+        true => !cx.members.has_company(),
         false => cx.is_staying() && !cx.members.get(life).is_some_and(|m| m.is_present()),
     }
 }

@@ -125,5 +125,5 @@ impl Remembering {
 
 /// An observer only reads the file, which may belong to a member on its host.
 fn is_on(cx: &Context) -> bool {
-    !cx.settings.state_file.is_empty() && !cx.members.observes()
+    !cx.settings.state_file.is_empty() && cx.members.role().writes()
 }

@@ -164,12 +164,14 @@ mod tests {
         let request = Observe { token, is_handed_on: true, record: observer.clone() };
         on_observe(&mut engine.cx, &mut engine.sync, from, request);
         let cx = &mut engine.cx;
-        assert!(cx.members.is_observer(life));
+        assert!(cx.members.observers.contains_key(&life));
         assert_eq!(merge(cx, other, observer, ClaimSource::Direct), MergeOutcome::Stale);
         let member = record(life, 1, MemberStatus::Alive);
         assert_eq!(merge(cx, other, member.clone(), ClaimSource::Peer), MergeOutcome::Deferred);
         assert!(cx.members.unproven.contains(life), "it is asked at its address");
         assert_eq!(merge(cx, life, member, ClaimSource::Direct), MergeOutcome::Applied);
-        assert!(!cx.members.is_observer(life) && cx.store.members.by_id("m2").is_some());
+        assert!(
+            !cx.members.observers.contains_key(&life) && cx.store.members.by_id("m2").is_some()
+        );
     }
 }

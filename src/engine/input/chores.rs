@@ -1,0 +1,86 @@
+//! Periodic work that needs no exact time. It shares the timer `Housekeeping`, so that an idle node
+//! wakes rarely.
+
+use crate::engine::Engine;
+use crate::engine::input::rejected;
+use crate::engine::services::observer::serving;
+use crate::engine::services::{housekeeping, key_proofs};
+use crate::model::event::Level;
+
+impl Engine {
+    /// Does all chores, and plans the next time.
+    pub(in crate::engine) fn keep_house(&mut self) {
+        housekeeping::schedule(&mut self.cx);
+        self.prune_members();
+        self.check_self();
+        self.repeat_requests();
+        if !self.observes() {
+            self.do_chores_of_member();
+        }
+        self.warn();
+        self.hurry_seeds();
+        self.prune_rooms();
+    }
+
+    /// Removes the peers whose time is over, so that the other chores skip them.
+    fn prune_members(&mut self) {
+        let cx = &mut self.cx;
+        housekeeping::prune(cx, &mut self.pruned);
+        serving::prune(cx);
+    }
+
+    /// Forgets the old state of the rooms.
+    fn prune_rooms(&mut self) {
+        let cx = &mut self.cx;
+        self.detector.prune(cx);
+        self.bans.prune(cx);
+        self.sync.prune(cx);
+        self.claim_rumors.prune(cx.now);
+        let members = &cx.members;
+        let is_known = |life| members.contains(life) || members.departed.get(life).is_some();
+        cx.sealer.arrivals.prune(members.len() + members.departed.len(), is_known);
+    }
+
+    /// Looks for signs that this process was restored from a snapshot, or copied.
+    fn check_self(&mut self) {
+        self.own_numbers.correct(&mut self.cx);
+        self.sync.look_at_own_content(&mut self.cx);
+        self.copies.look(&mut self.cx);
+    }
+
+    /// Tries again what has failed, or got no answer.
+    fn repeat_requests(&mut self) {
+        housekeeping::retry_streams(&mut self.cx);
+        key_proofs::look(&mut self.cx);
+        self.latest.repeat(&mut self.cx, &mut self.sync);
+    }
+
+    fn do_chores_of_member(&mut self) {
+        let cx = &mut self.cx;
+        self.copies.look_at_seed(cx, self.joining.unknown_admissions(cx).last());
+        self.sync.offer_journals(cx);
+        let expired = self.heartbeat.check_others(cx);
+        self.bans.ban_expired(cx, &expired);
+        self.isolation.look(cx);
+        self.path_faults.look(cx, &mut self.detector);
+    }
+
+    /// Sends the warnings that have waited.
+    fn warn(&mut self) {
+        let cx = &mut self.cx;
+        self.foreign_key.look(cx);
+        rejected::warn_of_unused_keys(cx);
+        if let Some(summary) = cx.losses.take_summary() {
+            cx.log(Level::Warn, || summary);
+        }
+    }
+
+    /// Tries the seeds sooner if this node has lost many members, or all.
+    fn hurry_seeds(&mut self) {
+        let cx = &mut self.cx;
+        if let Some(pause) = self.isolation.seed_pause(cx) {
+            self.joining.seeds.retry_within(cx, pause);
+        }
+        self.joining.seeds.hurry_if_lonely(cx);
+    }
+}
