@@ -4,7 +4,7 @@
 //! contacting dead members ([`reconnect`]). These parts do not call each other; this file connects
 //! them. The room may call the table of members, and announces its verdicts as effects. Frames:
 //! `PING`, `ACK`, `PING_REQ`, `NACK`, `SUSPECT_QUERY`, `SUSPECT_VOTE`, `WRONG_TARGET`. Timers:
-//! `RingProbe`, `RandomProbe`, `ProbeDue`, `Suspicion`, `Reconnect`.
+//! `Probe`, `Suspicion`, `Reconnect`.
 
 mod closed_ports;
 mod evidence;
@@ -16,6 +16,7 @@ mod proxies;
 mod reason;
 mod reconnect;
 mod suspicion;
+mod turns;
 
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::{Cause, LifeId, MemberStatus, claim_rank};
+use crate::time::Time;
 use crate::wire::frame::{Accusation, Frame, Ping, PingReq, Record};
 use closed_ports::ClosedPorts;
 use probe::{Probe, Probes};
@@ -75,39 +77,27 @@ impl Detector {
         }
     }
 
-    /// Probes the successor on the ring.
-    pub(super) fn on_ring_timeout(&mut self, cx: &mut Context) {
-        if cx.is_active() {
-            cx.timers.set(
-                Timer::RingProbe,
-                cx.now + cx.settings.probe_interval * (cx.pace.health.score() + 1),
-            );
-            self.probes.start_ring(cx, ProbeReason::Ring);
-            self.suspicions.watch_more(cx);
-        }
-    }
-
-    /// Probes a member in random order.
-    pub(super) fn on_random_timeout(&mut self, cx: &mut Context) {
-        if cx.is_active() {
-            let mut interval = cx.settings.probe_random_interval;
-            // The predecessor of a member may lack its IP version. Then only these probes reach it.
-            if cx.members.mixes_ip_versions() {
-                interval = interval.min(cx.settings.probe_interval);
-            }
-            cx.timers.set(Timer::RandomProbe, cx.now + interval * (cx.pace.health.score() + 1));
-            self.probes.start_random(cx);
-        }
-    }
-
-    /// Continues probes that are due.
+    /// Continues the probes that are due, and starts those whose turn has come.
     pub(super) fn on_probe_timeout(&mut self, cx: &mut Context) {
         if !cx.is_active() {
-            return self.probes.close_all(cx);
+            return self.probes.stop(cx);
         }
         while let Some(probe) = self.probes.next_failure(cx) {
             self.on_probe_failed(cx, probe);
         }
+        if self.probes.turns.take_ring(cx) {
+            self.probes.start_ring(cx, ProbeReason::Ring);
+            self.suspicions.watch_more(cx);
+        }
+        if self.probes.turns.take_random(cx) {
+            self.probes.start_random(cx);
+        }
+        self.probes.schedule(cx);
+    }
+
+    /// When the successor on the ring is probed next.
+    pub(super) fn next_ring_probe(&self) -> Time {
+        self.probes.turns.ring()
     }
 
     fn on_probe_failed(&mut self, cx: &mut Context, probe: Probe) {
@@ -448,7 +438,7 @@ impl Detector {
 
     /// Checks indexes and timers.
     pub(super) fn check_invariants(&self, cx: &Context) -> Result<(), String> {
-        cx.timers.expect(Timer::ProbeDue, self.probes.next_timeout())?;
+        cx.timers.expect(Timer::Probe, self.probes.next_timeout())?;
         cx.timers.expect(Timer::Reconnect, self.reconnect.next_timeout())?;
         self.suspicions.check_invariants(cx)
     }

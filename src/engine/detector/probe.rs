@@ -20,6 +20,7 @@ use crate::engine::context::Context;
 use crate::engine::detector::evidence::inquire;
 use crate::engine::detector::indirect::{Indirect, request_relayed_probes};
 use crate::engine::detector::reason::ProbeReason;
+use crate::engine::detector::turns::Turns;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::newcomer;
@@ -130,32 +131,41 @@ pub(super) struct Probes {
     open: HashMap<u32, Probe>,
     due: BTreeSet<(Time, u32)>,
     next_seq: u32,
+    /// When the regular probes start.
+    pub turns: Turns,
     /// Members that direct probes may not reach.
     pub indirect: Indirect,
 }
 
 impl Probes {
-    /// No probe yet. The first ones start at a random part of their intervals.
+    /// No probe yet.
     pub(super) fn new(cx: &mut Context) -> Probes {
-        let (ring, random) = (cx.settings.probe_interval, cx.settings.probe_random_interval);
-        cx.timers.set(Timer::RingProbe, cx.now + ring.mul_f64(cx.rng.random()));
-        cx.timers.set(Timer::RandomProbe, cx.now + random.mul_f64(cx.rng.random_range(0.5..1.0)));
-        Probes {
+        let probes = Probes {
+            turns: Turns::new(cx),
             order: Vec::new(),
             open: HashMap::default(),
             due: BTreeSet::new(),
             next_seq: cx.rng.random(),
             indirect: Indirect::new(),
-        }
+        };
+        probes.schedule(cx);
+        probes
     }
 
-    /// When the next probe is due.
+    /// When the next probe starts, or an open one is due.
     pub(super) fn next_timeout(&self) -> Time {
-        self.due.first().map_or(Time::NEVER, |(at, _)| *at)
+        self.due.first().map_or(Time::NEVER, |(at, _)| *at).min(self.turns.next())
     }
 
-    fn schedule(&self, cx: &mut Context) {
-        cx.timers.set(Timer::ProbeDue, self.next_timeout());
+    /// Sets the timer.
+    pub(super) fn schedule(&self, cx: &mut Context) {
+        cx.timers.set(Timer::Probe, self.next_timeout());
+    }
+
+    /// Closes all probes, and starts no regular one any more.
+    pub(super) fn stop(&mut self, cx: &mut Context) {
+        self.turns = Turns::NONE;
+        self.close_all(cx);
     }
 
     /// Closes all probes. After a pause or a change of this node's address, missing answers prove

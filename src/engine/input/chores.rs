@@ -5,12 +5,13 @@ use crate::engine::Engine;
 use crate::engine::input::rejected;
 use crate::engine::services::observer::serving;
 use crate::engine::services::{housekeeping, key_proofs};
+use crate::engine::timers::Timer;
 use crate::model::event::Level;
 
 impl Engine {
     /// Does all chores, and plans the next time.
     pub(in crate::engine) fn keep_house(&mut self) {
-        housekeeping::schedule(&mut self.cx);
+        self.cx.timers.set(Timer::Housekeeping, self.cx.now + housekeeping::INTERVAL);
         self.prune_members();
         self.check_self();
         self.repeat_requests();
@@ -57,6 +58,7 @@ impl Engine {
 
     fn do_chores_of_member(&mut self) {
         let cx = &mut self.cx;
+        housekeeping::share_wake_up(cx, self.detector.next_ring_probe());
         self.copies.look_at_seed(cx, self.joining.unknown_admissions(cx).last());
         self.sync.offer_journals(cx);
         let expired = self.heartbeat.check_others(cx);

@@ -7,6 +7,7 @@ use crate::engine::members::member::Member;
 use crate::engine::members::peer::LocalState;
 use crate::engine::membership::{orphans, removal};
 use crate::engine::timers::Timer;
+use crate::time::Time;
 use crate::wire::frame::Purpose;
 
 /// Interval of housekeeping: the default of `probe_interval`, so that an idle node wakes once for
@@ -26,13 +27,11 @@ const PRUNE_MIN: usize = 64;
 /// Maximum number of owners whose floor is queried at a time. A newcomer may be behind all floors.
 const FLOOR_QUERIES_MAX: usize = 8;
 
-/// Plans the next housekeeping. It shares a wake-up with the probe if both have the same interval.
-pub(in crate::engine) fn schedule(cx: &mut Context) {
-    let mut next = cx.now + INTERVAL;
+/// Moves the next housekeeping to the next probe if both have the same interval.
+pub(in crate::engine) fn share_wake_up(cx: &mut Context, probe: Time) {
     if cx.settings.probe_interval == INTERVAL {
-        next = next.min(cx.timers.get(Timer::RingProbe));
+        cx.timers.hasten(Timer::Housekeeping, probe);
     }
-    cx.timers.set(Timer::Housekeeping, next);
 }
 
 /// Expires entries whose time to live is over.
