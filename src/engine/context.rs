@@ -8,7 +8,6 @@ use std::time::Duration;
 use rand::Rng;
 use rand::rngs::SmallRng;
 
-use crate::collections::hash::HashMap;
 use crate::config::settings::Settings;
 use crate::engine::Action;
 use crate::engine::effects::Effects;
@@ -23,10 +22,9 @@ use crate::engine::members::memory::EntryMemory;
 use crate::engine::members::repeat_guard::{RepeatGuard, RepeatKey};
 use crate::engine::pace::Pace;
 use crate::engine::pace::budgets::reply::ReplyBudget;
-use crate::engine::pace::budgets::work::WorkBudget;
 use crate::engine::pace::timeouts::Wait;
-use crate::engine::telemetry::losses::Losses;
 use crate::engine::telemetry::metrics::{Counters, Times};
+use crate::engine::telemetry::warnings::Warnings;
 use crate::engine::timers::{Timer, Timers};
 use crate::engine::tuning::Tuning;
 use crate::error::Status;
@@ -39,9 +37,6 @@ use crate::wire::packet::HEAD;
 
 /// Part of the library that the engine's log lines name.
 pub(super) const TARGET: &str = "engine";
-
-/// Minimum interval between two equal warnings.
-pub(super) const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Bytes of padding behind a record when the sender expects a record in return. The answer may be
 /// larger, because ages and numbers grow and an accusation adds an accuser.
@@ -66,8 +61,6 @@ pub(super) struct Context {
     /// Arrival time of the first byte of the current packet, from which the ages of its entries
     /// count.
     pub began: Time,
-    /// Until then hints or beacons may lead to members, so that this node founds no cluster.
-    pub searches_until: Time,
     /// Settings in force.
     pub settings: Arc<Settings>,
     /// Thresholds of the mechanisms for large or busy clusters.
@@ -102,24 +95,14 @@ pub(super) struct Context {
     pub pace: Pace,
     /// Bytes that answers to an unproven sender may still have.
     pub reply: ReplyBudget,
-    /// Work that the current packet may still cause.
-    pub work: WorkBudget,
     /// Memory of the entries of all members.
     pub memory: EntryMemory,
     /// Recently sent records.
     pub repeats: RepeatGuard,
     /// Time of the last comparison at the gossip interval.
     pub last_exchange: Time,
-    /// A host waits until others hold an entry of this node.
-    pub awaits_proofs: bool,
-    /// New writes of hosts stay in the store, so that members catch up for a proof.
-    pub stands_still: bool,
-    /// A reader of a journal waits for the answer to a comparison.
-    pub awaits_answers: bool,
-    /// Next time for each kind of warning.
-    pub warnings: HashMap<&'static str, Time>,
-    /// Limits the lines about crashes and bans in the default log.
-    pub losses: Losses,
+    /// Limits the rate of warnings.
+    pub warnings: Warnings,
 }
 
 impl Context {
@@ -156,11 +139,6 @@ impl Context {
     /// and rejoins after a partition too.
     pub(super) fn is_staying(&self) -> bool {
         self.is_active() && self.store.state() != NodeState::Leaving
-    }
-
-    /// Keeps this node from founding a cluster for some time.
-    pub(super) fn search_for(&mut self, time: Duration) {
-        self.searches_until = self.searches_until.max(self.now + time);
     }
 
     /// Sets the state of this node, and logs the change.
@@ -522,20 +500,11 @@ impl Context {
         status: Status,
         text: impl FnOnce() -> String,
     ) -> bool {
-        let is_due = self.may_warn(cause);
+        let is_due = self.warnings.allow(self.now, cause);
         if is_due {
             self.warn_now(cause, status, text());
         }
         is_due
-    }
-
-    /// Returns whether a warning with this cause is due, and notes it as sent.
-    pub(super) fn may_warn(&mut self, cause: &'static str) -> bool {
-        if self.warnings.get(cause).is_some_and(|at| *at > self.now) {
-            return false;
-        }
-        self.warnings.insert(cause, self.now + WARNING_INTERVAL);
-        true
     }
 
     /// Reports a problem to the host. The caller limits the rate.
@@ -546,7 +515,7 @@ impl Context {
     /// Counts a member that has ended without leaving. Returns the level of the line about it.
     pub(super) fn note_loss(&mut self) -> Level {
         self.counters.members_lost += 1;
-        self.losses.level(self.now)
+        self.warnings.level_of_loss(self.now)
     }
 
     /// Writes a log line if the settings allow this level.

@@ -57,9 +57,9 @@ pub(super) enum Effect {
     LocalEntries,
     /// More entries of an owner are held than before.
     EntriesArrived(LifeId),
-    /// A peer has stated what it holds of this node, and a host waits for that.
+    /// A peer has stated what it holds of this node.
     Stated(LifeId),
-    /// A peer has answered a request for a comparison, and a reader of a journal waits for that.
+    /// A peer has answered a request for a comparison.
     Answered {
         /// The peer.
         peer: LifeId,
@@ -94,28 +94,36 @@ pub(super) struct Proven {
 
 /// Effects that are not settled yet.
 #[derive(Debug, Default)]
-pub(super) struct Effects(VecDeque<Effect>);
+pub(super) struct Effects {
+    queue: VecDeque<Effect>,
+    /// A host waits until others hold an entry of this node, so `Stated` is needed.
+    pub wants_stated: bool,
+    /// A reader of a journal waits for a comparison, so `Answered` is needed.
+    pub wants_answered: bool,
+}
 
 impl Effects {
-    /// Adds an effect. `RingChanged` and `BansChanged` are queued only once.
+    /// Adds an effect that some room needs. `RingChanged` and `BansChanged` are queued only once.
     pub(super) fn push(&mut self, effect: Effect) {
         match effect {
-            Effect::RingChanged if self.0.iter().any(|e| matches!(e, Effect::RingChanged)) => {
+            Effect::RingChanged if self.queue.iter().any(|e| matches!(e, Effect::RingChanged)) => {
                 return;
             }
-            // The last one counts: it must follow the bans of all members that depart together.
-            Effect::BansChanged => self.0.retain(|e| !matches!(e, Effect::BansChanged)),
+            Effect::Stated(_) if !self.wants_stated => return,
+            Effect::Answered { .. } if !self.wants_answered => return,
+            // Only the last one stays: it must follow the bans of all members that depart together.
+            Effect::BansChanged => self.queue.retain(|e| !matches!(e, Effect::BansChanged)),
             _ => {}
         }
-        self.0.push_back(effect);
+        self.queue.push_back(effect);
     }
 
     /// Removes the first effect.
     pub(super) fn pop(&mut self) -> Option<Effect> {
-        if self.0.is_empty() {
-            self.0.shrink_to(CAPACITY_KEPT);
+        if self.queue.is_empty() {
+            self.queue.shrink_to(CAPACITY_KEPT);
         }
-        self.0.pop_front()
+        self.queue.pop_front()
     }
 }
 

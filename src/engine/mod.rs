@@ -59,7 +59,6 @@ use std::sync::Arc;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 
-use crate::collections::hash::HashMap;
 pub use crate::collections::hash::fix_seed;
 use crate::config::settings::Settings;
 use crate::error::Status;
@@ -91,6 +90,7 @@ use membership::merge::MergeOutcome;
 use membership::revival::Revival;
 use membership::{local, merge, pieces, update};
 use pace::Pace;
+use pace::budgets::work::WorkBudget;
 use pace::health::PAUSE_MIN;
 pub use report::accusations::Accusation;
 use rumor::batches::BatchRumors;
@@ -120,8 +120,8 @@ use services::topology::Topology;
 pub use sync::largest_read;
 use sync::own_numbers::OwnNumbers;
 use sync::{Sync, Touched};
-use telemetry::losses::Losses;
 pub use telemetry::metrics::{Counters, Times};
+use telemetry::warnings::Warnings;
 
 pub use crate::model::Metric;
 use timers::{Timer, Timers};
@@ -154,6 +154,8 @@ pub struct Engine {
     latest: Latest,
     own_numbers: OwnNumbers,
     copies: Copies,
+    /// Work that the current packet may still cause.
+    work: WorkBudget,
     replays: Replays,
     foreign_key: ForeignKey,
     isolation: Isolation,
@@ -185,7 +187,6 @@ impl Engine {
         let mut cx = Context {
             now,
             began: now,
-            searches_until: now,
             members: Members::new(identity.nonce, cluster, store.contacts.clone()),
             outbox: Outbox::new(cluster, identity.nonce, settings.max_packet),
             sealer: Sealer::new(&settings, cluster, identity.nonce),
@@ -200,15 +201,10 @@ impl Engine {
             effects: Effects::default(),
             pace: Pace::new(now),
             reply: Default::default(),
-            work: Default::default(),
             memory: Default::default(),
             repeats: Default::default(),
             last_exchange: now.back(settings.gossip_interval),
-            awaits_proofs: false,
-            stands_still: false,
-            awaits_answers: false,
-            warnings: HashMap::default(),
-            losses: Losses::new(now),
+            warnings: Warnings::new(now),
             store,
             settings,
             tuning: Tuning::default(),
@@ -222,21 +218,22 @@ impl Engine {
         let claim = first_claim(&cx, &identity);
         update::insert_local(&mut cx, claim);
         cx.timers.set(Timer::Housekeeping, now + housekeeping::INTERVAL);
+        let (sync, detector) = (Sync::new(&mut cx), Detector::new(&mut cx));
+        let (hints, beacons) = (Hints::new(&mut cx, nearby), Beacons::new(&mut cx));
         let mut engine = Engine {
             cluster,
-            sync: Sync::new(&mut cx),
+            sync,
             entry_rumors: EntryRumors::new(now),
             batch_rumors: BatchRumors::new(now),
             claim_rumors: ClaimRumors::new(now),
             group_rumors: GroupRumors::new(now),
             vouching: Vouching::default(),
             revival: Revival::new(now),
-            detector: Detector::new(&mut cx),
-            // Before joining, which would find that this node is alone.
-            hints: Hints::new(&mut cx, nearby),
-            beacons: Beacons::new(&mut cx),
+            detector,
             remembering: Remembering::new(&mut cx, nearby),
-            joining: Joining::new(&mut cx),
+            joining: Joining::new(&mut cx, hints.search_end().max(beacons.search_end())),
+            hints,
+            beacons,
             witnesses: Witnesses::new(now, nearby),
             leaving: None,
             observing: Observing::default(),
@@ -248,6 +245,7 @@ impl Engine {
             latest: Latest::default(),
             own_numbers: OwnNumbers::default(),
             copies: Copies::new(now),
+            work: WorkBudget::default(),
             replays: Replays::default(),
             foreign_key: ForeignKey::default(),
             isolation: Isolation::new(now),

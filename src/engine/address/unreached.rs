@@ -9,8 +9,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::collections::recent::Recent;
-use crate::engine::context::{Context, WARNING_INTERVAL};
+use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
+use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::error::{Status, shown};
 use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
@@ -257,7 +258,7 @@ mod tests {
                 cx.now = START + Duration::from_secs(second);
                 on_own_row(cx, peer, &former);
             }
-            assert_eq!(cx.may_warn("advertise"), is_accepted);
+            assert_eq!(cx.warnings.allow(cx.now, "advertise"), is_accepted);
         }
     }
 

@@ -72,7 +72,7 @@ impl Engine {
         let cx = &mut self.cx;
         self.foreign_key.look(cx);
         rejected::warn_of_unused_keys(cx);
-        if let Some(summary) = cx.losses.take_summary() {
+        if let Some(summary) = cx.warnings.take_summary() {
             cx.log(Level::Warn, || summary);
         }
     }

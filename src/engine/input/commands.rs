@@ -42,6 +42,7 @@ impl Engine {
         }
         if old.seeds != settings.seeds {
             self.beacons.on_settings(cx);
+            self.joining.seeds.await_search(self.beacons.search_end());
             self.joining.seeds.on_settings(cx);
         }
         let heartbeat = |s: &Settings| (s.heartbeat_interval, s.heartbeat_expiration);

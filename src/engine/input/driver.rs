@@ -48,7 +48,7 @@ impl Engine {
         self.cx.began = began.min(now);
         self.handle_packet(from, Path::Stream, bytes);
         self.finish();
-        self.cx.work.is_large()
+        self.work.is_large()
     }
 
     /// Notes that the socket has not been empty since `since`. Call it before the next datagram.

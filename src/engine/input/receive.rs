@@ -33,7 +33,7 @@ impl Engine {
         self.cx.reply.reset(bytes.len().min(self.cx.outbox.limit()));
         // Decompressed frames have the same limit as a message on a stream.
         let plain = largest_read(self.cx.settings.max_value_size) + (1 << 20);
-        self.cx.work.reset(bytes.len(), plain);
+        self.work.reset(bytes.len(), plain);
         housekeeping::expire(&mut self.cx);
         if self.is_knock_of_other_cluster(from, bytes) {
             self.cx.counters.dropped_cluster += 1;
@@ -162,7 +162,7 @@ impl Engine {
         let has_moved = note_heard(cx, head.sender, from, path);
         let is_addressed = head.target == cx.me();
         let sender = Sender { life: head.sender, address: from, path, has_moved, is_addressed };
-        if cx.work.read() > STRANGER_MAX && !cx.members.contains(head.sender) {
+        if self.work.read() > STRANGER_MAX && !cx.members.contains(head.sender) {
             return identify(cx, sender);
         }
         let is_expected = cx.members.role().joins() && self.revival.on_packet(cx, back);
@@ -222,9 +222,9 @@ impl Engine {
             return Ok(());
         }
         let frame = Frame::decode(kind, body)?;
-        self.cx.work.spend(&frame, body.len(), self.cx.members.len())?;
+        self.work.spend(&frame, body.len(), self.cx.members.len())?;
         if let Frame::Compressed(body) = frame {
-            let plain = self.cx.work.decompress(body)?;
+            let plain = self.work.decompress(body)?;
             for frame in packet::frames(&plain) {
                 let (kind, body) = frame?;
                 if kind == kind::COMPRESSED {

@@ -4,10 +4,11 @@
 use std::net::SocketAddr;
 
 use crate::engine::Path;
-use crate::engine::context::{Context, WARNING_INTERVAL};
+use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::{Outbox, Target};
 use crate::engine::link::sealing::Opened;
+use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::error::Status;
 use crate::model::LifeId;
 use crate::model::event::Level;
@@ -52,7 +53,7 @@ impl Replays {
             (self.count, self.until) = (0, cx.now + WARNING_INTERVAL);
         }
         self.count = self.count.saturating_add(1);
-        if self.count == MANY && cx.may_warn("replayed") {
+        if self.count == MANY && cx.warnings.allow(cx.now, "replayed") {
             let member = cx.members.claim(life).map(|claim| format!("member {}", claim.label()));
             let text = format!(
                 "many sealed packets are dropped as replays, the last one of {} from {from}: the \
@@ -71,7 +72,7 @@ pub(in crate::engine) fn on_salt(cx: &mut Context, from: SocketAddr, salt: Salt)
         return;
     }
     cx.effects.push(Effect::MayBeRestored);
-    if cx.may_warn("restored") {
+    if cx.warnings.allow(cx.now, "restored") {
         cx.log(Level::Warn, || {
             format!(
                 "the node at {from} has received packets of this member that this process has not \

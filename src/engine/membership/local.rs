@@ -23,8 +23,7 @@ const COALESCE_TIME: Duration = Duration::from_millis(1);
 /// Moves new entries of hosts from the store into the log, unless they wait for the next cut of a
 /// flood, or for a proof of delivery.
 pub(in crate::engine) fn drain_if_due(cx: &mut Context) {
-    let is_due = !cx.stands_still && cx.pace.flood.next_cut().is_none_or(|at| at <= cx.now);
-    if is_due || cx.store.is_draining() {
+    if cx.pace.flood.is_cut_due(cx.now) || cx.store.is_draining() {
         drain_piece(cx);
     }
 }

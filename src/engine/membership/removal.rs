@@ -354,10 +354,10 @@ mod tests {
         for life in 2..DEPARTED_SPARE as u64 + 10 {
             let record = record(LifeId(life), 1, MemberStatus::Dead);
             let claim = Claim::from_record(&record, &cx.store.contacts, cx.now).unwrap();
-            assert!(!cx.warnings.contains_key("departed") || life > DEPARTED_SPARE as u64);
+            assert!(!cx.warnings.has_sent("departed") || life > DEPARTED_SPARE as u64);
             remember(cx, claim, 0, DepartedRole::Member);
         }
-        assert!(cx.warnings.contains_key("departed"));
+        assert!(cx.warnings.has_sent("departed"));
         assert_eq!(cx.members.departed.len(), DEPARTED_SPARE + 2);
     }
 

@@ -28,6 +28,8 @@ const AHEAD_MAX: usize = 32;
 pub(in crate::engine) struct Flood {
     /// Time of the next cut; `None` without a flood.
     next_cut: Option<Time>,
+    /// No cut at all is due, so that members catch up for a proof of delivery.
+    is_held: bool,
     /// Bytes that hosts had written in all at the last cut.
     written: u64,
     /// Number of keys of the last cut, and of their writes.
@@ -48,6 +50,16 @@ impl Flood {
     /// Time before which writes stay in the store; `None` without a flood.
     pub(in crate::engine) fn next_cut(&self) -> Option<Time> {
         self.next_cut
+    }
+
+    /// Whether new writes may be taken from the store.
+    pub(in crate::engine) fn is_cut_due(&self, now: Time) -> bool {
+        !self.is_held && self.next_cut.is_none_or(|at| at <= now)
+    }
+
+    /// Keeps all new writes in the store, or lets them go on.
+    pub(in crate::engine) fn hold(&mut self, is_held: bool) {
+        self.is_held = is_held;
     }
 
     /// Notes that a cut begins. The flood ends if rumors could have carried all writes of the last

@@ -201,7 +201,7 @@ fn take_back(cx: &mut Context, copy: SocketAddr, incarnation: u64) {
     refute::refute(cx, incarnation, MemberStatus::Alive);
     cx.sealer.end_salt();
     cx.effects.push(Effect::MayBeRestored);
-    if cx.may_warn("copy") {
+    if cx.warnings.allow(cx.now, "copy") {
         cx.log(Level::Warn, || format!("a copy of this process has run at {copy}, and has ended"));
     }
 }

@@ -79,7 +79,7 @@ impl Latest {
     /// reach. These may know a later life.
     fn look(&mut self, cx: &mut Context) {
         self.0.retain(|life, _| cx.members.get(*life).is_some());
-        cx.awaits_answers = !self.0.is_empty();
+        cx.effects.wants_answered = !self.0.is_empty();
         if self.0.is_empty() {
             return;
         }

@@ -145,7 +145,7 @@ fn report(cx: &mut Context, owner: LifeId, applied: Applied) {
         let Some(view) = cx.members.view(owner) else { break };
         let text = format!("{key:?} of member {} is not kept here: {reason}", view.label());
         cx.store.hub.entry_refused(&view, &key, &text);
-        if cx.may_warn("refused") {
+        if cx.warnings.allow(cx.now, "refused") {
             let count = cx.counters.entries_refused;
             cx.log(Level::Warn, || format!("{text} ({count} refused so far)"));
         }

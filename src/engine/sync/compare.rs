@@ -231,7 +231,7 @@ fn commit(cx: &mut Context, (sender, relation): (LifeId, Relation), row: &Digest
         return;
     }
     let commit = recent.commit(now, row.nonce, &row.held);
-    if cx.awaits_proofs && row.nonce == cx.me() {
+    if row.nonce == cx.me() {
         cx.effects.push(Effect::Stated(sender));
     }
     match commit {

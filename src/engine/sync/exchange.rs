@@ -186,7 +186,7 @@ impl Sync {
             statement.digest = None;
         }
         let equal_at = equal_position(cx, &statement, request.as_deref());
-        if let Some(request) = request.as_ref().filter(|_| cx.awaits_answers) {
+        if let Some(request) = &request {
             let (sent, is_equal) = (request.sent, equal_at.is_some());
             cx.effects.push(Effect::Answered { peer: sender, sent, is_equal });
         }
@@ -391,9 +391,7 @@ impl Sync {
         } else if !cx.store.is_synced() {
             cx.effects.push(Effect::Equal(peer));
         }
-        if cx.awaits_proofs {
-            cx.effects.push(Effect::Stated(peer));
-        }
+        cx.effects.push(Effect::Stated(peer));
     }
 
     /// Requests the entries of gaps that no rumor has closed.

@@ -1,4 +1,4 @@
 //! What all rooms count and log.
 
-pub(in crate::engine) mod losses;
 pub(in crate::engine) mod metrics;
+pub(in crate::engine) mod warnings;

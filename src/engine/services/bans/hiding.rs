@@ -61,7 +61,7 @@ impl Bans {
             }
         }
         cx.counters.members_banned += u64::from(is_banned);
-        let level = if is_banned { cx.losses.level(cx.now) } else { Level::Info };
+        let level = if is_banned { cx.warnings.level_of_loss(cx.now) } else { Level::Info };
         cx.log(level, || {
             let label = cx.members.claim(life).map(|claim| claim.label());
             let member = label.as_deref().unwrap_or(id);

@@ -187,7 +187,8 @@ impl Deliveries {
 
     /// Lets the writes of hosts go on. Members must get further before they wait again.
     fn end_standstill(&mut self, cx: &mut Context) {
-        (self.standstill, cx.stands_still) = (None, false);
+        self.standstill = None;
+        cx.pace.flood.hold(false);
         self.open.iter_mut().for_each(|delivery| delivery.goal = None);
         cx.store.wake_engine();
     }
@@ -270,7 +271,7 @@ impl Deliveries {
         if self.standstill.as_ref().is_some_and(|standstill| !is_open(standstill.delivery)) {
             self.end_standstill(cx);
         }
-        cx.awaits_proofs = !self.open.is_empty();
+        cx.effects.wants_stated = !self.open.is_empty();
         cx.timers.set(Timer::Delivery, self.next_timeout());
     }
 }

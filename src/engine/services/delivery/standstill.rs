@@ -30,7 +30,7 @@ pub(super) struct Standstill {
 impl Standstill {
     /// Begins to wait for members.
     pub(super) fn begin(cx: &mut Context, delivery: u64, awaited: HashSet<LifeId>) -> Standstill {
-        cx.stands_still = true;
+        cx.pace.flood.hold(true);
         Standstill { delivery, until: cx.now + STANDSTILL_MAX, awaited }
     }
 

@@ -19,12 +19,19 @@ pub(in crate::engine::services) struct Founding {
     since: Option<Time>,
     /// Until when another node that has shown itself counts as being there.
     there_until: Time,
+    /// Until when hints or beacons may lead to members.
+    searches_until: Time,
 }
 
 impl Founding {
     /// Begins the wait anew, because some seeds had no chance to answer so far.
     pub(in crate::engine::services) fn restart(&mut self) {
         self.since = None;
+    }
+
+    /// Founds no cluster before a search for members has ended.
+    pub(in crate::engine::services) fn await_search(&mut self, end: Time) {
+        self.searches_until = self.searches_until.max(end);
     }
 
     /// Notes that there is a cluster, although it has not admitted this node. If it stays, it shows
@@ -44,8 +51,8 @@ impl Founding {
             self.restart();
             return Time::NEVER;
         }
-        if cx.now < cx.searches_until {
-            return cx.searches_until;
+        if cx.now < self.searches_until {
+            return self.searches_until;
         }
         if seeds.iter().all(Seed::is_self) {
             let why = match cx.settings.lan_ports().is_empty() {

@@ -80,10 +80,10 @@ pub(crate) struct Joining {
 }
 
 impl Joining {
-    /// Starts with the seeds of the settings.
-    pub(crate) fn new(cx: &mut Context) -> Joining {
+    /// Starts with the seeds of the settings. Founds no cluster before `search_end`.
+    pub(crate) fn new(cx: &mut Context, search_end: Time) -> Joining {
         Joining {
-            seeds: Seeds::new(cx),
+            seeds: Seeds::new(cx, search_end),
             newcomers: Newcomers::default(),
             unreached: Unreached::default(),
             comeback: Comeback::default(),

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::config::seed::awaited;
-use crate::engine::context::WARNING_INTERVAL;
+use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::time::Time;
 
 /// Duration of a look-up after which the host is warned. Resolvers turn to their second name server

@@ -78,10 +78,16 @@ pub(crate) struct Seeds {
 
 impl Seeds {
     /// Starts to try the seeds of the settings.
-    pub(in crate::engine::services) fn new(cx: &mut Context) -> Seeds {
+    pub(in crate::engine::services) fn new(cx: &mut Context, search_end: Time) -> Seeds {
         let mut seeds = Seeds::default();
+        seeds.await_search(search_end);
         seeds.on_settings(cx);
         seeds
+    }
+
+    /// Founds no cluster before `end`, because hints or beacons may lead to members until then.
+    pub(crate) fn await_search(&mut self, end: Time) {
+        self.founding.await_search(end);
     }
 
     /// The seeds that have an address.

@@ -87,9 +87,11 @@ impl Beacons {
         cx.actions.push_back(Action::Listen(ports.clone()));
         *self = Beacons { ports, since: cx.now, ..Beacons::default() };
         cx.timers.set(Timer::Beacon, if self.is_on() { cx.now } else { Time::NEVER });
-        if self.is_on() {
-            cx.search_for(SEARCH_TIME);
-        }
+    }
+
+    /// End of the first search at the present ports.
+    pub(crate) fn search_end(&self) -> Time {
+        if self.is_on() { self.since + SEARCH_TIME } else { self.since }
     }
 
     /// Whether the seeds have `lan+PORT`.

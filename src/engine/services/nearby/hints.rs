@@ -87,7 +87,6 @@ impl Hints {
         hints.shuffle(&mut cx.rng);
         if !hints.is_empty() {
             cx.timers.set(Timer::Hints, cx.now);
-            cx.search_for(SEARCH_TIME);
         }
         let (found, joined) = Default::default();
         Hints {
@@ -100,6 +99,11 @@ impl Hints {
             found,
             joined,
         }
+    }
+
+    /// End of the first search.
+    pub(crate) fn search_end(&self) -> Time {
+        if self.hints.is_empty() { self.started } else { self.started + SEARCH_TIME }
     }
 
     /// Knocks at all hints while this node is new or alone, and at one of them otherwise.
