@@ -1,11 +1,9 @@
 //! State that all rooms of the engine share: members, settings, store, outbox, timers, effects.
 
 use std::collections::VecDeque;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rand::Rng;
 use rand::rngs::SmallRng;
 
 use crate::config::settings::Settings;
@@ -38,21 +36,9 @@ use crate::wire::packet::HEAD;
 /// Part of the library that the engine's log lines name.
 pub(super) const TARGET: &str = "engine";
 
-/// Bytes of padding behind a record when the sender expects a record in return. The answer may be
-/// larger, because ages and numbers grow and an accusation adds an accuser.
-const RECORD_PADDING: usize = 24;
-
 /// Bytes of padding behind a `PROVE`, for the token in a `WRONG_TARGET`. The padding has a head of
 /// two bytes.
 const PROVE_PADDING: usize = size_of::<u64>() - 2;
-
-/// Delay between a change and the notice of it to observers, and more of it for each of them. So a
-/// member sends about 1,000 notices a second at most, however many observers it serves.
-const NOTICE_DELAY: Duration = Duration::from_millis(5);
-const NOTICE_SPREAD: Duration = Duration::from_millis(1);
-
-/// Bytes of a statement besides its rows, at most.
-const STATEMENT_HEAD: usize = 64;
 
 /// The shared part of the engine. Rooms get it as an argument.
 pub(super) struct Context {
@@ -248,48 +234,6 @@ impl Context {
         self.actions.push_back(Action::Connect { to: to.address, timeout, greeting });
     }
 
-    /// Makes a packet larger, so that the record in its answer fits the reply budget of the
-    /// receiver.
-    pub(super) fn pad(&mut self, to: Target) {
-        self.send(to, &Frame::Padding(RECORD_PADDING));
-    }
-
-    /// Sends the records of all lives in `lives` that are known. Those of observers stay here, and
-    /// an observer sends none.
-    pub(super) fn send_records(&mut self, to: Target, lives: &[LifeId]) {
-        if !self.members.role().informs() {
-            return;
-        }
-        let mut body = Vec::new();
-        for life in &self.with_successors(lives) {
-            let claim =
-                self.members.claim(*life).filter(|_| self.members.role_of(*life).is_listed());
-            let Some(claim) = claim else { continue };
-            let start = body.len();
-            claim.to_record(self.now).put(&mut body);
-            if body.len() > self.outbox.room() && start > 0 {
-                let last = body.split_off(start);
-                self.send_encoded(to, kind::MEMBERS, &body);
-                body = last;
-            }
-        }
-        if !body.is_empty() {
-            self.send_encoded(to, kind::MEMBERS, &body);
-        }
-    }
-
-    /// Puts the present life of an id before each one that it has replaced. The receiver would
-    /// otherwise take the member for dead until it learns of the restart.
-    fn with_successors(&self, lives: &[LifeId]) -> Vec<LifeId> {
-        let successor = |life: LifeId| {
-            let claim = &self.members.departed.get(life)?.claim;
-            let (later, _) = self.store.members.find(claim.life.id.as_str())?;
-            let is_present = self.members.get(later)?.is_present();
-            (claim.cause == Cause::Replaced && is_present).then_some(later)
-        };
-        lives.iter().flat_map(|life| successor(*life).into_iter().chain([*life])).collect()
-    }
-
     /// Requests the records of lives.
     pub(super) fn request_records(&mut self, to: Target, lives: &[LifeId]) {
         for lives in lives.chunks((self.outbox.room() / size_of::<LifeId>()).max(1)) {
@@ -307,18 +251,6 @@ impl Context {
         }
     }
 
-    /// Sends a member its own accusation, and requests its record: a member that is alive refutes.
-    pub(super) fn notify_accused(&mut self, life: LifeId, address: Option<SocketAddr>) {
-        if !self.members.role().informs() {
-            return;
-        }
-        let Some(claim) = self.members.claim(life) else { return };
-        let (mut to, record) = (claim.target(), claim.to_record(self.now));
-        to.address = address.unwrap_or(to.address);
-        self.send(to, &Frame::Members(vec![record]));
-        self.send(to, &Frame::MembersRequest(vec![life]));
-    }
-
     /// Sends rows in as many statements as necessary. Sends nothing if there are no rows.
     pub(super) fn send_rows(&mut self, to: Target, purpose: Purpose, rows: Vec<DigestRow>) {
         let send = |cx: &mut Context, rows| {
@@ -328,90 +260,23 @@ impl Context {
             0 => {}
             // Most acknowledgements have one row. A split would encode it twice.
             1 => send(self, rows),
-            _ => self.split_rows(rows).into_iter().for_each(|rows| send(self, rows)),
+            _ => self.outbox.split_rows(rows).into_iter().for_each(|rows| send(self, rows)),
         }
     }
 
-    /// Bytes that the rows of one statement may have to fit a datagram.
-    pub(super) fn rows_room(&self) -> usize {
-        self.outbox.room().saturating_sub(STATEMENT_HEAD)
+    /// Returns whether a life may get a message about itself, and notes it as sent. False if the
+    /// same one was sent a moment ago, and may still wait there.
+    pub(super) fn may_repeat(&mut self, life: LifeId, key: RepeatKey) -> bool {
+        self.may_repeat_about(life, life, key)
     }
 
-    /// Splits rows into parts that fit a datagram each. Returns at least one part.
-    pub(super) fn split_rows(&self, rows: Vec<DigestRow>) -> Vec<Vec<DigestRow>> {
-        let room = self.rows_room();
-        let mut parts = Vec::new();
-        let (mut part, mut bytes, mut buffer) = (Vec::new(), 0, Vec::new());
-        for row in rows {
-            buffer.clear();
-            row.put(&mut buffer);
-            if bytes + buffer.len() > room && bytes > 0 {
-                parts.push(std::mem::take(&mut part));
-                bytes = 0;
-            }
-            bytes += buffer.len();
-            part.push(row);
-        }
-        parts.push(part);
-        parts
-    }
-
-    /// Returns whether the record of `life` may be sent to `peer`, and notes it as sent. False if
-    /// the same record was sent a moment ago.
-    pub(super) fn may_send_record(&mut self, peer: LifeId, life: LifeId) -> bool {
-        let interval = self.repeat_interval(peer);
-        let Some(claim) = self.members.claim(life) else { return false };
-        let key = RepeatKey::Sent(
-            claim.life.generation,
-            claim.incarnation,
-            claim.status as u8,
-            claim.cause as u8,
-        );
+    /// The same for a message to a peer about any life.
+    pub(super) fn may_repeat_about(&mut self, peer: LifeId, life: LifeId, key: RepeatKey) -> bool {
+        let is_stalled = |m: &Member| m.is_present() && m.claim.cause == Cause::Stalled;
+        let is_stalled = self.members.get(peer).is_some_and(is_stalled);
+        let interval =
+            self.timeout(peer, if is_stalled { Wait::RepeatToStalled } else { Wait::Repeat });
         self.repeats.allow(self.now, peer, life, key, interval)
-    }
-
-    /// Returns whether the record that `row` announces may be requested from `peer`, and notes it
-    /// as requested. False if it was requested a moment ago.
-    pub(super) fn may_request_record(&mut self, peer: LifeId, row: &DigestRow) -> bool {
-        let interval = self.repeat_interval(peer);
-        let key = RepeatKey::Requested(row.incarnation, row.status as u8);
-        self.repeats.allow(self.now, peer, row.nonce, key, interval)
-    }
-
-    /// Returns whether a life may be asked for a proof of its address, and notes the request. False
-    /// if it was asked a moment ago.
-    pub(super) fn may_prove(&mut self, life: LifeId) -> bool {
-        self.may_repeat(life, RepeatKey::Proof)
-    }
-
-    /// Returns whether a life may be challenged, as [`Context::may_prove`] does.
-    pub(super) fn may_challenge(&mut self, life: LifeId) -> bool {
-        self.may_repeat(life, RepeatKey::Challenge)
-    }
-
-    /// Returns whether an owner may be asked for its entries because of something that only counts
-    /// if the owner states it, as [`Context::may_prove`] does.
-    pub(super) fn may_request_numbers(&mut self, owner: LifeId) -> bool {
-        self.may_repeat(owner, RepeatKey::Numbers)
-    }
-
-    /// Returns whether a life may get its latest salt, as [`Context::may_prove`] does.
-    pub(super) fn may_state_salt(&mut self, life: LifeId) -> bool {
-        self.may_repeat(life, RepeatKey::Salt)
-    }
-
-    /// Minimum interval between two equal messages to a peer. The first one may still wait there.
-    fn repeat_interval(&self, peer: LifeId) -> Duration {
-        let is_stalled = self
-            .members
-            .get(peer)
-            .is_some_and(|m| m.is_present() && m.claim.cause == Cause::Stalled);
-        self.timeout(peer, if is_stalled { Wait::RepeatToStalled } else { Wait::Repeat })
-    }
-
-    fn may_repeat(&mut self, life: LifeId, key: RepeatKey) -> bool {
-        let interval = self.repeat_interval(life);
-        self.repeats.allow(self.now, life, life, key, interval)
     }
 
     /// Adds a measured round trip to a member, unless this process was paused during it.
@@ -430,35 +295,10 @@ impl Context {
         self.pace.timeout(self.now, wait, self.members.rtt(peer), || self.members.usual_rtt(peer))
     }
 
-    /// Notes a change of a member's claim or entries, so that the next gossip interval compares it.
-    /// `settle`: time that a rumor may need to bring the change to all members.
-    pub(super) fn touch(&mut self, life: LifeId, settle: Duration) {
-        self.members.note_change(life);
-        let observers = self.members.observers.len() as u32;
-        if observers > 0 && self.timers.get(Timer::Notice) == Time::NEVER {
-            self.timers.set(Timer::Notice, self.now + NOTICE_DELAY + NOTICE_SPREAD * observers);
-        }
-        let interval = self.last_exchange + self.settings.gossip_interval;
-        let earliest = interval.max(self.now + settle);
-        if self.timers.get(Timer::Exchange) <= earliest {
-            return;
-        }
-        // A rumor reaches all members at about the same time. Without the random part both members
-        // of each pair would send a request.
-        let spread =
-            if self.settings.rumors { settle.mul_f64(self.rng.random()) } else { Duration::ZERO };
-        self.timers.set(Timer::Exchange, interval.max(self.now + settle + spread));
-    }
-
     /// Whether the packet that is being handled may have waited in the sockets of this node since
     /// before a pause in which others have removed its entries.
     pub(super) fn is_outdated(&self) -> bool {
         self.pace.health.queued_time(self.now) >= self.settings.departed_grace
-    }
-
-    /// Time that a change waits for a comparison, because a rumor may be carrying it.
-    pub(super) fn settle_time(&self) -> Duration {
-        self.settings.gossip_settle.min(self.settings.gossip_interval)
     }
 
     /// Notes that a rumor of an owner has caused work.

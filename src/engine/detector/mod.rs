@@ -25,6 +25,8 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
+use crate::engine::members::repeat_guard::RepeatKey;
+use crate::engine::membership::inform;
 use crate::engine::membership::{merge, update};
 use crate::engine::timers::Timer;
 use crate::error::Status;
@@ -210,11 +212,11 @@ impl Detector {
                     request_from_accuser(cx, life);
                     self.probes.start(cx, life, ProbeReason::Overdue);
                 }
-                SuspicionDue::Notify(life) => cx.notify_accused(life, None),
+                SuspicionDue::Notify(life) => inform::notify_accused(cx, life, None),
                 SuspicionDue::Reconnect(life) => {
                     let Some(to) = cx.members.target(life) else { continue };
                     evidence::inquire(cx, to, cx.settings.probe_timeout * 2);
-                    cx.notify_accused(life, None);
+                    inform::notify_accused(cx, life, None);
                     if let Some(accusation) = self.suspicions.needs_voters(cx, life) {
                         request_votes(cx, accusation, None);
                     }
@@ -420,7 +422,7 @@ impl Detector {
         }
         if cx.is_proof(at, token) {
             self.accuse(cx, at.nonce, Cause::Replaced);
-        } else if cx.may_prove(at.nonce) {
+        } else if cx.may_repeat(at.nonce, RepeatKey::Proof) {
             cx.prove(at);
         }
     }

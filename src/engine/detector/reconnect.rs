@@ -15,6 +15,7 @@ use rand::Rng;
 
 use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
+use crate::engine::membership::inform;
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -93,7 +94,7 @@ impl Reconnect {
         let interval = cx.settings.dead_probe_interval;
         while let Some(((_, life), contacts)) = self.pop_recent(cx.now) {
             if cx.members.dead.contains(life) {
-                cx.notify_accused(life, None);
+                inform::notify_accused(cx, life, None);
                 compare(cx, &[life]);
                 let pause = Backoff::new(FIRST_DELAY).nth(contacts);
                 if pause < interval {
@@ -106,7 +107,7 @@ impl Reconnect {
             self.soon = self.soon.saturating_sub(1);
             self.at = cx.now + pause.mul_f64(cx.rng.random_range(0.7..1.3));
             if let Some(life) = self.next_turn(cx) {
-                cx.notify_accused(life, None);
+                inform::notify_accused(cx, life, None);
             }
             let lives: Vec<LifeId> = dead_after(cx, self.compared).take(COMPARED_MAX).collect();
             self.compared = lives.last().copied().unwrap_or(self.compared);

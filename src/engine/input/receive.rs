@@ -13,6 +13,7 @@ use crate::engine::link::outbox::{Form, Target};
 use crate::engine::link::sealing::Opened;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::role::Relation;
+use crate::engine::membership::inform;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::services::delivery::proof;
 use crate::engine::services::housekeeping;
@@ -198,8 +199,8 @@ impl Engine {
         // An accused member that is alive may not know of the accusation. It is notified at its
         // known address, because a small packet from elsewhere may be forged.
         let is_accused = cx.members.get(head.sender).is_some_and(|m| m.claim.status.is_accused());
-        if is_accused && !is_expected && cx.may_send_record(head.sender, head.sender) {
-            cx.notify_accused(head.sender, None);
+        if is_accused && !is_expected && inform::may_send_record(cx, head.sender, head.sender) {
+            inform::notify_accused(cx, head.sender, None);
         }
     }
 
@@ -408,12 +409,12 @@ impl Engine {
                 match departed.map(|d| d.claim.target()) {
                     // Each side counts the other as departed. One of them must send its record
                     // first.
-                    Some(to) if cx.may_send_record(life, cx.me()) => {
-                        cx.send_records(to, &[cx.me()]);
+                    Some(to) if inform::may_send_record(cx, life, cx.me()) => {
+                        inform::send_records(cx, to, &[cx.me()]);
                         answer_where_sent(cx, to, sender);
                     }
                     // Two nodes that do not know each other would request records without end.
-                    None if cx.may_send_record(life, cx.me()) => identify(cx, sender),
+                    None if inform::may_send_record(cx, life, cx.me()) => identify(cx, sender),
                     _ => {}
                 }
             }

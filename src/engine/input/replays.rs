@@ -8,6 +8,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::{Outbox, Target};
 use crate::engine::link::sealing::Opened;
+use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::error::Status;
 use crate::model::LifeId;
@@ -45,7 +46,7 @@ impl Replays {
             && cx.is_active()
             && let Some(salt) = cx.sealer.latest_of(packet)
             && (!is_joining || cx.reply.spend(Outbox::size(Frame::Salt(salt).encode().len())))
-            && cx.may_state_salt(life)
+            && cx.may_repeat(life, RepeatKey::Salt)
         {
             cx.send_as(to, packet.form, &Frame::Salt(salt));
         }

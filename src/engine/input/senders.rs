@@ -8,6 +8,7 @@ use crate::engine::Path;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::role::Relation;
+use crate::engine::membership::inform;
 use crate::engine::membership::removal::later_life;
 use crate::model::LifeId;
 use crate::wire::frame::Frame;
@@ -15,6 +16,10 @@ use crate::wire::frame::Frame;
 /// Minimum interval between record requests to a member that sends from an unexpected address.
 /// Multi-homed hosts do so permanently.
 const RECORD_REQUEST_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Bytes of padding behind a record when the sender expects a record in return. The answer may be
+/// larger, because ages and numbers grow and an accusation adds an accuser.
+const RECORD_PADDING: usize = 24;
 
 /// Sender of the packet that is being handled.
 #[derive(Clone, Copy, Debug)]
@@ -101,11 +106,11 @@ pub(in crate::engine) fn send_requested(
     if is_accused && lives == [cx.me()] {
         answer_where_sent(cx, to, sender);
     }
-    cx.send_records(to, &lives);
+    inform::send_records(cx, to, &lives);
     let is_about_me = lives.contains(&cx.me());
     if is_about_me {
         // If the sender has no proof of this address, its answer must fit the size of this packet.
-        cx.pad(to);
+        cx.send(to, &Frame::Padding(RECORD_PADDING));
     }
     is_about_me
 }
@@ -141,8 +146,8 @@ pub(in crate::engine) fn identify(cx: &mut Context, sender: Sender) {
     // The sender counts as departed, or another process has its id. Send it that record, so that it
     // can refute if it is alive.
     let known = later_life(cx, claim).unwrap_or(sender.life);
-    if cx.may_send_record(sender.life, known) {
-        cx.send_records(claim.target(), &[known]);
+    if inform::may_send_record(cx, sender.life, known) {
+        inform::send_records(cx, claim.target(), &[known]);
         cx.send(claim.target(), &Frame::MembersRequest(vec![sender.life]));
     }
 }

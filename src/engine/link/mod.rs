@@ -2,5 +2,6 @@
 
 pub(in crate::engine) mod outbox;
 pub(in crate::engine) mod paths;
+mod rows;
 pub(in crate::engine) mod sealing;
 pub(in crate::engine) mod silence;

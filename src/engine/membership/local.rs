@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::membership::changes;
 use crate::engine::membership::{pieces, update};
 use crate::engine::timers::Timer;
 use crate::model::{Life, LifeRef};
@@ -64,8 +65,8 @@ fn publish(cx: &mut Context) {
     cx.members.refresh_expiry(cx.me());
     cx.times.note_written(cx.now, cx.members.local().log.held().watermark);
     // A rumor sends the entries at once. The comparison at the gossip interval finds lost ones.
-    let settle = if cx.settings.rumors { cx.settle_time() } else { COALESCE_TIME };
-    cx.touch(cx.me(), settle);
+    let settle = if cx.settings.rumors { changes::settle_time(cx) } else { COALESCE_TIME };
+    changes::touch(cx, cx.me(), settle);
     cx.effects.push(Effect::LocalEntries);
 }
 
@@ -116,6 +117,6 @@ pub(in crate::engine) fn raise_generation(cx: &mut Context, known: u64) {
     update::show(cx, me);
     pieces::add(cx, me);
     cx.effects.push(Effect::GenerationRaised(former.generation));
-    cx.touch(me, Duration::ZERO);
+    changes::touch(cx, me, Duration::ZERO);
     cx.effects.push(Effect::Announce(me));
 }

@@ -17,6 +17,8 @@ use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
 use crate::engine::members::role::Relation;
 use crate::engine::members::sums::SINCE_STEP;
+use crate::engine::membership::changes;
+use crate::engine::membership::inform;
 use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting, refute};
 use crate::engine::membership::{newcomer, pieces, removal, update};
 use crate::error::Status;
@@ -170,9 +172,9 @@ fn merge_own(cx: &mut Context, sender: LifeId, record: &Record) -> MergeOutcome 
     cx.counters.claims_implausible += 1;
     // If the sender believes it, the record of this node makes it ask for a confirmation.
     if let Some(to) = cx.members.target(sender)
-        && cx.may_send_record(sender, cx.me())
+        && inform::may_send_record(cx, sender, cx.me())
     {
-        cx.send_records(to, &[cx.me()]);
+        inform::send_records(cx, to, &[cx.me()]);
     }
     MergeOutcome::Deferred
 }
@@ -324,9 +326,9 @@ pub(crate) fn merge_new_life(
         // Anybody can make up a life that has ended, so it does not end the present one. That one
         // raises its generation when it knows of the other.
         if let Some(to) = runs
-            && cx.may_send_record(to.nonce, life)
+            && inform::may_send_record(cx, to.nonce, life)
         {
-            cx.send_records(to, &[life]);
+            inform::send_records(cx, to, &[life]);
         }
         return MergeOutcome::Stale;
     }
@@ -394,7 +396,7 @@ pub(super) fn replace_claim(cx: &mut Context, sender: LifeId, mut claim: Claim) 
             update::report(cx, life, event);
         }
         None => {
-            cx.touch(life, cx.settle_time());
+            changes::touch(cx, life, changes::settle_time(cx));
             cx.effects.push(Effect::StatusChanged(life));
         }
     }
@@ -458,7 +460,7 @@ fn log_claim(cx: &Context, life: LifeId, level: Level) {
 fn answer_elsewhere(cx: &mut Context, record: &Record, source: ClaimSource) {
     let to = Target { address: record.address, nonce: record.nonce };
     if matches!(source, ClaimSource::Direct | ClaimSource::Own) {
-        cx.send_records(to, &[to.nonce]);
+        inform::send_records(cx, to, &[to.nonce]);
     } else if let Some(claim) = cx.members.claim(to.nonce) {
         let (tags, name) = Default::default();
         cx.answer(to, &Frame::Members(vec![Record { tags, name, ..claim.to_record(cx.now) }]));
@@ -484,15 +486,15 @@ fn answer_with(
     let former = former.map(|d| d.claim.target());
     let former = former.filter(|to| is_own && to.address == record.address);
     if let Some(to) = proven.or(known).or(former) {
-        if cx.may_send_record(sender, life) {
-            cx.send_records(to, &[life]);
+        if inform::may_send_record(cx, sender, life) {
+            inform::send_records(cx, to, &[life]);
         }
     } else if is_own && let Some(claim) = cx.members.claim(life) {
         // An unproven address: the answer has no tags and no name, so that it is about as large as
         // the record.
         let (tags, name) = Default::default();
         let answer = Record { tags, name, ..claim.to_record(cx.now) };
-        if cx.may_send_record(sender, life) {
+        if inform::may_send_record(cx, sender, life) {
             cx.answer(stated, &Frame::Members(vec![answer]));
         }
     }

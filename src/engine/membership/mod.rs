@@ -12,7 +12,9 @@
 //! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,
 //! `MEMBERS_REQUEST`, `SIDE_QUERY`.
 
+pub(in crate::engine) mod changes;
 pub(in crate::engine) mod follow;
+pub(in crate::engine) mod inform;
 pub(in crate::engine) mod local;
 pub(in crate::engine) mod merge;
 pub(in crate::engine) mod newcomer;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::repeat_guard::RepeatKey;
+use crate::engine::membership::changes;
 use crate::model::MemberStatus;
 
 /// Maximum difference between two claims about a life that needs no confirmation by the life
@@ -38,7 +39,7 @@ pub(crate) fn refute(cx: &mut Context, incarnation: u64, status: MemberStatus) {
         cx.counters.refutations += 1;
         // A suspected node has answered too slowly.
         cx.adjust_health(1);
-        cx.touch(cx.me(), Duration::ZERO);
+        changes::touch(cx, cx.me(), Duration::ZERO);
         cx.effects.push(Effect::Announce(cx.me()));
         cx.effects.push(Effect::MayBeRestored);
     }

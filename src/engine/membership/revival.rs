@@ -21,6 +21,7 @@ use crate::engine::address::queries::{self, Queries};
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
+use crate::engine::membership::inform;
 use crate::engine::membership::{merge, newcomer, pieces, removal, update};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
@@ -252,7 +253,7 @@ impl Revival {
         if let Some(Attempt { peer, .. }) = self.end(cx)
             && lost(cx, peer.nonce).is_some()
         {
-            cx.notify_accused(peer.nonce, None);
+            inform::notify_accused(cx, peer.nonce, None);
         }
     }
 

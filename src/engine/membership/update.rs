@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::membership::changes;
 use crate::model::event::kind;
 use crate::model::keys::key;
 use crate::model::{Claim, LifeId};
@@ -22,7 +23,7 @@ pub(crate) fn insert_local(cx: &mut Context, claim: Claim) {
     }
     show(cx, life);
     refresh(cx, life);
-    cx.touch(life, cx.settle_time());
+    changes::touch(cx, life, changes::settle_time(cx));
 }
 
 /// Puts a member into the table that hosts read. Returns what they see.
@@ -55,7 +56,7 @@ pub(crate) fn report(cx: &mut Context, life: LifeId, event: u32) {
     // Rumors bring verdicts of failure detection to all members at about the same time. The
     // comparison waits for that.
     let is_verdict = event & (kind::MEMBER_SUSPECTED | kind::MEMBER_ALIVE | kind::MEMBER_DEAD) != 0;
-    cx.touch(life, if is_verdict { cx.settle_time() } else { Duration::ZERO });
+    changes::touch(cx, life, if is_verdict { changes::settle_time(cx) } else { Duration::ZERO });
     cx.store.member_changed(event, &view);
     if matches!(event, kind::MEMBER_DEAD | kind::MEMBER_LEFT) && life != cx.me() {
         bequeath_bans(cx, life);

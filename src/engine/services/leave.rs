@@ -15,6 +15,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
+use crate::engine::membership::inform;
 use crate::engine::membership::update;
 use crate::engine::services::joining::seed::{Admission, DEPARTURE_ACK};
 use crate::engine::timers::Timer;
@@ -239,7 +240,7 @@ impl Leaving {
             peers.retain(|peer| self.is_open(cx.now, *peer));
             for peer in peers {
                 let Some(to) = cx.members.target(peer) else { continue };
-                cx.send_records(to, &[cx.me()]);
+                inform::send_records(cx, to, &[cx.me()]);
                 self.note_notice(cx, to);
             }
         }

@@ -5,6 +5,8 @@ use crate::engine::effects::Effect;
 use crate::engine::log::limits::Limits;
 use crate::engine::log::{Applied, Destination};
 use crate::engine::members::member::Member;
+use crate::engine::members::repeat_guard::RepeatKey;
+use crate::engine::membership::changes;
 use crate::engine::membership::{pieces, update};
 use crate::engine::sync::requests::{Requests, request_from_owner};
 use crate::error::Status;
@@ -41,7 +43,7 @@ pub(super) fn refuse(cx: &mut Context, requests: &mut Requests, sender: LifeId, 
         // The size may exceed the address space.
         let size = usize::try_from(part.total).unwrap_or(usize::MAX);
         apply(cx, requests, sender, &part.segment, size);
-    } else if cx.may_request_numbers(owner) {
+    } else if cx.may_repeat(owner, RepeatKey::Numbers) {
         request_from_owner(cx, owner);
     }
 }
@@ -100,7 +102,7 @@ pub(super) fn apply(
         member.log.get_or_alloc().note_stated(highest);
     } else if !member.log.is_plausible(highest) {
         cx.counters.numbers_implausible += 1;
-        if cx.may_request_numbers(owner) {
+        if cx.may_repeat(owner, RepeatKey::Numbers) {
             request_from_owner(cx, owner);
         }
         return Arrived::default();
@@ -133,7 +135,7 @@ fn report(cx: &mut Context, owner: LifeId, applied: Applied) {
     cx.counters.entries_known += applied.known as u64;
     cx.counters.entries_refused += applied.refused.len() as u64;
     if applied.advanced {
-        cx.touch(owner, cx.settle_time());
+        changes::touch(cx, owner, changes::settle_time(cx));
         cx.effects.push(Effect::EntriesArrived(owner));
     } else {
         cx.counters.segments_useless += 1;

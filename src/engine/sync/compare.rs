@@ -9,7 +9,9 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::paths::watch::Sent;
 use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, has_passed};
+use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::members::role::Relation;
+use crate::engine::membership::changes;
 use crate::engine::membership::{follow, orphans, pieces, refute};
 use crate::engine::sync::send::{ACKED_FAST_MAX, STREAM_TIMEOUT, WINDOW_MAX};
 use crate::engine::sync::stalls;
@@ -82,7 +84,7 @@ impl Plan {
         match rank {
             // An observer never contradicts its server.
             Ordering::Less if self.relation == Relation::Server => {
-                if cx.may_request_record(sender, row) {
+                if may_request_record(cx, sender, row) {
                     self.request_records.push(row.nonce);
                 }
             }
@@ -97,7 +99,8 @@ impl Plan {
         if row.nonce == cx.me() && refute::is_beyond_refuting(cx, row.incarnation) {
             self.send_records.push(row.nonce);
         }
-        if rank == Ordering::Greater && row.nonce != cx.me() && cx.may_request_record(sender, row) {
+        if rank == Ordering::Greater && row.nonce != cx.me() && may_request_record(cx, sender, row)
+        {
             self.request_records.push(row.nonce);
         }
         commit(cx, (sender, self.relation), row);
@@ -112,7 +115,7 @@ impl Plan {
             Some(known) if known == rank => {}
             None if !row.status.is_present() => {}
             _ if cx.members.unproven.candidates.contains_key(&row.nonce) => {}
-            _ if cx.may_request_record(sender, row) => self.request_records.push(row.nonce),
+            _ if may_request_record(cx, sender, row) => self.request_records.push(row.nonce),
             _ => {}
         }
     }
@@ -191,7 +194,7 @@ fn note_owner_state(cx: &mut Context, sender: LifeId, row: &DigestRow) {
                 cx.effects.push(Effect::BansChanged);
             }
             if has_restarted {
-                cx.touch(row.nonce, Duration::ZERO);
+                changes::touch(cx, row.nonce, Duration::ZERO);
             }
             pieces::add(cx, row.nonce);
         }
@@ -277,4 +280,11 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
         recent.note_streamed(now, bytes, sent);
     }
     sent.is_some() || oversized.is_some()
+}
+
+/// Returns whether the record that `row` announces may be requested from `peer`, and notes it
+/// as requested. False if it was requested a moment ago.
+fn may_request_record(cx: &mut Context, peer: LifeId, row: &DigestRow) -> bool {
+    let key = RepeatKey::Requested(row.incarnation, row.status as u8);
+    cx.may_repeat_about(peer, row.nonce, key)
 }

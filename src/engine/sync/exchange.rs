@@ -22,6 +22,7 @@ use crate::engine::link::outbox::Target;
 use crate::engine::members::peer::Request;
 use crate::engine::members::role::Relation;
 use crate::engine::membership::follow;
+use crate::engine::membership::inform;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::sync::compare::Plan;
 use crate::engine::sync::{Sync, ranges, refused};
@@ -256,8 +257,8 @@ impl Sync {
         if !plan.is_empty() {
             cx.log(Level::Debug, || format!("exchange with {} found differences", to.address));
         }
-        plan.send_records.retain(|life| cx.may_send_record(sender, *life));
-        cx.send_records(to, &plan.send_records);
+        plan.send_records.retain(|life| inform::may_send_record(cx, sender, *life));
+        inform::send_records(cx, to, &plan.send_records);
         if self.exchange.may_request(cx, sender, plan.request_records.len()) {
             cx.request_records(to, &plan.request_records);
         }
@@ -350,7 +351,7 @@ impl Sync {
     fn reply(&mut self, cx: &mut Context, to: Target, id: u32, mut rows: Vec<DigestRow>) {
         self.requests.mark(cx, to.nonce, &mut rows);
         let digest = Some(cx.members.digest());
-        for (i, rows) in cx.split_rows(rows).into_iter().enumerate() {
+        for (i, rows) in cx.outbox.split_rows(rows).into_iter().enumerate() {
             // Only the first statement answers the request.
             let statement = match i {
                 0 => Statement { purpose: Purpose::Reply, id, digest, range: None, rows },
@@ -449,7 +450,7 @@ fn recent_rows(cx: &Context, peer: LifeId, first: Vec<DigestRow>) -> Vec<DigestR
         .changed_since(position)
         .filter(|life| !known.contains(life))
         .take(cx.tuning.recent_rows);
-    let (room, mut bytes, mut buffer) = (cx.rows_room(), 0, Vec::new());
+    let (room, mut bytes, mut buffer) = (cx.outbox.rows_room(), 0, Vec::new());
     let fits = |row: &DigestRow| {
         buffer.clear();
         row.put(&mut buffer);

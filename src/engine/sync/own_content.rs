@@ -7,6 +7,7 @@
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::sync::hash_budget::HashBudget;
 use crate::engine::sync::repair::send_sums;
 use crate::model::LifeId;
@@ -36,7 +37,7 @@ pub(super) fn report_reuse(cx: &mut Context, budget: &mut HashBudget, segment: &
     if segment.head.from < watermark
         && segment.entries().take_while(|entry| entry.seq <= watermark).any(is_other)
         && cx.members.role().informs()
-        && cx.may_request_numbers(owner)
+        && cx.may_repeat(owner, RepeatKey::Numbers)
         && budget.spend(cx, &[owner])
     {
         send_sums(cx, to, true, &[owner]);

@@ -15,6 +15,7 @@ use std::time::Duration;
 use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
 use crate::engine::log::NUMBER_STEP_MAX;
+use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::membership::local;
 use crate::model::LifeId;
 use crate::model::event::Level;
@@ -49,7 +50,7 @@ impl OwnNumbers {
             // Nobody accepts it from another member. If somebody has forged packets of this node,
             // the peer starts anew when it receives this node's own number.
             number = issued.max(1);
-            if cx.may_request_numbers(peer)
+            if cx.may_repeat(peer, RepeatKey::Numbers)
                 && let Some(to) = cx.members.target(peer)
             {
                 cx.send_rows(to, Purpose::Inform, cx.members.digest_rows(&[cx.me()]));

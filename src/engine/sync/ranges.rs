@@ -106,7 +106,7 @@ fn send_ranges(cx: &mut Context, requests: &Requests, peer: LifeId, ranges: &[(L
         let end = present.partition_point(|life| *life <= hi);
         let mut rows: Vec<DigestRow> = cx.members.digest_rows(&present[from..end]);
         requests.mark(cx, peer, &mut rows);
-        let parts = cx.split_rows(rows);
+        let parts = cx.outbox.split_rows(rows);
         let last = parts.len() - 1;
         for (i, rows) in parts.into_iter().enumerate() {
             let end = if i == last { hi } else { rows.last().map_or(lo, |r| r.nonce) };

@@ -63,7 +63,7 @@ pub(super) fn notify(cx: &mut Context, peer: LifeId, owner: LifeId) {
     // So that each one has its turn if they are many.
     let first = cx.rng.random_range(0..lacking.len());
     lacking.rotate_left(first);
-    let (to, room, mut bytes) = (partner.claim.target(), cx.rows_room(), 0);
+    let (to, room, mut bytes) = (partner.claim.target(), cx.outbox.rows_room(), 0);
     let fits = |(_, key): &(u64, &str)| {
         bytes += Refused::VERSION_HEAD + key.len();
         bytes <= room

@@ -9,6 +9,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::claim::ClaimSource;
+use crate::engine::membership::inform;
 use crate::engine::membership::{merge, removal};
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
@@ -102,7 +103,7 @@ fn admit(cx: &mut Context, sync: &mut Sync, record: Record) {
     if cx.members.claim(life).is_some_and(|c| c.status == MemberStatus::Dead) {
         // The newcomer returns from behind a partition. It refutes, and is admitted with its
         // next packet.
-        cx.notify_accused(life, Some(address));
+        inform::notify_accused(cx, life, Some(address));
     }
     if !cx.members.get(life).is_some_and(|m| m.is_present()) {
         return;
@@ -112,7 +113,7 @@ fn admit(cx: &mut Context, sync: &mut Sync, record: Record) {
         // Announce the newcomer, because a round trip has proven its address.
         cx.effects.push(Effect::Announce(life));
     }
-    cx.send_records(to, &[cx.me()]);
+    inform::send_records(cx, to, &[cx.me()]);
     sync.request(cx, life);
     if is_newcomer {
         sync.send_all_rows(cx, life);

@@ -17,6 +17,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::{Effect, Proven};
 use crate::engine::link::outbox::{Outbox, Target};
 use crate::engine::members::claim::ClaimSource;
+use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::membership::local;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::removal::latest_life;
@@ -164,7 +165,7 @@ impl Joining {
             // It cannot answer here. Other members vouch for the record.
             return proofs::add(cx, sender, record, source);
         }
-        if !cx.may_challenge(life) {
+        if !cx.may_repeat(life, RepeatKey::Challenge) {
             return;
         }
         let to = Target { address, nonce: life };

@@ -12,6 +12,7 @@ use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::change_log;
 use crate::engine::members::member::Member;
+use crate::engine::membership::inform;
 use crate::engine::services::joining::join::send_challenge;
 use crate::engine::sync::Sync;
 use crate::model::{Claim, LifeId, MemberStatus};
@@ -58,13 +59,13 @@ pub(crate) fn on_observe(cx: &mut Context, sync: &mut Sync, from: Target, reques
             observer.claim = claim.into();
         }
         observer.peer.contact_mut().heard = cx.now;
-        cx.send_records(from, &[cx.me()]);
+        inform::send_records(cx, from, &[cx.me()]);
         return sync.request(cx, life);
     }
     if !is_known && (!has_room || !request.is_handed_on && served >= cx.tuning.observers_served) {
         let is_alive = |m: &Member| m.claim.status == MemberStatus::Alive;
         match cx.members.pick_peers(&mut cx.rng, 1, is_alive).first() {
-            Some(other) => return cx.send_records(from, &[*other]),
+            Some(other) => return inform::send_records(cx, from, &[*other]),
             None if !has_room => return cx.send(from, &Frame::Members(Vec::new())),
             None => {}
         }
@@ -89,7 +90,7 @@ fn serve(cx: &mut Context, sync: &mut Sync, from: Target, claim: Claim) {
     cx.members.observers.insert(observer);
     cx.counters.observers_accepted += 1;
     let lives: Vec<LifeId> = std::iter::once(cx.me()).chain(last_dead(cx)).collect();
-    cx.send_records(from, &lives);
+    inform::send_records(cx, from, &lives);
     // Measures the round trip, for the time in which it acknowledges entries.
     sync.request(cx, from.nonce);
     sync.send_all_rows(cx, from.nonce);
@@ -141,7 +142,7 @@ pub(crate) fn prune(cx: &mut Context) {
 pub(crate) fn dismiss(cx: &mut Context) {
     let observers = std::mem::take(&mut cx.members.observers);
     for to in observers.values().map(|observer| observer.claim.target()) {
-        cx.send_records(to, &[cx.me()]);
+        inform::send_records(cx, to, &[cx.me()]);
     }
 }
 
