@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use crate::collections::recent::RecentKeys;
 
-/// Time for which a report counts. It covers a connection and the wait for an answer on it.
+/// Time for which a report is evidence. It covers a connection and the wait for an answer on it.
 const KEPT: Duration = Duration::from_secs(2);
 
-/// Maximum number of addresses.
+/// Maximum number of addresses: as many as there can be open probes.
 const ADDRESSES_MAX: usize = 512;
 
 /// The addresses with such a report.

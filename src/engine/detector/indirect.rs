@@ -19,20 +19,24 @@ use crate::wire::frame::{Frame, PingReq};
 /// relay and back.
 const RELAY_SHARE: f64 = 0.6;
 
-/// Time without a sign of separation after which a member is treated like all others.
+/// Time without a sign of separation after which a member is treated like all others. It is long,
+/// because a broken route often lasts, and forgetting it costs a false suspicion.
 const KEPT: Duration = Duration::from_secs(600);
 
 /// Interval at which a member is probed that only a relay has reached. A few probe intervals, so
 /// that a lasting cut costs less than the regular probes.
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Maximum number of such members.
+/// Maximum number of such members. Each note scans them, and a node that is cut off from more needs
+/// a repair of its network.
 const MEMBERS_MAX: usize = 256;
 
-/// Number of refutations after which only the predecessor on the ring accuses a member.
+/// Number of refutations after which only the predecessor on the ring accuses a member. A single
+/// one may follow from lost packets.
 const REFUTATIONS_MAX: u32 = 2;
 
-/// Maximum number of relays for one probe.
+/// Maximum number of relays for one probe. More of them find a rare working path sooner, and each
+/// costs up to four packets.
 const RELAYS_MAX: usize = 32;
 
 /// A member that direct probes may not reach.

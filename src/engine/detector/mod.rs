@@ -45,7 +45,8 @@ use suspicion::{SuspicionDue, Suspicions};
 /// the fault may be theirs.
 const SEPARATED_MIN: usize = 2;
 
-/// Number of members of which half are enough for that warning, in a cluster of any size.
+/// The warning needs half of the other members, but of this many at most. Probes would take too
+/// long to try half of a large cluster.
 const SEPARATED_ENOUGH: usize = 16;
 
 /// State of failure detection.
@@ -259,7 +260,7 @@ impl Detector {
         self.suspicions.on_status_changed(cx, life);
     }
 
-    /// Probes a member because of an accusation that does not count yet.
+    /// Probes a member before an accusation against it is accepted.
     pub(super) fn verify(&mut self, cx: &mut Context, record: Box<Record>) {
         let life = record.nonce;
         if !self.probes.any(life, |r| matches!(r, ProbeReason::Verify(_))) {

@@ -30,33 +30,40 @@ use crate::model::{Cause, LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{Frame, Ping};
 
-/// Maximum share of the direct stage in `probe_timeout`.
+/// Maximum share of the direct stage in `probe_timeout`. The rest leaves room for the connection
+/// and for one interval of repeats.
 const DIRECT_SHARE_MAX: f64 = 0.8;
 
-/// Interval of direct repeats during the indirect stage, as a share of `probe_timeout`.
+/// Interval of direct repeats during the indirect stage, as a share of `probe_timeout`. A few of
+/// them fit, so that random loss rarely fails a probe.
 const REPEAT_SHARE: f64 = 0.2;
 
 /// Share of the remaining time for the connection, so that it times out before the probe.
 const CONNECT_SHARE: f64 = 0.95;
 
-/// Maximum time that a relay waits for the target, even if the request states more.
+/// Maximum time that a relay waits for the target, even if the request states more. It is ten times
+/// the default `probe_timeout`, and keeps a broken member from holding the places for long.
 const RELAY_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 
-/// Maximum number of open probes. Relays may use only half of them, so that this node's own probes
-/// always have room.
+/// Maximum number of open probes. It is far above a sweep, and low enough to scan them.
 const PROBES_MAX: usize = 512;
+
+/// Relays may use only half of them, so that this node's own probes always have room.
 const RELAYED_MAX: usize = PROBES_MAX / 2;
 
 /// A member needs the record of an unknown prober, and a proof of the address in it.
 const INTRODUCTIONS_MAX: u8 = 2;
 
-/// Number of members drawn at once for the random order.
+/// Number of members drawn at once for the random order. It bounds the memory in a large cluster,
+/// and covers all members of a smaller one.
 const ORDER_LEN: usize = 1024;
 
-/// Maximum number of successors to search for one that is not suspect.
+/// Maximum number of successors to search for one that is not suspect. It bounds the work of a turn
+/// when a large side of a partition is suspect.
 const SUCCESSORS_MAX: usize = 1024;
 
-/// Maximum number of open probes in a sweep. Each needs a descriptor for its connection.
+/// Maximum number of open probes in a sweep. Each needs a descriptor for its connection, and many
+/// processes may have only 1,024.
 const SWEEP_MAX: usize = 64;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,16 +12,20 @@ use std::time::Duration;
 use crate::collections::recent::RecentKeys;
 use crate::time::Time;
 
-/// Time for which a proxy counts after its last sign.
+/// Time for which a proxy is assumed after its last sign. Proxies rarely go away, and forgetting
+/// one risks a false death.
 const KEPT: Duration = Duration::from_secs(600);
 
-/// Maximum time for a control: a connection, and a probe if it is closed.
+/// Maximum time for a control: a connection, and a probe if it is closed. Each of them has the
+/// default `probe_timeout`.
 const CONTROL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Time for which an answered control counts. Many members may be replaced at once.
+/// Time for which an answered control stays valid. Many members may be replaced at once, and should
+/// share one control; a proxy that appears meanwhile is missed.
 const CONTROL_KEPT: Duration = Duration::from_secs(10);
 
-/// Maximum number of addresses with a proxy.
+/// Maximum number of addresses with a proxy. Each note scans them. A control finds a proxy in front
+/// of all members without this table.
 const ADDRESSES_MAX: usize = 1024;
 
 /// What is known of proxies.

@@ -18,29 +18,32 @@ use crate::model::{Cause, LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::Accusation;
 
-/// Extra delay for members that learned of a suspicion second-hand, plus up to the same again at
-/// random.
+/// Extra delay for members that learned of a suspicion second-hand, so that the verdict of the
+/// accuser arrives first. Up to the same again is added at random, so that few of them probe if it
+/// does not.
 const BYSTANDER_DELAY: Duration = Duration::from_secs(1);
 
 /// Interval at which the accuser repeats the connection while the cause is silence, because packets
-/// of an earlier one may be lost.
+/// of an earlier one may be lost. TCP itself would repeat them only after a second.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Interval at which the accuser notifies a suspect that accepts connections. The suspect may have
-/// missed the accusation, and no member probes a suspect.
+/// missed the accusation, and no member probes a suspect. This is the default rate of probes.
 const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Number of suspects above which the intervals grow, because each connection needs a descriptor.
+/// Number of suspects above which the intervals grow. Each connection needs a descriptor, and many
+/// processes may have only 1,024.
 const RECONNECTS_MAX: usize = 32;
 
-/// Number of suspects up to which a suspicion without any vote requests votes again.
+/// Number of suspects up to which a suspicion without any vote requests votes again. With more,
+/// this node is probably cut off, and voters would not get the request either.
 const UNVOTED_MAX: usize = 4;
 
 /// Number of silent connections that outweigh the accepted one of a probe. A random loss of 20 %
 /// causes so many in a row once in 200,000 times.
 const SILENCES_MAX: u32 = 12;
 
-/// Maximum number of votes that count.
+/// Maximum number of voters that are remembered: the highest value of `confirmations`.
 const VOTES_MAX: usize = 32;
 
 /// A suspicion of one member.
@@ -215,7 +218,7 @@ impl Suspicions {
         }
     }
 
-    /// Takes back what accepted connections to an address have shown, because they were a proxy's.
+    /// Stops taking the suspects at an address for stalled: a proxy has accepted the connections.
     pub(super) fn on_proxy(&mut self, cx: &mut Context, to: SocketAddr) {
         let is_there = |life: &LifeId| cx.members.get(*life).is_some_and(|m| m.claim.address == to);
         let stalled = self.all.iter().filter(|(_, s)| s.is_own && s.cause == Cause::Stalled);

@@ -11,12 +11,15 @@ use crate::wire::frame::{Join, kind};
 use crate::wire::packet::{self, Reject};
 use crate::wire::sealed;
 
-/// Time within which a sender that tries each of its keys has shown a common one.
+/// Time within which a sender that tries each of its keys has shown a common one. It sends those
+/// packets together, so this only covers their reordering.
 const KEY_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Number of packets with the id of an own key that must fail before that counts as another key,
-/// and the time for them. A single one may have been changed on its way.
+/// Number of packets with the id of an own key that must fail before this node warns of another
+/// key. A single one may have been changed on its way.
 const FORGED_MIN: u32 = 3;
+
+/// Time within which they must arrive. It covers that many tries of a newcomer.
 const FORGED_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Warns of a sender that has no key in common with this node. A single packet does not show that,

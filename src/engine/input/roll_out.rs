@@ -8,7 +8,7 @@ use crate::engine::link::sealing::forms::Has;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::{Claim, SealMode};
 
-/// Maximum number of members in an error message.
+/// Maximum number of members that an error message names, so that it stays one line.
 const NAMED_MAX: usize = 3;
 
 /// The mode of this node, and whether it has a key in common with a peer.

@@ -14,7 +14,8 @@ use crate::model::LifeId;
 use crate::wire::frame::Frame;
 
 /// Minimum interval between record requests to a member that sends from an unexpected address.
-/// Multi-homed hosts do so permanently.
+/// Multi-homed hosts do so permanently, so this is their cost; a lost request delays a real move as
+/// long.
 const RECORD_REQUEST_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Bytes of padding behind a record when the sender expects a record in return. The answer may be

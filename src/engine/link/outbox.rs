@@ -48,7 +48,8 @@ impl Form {
     }
 }
 
-/// Maximum number of queued packets. Further ones are dropped and counted.
+/// Maximum number of queued packets. Further ones are dropped and counted. One call may send a
+/// packet to each of 10,000 members, and must fit.
 const QUEUE_MAX: usize = 16_384;
 
 /// Number of packets for which memory is kept between calls: the hops of a rumor and its answer.

@@ -13,12 +13,15 @@ use crate::wire::frame::kind;
 /// probe, so that the repeat of a probe is the first step.
 const STEP_INTERVAL: Duration = Duration::from_millis(150);
 
-/// Number of steps that follow each other quickly, and the interval of later ones. A silence that
-/// outlasts them has another cause.
+/// Number of steps that follow each other quickly. Each guess of the salt goes four times as far,
+/// so the last one reaches the maximum lead: 4^12 = 2^24 s.
 const QUICK_STEPS: u32 = 13;
+
+/// Interval of later steps. Such a silence has another cause, and each step costs a new salt.
 const SLOW_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Maximum number of addresses whose request is remembered.
+/// Maximum number of addresses whose request is remembered. A repeat to any one of them is enough,
+/// and each request scans them.
 const ASKED_MAX: usize = 8;
 
 /// Requests since the last answer of anybody.

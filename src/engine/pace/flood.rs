@@ -13,14 +13,16 @@ use crate::model::keys::is_reserved;
 use crate::store::entries::dirty::Written;
 use crate::time::Time;
 
-/// Size in bytes of waiting entries that is too much for rumors.
+/// Size in bytes of waiting entries that is too much for rumors. It fills about 50 datagrams, each
+/// with acknowledgements of its own; a stream carries that more cheaply.
 pub(in crate::engine) const WAITING_BYTES_MAX: usize = 64 * 1024;
 
 /// Time between two cuts in a flood. Each write may be this much later, so it is well below the
 /// default gossip interval, for which such entries wait in any case.
 const CUT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Maximum number of keys of a cut that are sent ahead. Each needs a segment of its own.
+/// Maximum number of keys of a cut that are sent ahead. Each needs a segment of its own, so more of
+/// them would bring back the work that the cuts save.
 const AHEAD_MAX: usize = 32;
 
 /// Whether there is a flood, and the keys of the last cut that may be sent ahead.

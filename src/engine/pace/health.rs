@@ -4,22 +4,25 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// Minimum lateness of timers that counts as a pause: the process was stopped, or its host
-/// suspended.
+/// Minimum lateness of timers that is taken for a pause: the process was stopped, or its host
+/// suspended. It is longer than a busy scheduler makes a thread wait, and shorter than the default
+/// `probe_timeout`, so that a pause fails no probe.
 pub(in crate::engine) const PAUSE_MIN: Duration = Duration::from_millis(300);
 
-/// Maximum lateness that counts as load. Longer delays count as this, because they do not predict
-/// the next one.
+/// Cap on the measured lag. A longer delay does not predict the next one, and each timeout grows by
+/// a multiple of the lag.
 const LAG_MAX: Duration = Duration::from_millis(200);
 
-/// Minimum lateness that counts as load.
-const LAG_MIN: Duration = Duration::from_millis(5);
+/// Minimum lateness that is taken for lag. Timers have steps of 1 ms, so an idle process is a few
+/// of them late too.
+pub(super) const LAG_MIN: Duration = Duration::from_millis(5);
 
-/// Time for which an observed lateness is expected again.
+/// Time for which a lag is expected again. It outlasts [`LAG_MAX`], so that one timer in time
+/// between two late ones does not end the lag.
 const LAG_KEPT: Duration = Duration::from_millis(300);
 
-/// After a pause, packets queued in the sockets arrive for up to this long. Their ages are
-/// uncertain by the length of the pause.
+/// Time after a pause in which packets may have waited in the sockets since before it. It must
+/// cover the reading of a full buffer; a longer one would delay the first proofs of delivery.
 const QUEUE_DRAINED: Duration = Duration::from_millis(500);
 
 /// Health of this process.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::engine::pace::health::LAG_MIN;
 use crate::engine::tuning::Tuning;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -10,24 +11,29 @@ use crate::time::Time;
 /// One busy owner is no load, because its entries share rumors anyway.
 const CHANGES_TIME: Duration = Duration::from_millis(200);
 
-/// A change counts once for each such lateness of timers, up to this number of times.
-const LAG_STEP: Duration = Duration::from_millis(5);
+/// A change weighs one more for each such lateness of timers: the smallest lag that is measured.
+const LAG_STEP: Duration = LAG_MIN;
+
+/// Maximum weight of a change. Load still needs several owners then.
 const WEIGHT_MAX: u32 = 8;
 
-/// Time for which load is expected to go on.
+/// Time for which load is expected to go on. It bridges the pauses between bursts; after the last
+/// one, entries wait for batches in vain for as long.
 const LOAD_KEPT: Duration = Duration::from_secs(1);
 
-/// Minimum time that repairs wait under load.
+/// Minimum time that repairs wait under load. An entry waits for its batch and then goes down the
+/// tree, and a sooner repair would send it twice.
 const REPAIR_DELAY_MIN: Duration = Duration::from_millis(100);
 
-/// Number of hops that an entry is expected to take. It may wait at each.
+/// Number of hops at which an entry may wait: one to its collector, and three down the tree.
 const HOPS: u32 = 4;
 
-/// Maximum wait at this node that counts. It is an upper bound, which a flood keeps high for ever.
+/// Cap on the measured queue delay, so that a flood cannot postpone repairs forever.
 const DELAY_MAX: Duration = Duration::from_millis(500);
 
-/// Maximum delay that load explains.
-pub(in crate::engine) const QUEUE_TIME_MAX: Duration = Duration::from_secs(2);
+/// Maximum time in queues that load explains: [`DELAY_MAX`] at each hop. After that a packet is
+/// more likely lost.
+pub(in crate::engine) const QUEUE_TIME_MAX: Duration = DELAY_MAX.saturating_mul(HOPS);
 
 /// Detects that many owners write at once.
 #[derive(Debug, Default)]
@@ -38,11 +44,11 @@ pub(in crate::engine) struct LoadMeter {
     /// Time of the last change.
     changed: Time,
     high_until: Time,
-    /// End of the time for which the last sign of strain counts.
+    /// End of the time in which the last sign of strain is valid.
     strained_until: Time,
     /// Time that the last entries of this node have needed to return to it in a batch.
     return_time: Duration,
-    /// The longest recent wait of a timer or a packet, and until when it counts.
+    /// The longest recent wait of a timer or a packet, and until when it is expected again.
     delay: (Duration, Time),
 }
 
@@ -64,7 +70,7 @@ impl LoadMeter {
         if std::mem::replace(&mut self.owner, owner) == owner || is_easy {
             return;
         }
-        if now.since(self.changes.1) > CHANGES_TIME + lag * 4 {
+        if now.since(self.changes.1) > CHANGES_TIME + lag * HOPS {
             self.changes = (0, now);
         }
         if !self.is_high(now) {
@@ -88,7 +94,7 @@ impl LoadMeter {
         self.return_time = time.min(QUEUE_TIME_MAX);
         // Overloaded members pass on few entries. That must not look like the end of the load.
         if time >= REPAIR_DELAY_MIN && now.since(self.changed) <= time {
-            self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * 4);
+            self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * HOPS);
         }
     }
 

@@ -9,10 +9,12 @@ use crate::time::Time;
 /// There is a surge after [`Tuning::surge_claims`] within this time. It lasts as long again.
 const CLAIMS_TIME: Duration = Duration::from_secs(2);
 
-/// Time after a group or a revival in which the tables of members are expected to differ.
+/// Time after a group or a revival in which the tables of members are expected to differ. It covers
+/// the way of a group through its collector and down the tree.
 const SPREAD_TIME: Duration = Duration::from_millis(300);
 
-/// Maximum time that comparisons of tables wait, so that endless changes cannot stop repairs.
+/// Maximum time that comparisons of tables wait, so that endless changes cannot stop repairs. It is
+/// many times [`SPREAD_TIME`], so that most of a long surge is free of them.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Detects that many members change at once.

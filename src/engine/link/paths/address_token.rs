@@ -11,7 +11,8 @@ use crate::engine::link::outbox::Target;
 use crate::model::LifeId;
 use crate::time::Time;
 
-/// Time after which a node issues other tokens, in µs. A token is valid for one to two of these.
+/// Time after which a node issues other tokens, in µs. A token is valid for one to two of these:
+/// far longer than any answer takes, but not for a later owner of the address.
 const WINDOW_US: u64 = 120_000_000;
 
 /// Issues and checks the tokens of one node.

@@ -31,12 +31,16 @@ pub(in crate::engine) const IPV4_DATAGRAM: usize = 508;
 const SIZE_KEPT: Duration = Duration::from_secs(600);
 
 /// Time until a connection is tried again. After a first failure it is tried at once, because two
-/// lost packets are enough for that. If streams go on to fail although greetings are answered,
-/// the time doubles.
+/// lost packets are enough for that. A try that fails stalls a transfer for 5 s, so datagrams get
+/// twice as long.
 const RETRY_MIN: Duration = Duration::from_secs(10);
+
+/// The pauses double while streams fail although greetings are answered. The cap of about five
+/// minutes bounds the delay after a repair.
 const RETRIES: Backoff = Backoff::new(RETRY_MIN).up_to(RETRY_MIN.saturating_mul(32));
 
-/// Maximum number of members with such a path.
+/// Maximum number of members with such a path. It only bounds memory: a forgotten path costs one
+/// more failed try.
 const PATHS_MAX: usize = 1024;
 
 /// The next smaller size of datagrams to try.

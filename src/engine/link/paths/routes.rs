@@ -10,7 +10,8 @@ use std::net::SocketAddr;
 use crate::collections::hash::HashMap;
 use crate::model::Family;
 
-/// Entries beyond twice the number of members, before old ones are dropped.
+/// Entries beyond twice the number of members before the table is cleared, so that a few moves in a
+/// small cluster do not clear it.
 const SLACK: usize = 64;
 
 /// Where packets to members go.

@@ -12,31 +12,36 @@ use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
 
-/// Time without progress from which a row denies. Progress is reported at this interval.
+/// Time without progress after which a row is taken as a denial. Progress is reported at this
+/// interval.
 const QUIET: Duration = Duration::from_secs(1);
 
-/// Time without progress that counts as a stall: the pieces are sent again then.
+/// Time without progress that makes a stall. It equals the timeout after which sync sends the
+/// pieces again.
 const STALL: Duration = Duration::from_secs(5);
 
-/// Time without progress after which streams count as lost. The sender's system reports its own
-/// failures sooner, and knows their cause.
+/// Time without progress after which streams are taken for lost: a stall, and two more reports. The
+/// sender's system reports its own failures sooner, and knows their cause.
 const LOST: Duration = Duration::from_secs(7);
 
-/// Number of stalls of one transfer that count as much. A proxy may pass the begin of each stream.
+/// Number of stalls of one transfer after which streams are taken for lost too. One may be chance,
+/// but a proxy may pass just the beginning of each stream.
 const STALLS_MAX: u32 = 2;
 
-/// Maximum interval between the rows of a receiver that runs. They are requested each second.
+/// Maximum interval between the rows of a receiver that runs. They are requested each second, so
+/// one or two may be lost.
 const ROWS_INTERVAL_MAX: Duration = Duration::from_secs(3);
 
 /// Time within which lost pieces must arrive as datagrams to show that the path is not merely slow.
+/// It is well below [`STALL`], which the stream has needed in vain.
 const CONTRAST: Duration = Duration::from_secs(3);
 
 /// Time after which a peer without rows is not watched any more, and for which a greeting or a
-/// table of members is remembered.
+/// table of members is remembered. It outlasts [`LOST`], so that the finding comes first.
 const KEPT: Duration = Duration::from_secs(10);
 
-/// Time for which a peer may announce transfers of which nothing arrives. One that watches its
-/// streams has turned to datagrams by then.
+/// Time for which a peer may announce transfers of which nothing arrives: about twice [`LOST`]. A
+/// peer that watches its streams has turned to datagrams by then.
 const ANNOUNCED_MAX: Duration = Duration::from_secs(15);
 
 /// A piece under way to a peer.

@@ -24,7 +24,8 @@ use crate::wire::frame::Salt;
 use crate::wire::packet;
 use crate::wire::sealed::{self, Head, Root};
 
-/// Number of lives that are remembered besides known ones.
+/// Number of lives that are remembered besides known ones. It trades memory against the number of
+/// newcomers that can wait for admission with their replays still refused.
 const STRANGERS_MAX: usize = 1024;
 
 /// Lives that have sent genuine packets, each with the key of its last packet first. They stay as

@@ -9,7 +9,8 @@ use crate::engine::link::sealing::Sealer;
 use crate::model::{Claim, KEYS_MAX, LifeId, SealMode};
 use crate::seal::key::{Key, KeyRing};
 
-/// Number of requests under a key after which a member that answers none may lack the key.
+/// Number of requests under a key after which a member that answers none may lack the key. One or
+/// two may simply be lost.
 pub(in crate::engine) const TRIES_MAX: u32 = 3;
 
 /// Whether a peer has a key.

@@ -5,18 +5,20 @@ use crate::wire::codec::{Decoded, Malformed};
 use crate::wire::compress;
 use crate::wire::frame::Frame;
 
-/// Cost of a frame besides that of its bytes, in bytes.
+/// Cost of a frame besides that of its bytes, in bytes. It stands for decoding and dispatch, so
+/// that a message of empty frames is not free.
 const FRAME_COST: usize = 64;
 
 /// Maximum cost of all frames of a packet. Correct members send at most one segment of
 /// [`SEGMENT_MAX`](crate::wire::segment::SEGMENT_MAX) bytes, and few others, in a message.
 const COST_MAX: usize = 2 << 20;
 
-/// Cost of a packet, or size of its decompressed frames, that delays other work noticeably.
+/// Cost of a packet, or size of its decompressed frames, that delays other work noticeably. No
+/// datagram is larger, so only messages on streams reach it.
 const LARGE: usize = 64 << 10;
 
 /// Number of members that cost a byte in a statement about a range of lives, because the receiver
-/// looks at all of them.
+/// looks at all of them. A higher cost would reject the table of a large cluster.
 const MEMBERS_PER_BYTE: usize = 128;
 
 /// Budget of the packet that is being handled.
