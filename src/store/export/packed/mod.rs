@@ -1,12 +1,14 @@
 //! Events, entries and members as packed bytes for bindings, because reading them is faster than
 //! calling accessors.
 //!
-//! `docs/protocol/packed.md` has the format: records with a head of fixed fields, little-endian,
-//! followed by texts. New fields are appended to the head, so that older readers skip them. Called
-//! by the C ABI; takes no lock.
+//! A record has a head of fixed fields, little-endian, followed by texts. [`layout`] lists them,
+//! and `docs/protocol/packed.md` says what they hold. Called by the C ABI; takes no lock.
+
+pub mod layout;
 
 use std::collections::HashSet;
 
+use self::layout::{HEAD_SIZE, Record};
 use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::store::entries::entry::EntryView;
@@ -15,8 +17,12 @@ use crate::store::members::MemberView;
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
 
-/// Size of a record's head in bytes.
-const HEAD: usize = 112;
+/// Bytes that are reserved at first for the texts of each record. Enough for an id, a key and a
+/// small value, so that most lists need one allocation.
+const TEXTS_RESERVED: usize = 128;
+
+/// Records have a multiple of this size in bytes, so that numbers of 64 bits stay aligned.
+const ALIGNMENT: usize = size_of::<u64>();
 
 /// Packs events; ages count up to the time at which each was taken. Returns `None` if there is no
 /// memory for them.
@@ -30,7 +36,7 @@ pub fn pack_events(events: &[Event]) -> Option<Vec<u8>> {
         return None;
     }
     let mut topologies = topologies.iter().flatten();
-    pack(events, |event| {
+    pack(events, |event, out| {
         let mut record = Record {
             kind: event.kind,
             tag: event.tag,
@@ -39,6 +45,7 @@ pub fn pack_events(events: &[Event]) -> Option<Vec<u8>> {
             conflated: event.conflated,
             ..Record::default()
         };
+        let mut about = None;
         if let Some(view) = &event.entry {
             // A removal from a view has the last value.
             let is_in_view = event.kind & kind::ENTRIES != 0 && event.code != 0;
@@ -49,6 +56,7 @@ pub fn pack_events(events: &[Event]) -> Option<Vec<u8>> {
         } else if let Some(view) = &event.member {
             if event.kind & kind::MEMBERS != 0 {
                 record.member(view, event.taken_at);
+                about = Some(view);
             } else {
                 record.of_member(view);
             }
@@ -63,7 +71,10 @@ pub fn pack_events(events: &[Event]) -> Option<Vec<u8>> {
         if let Some(change) = &event.topology {
             record.topology(change, topologies.next().map_or(&[], Vec::as_slice));
         }
-        record
+        match about {
+            Some(view) => record.put_member(view, out),
+            None => record.put(out),
+        }
     })
 }
 
@@ -71,11 +82,11 @@ pub fn pack_events(events: &[Event]) -> Option<Vec<u8>> {
 pub fn pack_topology(change: &TopologyChange, now: Time) -> Option<Vec<u8>> {
     let members = pack_members_of(change, now)?;
     let hash = change.topology.hash_text();
-    pack(std::slice::from_ref(change), |change| {
+    pack(std::slice::from_ref(change), |change, out| {
         let text = hash.as_bytes();
         let mut record = Record { kind: kind::TOPOLOGY, text, ..Record::default() };
         record.topology(change, &members);
-        record
+        record.put(out)
     })
 }
 
@@ -92,38 +103,37 @@ fn pack_members_of(change: &TopologyChange, now: Time) -> Option<Vec<u8>> {
         .chain(left.map(|member| (kind::MEMBER_LEFT, member)))
         .chain(banned.map(|member| (kind::MEMBER_BANNED, member)))
         .collect();
-    pack(&all, |(kind, member)| {
+    pack(&all, |(kind, member), out| {
         let mut record = Record { kind: *kind, ..Record::default() };
         record.member(member, now);
-        record
+        record.put_member(member, out)
     })
 }
 
 /// Packs entries; ages count up to the time at which each was read. Returns `None` as
 /// [`pack_events`] does.
 pub fn pack_entries(entries: &[EntryView]) -> Option<Vec<u8>> {
-    pack(entries, |view| {
+    pack(entries, |view, out| {
         let mut record = Record::default();
         record.entry(view, false);
-        record
+        record.put(out)
     })
 }
 
 /// Packs members; ages count up to `now`. Returns `None` as [`pack_events`] does.
 pub fn pack_members(members: &[MemberView], now: Time) -> Option<Vec<u8>> {
-    pack(members, |view| {
+    pack(members, |view, out| {
         let mut record = Record::default();
         record.member(view, now);
-        record
+        record.put_member(view, out)
     })
 }
 
-fn pack<'a, T>(list: &'a [T], mut read: impl FnMut(&'a T) -> Record<'a>) -> Option<Vec<u8>> {
+fn pack<T>(list: &[T], mut put: impl FnMut(&T, &mut Vec<u8>) -> Option<()>) -> Option<Vec<u8>> {
     let mut out = Vec::new();
-    // Enough for keys, ids and small values.
-    reserve(&mut out, list.len() * (HEAD + 128))?;
+    reserve(&mut out, list.len() * (HEAD_SIZE + TEXTS_RESERVED))?;
     for item in list {
-        read(item).put(&mut out)?;
+        put(item, &mut out)?;
     }
     Some(out)
 }
@@ -133,31 +143,6 @@ fn pack<'a, T>(list: &'a [T], mut read: impl FnMut(&'a T) -> Record<'a>) -> Opti
 fn reserve(out: &mut Vec<u8>, more: usize) -> Option<()> {
     // Growing in steps asks for up to twice the memory, which may be too much.
     out.try_reserve(more).or_else(|_| out.try_reserve_exact(more)).ok()
-}
-
-/// One record; the fields are those of `docs/protocol/packed.md`.
-#[derive(Default)]
-struct Record<'a> {
-    kind: u32,
-    status: i32,
-    tag: u64,
-    node: u64,
-    sub: u64,
-    conflated: u64,
-    seq: u64,
-    generation: u64,
-    age_ms: i64,
-    number: i64,
-    code: i32,
-    value_kind: u32,
-    plain_off: usize,
-    member: &'a [u8],
-    key: &'a [u8],
-    type_url: &'a [u8],
-    value: &'a [u8],
-    text: &'a [u8],
-    /// Address and tags of a member, which take the place of text and value.
-    member_texts: Option<Box<(String, String)>>,
 }
 
 impl<'a> Record<'a> {
@@ -182,7 +167,7 @@ impl<'a> Record<'a> {
         match plain {
             Plain::Text(text) => {
                 self.number = text.len() as i64;
-                self.plain_off = value::text_offset(entry.value(), text);
+                self.plain_off = value::text_offset(entry.value(), text) as u32;
             }
             Plain::Bool(b) => self.number = i64::from(b),
             Plain::Int(n) => self.number = n,
@@ -206,12 +191,17 @@ impl<'a> Record<'a> {
         self.member = view.life.id.as_str().as_bytes();
     }
 
+    /// Sets the fields of a member, except those of [`Record::put_member`].
     fn member(&mut self, view: &'a MemberView, now: Time) {
         self.of_member(view);
         self.age_ms = now.millis_since(view.since).cast_signed();
         self.number = view.rtt_us.map_or(-1, i64::from);
         self.code = i32::from(view.is_self);
         self.key = view.name.as_bytes();
+    }
+
+    /// Appends the record with the address and the tags of a member, which it must format first.
+    fn put_member(self, view: &MemberView, out: &mut Vec<u8>) -> Option<()> {
         let mut tags = String::new();
         for (name, value) in view.tags.iter() {
             for (text, end) in [(name, '='), (value, '\n')] {
@@ -220,47 +210,21 @@ impl<'a> Record<'a> {
                 tags.push(end);
             }
         }
-        self.member_texts = Some(Box::new((view.address.to_string(), tags)));
+        let address = view.address.to_string();
+        Record { text: address.as_bytes(), value: tags.as_bytes(), ..self }.put(out)
     }
 
     /// Appends the record. Returns `None` without memory for it.
-    fn put(&self, out: &mut Vec<u8>) -> Option<()> {
-        let (text, value) = match &self.member_texts {
-            Some(texts) => (texts.0.as_bytes(), texts.1.as_bytes()),
-            None => (self.text, self.value),
-        };
-        let texts = [self.member, self.key, self.type_url, value, text];
-        let len = HEAD + texts.iter().map(|t| t.len()).sum::<usize>();
-        let size = len.next_multiple_of(8);
+    fn put(&mut self, out: &mut Vec<u8>) -> Option<()> {
+        let texts = self.measure();
+        let len = HEAD_SIZE + texts.iter().map(|t| t.len()).sum::<usize>();
+        let size = len.next_multiple_of(ALIGNMENT);
         // The store's limits keep all lengths far below 4 GiB.
         let Ok(size_field) = u32::try_from(size) else { return Some(()) };
-        let len_of = |text: &[u8]| (text.len() as u32).to_le_bytes();
-
-        let mut head = [0; HEAD];
-        let mut at = 0;
-        let mut field = |bytes: &[u8]| {
-            head[at..at + bytes.len()].copy_from_slice(bytes);
-            at += bytes.len();
-        };
-        field(&size_field.to_le_bytes());
-        field(&(HEAD as u32).to_le_bytes());
-        field(&self.kind.to_le_bytes());
-        field(&self.status.to_le_bytes());
-        field(&self.tag.to_le_bytes());
-        field(&self.node.to_le_bytes());
-        field(&self.sub.to_le_bytes());
-        field(&self.conflated.to_le_bytes());
-        field(&self.seq.to_le_bytes());
-        field(&self.generation.to_le_bytes());
-        field(&self.age_ms.to_le_bytes());
-        field(&self.number.to_le_bytes());
-        field(&self.code.to_le_bytes());
-        field(&self.value_kind.to_le_bytes());
-        texts.iter().for_each(|text| field(&len_of(text)));
-        field(&(self.plain_off as u32).to_le_bytes());
+        (self.size, self.head) = (size_field, HEAD_SIZE as u32);
 
         reserve(out, size)?;
-        out.extend_from_slice(&head);
+        out.extend_from_slice(&self.head_bytes());
         texts.iter().for_each(|text| out.extend_from_slice(text));
         out.resize(out.len() + size - len, 0);
         Some(())
