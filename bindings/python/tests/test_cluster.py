@@ -9,7 +9,7 @@ from typing import Any, List
 import pytest
 
 import cluster_gossip as cg
-from cluster_gossip import Ban, Kind, MemberStatus, Node, NodeState, Topology, _heartbeat, _records
+from cluster_gossip import Ban, Kind, MemberStatus, Node, NodeState, Topology, _heartbeat, _packed
 from conftest import PATIENCE, Open, until
 from test_records import record
 
@@ -154,14 +154,14 @@ def test_topology_is_told_when_it_has_come_to_rest(open_node: Open) -> None:
 
 
 def test_topology_in_a_record() -> None:
-    (change,) = _records.changes(
+    (change,) = _packed.changes(
         record(kind=0x80000, status=0, seq=7, code=0, member=b"", text=b"0123456789abcdef")
     )
     assert (change.kind, change.topology) == (
         Kind.TOPOLOGY,
         Topology(7, "0123456789abcdef", members=[], joined=[], left=[], banned=[]),
     )
-    (change,) = _records.changes(
+    (change,) = _packed.changes(
         record(kind=0x10000, status=0, code=2, member=b"", text=b"equal to a peer")
     )
     assert change.topology is None

@@ -13,7 +13,7 @@ from typing import Any, List
 import pytest
 
 import cluster_gossip as cg
-from cluster_gossip import Change, Node, _records
+from cluster_gossip import Change, Node, _packed
 from conftest import PATIENCE, Open, run, until
 
 # Raises Interrupted in the main thread at random moments, as Ctrl-C would raise KeyboardInterrupt.
@@ -355,14 +355,14 @@ def test_callbacks_go_on_after_the_logger_has_failed(
 def test_callbacks_go_on_after_a_batch_could_not_be_read(
     node: Node, monkeypatch: pytest.MonkeyPatch, times: int
 ) -> None:
-    decode, failures, seen = _records.changes, [MemoryError()] * times, threading.Event()
+    decode, failures, seen = _packed.changes, [MemoryError()] * times, threading.Event()
 
     def changes(packed: bytes) -> List[Change]:
         if failures:
             raise failures.pop()
         return decode(packed)
 
-    monkeypatch.setattr(_records, "changes", changes)
+    monkeypatch.setattr(_packed, "changes", changes)
     node.on_change(lambda change: seen.set(), key="key")
     node.set("key", 1)
     if times == 1:

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import cluster_gossip as cg
-from cluster_gossip import Kind, MemberStatus, NodeState, _records
+from cluster_gossip import Kind, MemberStatus, NodeState, _packed
 
 HEAD = struct.Struct("<IIIiQQQQQQqqiIIIIIII")
 INT_URL = b"type.googleapis.com/google.protobuf.Int64Value"
@@ -63,7 +63,7 @@ def test_head_is_as_long_as_documented() -> None:
 
 
 def test_entry_with_every_field() -> None:
-    (entry,) = _records.entries(
+    (entry,) = _packed.entries(
         record(
             status=2,
             seq=2**60 + 1,
@@ -110,7 +110,7 @@ def test_value(value_kind: int, number: int, value: bytes, expected: Any) -> Non
     packed = record(
         kind=1, value_kind=value_kind, number=number, type_url=b"t/p.M", value=value, key=b"k"
     )
-    for found in (_records.entries(packed)[0].value, _records.changes(packed)[0].value):
+    for found in (_packed.entries(packed)[0].value, _packed.changes(packed)[0].value):
         assert found == expected and type(found) is type(expected)
 
 
@@ -156,7 +156,7 @@ def test_value_that_does_not_fit_a_type(value: Any, wanted: Any) -> None:
 
 
 def test_text_that_is_no_utf8_is_kept_as_it_came() -> None:
-    (entry,) = _records.entries(
+    (entry,) = _packed.entries(
         record(value_kind=2, number=1, type_url=TEXT_URL, value=b"\x0a\x01\xff", plain_off=2)
     )
     assert entry.value == cg.Any(TEXT_URL.decode(), b"\x0a\x01\xff")
@@ -189,7 +189,7 @@ def test_changes_of_every_sort_in_one_batch() -> None:
             record(Kind.INITIAL_DONE, status=0, member=b"", tag=8),
         ]
     )
-    changed, deleted, joined, state, log, done = _records.changes(packed)
+    changed, deleted, joined, state, log, done = _packed.changes(packed)
     assert (changed.kind, changed.conflated, changed.seq, changed.value, changed.tag) == (
         Kind.ENTRY_CHANGED,
         5,
@@ -223,18 +223,18 @@ def test_changes_of_every_sort_in_one_batch() -> None:
 
 
 def test_member_without_a_measured_round_trip_has_none() -> None:
-    (member,) = _records.members(record(number=-1, code=1, age_ms=250, text=b"127.0.0.1:1"))
+    (member,) = _packed.members(record(number=-1, code=1, age_ms=250, text=b"127.0.0.1:1"))
     assert (member.rtt, member.is_self, member.status_age, member.tags) == (None, True, 0.25, {})
 
 
 def test_fields_that_a_later_version_appends_are_passed_over() -> None:
     packed = record(kind=1, value_kind=1, key=b"k", value=b"v", appended=b"\xff" * 16) * 2
-    for found in (_records.changes(packed), _records.entries(packed)):
+    for found in (_packed.changes(packed), _packed.entries(packed)):
         assert [(each.member, each.key, each.value) for each in found] == [("m", "k", b"v")] * 2
 
 
 def test_numbers_that_a_later_version_adds_have_a_name() -> None:
-    (change,) = _records.changes(record(kind=0x4000_0000, status=42))
+    (change,) = _packed.changes(record(kind=0x4000_0000, status=42))
     assert int(change.kind) == 0x4000_0000
     assert (change.member_status, change.member_status.name) == (42, "UNKNOWN_42")
     assert NodeState(42).name == "UNKNOWN_42"
@@ -242,18 +242,18 @@ def test_numbers_that_a_later_version_adds_have_a_name() -> None:
 
 
 def test_no_record_is_an_empty_list() -> None:
-    assert (_records.changes(b""), _records.entries(b""), _records.members(b"")) == ([], [], [])
+    assert (_packed.changes(b""), _packed.entries(b""), _packed.members(b"")) == ([], [], [])
 
 
 def test_a_record_without_length_does_not_hang() -> None:
     broken = bytes(HEAD.size)
-    for read in (_records.changes, _records.entries, _records.members):
+    for read in (_packed.changes, _packed.entries, _packed.members):
         with pytest.raises(ValueError):
             read(struct.pack("<II", 0, 112) + broken[8:])
 
 
 def test_records_cannot_be_changed() -> None:
-    (entry,) = _records.entries(record(value_kind=1, value=b"v"))
+    (entry,) = _packed.entries(record(value_kind=1, value=b"v"))
     with pytest.raises(AttributeError):
         entry.key = "other"  # type: ignore[misc]
     with pytest.raises(AttributeError):
@@ -264,5 +264,5 @@ def test_records_cannot_be_changed() -> None:
 
 def test_refused_entry_is_no_entry() -> None:
     packed = record(kind=Kind.ENTRY_REFUSED, key=b"key", text=b"over max_value_size")
-    (change,) = _records.changes(packed)
+    (change,) = _packed.changes(packed)
     assert (change.key, change.text, change.entry) == ("key", "over max_value_size", None)

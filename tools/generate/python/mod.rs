@@ -1,5 +1,7 @@
 //! The constants, enumerations and ctypes declarations of the Python binding.
 
+pub mod packed;
+
 use super::api::{Api, Function, Type};
 use super::enums::{self, Enum};
 use super::{NOTICE, WIDTH, wrap};
@@ -98,9 +100,11 @@ fn argument(ty: Type) -> String {
         Type::Void => "None".into(),
         Type::Number(name) => c_type(name).into(),
         Type::NumberOut(name) => format!("POINTER({})", c_type(name)),
+        Type::Id(_) => "c_uint64".into(),
+        Type::IdOut(_) => "POINTER(c_uint64)".into(),
         Type::Text => "c_char_p".into(),
-        Type::Buffer | Type::Bytes | Type::Object | Type::Callback => "c_void_p".into(),
-        Type::ObjectOut => "POINTER(c_void_p)".into(),
+        Type::Buffer | Type::Bytes | Type::Object(_) | Type::Callback => "c_void_p".into(),
+        Type::ObjectOut(_) => "POINTER(c_void_p)".into(),
     }
 }
 

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import operator
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional
 
-from . import _constants, _heartbeat, _records, errors
+from . import _constants, _heartbeat, _packed, errors
 from ._constants import WAIT_MEMBERS, WAIT_SYNCED, WAIT_TOPOLOGY
-from ._native import Key, take, take_bytes
+from ._native import Key, take, take_table
 from ._open_node import COUNT_MAX
 from ._records import Ban, Member, Topology, Value
 from ._settings import c_text
@@ -40,7 +39,7 @@ class Members(State):
 
     def _read_members(self, call: Callable[[AnyType], int]) -> List[Member]:
         library = self._library
-        return _records.members(
+        return _packed.members(
             take(call, library.gossip_members_packed, library.gossip_members_free)
         )
 
@@ -90,7 +89,7 @@ class Members(State):
             library.gossip_topology_packed,
             library.gossip_topology_free,
         )
-        topology = _records.changes(packed)[0].topology
+        topology = _packed.changes(packed)[0].topology
         assert topology is not None, "the record is one of a topology"
         return topology
 
@@ -211,11 +210,9 @@ class Members(State):
 
     def bans(self) -> List[Ban]:
         """Reads the bans in force, as this node knows them."""
-        text = take_bytes(self._library, lambda out: self._library.gossip_bans(self._id, out))
-        return [
-            Ban(ban["id"], ban["by"], ban.get("reason", ""), ban.get("left_ms", 0) / 1000 or None)
-            for ban in json.loads(text)
-        ]
+        library = self._library
+        rows = take_table(library, lambda out: library.gossip_bans_get(self._id, out), 3)
+        return [Ban(member, by, reason, ms / 1000 or None) for member, by, reason, ms in rows]
 
     def forget(self, member: str) -> None:
         """Removes a member that is dead or has left, before ``departed_grace`` is over.

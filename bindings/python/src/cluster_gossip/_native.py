@@ -17,7 +17,7 @@ from ctypes import byref, c_int32, c_size_t, c_uint64, c_void_p
 from typing import Any as AnyType
 from typing import Callable, Deque, Dict, Iterator, List, Mapping, NoReturn, Optional, Union
 
-from . import _constants, _green, _loader, _records, errors
+from . import _constants, _green, _loader, _packed, _records, errors
 from ._constants import Kind
 from ._settings import c_text
 
@@ -94,6 +94,22 @@ def take(call: Callable[[AnyType], int], data: AnyType, free: AnyType) -> bytes:
 def take_bytes(library: ctypes.CDLL, call: Callable[[AnyType], int]) -> bytes:
     """Makes a call that returns a ``gossip_bytes``, and returns a copy of its content."""
     return take(call, library.gossip_bytes_data, library.gossip_bytes_free)
+
+
+def take_table(library: ctypes.CDLL, call: Callable[[AnyType], int], texts: int) -> List[AnyType]:
+    """Makes a call that returns a ``gossip_table``. Each row is its first texts and its number."""
+    table, length = c_void_p(), c_size_t()
+
+    def text(row: int, column: int) -> str:
+        address = library.gossip_table_text(table, row, column, byref(length))
+        return ctypes.string_at(address, length.value).decode()
+
+    try:
+        check(call(byref(table)))
+        rows, number = range(library.gossip_table_len(table)), library.gossip_table_number
+        return [[*(text(row, at) for at in range(texts)), number(table, row)] for row in rows]
+    finally:
+        library.gossip_table_free(table)
 
 
 def new_key() -> str:
@@ -242,7 +258,7 @@ class Queue(Unique):
         # Each step can be repeated, so an exception may come anywhere.
         if not batch.unread:
             packed = copy_bytes(library.gossip_events_packed, batch.pointer)
-            batch.unread.append(iter(_records.changes(packed)))
+            batch.unread.append(iter(_packed.changes(packed)))
         buffer.extend(batch.unread[0])
         batches.pop(batch, None)
         return True

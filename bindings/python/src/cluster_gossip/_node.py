@@ -19,7 +19,7 @@ from . import _constants, _exit, _loader, errors
 from ._constants import NodeState
 from ._dispatch import dispatcher_thread, end_callbacks
 from ._members import Members
-from ._native import check, survivors, take_bytes
+from ._native import check, survivors, take_bytes, take_table
 from ._records import Member
 from ._settings import c_text, encode, takes_secrets
 from ._threads import on_own_thread
@@ -263,17 +263,14 @@ class Node(Members):
 
     def metrics(self) -> Dict[str, float]:
         """Exports counters and gauges by name."""
-        metrics: Dict[str, float] = json.loads(self._metrics(_constants.FORMAT_JSON))
-        return metrics
+        library = self._library
+        rows = take_table(library, lambda out: library.gossip_metrics_get(self._id, out), 1)
+        return dict(sorted(rows))
 
     def metrics_text(self) -> str:
         """Exports counters and gauges in the text format of Prometheus."""
-        return self._metrics(_constants.FORMAT_PROMETHEUS).decode()
-
-    def _metrics(self, form: int) -> bytes:
-        return take_bytes(
-            self._library, lambda out: self._library.gossip_metrics(self._id, form, out)
-        )
+        library, form = self._library, _constants.FORMAT_PROMETHEUS
+        return take_bytes(library, lambda out: library.gossip_metrics(self._id, form, out)).decode()
 
     # ---- ending
 

@@ -1,4 +1,4 @@
-"""Entries, members and changes, and the decoder of their packed form (``docs/protocol/packed.md``).
+"""Entries, members and changes, and the conversions for their decoders in ``_packed.py``.
 
 All are named tuples: immutable, without an instance dictionary, and created by a single call. This
 keeps the cost of a change low.
@@ -7,12 +7,12 @@ keeps the cost of a change low.
 from __future__ import annotations
 
 import json
-import struct
 from typing import Any as AnyType
-from typing import Dict, List, NamedTuple, Optional, Tuple, Type, TypeVar, Union
+from typing import Dict, List, NamedTuple, Optional, Type, TypeVar, Union
 
 from . import _constants, errors
 from ._constants import ConsensusChange, Kind, MemberStatus, NodeState, ViewChange
+from ._constants import VALUE_BOOL, VALUE_INT, VALUE_JSON, VALUE_TEXT
 
 
 class Any(NamedTuple):
@@ -213,7 +213,14 @@ class Change(NamedTuple):
     @property
     def topology(self) -> Optional[Topology]:
         """The present members, in changes of kind ``TOPOLOGY``; otherwise None."""
-        return topology(self.seq, self.text, self.raw) if self.kind & Kind.TOPOLOGY else None
+        if not self.kind & Kind.TOPOLOGY:
+            return None
+        from . import _packed  # not at the top, because it imports this module
+
+        # The kind of each member says what has happened to it.
+        found = list(zip(_packed.kinds(self.raw), _packed.members(self.raw)))
+        lists = [[member for kind, member in found if kind in kinds] for kinds in _OF_TOPOLOGY]
+        return Topology(self.seq, self.text, *lists)
 
     @property
     def consensus(self) -> Optional[ConsensusChange]:
@@ -224,266 +231,42 @@ class Change(NamedTuple):
         return ConsensusChange(self.code) if self.kind & Kind.CONSENSUS else None
 
 
-# Head of a record up to plain_off. Skips the ids of node and subscription (16 bytes), because the
-# tag identifies the subscription.
-_HEAD = struct.Struct("<IIIiQ16xQQQqqiIIIIIII")
-_DOUBLE = struct.Struct("<d")
-_NUMBER_AT = 72
-_KINDS: Dict[int, Kind] = {int(kind): kind for kind in Kind}
-_STATUSES: Dict[int, MemberStatus] = {int(status): status for status in MemberStatus}
-_MEMBERS = int(Kind.MEMBERS)
 _WITH_ENTRY = Kind.ENTRY_CHANGED | Kind.ENTRY_DELETED | Kind.APPENDED | Kind.MERGED | Kind.CONSENSUS
 _OF_VIEW = Kind.ENTRY_CHANGED | Kind.ENTRY_DELETED
-_TOPOLOGY_KINDS = (int(Kind.MEMBER_JOINED), int(Kind.MEMBER_LEFT), int(Kind.MEMBER_BANNED))
+# The kinds of the members in each list of a Topology.
+_OF_TOPOLOGY = (
+    (0, Kind.MEMBER_JOINED),
+    (Kind.MEMBER_JOINED,),
+    (Kind.MEMBER_LEFT,),
+    (Kind.MEMBER_BANNED,),
+)
 
 
-def changes(packed: bytes) -> List[Change]:
-    """Decodes a packed batch of events."""
-    # Optimized for speed, like entries(): local names, and no function call for each field.
-    out: List[Change] = []
-    append, unpack, new = out.append, _HEAD.unpack_from, tuple.__new__
-    kinds, statuses = _KINDS, _STATUSES
-    at, end = 0, len(packed)
-    while at < end:
-        (
-            size,
-            head,
-            kind,
-            status,
-            tag,
-            conflated,
-            seq,
-            generation,
-            age,
-            number,
-            code,
-            value_kind,
-            member_len,
-            key_len,
-            type_url_len,
-            value_len,
-            text_len,
-            plain_off,
-        ) = unpack(packed, at)
-        member_at = at + head
-        key_at = member_at + member_len
-        value_at = key_at + key_len
-        member = packed[member_at:key_at].decode()
-        key = packed[key_at:value_at].decode()
-        if type_url_len:
-            type_url = packed[value_at : value_at + type_url_len].decode()
-            value_at += type_url_len
-        else:
-            type_url = ""
-        value_end = value_at + value_len
-        raw = packed[value_at:value_end]
-        text = packed[value_end : value_end + text_len].decode() if text_len else ""
-        info: Optional[Member] = None
-        value: ReadValue
-        if value_kind == 1:
-            value = raw
-        elif value_kind:
-            value = _value(packed, at, value_kind, number, plain_off, type_url, raw)
-        else:
-            value = None
-            if kind & _MEMBERS:
-                info = _member(member, key, generation, text, status, code, age, number, raw)
-                key, raw, text = "", b"", ""
-        append(
-            new(
-                Change,
-                (
-                    kinds.get(kind) or Kind(kind),
-                    member,
-                    key,
-                    value,
-                    type_url,
-                    raw,
-                    seq,
-                    generation,
-                    age / 1000.0,
-                    statuses.get(status) or MemberStatus(status),
-                    conflated,
-                    code,
-                    text,
-                    info,
-                    tag,
-                ),
-            )
-        )
-        # Without this check, a record of size 0 would cause an endless loop.
-        if size < head:
-            raise ValueError("packed record is shorter than its head")
-        at += size
-    return out
-
-
-def entries(packed: bytes) -> List[Entry]:
-    """Decodes a packed list of entries."""
-    out: List[Entry] = []
-    append, unpack, new, statuses = out.append, _HEAD.unpack_from, tuple.__new__, _STATUSES
-    at, end = 0, len(packed)
-    while at < end:
-        (
-            size,
-            head,
-            _,
-            status,
-            _,
-            _,
-            seq,
-            generation,
-            age,
-            number,
-            code,
-            kind,
-            nm,
-            nk,
-            nt,
-            nv,
-            _,
-            plain_off,
-        ) = unpack(packed, at)
-        key_at = at + head + nm
-        value_at = key_at + nk
-        member = packed[at + head : key_at].decode()
-        key = packed[key_at:value_at].decode()
-        if nt:
-            type_url = packed[value_at : value_at + nt].decode()
-            value_at += nt
-        else:
-            type_url = ""
-        raw = packed[value_at : value_at + nv]
-        value = raw if kind == 1 else _value(packed, at, kind, number, plain_off, type_url, raw)
-        member_status = statuses.get(status) or MemberStatus(status)
-        append(
-            new(
-                Entry,
-                (
-                    member,
-                    key,
-                    value,
-                    type_url,
-                    raw,
-                    seq,
-                    generation,
-                    age / 1000.0,
-                    member_status,
-                    code == 1,
-                ),
-            )
-        )
-        if size < head:
-            raise ValueError("packed record is shorter than its head")
-        at += size
-    return out
-
-
-def members(packed: bytes) -> List[Member]:
-    """Decodes a packed list of members."""
-    return [member for _, member in _members_and_kinds(packed)]
-
-
-def topology(version: int, text: str, packed: bytes) -> Topology:
-    """Decodes the members of a topology. The kind of each says what has happened to it."""
-    found = _members_and_kinds(packed)
-    of = {kind: [member for k, member in found if k == kind] for kind in _TOPOLOGY_KINDS}
-    joined, left, banned = (of[kind] for kind in _TOPOLOGY_KINDS)
-    present = [member for kind, member in found if kind in (0, int(Kind.MEMBER_JOINED))]
-    return Topology(version, text, present, joined, left, banned)
-
-
-def _members_and_kinds(packed: bytes) -> List[Tuple[int, Member]]:
-    out: List[Tuple[int, Member]] = []
-    at, end = 0, len(packed)
-    while at < end:
-        (
-            size,
-            head,
-            kind,
-            status,
-            _,
-            _,
-            _,
-            generation,
-            age,
-            number,
-            code,
-            _,
-            nm,
-            nk,
-            nt,
-            nv,
-            nx,
-            _,
-        ) = _HEAD.unpack_from(packed, at)
-        if size < head:
-            raise ValueError("packed record is shorter than its head")
-        name_at = at + head + nm
-        tags_at = name_at + nk + nt
-        member = packed[at + head : name_at].decode()
-        name = packed[name_at : name_at + nk].decode()
-        raw = packed[tags_at : tags_at + nv]
-        address = packed[tags_at + nv : tags_at + nv + nx].decode()
-        found = _member(member, name, generation, address, status, code, age, number, raw)
-        out.append((kind, found))
-        at += size
-    return out
-
-
-def _value(
-    packed: bytes, at: int, kind: int, number: int, plain_off: int, type_url: str, raw: bytes
-) -> ReadValue:
-    if kind == 2:
+def read_value(kind: int, number: int, plain_off: int, type_url: str, raw: bytes) -> ReadValue:
+    """Converts a value other than bytes and floats, which the decoders read themselves."""
+    if kind == VALUE_TEXT:
         try:
             return raw[plain_off : plain_off + number].decode()
         except UnicodeDecodeError:
             return Any(type_url, raw)
-    if kind == 4:
+    if kind == VALUE_INT:
         return number
-    if kind == 5:
-        double: float = _DOUBLE.unpack_from(packed, at + _NUMBER_AT)[0]
-        return double
-    if kind == 3:
+    if kind == VALUE_BOOL:
         return number != 0
-    if kind == 1:
-        return raw
-    if kind == 0:
-        return None
-    if kind == 7:
+    if kind == VALUE_JSON:
         try:
             structured: ReadValue = json.loads(raw)
             return structured
         except (ValueError, RecursionError):
             pass  # not written by the library, which checks it
-    return Any(type_url, raw)
+    return Any(type_url, raw) if kind else None
 
 
-def _member(
-    member: str,
-    name: str,
-    generation: int,
-    address: str,
-    status: int,
-    code: int,
-    age: int,
-    number: int,
-    raw: bytes,
-) -> Member:
+def read_tags(lines: bytes) -> Dict[str, str]:
+    """Reads lines of ``name=value``."""
     tags: Dict[str, str] = {}
-    for line in raw.decode().split("\n"):
+    for line in lines.decode().split("\n"):
         tag, sign, value = line.partition("=")
         if sign:
             tags[tag] = value
-    rtt = number / 1e6 if number >= 0 else None
-    return Member(
-        member,
-        generation,
-        address,
-        _STATUSES.get(status) or MemberStatus(status),
-        code == 1,
-        age / 1000.0,
-        rtt,
-        tags,
-        name,
-    )
+    return tags

@@ -8,7 +8,7 @@ from ctypes import byref, c_int32, c_uint64, c_void_p
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional, Tuple, TypeVar, Union, overload
 
-from . import _constants, _encoding, _records, errors
+from . import _constants, _encoding, _packed, errors
 from ._constants import SUB_INITIAL, Kind, Merge
 from ._dispatch import Callback, Subscription
 from ._feeds import AsyncChanges, Changes
@@ -137,7 +137,7 @@ class State(Subscribing):
             packed = copy_bytes(library.gossip_entries_packed, out)
         finally:
             library.gossip_entries_free(out)
-        found = _records.entries(packed)
+        found = _packed.entries(packed)
         return found[0] if found else None
 
     def entries(
@@ -180,7 +180,7 @@ class State(Subscribing):
             packed = copy_bytes(library.gossip_entries_packed, out)
         finally:
             library.gossip_entries_free(out)
-        return _records.entries(packed)
+        return _packed.entries(packed)
 
     # ---- views
 
@@ -232,7 +232,7 @@ class State(Subscribing):
             packed = copy_bytes(library.gossip_entries_packed, out)
         finally:
             library.gossip_entries_free(out)
-        found = _records.entries(packed)
+        found = _packed.entries(packed)
         return found[0].value if found else None
 
     def merged_changes(self, key: Key, merge: Merge) -> Changes:
@@ -333,7 +333,7 @@ class State(Subscribing):
             packed = copy_bytes(library.gossip_entries_packed, out)
         finally:
             library.gossip_entries_free(out)
-        return _records.entries(packed)
+        return _packed.entries(packed)
 
     def delete_journal(self, key: Key) -> None:
         """Deletes a journal of this node with all its entries.

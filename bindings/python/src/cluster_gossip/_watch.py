@@ -11,7 +11,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Callable, Mapping, NoReturn, Optional, Sequence, Type, Union
 from typing import Any as AnyType
 
-from . import _constants, _green, _records, errors
+from . import _constants, _green, _packed, errors
 from ._constants import Kind
 from ._dispatch import Callback, Subscription, dispatcher, dispatcher_thread
 from ._feeds import AsyncChanges, Changes
@@ -75,7 +75,7 @@ class Watch(Unique):
             )
             if status:
                 raise errbuf.error(status)
-            found = _records.entries(copy_bytes(self.library.gossip_entries_packed, out))
+            found = _packed.entries(copy_bytes(self.library.gossip_entries_packed, out))
             return found[0] if found else None
         finally:
             self.library.gossip_entries_free(out)
@@ -242,7 +242,7 @@ def _computing(watch: Watch, part: Part) -> Callback:
                 return  # closed meanwhile
             packed = copy_bytes(library.gossip_entries_packed, out)
             failure = None
-            for index, entry in enumerate(_records.entries(packed)):
+            for index, entry in enumerate(_packed.entries(packed)):
                 found = None
                 try:
                     found = part(entry)
