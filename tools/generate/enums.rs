@@ -133,6 +133,12 @@ pub fn pascal(name: &str) -> String {
     name.split('_').map(word).collect()
 }
 
+/// "ENTRY_CHANGED" and "errbuf_len" as "entryChanged" and "errbufLen".
+pub fn camel(name: &str) -> String {
+    let name = pascal(name);
+    name[..1].to_lowercase() + &name[1..]
+}
+
 /// Removes a lead that repeats the enumeration's name, such as "Level of a log line: ".
 fn without_lead(doc: &str) -> String {
     let leads = [

@@ -72,6 +72,7 @@ fn files() -> Vec<(&'static str, String)> {
         ("bindings/go/enums.go", go::enums(&api)),
         ("bindings/csharp/ClusterGossip/Enums.cs", csharp::enums(&api)),
         ("bindings/csharp/ClusterGossip/Interop/Native.cs", csharp::declarations(&api)),
+        ("bindings/csharp/ClusterGossip/Interop/Record.cs", csharp::packed::decoders()),
         (packed::PAGE, packed::page()),
         ("bindings/cpp/cluster_gossip/settings.hpp", settings::cpp()),
         ("bindings/python/src/cluster_gossip/_options.py", settings::python()),

@@ -7,33 +7,13 @@ namespace ClusterGossip
     /// <summary>
     /// A change that a subscription reports. The kind determines which properties are set.
     /// </summary>
-    public sealed class Change
+    public sealed partial class Change
     {
         private const ChangeKind WithEntry = ChangeKind.EntryChanged | ChangeKind.EntryDeleted
             | ChangeKind.Appended | ChangeKind.Merged | ChangeKind.Consensus;
 
         private readonly StoredValue stored;
         private object? value;
-
-        internal Change(ChangeKind kind, string member, string key, StoredValue stored, ulong seq,
-            ulong generation, TimeSpan age, MemberStatus memberStatus, ulong conflated, int code,
-            string text, GossipMember? info, ulong tag, Topology? topology)
-        {
-            Kind = kind;
-            Member = member;
-            Key = key;
-            this.stored = stored;
-            Seq = seq;
-            Generation = generation;
-            Age = age;
-            MemberStatus = memberStatus;
-            Conflated = conflated;
-            Code = code;
-            Text = text;
-            Info = info;
-            Tag = tag;
-            Topology = topology;
-        }
 
         /// <summary>
         /// The kind of the change. Newer libraries may report kinds that this enumeration does not
@@ -104,7 +84,7 @@ namespace ClusterGossip
         public string Text { get; }
 
         /// <summary>The member's record in changes about members; otherwise null.</summary>
-        public GossipMember? Info { get; }
+        public GossipMember? Info { get; internal set; }
 
         /// <summary>
         /// Number of the subscription that reported the change: <see cref="Subscription.Tag"/>.
@@ -115,9 +95,8 @@ namespace ClusterGossip
         /// The entry that has changed, was deleted or appended, or that has the merged or agreed
         /// value; otherwise null.
         /// </summary>
-        public Entry? Entry => (Kind & WithEntry) == 0 || Key.Length == 0
-                    ? null
-                    : new Entry(Member, Key, stored, Seq, Generation, Age, MemberStatus, Gap);
+        public Entry? Entry =>
+            (Kind & WithEntry) == 0 || Key.Length == 0 ? null : new Entry(this, stored);
 
         /// <summary>
         /// Whether entries of the journal before this one were lost before they were read.
@@ -133,7 +112,7 @@ namespace ClusterGossip
         /// <summary>
         /// The topology in a change of kind <see cref="ChangeKind.Topology"/>; otherwise null.
         /// </summary>
-        public Topology? Topology { get; }
+        public Topology? Topology { get; internal set; }
 
         /// <summary>
         /// What has happened to the agreement in a change of kind

@@ -5,23 +5,10 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <summary>An entry, as of the time it was read. Immutable.</summary>
-    public sealed class Entry
+    public sealed partial class Entry
     {
         private readonly StoredValue stored;
         private object? value;
-
-        internal Entry(string member, string key, StoredValue stored, ulong seq, ulong generation,
-            TimeSpan age, MemberStatus memberStatus, bool gap)
-        {
-            Member = member;
-            Key = key;
-            this.stored = stored;
-            Seq = seq;
-            Generation = generation;
-            Age = age;
-            MemberStatus = memberStatus;
-            Gap = gap;
-        }
 
         /// <summary>Id of the member that owns the entry.</summary>
         public string Member { get; }
@@ -73,7 +60,7 @@ namespace ClusterGossip
         /// Whether entries before this one are missing, because they have left their journal or
         /// never arrived.
         /// </summary>
-        public bool Gap { get; private set; }
+        public bool Gap { get; }
 
         /// <summary>
         /// Converts the value to a type that <see cref="Value"/> lists, to any type of numbers that

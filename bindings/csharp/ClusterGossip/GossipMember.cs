@@ -4,7 +4,7 @@ using System.Collections.Generic;
 namespace ClusterGossip
 {
     /// <summary>A member of the cluster, as this node saw it when it was read. Immutable.</summary>
-    public sealed class GossipMember
+    public sealed partial class GossipMember
     {
         /// <summary>Makes a member for a fake <see cref="INode"/>.</summary>
         /// <param name="id">The member's id.</param>
@@ -14,24 +14,14 @@ namespace ClusterGossip
         /// <param name="tags">The member's tags; null for none.</param>
         public GossipMember(string id, string address, MemberStatus status = MemberStatus.Alive,
             bool isSelf = false, IReadOnlyDictionary<string, string>? tags = null)
-            : this(id, string.Empty, 1, address, status, isSelf, TimeSpan.Zero, null,
-                tags ?? new Dictionary<string, string>())
-        {
-        }
-
-        internal GossipMember(string id, string name, ulong generation, string address,
-            MemberStatus status, bool isSelf, TimeSpan statusAge, TimeSpan? rtt,
-            IReadOnlyDictionary<string, string> tags)
         {
             Id = id;
-            Name = name;
-            Generation = generation;
+            Name = string.Empty;
+            Generation = 1;
             Address = address;
             Status = status;
             IsSelf = isSelf;
-            StatusAge = statusAge;
-            Rtt = rtt;
-            Tags = tags;
+            Tags = tags ?? new Dictionary<string, string>();
         }
 
         /// <summary>The member's id.</summary>

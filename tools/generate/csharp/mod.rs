@@ -1,7 +1,9 @@
 //! The enumerations, constants and P/Invoke declarations of the C# binding.
 
+pub mod packed;
+
 use super::api::{Api, Function, Type};
-use super::enums::{self, Enum, pascal};
+use super::enums::{self, Enum, camel, pascal};
 use super::{NOTICE, WIDTH, wrap};
 
 /// What only C# programs need to know of a constant.
@@ -88,8 +90,7 @@ pub fn declarations(api: &Api) -> String {
 
 fn declaration(function: &Function) -> String {
     let parameters = function.parameters.iter().map(|(name, ty)| {
-        let name = pascal(name);
-        let name = name[..1].to_lowercase() + &name[1..];
+        let name = camel(name);
         let at = if ["out", "event"].contains(&name.as_str()) { "@" } else { "" };
         format!("{} {at}{name}", type_name(*ty))
     });
@@ -111,9 +112,11 @@ fn type_name(ty: Type) -> String {
         Type::Void => "void".into(),
         Type::Number(name) => number_type(name).into(),
         Type::NumberOut(name) => format!("{}*", number_type(name)),
+        Type::Id(_) => "ulong".into(),
+        Type::IdOut(_) => "ulong*".into(),
         Type::Text | Type::Buffer | Type::Bytes => "byte*".into(),
-        Type::Object | Type::Callback => "IntPtr".into(),
-        Type::ObjectOut => "IntPtr*".into(),
+        Type::Object(_) | Type::Callback => "IntPtr".into(),
+        Type::ObjectOut(_) => "IntPtr*".into(),
     }
 }
 

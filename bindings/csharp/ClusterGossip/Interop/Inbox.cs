@@ -31,7 +31,7 @@ namespace ClusterGossip.Interop
         internal int Count => (int)Native.gossip_events_len(handle);
 
         /// <summary>The kind of the next event.</summary>
-        internal ChangeKind Kind => Packed.KindOf(next);
+        internal ChangeKind Kind => (ChangeKind)Packed.KindOf(next);
 
         /// <summary>The code of the next event.</summary>
         internal int Code => Packed.CodeOf(next);
@@ -124,7 +124,7 @@ namespace ClusterGossip.Interop
             next = record;
             try
             {
-                size = Packed.SizeOf(record, end);
+                size = Packed.Size(record, end);
             }
             catch (InvalidOperationException)
             {

@@ -5,29 +5,17 @@ using System.Runtime.InteropServices;
 namespace ClusterGossip.Interop
 {
     /// <summary>
-    /// Reads the packed form of events, entries and members (<c>docs/protocol/packed.md</c>). A
-    /// record has a head of little-endian numbers, followed by texts. Later versions may append
-    /// fields to the head, so the record itself gives the position of its texts.
+    /// Reads the packed form of events, entries and members (<c>docs/protocol/packed.md</c>).
+    /// <c>Record.cs</c> has the layout of a record, and calls the conversions here.
     /// </summary>
-    internal sealed unsafe class Packed
+    internal sealed unsafe partial class Packed
     {
-        private const int SizeAt = 0, HeadAt = 4, KindAt = 8, StatusAt = 12, TagAt = 16,
-            ConflatedAt = 40, SeqAt = 48, GenerationAt = 56;
-        private const int AgeAt = 64, NumberAt = 72, CodeAt = 80, ValueKindAt = 84,
-            MemberLengthAt = 88, KeyLengthAt = 92;
-        private const int TypeUrlLengthAt = 96, ValueLengthAt = 100, TextLengthAt = 104,
-            PlainOffsetAt = 108, HeadLength = 112;
-
         private static readonly byte[] NoBytes = Array.Empty<byte>();
 
         // Most records of a batch have the type URL, and often the member, of the previous one.
         // They share its strings.
         private string lastMember = string.Empty;
         private string lastTypeUrl = string.Empty;
-
-        // Positions of the texts and the value of the current record.
-        private byte* member, key, typeUrl, value, text;
-        private int memberLength, keyLength, typeUrlLength, valueLength, textLength;
 
         private static Packed Current => Scratch.Current.Reader;
 
@@ -52,11 +40,11 @@ namespace ClusterGossip.Interop
             byte* end = at + (ulong)length;
             Packed reader = Current;
             List<Entry> found = new List<Entry>(1);
-            for (; at < end; at += SizeOf(at, end))
+            for (; at < end; at += Size(at, end))
             {
                 reader.Locate(at, end);
-                string key = Utf8.String(reader.key, reader.keyLength);
-                found.Add(reader.Entry(at, reader.MemberId(), key, codecs));
+                string key = Utf8.String(reader.KeyAt, reader.KeyLength);
+                found.Add(new Entry(at, reader, reader.MemberId(), key, reader.Value(at, codecs)));
             }
             return found;
         }
@@ -76,7 +64,7 @@ namespace ClusterGossip.Interop
                 if (at < end)
                 {
                     Locate(at, end);
-                    entry = Entry(at, owner, name, codecs);
+                    entry = new Entry(at, this, owner, name, Value(at, codecs));
                 }
             }
             catch
@@ -98,10 +86,10 @@ namespace ClusterGossip.Interop
                 byte* end = at + (ulong)length;
                 Packed reader = Current;
                 List<GossipMember> found = new List<GossipMember>();
-                for (; at < end; at += SizeOf(at, end))
+                for (; at < end; at += Size(at, end))
                 {
                     reader.Locate(at, end);
-                    found.Add(reader.Member(at));
+                    found.Add(new GossipMember(at, reader, reader.MemberId()));
                 }
                 return found;
             }
@@ -132,14 +120,13 @@ namespace ClusterGossip.Interop
         /// </summary>
         private Topology TopologyOf(byte* record)
         {
-            Topology topology =
-                new Topology(U64(record + SeqAt), Utf8.String(text, textLength));
-            byte* end = value + valueLength;
+            Topology topology = new Topology(SeqOf(record), Utf8.String(TextAt, TextLength));
+            byte* end = ValueAt + ValueLength;
             // Reading a member moves the positions of this record's texts.
-            for (byte* at = value; at < end; at += SizeOf(at, end))
+            for (byte* at = ValueAt; at < end; at += Size(at, end))
             {
                 Locate(at, end);
-                topology.Add(KindOf(at), Member(at));
+                topology.Add((ChangeKind)KindOf(at), new GossipMember(at, this, MemberId()));
             }
             return topology;
         }
@@ -154,26 +141,12 @@ namespace ClusterGossip.Interop
             return packed;
         }
 
-        /// <summary>The kind of the event in a record.</summary>
-        internal static ChangeKind KindOf(byte* record) => (ChangeKind)U32(record + KindAt);
-
-        /// <summary>The code of the event in a record.</summary>
-        internal static int CodeOf(byte* record) => (int)U32(record + CodeAt);
-
-        /// <summary>The tag of the event in a record.</summary>
-        internal static ulong TagOf(byte* record) => U64(record + TagAt);
-
         /// <summary>The size of a record, which is checked.</summary>
-        internal static long SizeOf(byte* record, byte* end)
+        internal static long Size(byte* record, byte* end)
         {
             long room = end - record;
-            long size = room < HeadLength ? 0 : U32(record + SizeAt);
-            if (size < HeadLength || size > room)
-            {
-                throw new InvalidOperationException(
-                    "a packed record of the library is not well-formed");
-            }
-            return size;
+            long size = room < HeadLength ? 0 : SizeOf(record);
+            return size < HeadLength || size > room ? throw Malformed() : size;
         }
 
         /// <summary>Copies the bytes that a call has returned, and frees them.</summary>
@@ -191,59 +164,43 @@ namespace ClusterGossip.Interop
             }
         }
 
-        private Entry Entry(byte* record, string owner, string name, MessageCodecs codecs)
-        {
-            return new Entry(
-                owner,
-                name,
-                Value(record, codecs),
-                U64(record + SeqAt),
-                U64(record + GenerationAt),
-                Milliseconds((long)U64(record + AgeAt)),
-                (MemberStatus)(int)U32(record + StatusAt),
-                U32(record + CodeAt) == 1);
-        }
-
         /// <summary>Reads the event in a record, if wanted without its value.</summary>
         internal Change Change(byte* record, byte* end, MessageCodecs codecs, bool withValue)
         {
             Locate(record, end);
-            ChangeKind kind = KindOf(record);
-            bool aboutMember = (kind & ChangeKind.Members) != 0;
+            ChangeKind kind = (ChangeKind)KindOf(record);
+            GossipMember? info = null;
             Topology? topology = null;
-            if (kind == ChangeKind.Topology)
+            if ((kind & ChangeKind.Members) != 0)
+            {
+                info = new GossipMember(record, this, MemberId());
+                // Key, text and value were the member's name, address and tags.
+                KeyLength = TextLength = 0;
+                withValue = false;
+            }
+            else if (kind == ChangeKind.Topology)
             {
                 topology = TopologyOf(record);
                 Locate(record, end);
             }
-            return new Change(
-                kind,
-                MemberId(),
-                // In changes about members, the key is the member's name.
-                aboutMember ? string.Empty : Utf8.String(key, keyLength),
-                // In changes about members, the bytes of the value hold the tags.
-                aboutMember || !withValue
-                    ? new StoredValue(ValueKind.None, string.Empty, NoBytes, 0, 0, codecs)
-                    : Value(record, codecs),
-                U64(record + SeqAt),
-                U64(record + GenerationAt),
-                Milliseconds((long)U64(record + AgeAt)),
-                (MemberStatus)(int)U32(record + StatusAt),
-                U64(record + ConflatedAt),
-                CodeOf(record),
-                aboutMember ? string.Empty : Utf8.String(text, textLength),
-                aboutMember ? Member(record) : null,
-                TagOf(record),
-                topology);
+            StoredValue stored = withValue
+                ? Value(record, codecs)
+                : new StoredValue(ValueKind.None, string.Empty, NoBytes, 0, 0, codecs);
+            return new Change(record, this, MemberId(), Utf8.String(KeyAt, KeyLength), stored)
+            {
+                Info = info,
+                Topology = topology,
+            };
         }
 
-        private GossipMember Member(byte* record)
+        /// <summary>Reads lines of <c>name=value</c>.</summary>
+        internal static Dictionary<string, string> Tags(byte* lines, int length)
         {
             Dictionary<string, string> tags =
                 new Dictionary<string, string>(StringComparer.Ordinal);
-            if (valueLength != 0)
+            if (length != 0)
             {
-                foreach (string line in Utf8.String(value, valueLength).Split('\n'))
+                foreach (string line in Utf8.String(lines, length).Split('\n'))
                 {
                     int sign = line.IndexOf('=');
                     if (sign >= 0)
@@ -252,69 +209,27 @@ namespace ClusterGossip.Interop
                     }
                 }
             }
-            long microseconds = (long)U64(record + NumberAt);
-            return new GossipMember(
-                MemberId(),
-                Utf8.String(key, keyLength),
-                U64(record + GenerationAt),
-                Utf8.String(text, textLength),
-                (MemberStatus)(int)U32(record + StatusAt),
-                U32(record + CodeAt) == 1,
-                Milliseconds((long)U64(record + AgeAt)),
-                microseconds < 0
-                    ? (TimeSpan?)null
-                    : TimeSpan.FromTicks(microseconds * (TimeSpan.TicksPerMillisecond / 1000)),
-                tags);
+            return tags;
         }
 
         private StoredValue Value(byte* record, MessageCodecs codecs)
         {
-            ValueKind kind = (ValueKind)U32(record + ValueKindAt);
-            lastTypeUrl = Shared(lastTypeUrl, typeUrl, typeUrlLength);
-            return new StoredValue(
-                kind, lastTypeUrl, Copy(value, valueLength), (long)U64(record + NumberAt),
-                (int)U32(record + PlainOffsetAt), codecs);
+            lastTypeUrl = Shared(lastTypeUrl, TypeUrlAt, TypeUrlLength);
+            return new StoredValue((ValueKind)ValueKindOf(record), lastTypeUrl,
+                Copy(ValueAt, ValueLength), NumberOf(record), (int)PlainOffOf(record), codecs);
         }
 
-        private string MemberId() => lastMember = Shared(lastMember, member, memberLength);
+        private string MemberId() => lastMember = Shared(lastMember, MemberAt, MemberLength);
 
-        /// <summary>
-        /// Finds the texts of a record and checks that they are inside it, because they are read
-        /// through pointers.
-        /// </summary>
-        private void Locate(byte* record, byte* end)
+        /// <summary>Takes a length from the bytes that are left of a record.</summary>
+        private static int Length(uint length, ref long rest)
         {
-            long size = SizeOf(record, end);
-            long head = U32(record + HeadAt);
-            if (head < HeadLength || head > size)
-            {
-                throw new InvalidOperationException(
-                    "a packed record of the library is not well-formed");
-            }
-            long rest = size - head;
-            memberLength = Length(record + MemberLengthAt, ref rest);
-            keyLength = Length(record + KeyLengthAt, ref rest);
-            typeUrlLength = Length(record + TypeUrlLengthAt, ref rest);
-            valueLength = Length(record + ValueLengthAt, ref rest);
-            textLength = Length(record + TextLengthAt, ref rest);
-            member = record + head;
-            key = member + memberLength;
-            typeUrl = key + keyLength;
-            value = typeUrl + typeUrlLength;
-            text = value + valueLength;
-        }
-
-        private static int Length(byte* field, ref long rest)
-        {
-            long length = U32(field);
             rest -= length;
-            if (rest < 0)
-            {
-                throw new InvalidOperationException(
-                    "a packed record of the library is not well-formed");
-            }
-            return (int)length;
+            return rest < 0 ? throw Malformed() : (int)length;
         }
+
+        private static InvalidOperationException Malformed() =>
+            new InvalidOperationException("a packed record of the library is not well-formed");
 
         /// <summary>Returns the text as a string: the previous one if it is equal.</summary>
         private static string Shared(string last, byte* text, int length)
@@ -334,7 +249,7 @@ namespace ClusterGossip.Interop
             return last;
         }
 
-        private static byte[] Copy(byte* data, int length)
+        internal static byte[] Copy(byte* data, int length)
         {
             if (length == 0)
             {
@@ -345,8 +260,12 @@ namespace ClusterGossip.Interop
             return copy;
         }
 
-        private static TimeSpan Milliseconds(long count) =>
+        internal static TimeSpan Milliseconds(long count) =>
             TimeSpan.FromTicks(count * TimeSpan.TicksPerMillisecond);
+
+        internal static TimeSpan? Microseconds(long count) => count < 0
+            ? (TimeSpan?)null
+            : TimeSpan.FromTicks(count * (TimeSpan.TicksPerMillisecond / 1000));
 
         private static uint U32(byte* at)
         {
