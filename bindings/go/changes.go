@@ -100,13 +100,13 @@ func (n *Node) Subscribe(filter Filter) (*Subscription, error) {
 	}
 	var flags uint32
 	if filter.Initial {
-		flags |= flagInitial
+		flags |= subInitial
 	}
 	if filter.NoSelf {
-		flags |= flagNoSelf
+		flags |= subNoSelf
 	}
 	if filter.View {
-		flags |= flagView
+		flags |= subView
 	}
 	var member, key *string
 	if filter.Member != "" {
@@ -116,7 +116,7 @@ func (n *Node) Subscribe(filter Filter) (*Subscription, error) {
 		key = &filter.Key
 	} else if filter.Prefix != "" {
 		key = &filter.Prefix
-		flags |= flagSubPrefix
+		flags |= subPrefix
 	}
 	return n.subscribe(func(queue queueID) error {
 		return queue.subscribe(n.id, kinds, member, key, flags, filter.After)

@@ -3,8 +3,6 @@
 package clustergossip
 
 import (
-	"encoding/json"
-	"math"
 	"runtime"
 	"time"
 )
@@ -57,34 +55,28 @@ func (n *Node) BanWith(member string, options BanOptions) error {
 	if options.Duration%time.Millisecond > 0 {
 		ms++ // Rounded up, because 0 stands for no limit.
 	}
-	return n.id.ban(member, options.Reason, ms)
+	return gossip_ban_with(n.id, member, options.Reason, ms)
 }
 
 // Unban lifts all bans of a member id, whichever member set them. It does nothing if the id is not
 // banned.
 func (n *Node) Unban(member string) error {
 	defer runtime.KeepAlive(n)
-	return n.id.unban(member)
+	return gossip_unban(n.id, member)
 }
 
 // Bans returns the bans in force, as this node knows them, ordered by Member and By.
 func (n *Node) Bans() ([]Ban, error) {
 	defer runtime.KeepAlive(n)
-	text, err := n.id.bans()
+	rows, err := gossip_bans_get(n.id)
 	if err != nil {
 		return nil, err
 	}
-	var rows []struct {
-		Ban
-		LeftMS time.Duration `json:"left_ms"`
-	}
-	err = json.Unmarshal(text, &rows)
 	bans := make([]Ban, len(rows))
 	for i, row := range rows {
-		bans[i] = row.Ban
-		bans[i].Left = min(row.LeftMS, math.MaxInt64/time.Millisecond) * time.Millisecond
+		bans[i] = Ban{row.texts[0], row.texts[1], row.texts[2], milliseconds(row.number)}
 	}
-	return bans, err
+	return bans, nil
 }
 
 // Forget removes a member that is dead or has left, with its entries, before departed_grace (a
@@ -92,7 +84,7 @@ func (n *Node) Bans() ([]Ban, error) {
 // unknown id, and fails with ErrInvalidArgument if the member is present.
 func (n *Node) Forget(member string) error {
 	defer runtime.KeepAlive(n)
-	return n.id.forget(member)
+	return gossip_forget(n.id, member)
 }
 
 // SetStatistic sets one of this host's statistics. All members can read them with
@@ -102,14 +94,14 @@ func (n *Node) Forget(member string) error {
 // more than 1,024 names.
 func (n *Node) SetStatistic(name string, value int64) error {
 	defer runtime.KeepAlive(n)
-	return n.id.setStatistic(name, value)
+	return gossip_statistic_set(n.id, name, value)
 }
 
 // DeleteStatistic deletes one of this host's statistics. It does nothing if there is none with this
 // name.
 func (n *Node) DeleteStatistic(name string) error {
 	defer runtime.KeepAlive(n)
-	return n.id.deleteStatistic(name)
+	return gossip_statistic_delete(n.id, name)
 }
 
 // Heartbeats returns the statistics of all members that publish any, by member id and name. Members
@@ -125,7 +117,7 @@ func (n *Node) Heartbeats(options ...ReadOption) (map[string]map[string]int64, e
 		if entry.TypeURL != heartbeatTypeURL {
 			continue
 		}
-		if statistics, good := readStatistics(entry.Raw); good {
+		if statistics, err := numbers[int64](gossip_statistics_read(entry.Raw)); err == nil {
 			found[member] = statistics
 		}
 	}

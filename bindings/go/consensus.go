@@ -80,14 +80,15 @@ func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 		}
 		on.Field = "?"
 	}
-	id, err := n.id.watchConsensus(on.KeyPart, on.MinMembers, on.Tag)
+	id, err := gossip_watch_consensus(n.id, unlessEmpty(on.Key), unlessEmpty(on.Field),
+		max(on.MinMembers, 0), unlessEmpty(on.Tag))
 	if err != nil {
 		return nil, err
 	}
 	c := &Consensus{watch: watch{id: id, node: n}}
 	c.cleanup = runtime.AddCleanup(c, watchID.free, id)
 	for _, also := range on.Also {
-		if err := id.key(also); err != nil {
+		if err := gossip_watch_key(id, unlessEmpty(also.Key), unlessEmpty(also.Field)); err != nil {
 			c.Close()
 			return nil, err
 		}

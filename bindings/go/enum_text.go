@@ -16,6 +16,30 @@ import (
 
 type enum interface{ ~int32 | ~uint32 }
 
+// enumString returns the name of a value, or its type and number if it has none.
+func enumString[T enum](value T, typeName string, names map[T]string) string {
+	if name, known := names[value]; known {
+		return name
+	}
+	return fmt.Sprintf("%s(%d)", typeName, int64(value))
+}
+
+// maskString returns the names of a mask's bits, and then those without a name as one number.
+func maskString[T enum](mask T, typeName string, names map[T]string) string {
+	var words []string
+	rest := mask
+	for bit := T(1); bit != 0; bit <<= 1 {
+		if name, known := names[bit]; known && mask&bit != 0 {
+			words = append(words, name)
+			rest &^= bit
+		}
+	}
+	if rest != 0 || mask == 0 {
+		words = append(words, fmt.Sprintf("%s(%#x)", typeName, uint32(rest)))
+	}
+	return strings.Join(words, "|")
+}
+
 // enumText returns the name of a value, or its number if it has none.
 func enumText[T enum](value T, names map[T]string) []byte {
 	if name, known := names[value]; known {

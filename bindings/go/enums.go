@@ -113,6 +113,14 @@ func (s *Status) UnmarshalJSON(data []byte) error {
 	return unmarshalEnum(s, data)
 }
 
+// NodeState is the state of a node in its cluster.
+type NodeState int32
+
+// String returns the name in a word.
+func (s NodeState) String() string {
+	return enumString(s, "NodeState", nodeStateNames)
+}
+
 // The values of NodeState; a newer library may have others.
 const (
 	// The node is open and has not reached another member yet.
@@ -157,6 +165,14 @@ func (s *NodeState) UnmarshalJSON(data []byte) error {
 	return unmarshalEnum(s, data)
 }
 
+// MemberStatus is the status of a member, as this node knows it.
+type MemberStatus int32
+
+// String returns the name in a word.
+func (s MemberStatus) String() string {
+	return enumString(s, "MemberStatus", memberStatusNames)
+}
+
 // The values of MemberStatus; a newer library may have others.
 const (
 	// The member answers, or nobody suspects it.
@@ -195,6 +211,14 @@ func (s *MemberStatus) UnmarshalText(text []byte) error {
 // UnmarshalJSON reads a text as UnmarshalText does, or a number.
 func (s *MemberStatus) UnmarshalJSON(data []byte) error {
 	return unmarshalEnum(s, data)
+}
+
+// Merge is how the values of all members under a key are merged.
+type Merge int32
+
+// String returns the name in a word.
+func (m Merge) String() string {
+	return enumString(m, "Merge", mergeNames)
 }
 
 // The values of Merge; a newer library may have others.
@@ -239,6 +263,14 @@ func (m *Merge) UnmarshalText(text []byte) error {
 // UnmarshalJSON reads a text as UnmarshalText does, or a number.
 func (m *Merge) UnmarshalJSON(data []byte) error {
 	return unmarshalEnum(m, data)
+}
+
+// Kind is a set of kinds of change, one bit each: combine them with | to a mask.
+type Kind uint32
+
+// String returns the names, separated by |.
+func (k Kind) String() string {
+	return maskString(k, "Kind", kindNames)
 }
 
 // The values of Kind; a newer library may have others.
@@ -343,6 +375,14 @@ func (k *Kind) UnmarshalJSON(data []byte) error {
 	return unmarshalEnum(k, data)
 }
 
+// ConsensusChange is what has happened to the agreement of all members.
+type ConsensusChange int32
+
+// String returns the name in a word.
+func (c ConsensusChange) String() string {
+	return enumString(c, "ConsensusChange", consensusChangeNames)
+}
+
 // The values of ConsensusChange; a newer library may have others.
 const (
 	// All members agree, and did not before.
@@ -372,6 +412,14 @@ func (c *ConsensusChange) UnmarshalText(text []byte) error {
 // UnmarshalJSON reads a text as UnmarshalText does, or a number.
 func (c *ConsensusChange) UnmarshalJSON(data []byte) error {
 	return unmarshalEnum(c, data)
+}
+
+// ViewChange is what has happened to an entry of a view.
+type ViewChange int32
+
+// String returns the name in a word.
+func (c ViewChange) String() string {
+	return enumString(c, "ViewChange", viewChangeNames)
 }
 
 // The values of ViewChange; a newer library may have others.

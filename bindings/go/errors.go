@@ -105,7 +105,10 @@ func causedError(status Status, message string, cause error) error {
 // systemError returns the error of the operating system that a message of the library names, or
 // nil. The library passes its number in no other way.
 func systemError(message string) error {
-	_, rest, _ := strings.Cut(message, " (os error ")
+	_, rest, found := strings.Cut(message, " (os error ")
+	if !found {
+		return nil
+	}
 	var number syscall.Errno
 	if _, err := fmt.Sscanf(rest, "%d)", &number); err != nil {
 		return nil

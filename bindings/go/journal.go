@@ -25,7 +25,11 @@ func (n *Node) ReadJournal(member, key string, after uint64, max int) ([]Entry, 
 	if max < 0 {
 		return nil, newError(ErrInvalidArgument, "a journal has no fewer than 0 entries to read")
 	}
-	return n.id.readJournal(member, key, after, max)
+	list, err := gossip_journal_get(n.id, member, key, after, max)
+	if err != nil {
+		return nil, argumentError(err, KindAppended, &member, &key, 0)
+	}
+	return list.all(texts{member: member, key: key})
 }
 
 // DeleteJournal deletes a journal of this node with all its entries. It fails with ErrNotFound if
@@ -38,7 +42,7 @@ func (n *Node) DeleteJournal(key string) error {
 // DeleteJournalSeq is [Node.DeleteJournal] that returns a sequence number for [Node.WaitHeld].
 func (n *Node) DeleteJournalSeq(key string) (uint64, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.deleteJournal(key)
+	return gossip_journal_delete_seq(n.id, key)
 }
 
 // Follow subscribes to the entries of a journal of all members: the existing ones, then a

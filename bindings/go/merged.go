@@ -14,7 +14,11 @@ import (
 // results.
 func (n *Node) Merged(key string, merge Merge) (Value, error) {
 	defer runtime.KeepAlive(n)
-	entry, _, err := n.id.merged(key, merge)
+	list, err := gossip_merge(n.id, key, int32(merge))
+	if err != nil {
+		return nil, argumentError(err, KindEntries, nil, &key, 0)
+	}
+	entry, _, err := list.first(texts{key: key})
 	return entry.Value, err
 }
 
@@ -24,7 +28,8 @@ func (n *Node) Merged(key string, merge Merge) (Value, error) {
 func (n *Node) MergedChanges(key string, merge Merge) (*Subscription, error) {
 	defer runtime.KeepAlive(n)
 	return n.subscribe(func(queue queueID) error {
-		return queue.merge(n.id, key, merge)
+		_, err := gossip_merge_queue(n.id, key, int32(merge), queue, 0)
+		return err
 	})
 }
 

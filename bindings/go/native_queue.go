@@ -8,7 +8,7 @@ package clustergossip
 // #cgo nocallback shim_take
 // #cgo noescape gossip_events_free
 // #cgo nocallback gossip_events_free
-// #include "shim.h"
+// #include "shim_base.h"
 import "C"
 
 import (
@@ -18,55 +18,29 @@ import (
 	"unsafe"
 )
 
-// queueID is the id of a queue in the library.
-type queueID uint64
-
 func newQueue() (queueID, error) {
-	var queue C.gossip_queue
-	err := check(Status(C.gossip_queue_new(0, &queue)))
-	return queueID(queue.id), err
-}
-
-func (q queueID) c() C.gossip_queue {
-	return C.gossip_queue{id: C.uint64_t(q)}
+	return gossip_queue_new(0)
 }
 
 // subscribe subscribes the queue to changes of a node. nil stands for all members or all keys.
 // after has the positions behind which journals begin, by member id.
 func (q queueID) subscribe(node nodeID, what Kind, member, key *string, flags uint32,
 	after map[string]uint64) error {
-	who, whoLen := optional(member)
-	keyText, keyLen := optional(key)
 	var lines strings.Builder
 	for id, position := range after {
 		fmt.Fprintf(&lines, "%d %s\n", position, id)
 	}
-	positions, err := cText("the positions", lines.String())
-	if err != nil {
-		return err
-	}
-	defer C.free(unsafe.Pointer(positions))
-	status := C.shim_subscribe(C.uint64_t(node), C.uint32_t(what), who, whoLen, keyText, keyLen,
-		C.uint32_t(flags), positions, C.uint64_t(q))
-	if status != C.GOSSIP_OK {
-		return argumentError(Status(status), what, member, key, flags)
-	}
-	return nil
+	_, err := gossip_subscribe_queue_with(node, uint32(what), member, key, flags, lines.String(), q, 0)
+	return err
 }
 
-// subID is the id of a subscription in the library.
-type subID uint64
-
 func (s subID) end() {
-	C.gossip_unsubscribe_nowait(C.gossip_sub{id: C.uint64_t(s)})
+	gossip_unsubscribe_nowait(s)
 }
 
 // subscribeWaiter is the subscriber for changes of the members and of the node itself.
 func (n nodeID) subscribeWaiter(queue queueID, tag uint64) (subID, error) {
-	var sub C.gossip_sub
-	status := C.gossip_subscribe_queue(n.c(), C.uint32_t(KindMembers|KindNode), nil, nil, 0, 0,
-		queue.c(), C.uint64_t(tag), &sub)
-	return subID(sub.id), check(Status(status))
+	return gossip_subscribe_queue(n, uint32(KindMembers|KindNode), nil, nil, 0, queue, tag)
 }
 
 // takeTags waits for events, and passes the tag of each to a function. With the last event of a
@@ -89,17 +63,9 @@ func (q queueID) takeTags(each func(tag uint64, end error)) Status {
 	return statusOK
 }
 
-// merge subscribes the queue to the merged value of a key.
-func (q queueID) merge(node nodeID, key string, merge Merge) error {
-	var buf errbuf
-	var sub C.gossip_sub
-	return buf.check(C.gossip_merge_queue(node.c(), chars(key), C.size_t(len(key)),
-		C.int32_t(merge), q.c(), 0, &sub, &buf[0], C.GOSSIP_ERRBUF))
-}
-
 // notify gives the other queue one event with the tag, as soon as this one has events.
 func (q queueID) notify(other queueID, tag uint64) {
-	C.gossip_queue_notify(q.c(), other.c(), C.uint64_t(tag))
+	gossip_queue_notify(q, other, tag)
 }
 
 // heldBatch is a batch of events that could not be packed for lack of memory. The garbage collector
@@ -129,19 +95,20 @@ func (h *heldBatch) release() *C.gossip_events {
 // take takes up to max changes, without waiting. The status is ErrTimeout if there are none, and
 // ErrNoResources if the next call must try again.
 func (q queueID) take(max int, reader *changeReader) ([]Change, Status, error) {
-	list := C.shim_take(C.uint64_t(q), C.size_t(max), 0, reader.held.release())
+	result := C.shim_take(q.c(), C.size_t(max), reader.held.release())
+	events := (*C.gossip_events)(result.object)
 	reader.held = nil
-	if list.status != C.GOSSIP_OK {
-		if list.list != nil {
-			reader.held = hold((*C.gossip_events)(list.list))
+	if result.status != C.GOSSIP_OK {
+		if events != nil {
+			reader.held = hold(events)
 		}
-		return nil, Status(list.status), nil
+		return nil, Status(result.status), nil
 	}
-	changes, err := reader.read(packed(list))
-	C.gossip_events_free((*C.gossip_events)(list.list))
+	changes, err := reader.read(unsafe.Slice((*byte)(result.data), result.len))
+	C.gossip_events_free(events)
 	return changes, statusOK, err
 }
 
 func (q queueID) free() {
-	C.gossip_queue_free(q.c())
+	gossip_queue_free(q)
 }

@@ -69,7 +69,11 @@ func (n *Node) State() (NodeState, error) {
 // Setting returns the value in force of a setting; "(secret)" for a secret.
 func (n *Node) Setting(name string) (string, error) {
 	defer runtime.KeepAlive(n)
-	value, err := n.id.setting(name)
+	// Suggests similar names if there is no such setting.
+	if _, err := gossip_setting_find(name); err != nil {
+		return "", err
+	}
+	value, err := gossip_setting_get(n.id, name)
 	return string(value), err
 }
 
@@ -102,7 +106,7 @@ func (n *Node) Reconfigure(config Configuration) error {
 		var refused []setting
 		var first error
 		for _, each := range settings {
-			if err := n.id.reconfigure(each.name, each.value); err != nil {
+			if err := each.named(gossip_reconfigure(n.id, each.name, each.value)); err != nil {
 				refused = append(refused, each)
 				first = cmp.Or(first, err)
 			}
@@ -118,7 +122,7 @@ func (n *Node) Reconfigure(config Configuration) error {
 // cause. The form may change in any version.
 func (n *Node) Describe() (string, error) {
 	defer runtime.KeepAlive(n)
-	page, err := n.id.describe()
+	page, err := gossip_describe(n.id)
 	return string(page), err
 }
 
@@ -126,20 +130,20 @@ func (n *Node) Describe() (string, error) {
 // Proto.Actor encodes it.
 func (n *Node) Snapshot() ([]byte, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.snapshot(formatProtobuf)
+	return gossip_snapshot(n.id, formatProtobuf)
 }
 
 // SnapshotJSON returns the whole state as JSON.
 func (n *Node) SnapshotJSON() (json.RawMessage, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.snapshot(formatJSON)
+	return gossip_snapshot(n.id, formatJSON)
 }
 
 // Offsets returns the committed offsets, by member id and owner id: the sequence number up to which
 // the member is known to hold the owner's state.
 func (n *Node) Offsets() (map[string]map[string]uint64, error) {
 	defer runtime.KeepAlive(n)
-	text, err := n.id.offsets()
+	text, err := gossip_offsets(n.id)
 	if err != nil {
 		return nil, err
 	}
@@ -151,19 +155,13 @@ func (n *Node) Offsets() (map[string]map[string]uint64, error) {
 // Metrics returns counters and gauges by name.
 func (n *Node) Metrics() (map[string]float64, error) {
 	defer runtime.KeepAlive(n)
-	text, err := n.id.metrics(formatJSON)
-	if err != nil {
-		return nil, err
-	}
-	var metrics map[string]float64
-	err = json.Unmarshal(text, &metrics)
-	return metrics, err
+	return numbers[float64](gossip_metrics_get(n.id))
 }
 
 // MetricsText returns counters and gauges in the text format of Prometheus.
 func (n *Node) MetricsText() (string, error) {
 	defer runtime.KeepAlive(n)
-	text, err := n.id.metrics(formatPrometheus)
+	text, err := gossip_metrics(n.id, formatPrometheus)
 	return string(text), err
 }
 
@@ -207,7 +205,7 @@ func (n *Node) Set(key string, value Value, options ...SetOption) (uint64, error
 			ttlMS = int64((option.ttl-1)/time.Millisecond) + 1
 		}
 		if option.ifChanged {
-			flags |= flagIfChanged
+			flags |= setIfChanged
 		}
 	}
 	return n.id.set(key, value, ttlMS, flags)
@@ -222,7 +220,7 @@ func (n *Node) Delete(key string) error {
 // DeleteSeq is [Node.Delete] that returns a sequence number for [Node.WaitHeld].
 func (n *Node) DeleteSeq(key string) (uint64, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.delete(key)
+	return gossip_delete_seq(n.id, key)
 }
 
 // ReadOption is an option of the methods that read entries and members: [Departed] or [OfMember].
@@ -244,7 +242,7 @@ func OfMember(id string) ReadOption {
 func readFlags(options []ReadOption) (flags uint32) {
 	for _, option := range options {
 		if option.departed {
-			flags |= flagDeparted
+			flags |= getDeparted
 		}
 	}
 	return flags
@@ -268,13 +266,21 @@ func (n *Node) Get(key string, options ...ReadOption) (map[string]Entry, error) 
 // GetFrom returns one member's entry under a key, and whether there is one.
 func (n *Node) GetFrom(member, key string, options ...ReadOption) (Entry, bool, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.getFrom(member, key, readFlags(options))
+	list, err := gossip_get(n.id, &member, key, readFlags(options))
+	if err != nil {
+		return Entry{}, false, argumentError(err, KindEntries, &member, &key, 0)
+	}
+	return list.first(texts{member: member, key: key})
 }
 
 // GetOwn returns this node's own entry under a key, and whether there is one.
 func (n *Node) GetOwn(key string) (Entry, bool, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.getOwn(n.member, key)
+	list, err := gossip_get_own(n.id, key)
+	if err != nil {
+		return Entry{}, false, argumentError(err, KindEntries, nil, &key, 0)
+	}
+	return list.first(texts{member: n.member, key: key})
 }
 
 // Entries returns all entries whose key begins with prefix, ordered by member and key. Reserved
@@ -287,12 +293,12 @@ func (n *Node) Entries(prefix string, options ...ReadOption) ([]Entry, error) {
 			member = option.member
 		}
 	}
-	return n.id.get(member, prefix, flagPrefix|readFlags(options))
+	return n.id.get(member, prefix, getPrefix|readFlags(options))
 }
 
 // Members returns the present members (alive or suspect), this node included, ordered by id.
 // [Departed] includes the others.
 func (n *Node) Members(options ...ReadOption) ([]Member, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.members(readFlags(options))
+	return gossip_members_get(n.id, readFlags(options))
 }

@@ -71,18 +71,18 @@ func OpenText(settings string) (*Node, error) {
 	if libraryError != nil {
 		return nil, libraryError
 	}
-	id, err := openNodeText(settings)
+	id, err := gossip_open_text(settings)
 	if err != nil {
 		return nil, err
 	}
 	return adopt(id)
 }
 
-func adopt(id uint64) (*Node, error) {
-	n := &Node{id: nodeID(id)}
+func adopt(id nodeID) (*Node, error) {
+	n := &Node{id: id}
 	self, err := n.id.self()
 	if err != nil {
-		_ = n.id.close()
+		_ = gossip_close(id)
 		return nil, err
 	}
 	n.member = self.ID

@@ -53,15 +53,18 @@ func (c *Change) Topology() *Topology {
 
 // readTopology decodes the record of a topology. The kind of each member says what has happened to
 // it.
-func readTopology(r record, p *parts) (*Topology, error) {
-	t := &Topology{Version: r.u64(atSeq), Hash: string(p.text)}
-	for list := p.value; len(list) > 0; {
-		each, texts, rest, err := next(list)
+func readTopology(r *record) (t *Topology, err error) {
+	t = &Topology{Version: r.seq(), Hash: string(r.text)}
+	for list := r.value; len(list) > 0; {
+		var each record
+		var member Member
+		if list, err = each.read(list); err == nil {
+			err = each.toMember(&member, &texts{})
+		}
 		if err != nil {
 			return nil, err
 		}
-		member := each.member(&texts, string(texts.member))
-		switch Kind(each.u32(atKind)) {
+		switch Kind(each.kind()) {
 		case KindMemberLeft:
 			t.Left = append(t.Left, member)
 		case KindMemberBanned:
@@ -72,7 +75,6 @@ func readTopology(r record, p *parts) (*Topology, error) {
 		default:
 			t.Members = append(t.Members, member)
 		}
-		list = rest
 	}
 	return t, nil
 }
@@ -81,7 +83,7 @@ func readTopology(r record, p *parts) (*Topology, error) {
 // that you have received.
 func (n *Node) Topology() (*Topology, error) {
 	defer runtime.KeepAlive(n)
-	return n.id.topology()
+	return gossip_topology_get(n.id)
 }
 
 // WaitTopology waits until the present members differ from those of the topology. It fails like

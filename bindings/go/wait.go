@@ -102,7 +102,7 @@ func (n *Node) withReason(err error) error {
 		return causedError(ErrClosed, "the node was closed", ErrLeft)
 	}
 	if ended.Status == ErrFailed {
-		if _, why := n.id.members(0); errors.Is(why, ErrIDTaken) {
+		if _, why := gossip_members_get(n.id, 0); errors.Is(why, ErrIDTaken) {
 			return causedError(ErrFailed, ended.Message, ErrIDTaken)
 		}
 	}
@@ -146,7 +146,7 @@ func (n *Node) end(leave bool) (err error) {
 			// had left, was banned or has failed.
 			_ = n.Leave(context.Background())
 		}
-		if err = n.id.close(); err != nil {
+		if err = gossip_close(n.id); err != nil {
 			err = fmt.Errorf("closing node %s: %w", n.member, err)
 		}
 	})

@@ -24,6 +24,8 @@ pub struct Function {
     /// Name and type of each parameter.
     pub parameters: Vec<(String, Type)>,
     pub result: Type,
+    /// Its result says whether the call has succeeded.
+    pub returns_status: bool,
     /// The first sentence of its comment.
     pub doc: String,
 }
@@ -32,27 +34,32 @@ pub struct Function {
 #[derive(Clone, Copy, PartialEq)]
 pub enum Type {
     Void,
-    /// A number, as Rust names its type. Ids are structs of one `u64`, which are passed like a
-    /// `u64`.
+    /// A number, as Rust names its type.
     Number(&'static str),
     /// A pointer to a place for a number.
     NumberOut(&'static str),
+    /// An id, by its name without `gossip_`: a struct of one `u64`, which is passed like a `u64`.
+    Id(&'static str),
+    /// A pointer to a place for an id.
+    IdOut(&'static str),
     /// `const char *`.
     Text,
     /// `char *`: written to by the call.
     Buffer,
     /// A pointer to bytes.
     Bytes,
-    /// A pointer to an object of the library.
-    Object,
+    /// A pointer to an object of the library, by its name without `gossip_`.
+    Object(&'static str),
     /// A pointer to a place for a pointer to such an object.
-    ObjectOut,
+    ObjectOut(&'static str),
     /// A pointer to a function.
     Callback,
 }
 
 /// The whole interface, in the header's order.
 pub struct Api {
+    /// The kinds of id, as in [`Type::Id`].
+    pub ids: Vec<&'static str>,
     pub constants: Vec<Constant>,
     pub functions: Vec<Function>,
 }
@@ -68,7 +75,8 @@ impl Api {
     /// Parses `src/ffi`.
     pub fn parse() -> Api {
         let types = Types::parse();
-        let mut api = Api { constants: Vec::new(), functions: Vec::new() };
+        let ids = types.ids.iter().map(|name| short(name)).collect();
+        let mut api = Api { ids, constants: Vec::new(), functions: Vec::new() };
         for file in ["types", "status"].into_iter().chain(header::SECTIONS) {
             for item in items(file) {
                 match item {
@@ -122,19 +130,19 @@ impl Types {
             let name = path(ty);
             return match self.aliases.get(&name) {
                 Some(alias) => *alias,
-                None if self.ids.contains(&name) => Type::Number("u64"),
+                None if self.ids.contains(&name) => Type::Id(short(&name)),
                 None => Type::Number(number(&name)),
             };
         };
-        if matches!(*pointer.elem, syn::Type::Ptr(_)) {
-            return Type::ObjectOut;
+        if let syn::Type::Ptr(inner) = &*pointer.elem {
+            return Type::ObjectOut(short(&path(&inner.elem)));
         }
         match path(&pointer.elem).as_str() {
             "c_char" if pointer.mutability.is_some() => Type::Buffer,
             "c_char" => Type::Text,
             "u8" | "c_void" => Type::Bytes,
-            name if self.ids.contains(name) => Type::NumberOut("u64"),
-            name if name.starts_with("gossip_") => Type::Object,
+            name if self.ids.contains(name) => Type::IdOut(short(name)),
+            name if name.starts_with("gossip_") => Type::Object(short(name)),
             name => Type::NumberOut(number(name)),
         }
     }
@@ -146,6 +154,11 @@ fn path(ty: &syn::Type) -> String {
         syn::Type::Path(ty) => ty.path.segments.last().expect("a name").ident.to_string(),
         _ => panic!("a type that only C could have"),
     }
+}
+
+/// The name of a type without `gossip_`. Leaked, so that [`Type`] can be copied.
+fn short(name: &str) -> &'static str {
+    name.trim_start_matches("gossip_").to_string().leak()
 }
 
 fn number(name: &str) -> &'static str {
@@ -183,8 +196,13 @@ fn function(item: &syn::ItemFn, types: &Types) -> Function {
         FnArg::Receiver(_) => panic!("a method"),
     };
     let doc = first_paragraph(&item.attrs);
+    let is_status =
+        |ty: &syn::Type| matches!(ty, syn::Type::Path(_)) && path(ty) == "gossip_status";
     Function {
         name: item.sig.ident.to_string(),
+        // gossip_status_at returns a status as data.
+        returns_status: matches!(&item.sig.output, ReturnType::Type(_, ty) if is_status(ty))
+            && item.sig.ident != "gossip_status_at",
         parameters: item.sig.inputs.iter().map(parameter).collect(),
         result: match &item.sig.output {
             ReturnType::Default => Type::Void,

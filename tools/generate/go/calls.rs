@@ -1,0 +1,236 @@
+//! The library's functions as functions of Go: `calls.go`, and their C side in `shim.h`.
+//!
+//! Each function that returns a status gets a Go function of the same name, with Go's types and an
+//! `error`. Its shim makes the whole call in one crossing from Go to C. `shim_base.h` and
+//! `native.go` have what both call.
+
+use super::{beginning, exported, local};
+use crate::api::{Api, Function, Type};
+use crate::{NOTICE, list, wrap};
+
+/// Texts for which the binding passes NULL, by function. Go passes them as `*string`.
+const OPTIONAL: [(&str, &str); 6] = [
+    ("gossip_get", "member"),
+    ("gossip_filter_check", "member key"),
+    ("gossip_subscribe_queue", "member key"),
+    ("gossip_subscribe_queue_with", "member key"),
+    ("gossip_watch_consensus", "key field tag"),
+    ("gossip_watch_key", "key field"),
+];
+
+/// Objects that a function may return: name, type in Go, and the accessor of its bytes, if any.
+/// `takeNAME` of `results.go` converts each. Events are missing, because `shim_take` takes them.
+const OBJECTS: [(&str, &str, Option<&str>); 5] = [
+    ("bytes", "[]byte", Some("data")),
+    ("entries", "entryList", Some("packed")),
+    ("members", "[]Member", Some("packed")),
+    ("topology", "*Topology", Some("packed")),
+    ("table", "[]row", None),
+];
+
+/// What the parameters of a function add to its Go function and to its shim.
+#[derive(Default)]
+struct Call {
+    /// Parameters of the Go function.
+    parameters: Vec<String>,
+    /// Its variables for out-parameters.
+    variables: String,
+    /// Its results without the error: type and expression.
+    results: Vec<(String, String)>,
+    /// The object that it returns, as a row of [`OBJECTS`].
+    object: Option<(&'static str, &'static str, Option<&'static str>)>,
+    /// What it passes to the shim, with the declaration of each in C.
+    passed: Vec<(String, String)>,
+    /// Statements of the shim before the call of the library, and after it.
+    before: String,
+    after: String,
+    /// What the shim passes to the library.
+    arguments: Vec<String>,
+}
+
+/// The functions that Go can call.
+fn calls(api: &Api) -> impl Iterator<Item = (&Function, Call)> {
+    api.functions.iter().filter(|f| f.returns_status).filter_map(|f| Some((f, Call::of(f)?)))
+}
+
+impl Call {
+    /// `None` for a function with a callback, or with a result that is not in [`OBJECTS`].
+    fn of(function: &Function) -> Option<Call> {
+        let mut call = Call::default();
+        let has = |name: &str| function.parameters.iter().any(|each| each.0 == name);
+        // The length of a text or buffer is handled with that.
+        let is_length = |name: &str| name.strip_suffix("_len").is_some_and(has);
+        for (name, ty) in function.parameters.iter().filter(|each| !is_length(&each.0)) {
+            let go = local(name);
+            match *ty {
+                Type::Number(number) => {
+                    let (in_go, in_c) = number_types(number);
+                    call.input(name, in_go, format!("C.{in_c}({go})"), &format!("{in_c} "));
+                }
+                Type::Id(id) => {
+                    call.input(name, &format!("{id}ID"), go + ".c()", &format!("gossip_{id} "));
+                }
+                Type::Object(object) => {
+                    let in_c = format!("const gossip_{object} *");
+                    call.input(name, &format!("*C.gossip_{object}"), go, &in_c);
+                }
+                Type::NumberOut(number) => {
+                    let (in_go, in_c) = number_types(number);
+                    call.output(name, in_go, &go, in_c);
+                }
+                Type::IdOut(id) => {
+                    call.output(name, &format!("{id}ID"), &(go + ".id"), &format!("gossip_{id}"));
+                }
+                Type::Text | Type::Bytes => {
+                    call.text(function, name, *ty, has(&format!("{name}_len")));
+                }
+                Type::Buffer => call.errbuf(has("timeout_ms")),
+                Type::ObjectOut(object) => {
+                    call.object = Some(OBJECTS.into_iter().find(|row| row.0 == object)?);
+                    call.before += &format!("    gossip_{object} *object = NULL;\n");
+                    call.arguments.push("&object".into());
+                }
+                Type::Callback | Type::Void => return None,
+            }
+        }
+        Some(call)
+    }
+
+    fn input(&mut self, name: &str, in_go: &str, value: String, in_c: &str) {
+        self.parameters.push(format!("{} {in_go}", local(name)));
+        self.passed.push((value, format!("{in_c}{name}")));
+        self.arguments.push(name.into());
+    }
+
+    fn output(&mut self, name: &str, in_go: &str, value: &str, in_c: &str) {
+        self.variables += &format!("\tvar {} C.{in_c}\n", local(name));
+        self.results.push((in_go.into(), format!("{in_go}({value})")));
+        self.passed.push((format!("&{}", local(name)), format!("{in_c} *{name}")));
+        self.arguments.push(name.into());
+    }
+
+    /// Go passes each text with its length. The shim adds a NUL where the library takes no length.
+    fn text(&mut self, function: &Function, name: &str, ty: Type, has_length: bool) {
+        let go = local(name);
+        let names = OPTIONAL.iter().find(|row| row.0 == function.name).map_or("", |row| row.1);
+        let (in_go, chars, len) = match ty {
+            Type::Bytes => ("[]byte", "byteChars", "len"),
+            _ if names.split(' ').any(|n| n == name) => ("*string", "optionalChars", "optionalLen"),
+            _ => ("string", "chars", "len"),
+        };
+        self.parameters.push(format!("{go} {in_go}"));
+        self.passed.push((format!("{chars}({go})"), format!("const char *{name}")));
+        self.passed.push((format!("C.size_t({len}({go}))"), format!("size_t {name}_len")));
+        if has_length {
+            return self.arguments.extend([name.into(), format!("{name}_len")]);
+        }
+        let what = name.replace("member", "member's id").replace("type_url", "type URL");
+        self.before += &format!(
+            "    shim_text {name}_copy;\n    \
+             shim_text_init(&{name}_copy, {name}, {name}_len, \"the {what}\", &result);\n"
+        );
+        self.arguments.push(format!("{name}_copy.text"));
+        self.after += &format!("    shim_text_free(&{name}_copy);\n");
+    }
+
+    /// A function that waits explains its timeout only on request, because that takes long.
+    fn errbuf(&mut self, waits: bool) {
+        if waits {
+            self.parameters.push("explain bool".into());
+            self.passed.push(("C.bool(explain)".into(), "bool explain".into()));
+        }
+        self.before += "    char errbuf[GOSSIP_ERRBUF];\n    errbuf[0] = 0;\n";
+        let errbuf = if waits { "explain ? errbuf : NULL" } else { "errbuf" };
+        self.arguments.extend([errbuf.into(), "sizeof errbuf".into()]);
+        self.after += "    shim_keep_message(&result, errbuf);\n";
+    }
+}
+
+/// A number's type in Go and in C.
+fn number_types(number: &str) -> (&'static str, &'static str) {
+    match number {
+        "i32" => ("int32", "int32_t"),
+        "u32" => ("uint32", "uint32_t"),
+        "i64" => ("int64", "int64_t"),
+        "u64" => ("uint64", "uint64_t"),
+        "usize" => ("int", "size_t"),
+        "f64" => ("float64", "double"),
+        _ => panic!("{number} has no type in Go"),
+    }
+}
+
+fn shim_name(function: &Function) -> String {
+    function.name.replacen("gossip_", "shim_", 1)
+}
+
+/// `shim.h`.
+pub fn shims(api: &Api) -> String {
+    let all: String = calls(api).map(|(function, call)| shim(function, call)).collect();
+    format!(
+        "// {NOTICE}\n// The C side of calls.go.\n\
+         #ifndef CLUSTERGOSSIP_SHIM_H\n#define CLUSTERGOSSIP_SHIM_H\n\n\
+         #include \"shim_base.h\"\n{all}\n#endif\n"
+    )
+}
+
+fn shim(function: &Function, mut call: Call) -> String {
+    if let Some((object, _, bytes)) = call.object {
+        call.after += "    result.object = object;\n";
+        if let Some(bytes) = bytes {
+            call.after += &format!(
+                "    if (object) result.data = gossip_{object}_{bytes}(object, &result.len);\n"
+            );
+        }
+    }
+    let declared: Vec<_> = call.passed.into_iter().map(|(_, declaration)| declaration).collect();
+    let declared = if declared.is_empty() { vec!["void".into()] } else { declared };
+    let head = format!("static inline shim_result {}(", shim_name(function));
+    let library = format!("        result.status = {}(", function.name);
+    format!(
+        "\n{}{{\n    shim_result result = {{0}};\n{}    if (result.status == GOSSIP_OK)\n{}{}    \
+         return result;\n}}\n",
+        list(&head, &declared, ")", "    "),
+        call.before,
+        list(&library, &call.arguments, ");", "            "),
+        call.after
+    )
+}
+
+/// `calls.go`.
+pub fn functions(api: &Api) -> String {
+    let mut out = beginning("src/ffi");
+    out +=
+        "// No shim calls back into Go or keeps its arguments, so these can stay on the stack.\n\n";
+    for name in calls(api).map(|(function, _)| shim_name(function)) {
+        out += &format!("// #cgo noescape {name}\n// #cgo nocallback {name}\n");
+    }
+    out += "// #include \"shim.h\"\nimport \"C\"\n";
+    for id in &api.ids {
+        out += &format!(
+            "\n// {id}ID is an id of the library. None is reused, so a stale one causes an error.\n\
+             type {id}ID uint64\n\nfunc (id {id}ID) c() C.gossip_{id} {{\n\
+             \treturn C.gossip_{id}{{id: C.uint64_t(id)}}\n}}\n"
+        );
+    }
+    out + &calls(api).map(|(function, call)| go_function(function, call)).collect::<String>()
+}
+
+fn go_function(function: &Function, call: Call) -> String {
+    let (mut types, mut values): (Vec<_>, Vec<_>) = call.results.into_iter().unzip();
+    types.extend(call.object.map(|(_, in_go, _)| in_go.to_string()));
+    let take = call.object.map_or("failure".into(), |row| format!("take{}", exported(row.0)));
+    values.push(format!("{take}(&result)"));
+    let results = match types.is_empty() {
+        true => ") error {".to_string(),
+        false => format!(") ({}, error) {{", types.join(", ")),
+    };
+    let passed: Vec<_> = call.passed.into_iter().map(|(value, _)| value).collect();
+    format!(
+        "\n{}{}{}{}\treturn {}\n}}\n",
+        wrap(&function.doc, "// "),
+        list(&format!("func {}(", function.name), &call.parameters, &results, "\t"),
+        call.variables,
+        list(&format!("\tresult := C.{}(", shim_name(function)), &passed, ")", "\t\t"),
+        values.join(", ")
+    )
+}
