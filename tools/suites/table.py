@@ -86,7 +86,7 @@ def suites(everything: bool) -> list[Step]:
         python("packaging", "tests/repo/installing.py", "setup"),
         python("exports", "tests/repo/exports.py", "setup build"),
         python("monitoring", "tests/repo/monitoring.py", "setup build"),
-        python("tools", "tests/repo/linters.py tests/repo/runner.py", "setup build"),
+        python("tools", "tests/repo/{lines,linters,runner}.py", "setup build"),
         Step("mutants-apply", "tools/mutants.py --check", "setup", closing_line),
         Step(
             "lint",
