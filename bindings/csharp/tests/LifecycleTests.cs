@@ -48,6 +48,15 @@ namespace ClusterGossip.Tests
             pair[1].Dispose();
         }
 
+        public async Task UnacknowledgedDepartureIsFalseWithoutATimeout()
+        {
+            Node seed = Open(), leaves = Open(new NodeSettings { ["leave_timeout"] = "0ms" }, seed);
+            leaves.WaitForMembers(2, Patience);
+            seed.Kill();
+            Check.True(!await leaves.LeaveAsync(), "nobody acknowledges");
+            Check.True(!leaves.Leave(), "the result stays");
+        }
+
         public void NodeThatIsCollectedLeaves()
         {
             Node stays = Open();
