@@ -724,10 +724,10 @@ func gossip_queue_free(queue queueID) error {
 }
 
 // Watches until a condition of the node holds.
-func gossip_watch_node(node nodeID, wait int32, number uint64, name string) (watchID, error) {
+func gossip_watch_node(node nodeID, wait int32, number uint64, name *string) (watchID, error) {
 	var out C.gossip_watch
-	result := C.shim_watch_node(node.c(), C.int32_t(wait), C.uint64_t(number), chars(name),
-		C.size_t(len(name)), &out)
+	result := C.shim_watch_node(node.c(), C.int32_t(wait), C.uint64_t(number), optionalChars(name),
+		C.size_t(optionalLen(name)), &out)
 	return watchID(out.id), failure(&result)
 }
 
@@ -757,9 +757,8 @@ func gossip_watch_held(node nodeID, seq uint64, holders int32, members []byte) (
 }
 
 // Waits until a watched condition holds.
-func gossip_watch_wait(watch watchID, flags uint32, timeoutMS int32,
-	explain bool) (entryList, error) {
-	result := C.shim_watch_wait(watch.c(), C.uint32_t(flags), C.int32_t(timeoutMS), C.bool(explain))
+func gossip_watch_wait(watch watchID, flags uint32, timeoutMS int32) (entryList, error) {
+	result := C.shim_watch_wait(watch.c(), C.uint32_t(flags), C.int32_t(timeoutMS))
 	return takeEntries(&result)
 }
 
@@ -794,8 +793,8 @@ func gossip_watch_free(watch watchID) error {
 // Waits until members are proven to hold an entry of this node: gossip_watch_held and
 // gossip_watch_wait in one call, with their arguments and errors.
 func gossip_wait_held(node nodeID, seq uint64, holders int32, members []byte,
-	timeoutMS int32, explain bool) error {
+	timeoutMS int32) error {
 	result := C.shim_wait_held(node.c(), C.uint64_t(seq), C.int32_t(holders), byteChars(members),
-		C.size_t(len(members)), C.int32_t(timeoutMS), C.bool(explain))
+		C.size_t(len(members)), C.int32_t(timeoutMS))
 	return failure(&result)
 }

@@ -47,12 +47,8 @@ type Agreement struct {
 // same time, and any member may change its value right after. It is no lock and no vote. It costs
 // nothing while nothing changes, and ends at once when this node sets another value.
 type Consensus struct {
-	watch
-}
-
-// watch is a condition of a node that the library watches. It keeps the node reachable.
-type watch struct {
-	id      watchID
+	id watchID
+	// Keeps the node reachable.
 	node    *Node
 	cleanup runtime.Cleanup
 }
@@ -85,7 +81,7 @@ func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Consensus{watch: watch{id: id, node: n}}
+	c := &Consensus{id: id, node: n}
 	c.cleanup = runtime.AddCleanup(c, watchID.free, id)
 	for _, also := range on.Also {
 		if err := gossip_watch_key(id, unlessEmpty(also.Key), unlessEmpty(also.Field)); err != nil {
@@ -94,7 +90,7 @@ func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 		}
 	}
 	if on.Part != nil {
-		asked, err := newWaiter(id.subscriber(kindAsked))
+		asked, err := id.waiter(kindAsked)
 		if err != nil {
 			c.Close()
 			return nil, err
@@ -125,42 +121,21 @@ func partOf(entry Entry, part func(Entry) []byte) (answer []byte) {
 // Consensus, so that an unused one is collected.
 func compute(asked *waiter, id watchID, part func(Entry) []byte) {
 	defer asked.close()
-	answer := func() (bool, error) { return false, id.answer(part) }
-	for errors.Is(asked.until(context.Background(), answer), ErrNoResources) {
-		// The library keeps requests until they are answered.
-		time.Sleep(memoryPause)
-	}
-}
-
-// Changes after which a watched condition may hold, or may have become impossible.
-const wakes = KindConsensus | kindHeld | KindNodeState
-
-// wait waits for an agreement; with next, for one that no call has returned yet.
-func (w *watch) wait(ctx context.Context, next bool) (entry Entry, err error) {
-	look := func() (bool, error) {
-		found, err := w.id.look(next, false)
-		if errors.Is(err, ErrTimeout) {
-			return false, nil
+	for end := error(nil); end == nil; {
+		if errors.Is(id.answer(part), ErrNoResources) {
+			// The library keeps requests until they are answered.
+			time.Sleep(memoryPause)
+		} else {
+			end = asked.next(context.Background())
 		}
-		entry = found
-		return err == nil, err
 	}
-	if err = lookUntil(ctx, w.id.subscriber(wakes), look); err == nil {
-		return entry, nil
-	}
-	// Says what is missing, or why it will always be.
-	found, explanation := w.id.look(next, true)
-	if explanation == nil {
-		return found, nil
-	}
-	return Entry{}, w.node.withReason(explained(ctx, err, explanation))
 }
 
 // Entry returns an entry with the agreed value, this node's own if it counts; false if the members
 // do not agree at present.
 func (c *Consensus) Entry() (entry Entry, agreed bool, err error) {
 	defer runtime.KeepAlive(c)
-	entry, err = c.id.look(false, false)
+	entry, err = c.id.look(watchBrief)
 	if errors.Is(err, ErrTimeout) {
 		return Entry{}, false, nil
 	}
@@ -174,21 +149,21 @@ func (c *Consensus) Entry() (entry Entry, agreed bool, err error) {
 // is in that state.
 func (c *Consensus) Wait(ctx context.Context) (Entry, error) {
 	defer runtime.KeepAlive(c)
-	return c.wait(ctx, false)
+	return c.node.wait(ctx, c.id, 0)
 }
 
 // WaitNext waits for the next agreement, on another value or again after it was lost: one that no
 // call of this Consensus has returned yet. It fails like Wait.
 func (c *Consensus) WaitNext(ctx context.Context) (Entry, error) {
 	defer runtime.KeepAlive(c)
-	return c.wait(ctx, true)
+	return c.node.wait(ctx, c.id, watchNext)
 }
 
 // Subscribe subscribes to changes of the agreement, of KindConsensus. [Change.Consensus] says what
 // has happened. A slow reader gets the latest one. The subscription ends when c is closed.
 func (c *Consensus) Subscribe() (*Subscription, error) {
 	subscription, err := c.node.subscribe(func(queue queueID) error {
-		_, err := c.id.subscriber(KindConsensus)(queue, 0)
+		_, err := gossip_watch_subscribe_queue(c.id, uint32(KindConsensus), queue, 0)
 		return err
 	})
 	if err == nil {
@@ -254,7 +229,7 @@ func (n *Node) WaitHeld(ctx context.Context, seq uint64, holders Holders) error 
 		return n.withReason(err)
 	}
 	defer id.free()
-	_, err = (&watch{id: id, node: n}).wait(ctx, false)
+	_, err = n.wait(ctx, id, 0)
 	return err
 }
 

@@ -125,18 +125,16 @@ func TestOpenRefusesALibraryOfAnotherVersion(t *testing.T) {
 
 func TestExplanationKeepsTheStatusOfAWait(t *testing.T) {
 	missing := newError(ErrTimeout, "1 of 3 members are present")
-	ended, cancel := context.WithCancel(context.Background())
-	cancel()
-	for _, ctx := range []context.Context{context.Background(), ended} {
-		err := explained(ctx, newError(ErrNoResources, ""), missing)
-		if !errors.Is(err, ErrNoResources) {
-			t.Errorf("no descriptors: %v", err)
-		}
-		if err := explained(ctx, newError(ErrTimeout, ""), missing); err != missing {
-			t.Errorf("a timeout: %v", err)
+	exhausted, banned := newError(ErrNoResources, ""), newError(ErrBanned, "")
+	if err := explained(exhausted, missing); err != exhausted {
+		t.Errorf("no resources: %v", err)
+	}
+	for _, result := range []error{nil, banned} {
+		if err := explained(context.Canceled, result); err != result {
+			t.Errorf("the result %v at the last look: %v", result, err)
 		}
 	}
-	err := explained(ended, context.Canceled, missing)
+	err := explained(context.Canceled, missing)
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "1 of 3 members") {
 		t.Errorf("a cancelled wait: %v", err)
 	}

@@ -4,13 +4,7 @@ package clustergossip
 
 // Calls that open, describe and end a node.
 
-// #include <cluster_gossip.h>
-import "C"
-
-import (
-	"strings"
-	"time"
-)
+import "strings"
 
 // source lays settings over those that a configuration has.
 type source func(config configID) error
@@ -60,8 +54,6 @@ func (n nodeID) self() (Member, error) {
 	return found[0], nil
 }
 
-// ---- state of the node, waiting, ending: with a timeout of 0, waiting functions return at once
-
 func (n nodeID) state() (NodeState, error) {
 	state, err := gossip_state(n)
 	return NodeState(state), err
@@ -70,30 +62,6 @@ func (n nodeID) state() (NodeState, error) {
 func (n nodeID) isSynced() (bool, error) {
 	isSynced, err := gossip_is_synced(n)
 	return isSynced != 0, err
-}
-
-func (n nodeID) membersThere(alive int) Status {
-	return Status(C.gossip_wait_for_members(n.c(), C.size_t(alive), 0))
-}
-
-func (n nodeID) synced() Status {
-	return Status(C.gossip_wait_synced(n.c(), 0))
-}
-
-func (n nodeID) topologyChanged(version uint64) Status {
-	return Status(C.gossip_wait_topology(n.c(), C.uint64_t(version), 0))
-}
-
-// leave announces the departure, unless it was announced before, and returns statusOK if enough
-// members have acknowledged it.
-func (n nodeID) leave() Status {
-	return Status(C.gossip_leave(n.c(), 0))
-}
-
-// explain returns the error of a wait that has ended after waited, with what is missing; nil if the
-// wait would succeed now.
-func (n nodeID) explain(wait int32, alive int, waited time.Duration) error {
-	return gossip_wait_explain(n, wait, alive, waited.Milliseconds())
 }
 
 // abandon leaves the cluster and closes the node, without waiting.

@@ -38,11 +38,6 @@ func (s subID) end() {
 	gossip_unsubscribe_nowait(s)
 }
 
-// subscribeWaiter is the subscriber for changes of the members and of the node itself.
-func (n nodeID) subscribeWaiter(queue queueID, tag uint64) (subID, error) {
-	return gossip_subscribe_queue(n, uint32(KindMembers|KindNode), nil, nil, 0, queue, tag)
-}
-
 // takeTags waits for events, and passes the tag of each to a function. With the last event of a
 // subscription, it also passes the reason for that end.
 func (q queueID) takeTags(each func(tag uint64, end error)) Status {

@@ -2,7 +2,7 @@
 
 package clustergossip
 
-// Calls of watches: consensus checks and proofs of delivery.
+// Calls of watches: conditions of the node, consensus checks and proofs of delivery.
 
 import "strings"
 
@@ -21,14 +21,9 @@ func (n nodeID) watchHeld(seq uint64, holders Holders) (watchID, error) {
 	return gossip_watch_held(n, seq, int32(holders.count), bytesOf(ids.String()))
 }
 
-// look returns the agreed entry, or ErrTimeout. With next, only an agreement that it has not
-// returned yet. With explain, the error says what is missing.
-func (w watchID) look(next, explain bool) (entry Entry, err error) {
-	var flags uint32
-	if next {
-		flags = watchNext
-	}
-	list, err := gossip_watch_wait(w, flags, 0, explain)
+// look returns the agreed entry, if the watch has one, or ErrTimeout for "not yet".
+func (w watchID) look(flags uint32) (entry Entry, err error) {
+	list, err := gossip_watch_wait(w, flags, 0)
 	if err == nil {
 		entry, _, err = list.first(texts{})
 	}
@@ -49,11 +44,18 @@ func (w watchID) answer(part func(Entry) []byte) error {
 	return err
 }
 
-// subscriber returns the subscriber for these events of the watch.
-func (w watchID) subscriber(what Kind) subscriber {
-	return func(queue queueID, tag uint64) (subID, error) {
-		return gossip_watch_subscribe_queue(w, uint32(what), queue, tag)
+// waiter returns a waiter for these events of the watch. The caller must close it.
+func (w watchID) waiter(kinds uint32) (*waiter, error) {
+	events, err := addWaiter()
+	if err != nil {
+		return nil, err
 	}
+	events.sub, err = gossip_watch_subscribe_queue(w, kinds, events.queue, events.tag)
+	if err != nil {
+		events.close()
+		return nil, err
+	}
+	return events, nil
 }
 
 func (w watchID) free() {

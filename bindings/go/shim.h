@@ -934,16 +934,14 @@ static inline shim_result shim_watch_held(gossip_node node, uint64_t seq, int32_
     return result;
 }
 
-static inline shim_result shim_watch_wait(gossip_watch watch, uint32_t flags, int32_t timeout_ms,
-    bool explain)
+static inline shim_result shim_watch_wait(gossip_watch watch, uint32_t flags, int32_t timeout_ms)
 {
     shim_result result = {0};
     gossip_entries *object = NULL;
     char errbuf[GOSSIP_ERRBUF];
     errbuf[0] = 0;
     if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_wait(watch, flags, timeout_ms, &object,
-            explain ? errbuf : NULL, sizeof errbuf);
+        result.status = gossip_watch_wait(watch, flags, timeout_ms, &object, errbuf, sizeof errbuf);
     shim_keep_message(&result, errbuf);
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
@@ -988,14 +986,14 @@ static inline shim_result shim_watch_free(gossip_watch watch)
 }
 
 static inline shim_result shim_wait_held(gossip_node node, uint64_t seq, int32_t holders,
-    const char *members, size_t members_len, int32_t timeout_ms, bool explain)
+    const char *members, size_t members_len, int32_t timeout_ms)
 {
     shim_result result = {0};
     char errbuf[GOSSIP_ERRBUF];
     errbuf[0] = 0;
     if (result.status == GOSSIP_OK)
         result.status = gossip_wait_held(node, seq, holders, members, members_len, timeout_ms,
-            explain ? errbuf : NULL, sizeof errbuf);
+            errbuf, sizeof errbuf);
     shim_keep_message(&result, errbuf);
     return result;
 }

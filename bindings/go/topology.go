@@ -4,6 +4,7 @@ package clustergossip
 
 import (
 	"context"
+	"errors"
 	"runtime"
 )
 
@@ -92,10 +93,7 @@ func (n *Node) WaitTopology(ctx context.Context, topology *Topology) error {
 	if topology == nil {
 		return nilArgument("topology")
 	}
-	version := topology.Version
-	return n.await(ctx, waitTopology, int(version), func() (bool, error) {
-		return looked(n.id.topologyChanged(version))
-	})
+	return n.await(ctx, waitTopology, topology.Version)
 }
 
 // TopologyContext returns a context for work that is only right for the members of the topology. It
@@ -110,12 +108,12 @@ func (n *Node) TopologyContext(parent context.Context, topology *Topology) (
 	// No work may begin with an outdated topology, so the first look is not left to the goroutine.
 	if topology == nil {
 		end(nilArgument("topology"))
-	} else if changed, err := looked(n.id.topologyChanged(topology.Version)); changed || err != nil {
+	} else if err := gossip_wait_topology(n.id, topology.Version, 0); !errors.Is(err, ErrTimeout) {
 		end(n.withReason(err))
 	} else {
 		// A copy, because the caller may change the topology.
-		seen := &Topology{Version: topology.Version}
-		go func() { end(n.WaitTopology(ctx, seen)) }()
+		version := topology.Version
+		go func() { end(n.await(ctx, waitTopology, version)) }()
 	}
 	return ctx, func() { end(nil) }
 }

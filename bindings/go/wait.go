@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"runtime"
-	"time"
 )
 
 // WaitForMembers waits until the node sees at least this number of living members, itself included.
@@ -20,29 +18,13 @@ func (n *Node) WaitForMembers(ctx context.Context, alive int) error {
 	if alive < 0 {
 		return newError(ErrInvalidArgument, "a number of members is not negative")
 	}
-	return n.await(ctx, waitMembers, alive, func() (bool, error) {
-		return looked(n.id.membersThere(alive))
-	})
+	return n.await(ctx, waitMembers, uint64(alive))
 }
 
 // WaitSynced waits until the node's view is complete: it has once equalled the view of a peer, or
 // the node has no seeds, or has founded a cluster. It fails like WaitForMembers.
 func (n *Node) WaitSynced(ctx context.Context) error {
-	return n.await(ctx, waitSynced, 0, func() (bool, error) {
-		return looked(n.id.synced())
-	})
-}
-
-// looked converts the status of a waiting call that had a timeout of 0: ErrTimeout means not yet.
-func looked(status Status) (bool, error) {
-	switch status {
-	case statusOK:
-		return true, nil
-	case ErrTimeout:
-		return false, nil
-	default:
-		return false, newError(status, "")
-	}
+	return n.await(ctx, waitSynced, 0)
 }
 
 // Leave leaves the cluster: it announces the departure and waits for acknowledgements. The node can
@@ -51,45 +33,59 @@ func looked(status Status) (bool, error) {
 // It fails with ErrTimeout if too few members acknowledge within the setting leave_timeout, or with
 // an error that wraps the context's if the context ends first. The node leaves in both cases.
 func (n *Node) Leave(ctx context.Context) error {
-	return n.await(ctx, waitLeft, 0, func() (bool, error) {
-		// Read the state before the call: if the node had left by then, the call's result is final.
-		state, err := n.id.state()
-		if err != nil {
-			return false, err
-		}
-		done, err := looked(n.id.leave())
-		if !done && err == nil && state == StateLeft {
-			err = newError(ErrTimeout, "")
-		}
-		return done, err
-	})
-}
-
-// await calls look until it reports true or an error: at once, and after each change of the members
-// or of the node. The error says what the wait, one of wait..., lacks.
-func (n *Node) await(ctx context.Context, wait int32, alive int, look func() (bool, error)) error {
-	defer runtime.KeepAlive(n)
-	start := time.Now()
-	err := lookUntil(ctx, n.id.subscribeWaiter, look)
-	if err == nil {
-		return nil
-	}
-	return n.withReason(explained(ctx, err, n.id.explain(wait, alive, time.Since(start))))
-}
-
-// explained adds the explanation of a failed wait to its error, if it explains this error.
-func explained(ctx context.Context, err, explanation error) error {
-	var why *Error
-	if !errors.As(explanation, &why) {
+	if err := gossip_leave_nowait(n.id); err != nil {
 		return err
 	}
-	if ctx != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		return fmt.Errorf("%w: %s", err, why.Message)
-	}
-	if errors.Is(err, why.Status) {
-		return why
+	err := n.await(ctx, waitLeft, 0)
+	if why, is := err.(*Error); is && why.Status == ErrLeft {
+		return newError(ErrTimeout, why.Message)
 	}
 	return err
+}
+
+// await waits for a condition of the node itself, which is one of wait....
+func (n *Node) await(ctx context.Context, wait int32, number uint64) error {
+	id, err := gossip_watch_node(n.id, wait, number, nil)
+	if err != nil {
+		return err
+	}
+	defer id.free()
+	_, err = n.wait(ctx, id, 0)
+	return err
+}
+
+// wait looks at a watch until it has a result: at once, and after each of its events. Every wait of
+// this package is one of these.
+func (n *Node) wait(ctx context.Context, id watchID, flags uint32) (Entry, error) {
+	defer runtime.KeepAlive(n)
+	var events *waiter
+	stop := contextError(ctx)
+	for stop == nil {
+		if entry, err := id.look(flags | watchBrief); !errors.Is(err, ErrTimeout) {
+			return entry, n.withReason(err)
+		}
+		if events != nil {
+			stop = events.next(ctx)
+		} else if events, stop = id.waiter(eventsWait); stop == nil {
+			// Made this late, because many waits end at their first look.
+			defer events.close()
+		}
+	}
+	entry, err := id.look(flags)
+	return entry, n.withReason(explained(stop, err))
+}
+
+// explained returns the error of a wait that had to stop, from the error of its last look. The
+// error of a context gets the text that says what is missing.
+func explained(stop, last error) error {
+	missing, is := last.(*Error)
+	if !is || missing.Status != ErrTimeout {
+		return last
+	}
+	if _, is := stop.(*Error); is {
+		return stop
+	}
+	return fmt.Errorf("%w: %s", stop, missing.Message)
 }
 
 // withReason adds to the error of a wait why the node has left or failed.
@@ -114,14 +110,11 @@ func (n *Node) withReason(err error) error {
 func (n *Node) Err() error {
 	defer runtime.KeepAlive(n)
 	state, err := n.id.state()
-	switch state {
-	case StateLeft:
-		err = newError(ErrLeft, "")
-	case StateFailed:
-		err = explained(context.Background(), newError(ErrFailed, ""),
-			n.id.explain(waitMembers, math.MaxInt32, 0))
+	if state == StateLeft || state == StateFailed {
+		// Fails at once, with the reason.
+		return n.WaitSynced(context.Background())
 	}
-	return n.withReason(err)
+	return err
 }
 
 // Close leaves the cluster and closes the node. It waits for acknowledgements for at most the

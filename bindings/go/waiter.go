@@ -3,7 +3,6 @@
 package clustergossip
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -28,22 +27,6 @@ type waiter struct {
 	woken chan struct{}
 	// Receives the reason why no more events come.
 	ended chan error
-}
-
-// subscriber subscribes a queue to events, which then have the tag.
-type subscriber func(queue queueID, tag uint64) (subID, error)
-
-// newWaiter returns the waiter of a new subscription. The caller must close it.
-func newWaiter(subscribe subscriber) (*waiter, error) {
-	w, err := addWaiter()
-	if err != nil {
-		return nil, err
-	}
-	if w.sub, err = subscribe(w.queue, w.tag); err != nil {
-		w.close()
-		return nil, err
-	}
-	return w, nil
 }
 
 // addWaiter returns a waiter that has no events yet. The caller must close it.
@@ -99,36 +82,13 @@ func wake(tag uint64, end error) {
 	}
 }
 
-// until calls look until it reports true or an error: at once, and after each event.
-func (w *waiter) until(ctx context.Context, look func() (bool, error)) error {
-	var end error
-	for {
-		if done, err := look(); done || err != nil {
-			return err
-		}
-		if err := cmp.Or(end, contextError(ctx)); err != nil {
-			return err
-		}
-		select {
-		case <-w.woken:
-		case end = <-w.ended:
-		case <-ctx.Done():
-		}
+// next waits for the next event. An error means that the context is done, or that no more come.
+func (w *waiter) next(ctx context.Context) error {
+	select {
+	case <-w.woken:
+	case end := <-w.ended:
+		return end
+	case <-ctx.Done():
 	}
-}
-
-// lookUntil is [waiter.until] with a waiter of its own, which it makes only if it has to wait.
-func lookUntil(ctx context.Context, subscribe subscriber, look func() (bool, error)) error {
-	if done, err := look(); done || err != nil {
-		return err
-	}
-	if err := contextError(ctx); err != nil {
-		return err
-	}
-	w, err := newWaiter(subscribe)
-	if err != nil {
-		return err
-	}
-	defer w.close()
-	return w.until(ctx, look)
+	return contextError(ctx)
 }

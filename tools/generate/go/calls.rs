@@ -9,13 +9,14 @@ use crate::api::{Api, Function, Type};
 use crate::{NOTICE, list, wrap};
 
 /// Texts for which the binding passes NULL, by function. Go passes them as `*string`.
-const OPTIONAL: [(&str, &str); 6] = [
+const OPTIONAL: [(&str, &str); 7] = [
     ("gossip_get", "member"),
     ("gossip_filter_check", "member key"),
     ("gossip_subscribe_queue", "member key"),
     ("gossip_subscribe_queue_with", "member key"),
     ("gossip_watch_consensus", "key field tag"),
     ("gossip_watch_key", "key field"),
+    ("gossip_watch_node", "name"),
 ];
 
 /// Objects that a function may return: name, type in Go, and the accessor of its bytes, if any.
@@ -84,7 +85,7 @@ impl Call {
                 Type::Text | Type::Bytes => {
                     call.text(function, name, *ty, has(&format!("{name}_len")));
                 }
-                Type::Buffer => call.errbuf(has("timeout_ms")),
+                Type::Buffer => call.errbuf(),
                 Type::ObjectOut(object) => {
                     call.object = Some(OBJECTS.into_iter().find(|row| row.0 == object)?);
                     call.before += &format!("    gossip_{object} *object = NULL;\n");
@@ -133,15 +134,9 @@ impl Call {
         self.after += &format!("    shim_text_free(&{name}_copy);\n");
     }
 
-    /// A function that waits explains its timeout only on request, because that takes long.
-    fn errbuf(&mut self, waits: bool) {
-        if waits {
-            self.parameters.push("explain bool".into());
-            self.passed.push(("C.bool(explain)".into(), "bool explain".into()));
-        }
+    fn errbuf(&mut self) {
         self.before += "    char errbuf[GOSSIP_ERRBUF];\n    errbuf[0] = 0;\n";
-        let errbuf = if waits { "explain ? errbuf : NULL" } else { "errbuf" };
-        self.arguments.extend([errbuf.into(), "sizeof errbuf".into()]);
+        self.arguments.extend(["errbuf".into(), "sizeof errbuf".into()]);
         self.after += "    shim_keep_message(&result, errbuf);\n";
     }
 }
