@@ -5,16 +5,13 @@
 //! 3. The owner gets the batch too, and only then sends more ([`Flight`]). Meanwhile newer versions
 //!    of its keys replace older ones.
 //!
-//! A hop is acknowledged, repeated, and then given to another member. While no hop fails, many
-//! leaves do not acknowledge. Every member collects on request, so members need not agree on the
-//! collector.
+//! A hop is acknowledged, repeated, and then given to another member. Every member collects on
+//! request, so members need not agree on the collector.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
-
-use rand::Rng;
 
 use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
@@ -39,15 +36,6 @@ const SUBMIT_TRIES: u32 = 3;
 
 /// Number of flights that a collector may acknowledge without sending them on.
 const LOST_FLIGHTS_MAX: u32 = 2;
-
-/// Number of hops that must succeed before leaves need not acknowledge: at first, and after a hop
-/// has failed.
-const TRIAL_FIRST: u32 = 128;
-const TRIAL_AFTER_FAILURE: u32 = 1024;
-
-/// Leaves acknowledge one of this many batches in any case, so that their sender measures loss and
-/// delay. In a small zone, most members send only to leaves.
-const SAMPLED_ONE_IN: u32 = 8;
 
 /// Maximum number of hops that wait for an acknowledgement. Further ones are not repeated.
 const HOPS_MAX: usize = 512;
@@ -94,8 +82,6 @@ pub(crate) struct BatchRumors {
     last_id: u32,
     /// Ids of the hops of the last entries that were sent ahead.
     ahead: Vec<u32>,
-    /// Number of further hops that must succeed before leaves need not acknowledge.
-    trial: u32,
     /// Hops that were given up, with their time of sending. Late answers show a delay too.
     given_up: VecDeque<((LifeId, u32), Time)>,
     /// Smoothed time until an acknowledgement. Probes are too rare to follow growing queues.
@@ -118,7 +104,6 @@ impl BatchRumors {
             hops: BTreeMap::new(),
             last_id: 0,
             ahead: Vec::new(),
-            trial: TRIAL_FIRST,
             given_up: VecDeque::new(),
             ack_delay: Duration::ZERO,
             newest_acked: now,
@@ -280,17 +265,8 @@ impl BatchRumors {
             return;
         }
         let payload = Payload { bytes: segments.bytes().into(), at: cx.began };
-        let parts = self.split(cx, Branch::Local(range), &payload, &[]);
-        // All or none, because the acknowledgements of the others show that one hop is lost.
-        let needs_acks = self.trial > 0
-            || parts.iter().any(|part| needs_ack(cx, *part, segments))
-            || cx.rng.random_ratio(1, SAMPLED_ONE_IN);
-        for part in parts {
-            if needs_acks {
-                self.start_hop(cx, part, payload.clone(), &[]);
-            } else {
-                transmit(cx, Batch::NO_ACK, part, &payload);
-            }
+        for part in self.split(cx, Branch::Local(range), &payload, &[]) {
+            self.start_hop(cx, part, payload.clone(), &[]);
         }
     }
 
@@ -363,7 +339,6 @@ impl BatchRumors {
         let (sent, is_submit) = match self.hops.entry(id) {
             Entry::Occupied(open) if open.get().1.peer == sender => {
                 let (_, hop) = open.remove();
-                self.trial = self.trial.saturating_sub(1);
                 cx.timers.set(Timer::BatchAck, self.next_ack_timeout());
                 (hop.sent, hop.branch == Branch::Root)
             }
@@ -402,7 +377,6 @@ impl BatchRumors {
     /// Repeats a hop once. Then serves its branch without that member, and tries the member alone.
     fn on_hop_failed(&mut self, cx: &mut Context, id: u32, mut hop: BatchHop) {
         hop.tries += 1;
-        self.trial = TRIAL_AFTER_FAILURE;
         // A repeat only adds to the queue of a member that is late again and again.
         let is_late = cx.members.get(hop.peer).is_none_or(|m| m.peer.contact().missed_ack);
         if hop.branch == Branch::Root {
@@ -441,14 +415,6 @@ impl BatchRumors {
 /// Whether the entries of this node travel in batches.
 pub(super) fn are_on(cx: &Context) -> bool {
     cx.pace.load.is_high(cx.now) && cx.is_staying()
-}
-
-/// Whether a hop must be acknowledged even if no loss is seen. A lost hop to a leaf delays only
-/// that leaf, unless the leaf waits for its flight.
-fn needs_ack(cx: &Context, (peer, branch): (LifeId, Branch), segments: &Segments<'_>) -> bool {
-    segments.iter().any(|segment| segment.head.owner == peer)
-        || !matches!(branch, Branch::Local(range) if tree::is_leaf(cx, peer, range))
-        || !cx.members.get(peer).is_some_and(Member::is_responsive)
 }
 
 /// Sends a member the `BATCH` for its branch.

@@ -202,7 +202,7 @@ pub struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    /// The id of a batch that is neither acknowledged nor repeated.
+    /// The id of a batch that is neither acknowledged nor repeated. Only older members send it.
     pub const NO_ACK: u32 = 0;
 
     /// The body for segments that are encoded already.

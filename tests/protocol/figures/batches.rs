@@ -2,7 +2,7 @@
 
 use gossip_sim::figures;
 use gossip_sim::run::{MS, SECOND, at_rest, converge};
-use gossip_sim::world::{Network, World};
+use gossip_sim::world::Network;
 
 use crate::rumor::batches::{assert_batches_end, load, loaded};
 
@@ -62,29 +62,6 @@ fn lost_batches_are_repeated() {
         let f = load(&mut world, seed, &others, 50, 2 * SECOND);
         figures.below("lag", f.lag, 50 * MS);
         figures.below("packets a set and member", f.packets, 0.6);
-    });
-}
-
-/// Most members submit nothing and send only to leaves, so they need samples to see the loss.
-#[test]
-#[ignore = "slow"]
-fn many_leaves_acknowledge_batches_only_after_losses() {
-    figures::check(9, |seed, figures| {
-        let mut world = at_rest(seed, Network::default(), 20);
-        let writers = &world.members()[..4];
-        let frames = |w: &World| (w.sum("frames_sent_batch_ack"), w.sum("frames_sent_batch"));
-        let mut unacknowledged = |loss, time| {
-            world.net.loss = loss;
-            load(&mut world, seed, writers, 200, time);
-            let before = frames(&world);
-            load(&mut world, seed, writers, 200, SECOND);
-            let (acks, batches) = (frames(&world).0 - before.0, frames(&world).1 - before.1);
-            assert!(100 * acks / batches <= 100, "{acks} acknowledgements of {batches} batches");
-            100.0 - 100.0 * acks as f64 / batches as f64
-        };
-        figures.above("% unacknowledged before loss", unacknowledged(0.0, 4 * SECOND), 12.0);
-        figures.below("% unacknowledged under loss", unacknowledged(0.02, 8 * SECOND), 7.0);
-        figures.above("% unacknowledged after loss", unacknowledged(0.0, 16 * SECOND), 12.0);
     });
 }
 
