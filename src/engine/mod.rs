@@ -335,7 +335,9 @@ impl Engine {
                 Effect::LocalEntries => {
                     self.entry_rumors.on_local_entries(cx, &mut self.batch_rumors)
                 }
-                Effect::EntriesArrived(owner) => self.entry_rumors.on_entries_arrived(cx, owner),
+                Effect::EntriesArrived(owner) => {
+                    self.entry_rumors.on_entries_arrived(cx, &mut self.sync, owner)
+                }
                 Effect::Stated(peer) => self.deliveries.on_stated(cx, peer),
                 Effect::Answered { peer, sent, is_equal } => {
                     self.latest.on_answered(cx, peer, sent, is_equal)

@@ -22,7 +22,6 @@ timers! {
     Batch: "Collected entries go out as a batch.",
     BatchAck: "A batch should have been acknowledged.",
     Gap: "Missing entries are requested, if no rumor has brought them.",
-    Pull: "Announced entries are requested again.",
     ClaimAck: "A rumor of claims should have been acknowledged.",
     ClaimRumor: "Claims go out as rumors.",
     Group: "Claims go out in groups.",

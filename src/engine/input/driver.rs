@@ -107,7 +107,6 @@ impl Engine {
             Timer::BatchAck => self.batch_rumors.on_ack_timeout(cx),
             Timer::RumorAck => self.entry_rumors.on_ack_timeout(cx),
             Timer::Gap => self.sync.on_gap_timeout(cx),
-            Timer::Pull => self.entry_rumors.on_pull_timeout(cx),
             Timer::ClaimAck => self.claim_rumors.on_ack_timeout(cx),
             Timer::ClaimRumor => self.claim_rumors.on_timeout(cx),
             Timer::Group => self.group_rumors.on_timeout(cx),

@@ -328,7 +328,7 @@ impl Engine {
             Frame::BatchAck(id) => self.batch_rumors.on_ack(cx, life, id),
             Frame::Announcement(announcement) => {
                 touched.lives.push(announcement.owner);
-                self.entry_rumors.on_announcement(cx, life, announcement);
+                self.entry_rumors.on_announcement(cx, &mut self.sync, life, announcement);
             }
             Frame::Ping(ping) => self.handle_ping(sender, ping),
             Frame::Ack(ack) => match self.detector.on_ack(cx, life, ack) {

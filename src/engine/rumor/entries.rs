@@ -43,12 +43,6 @@ const IN_FLIGHT_MAX: Duration = Duration::from_millis(50);
 /// Maximum number of announcements that wait, and of rumors that are remembered.
 const NOTED_MAX: usize = 256;
 
-/// Maximum number of requests for the same announced entries.
-const PULLS_MAX: u32 = 6;
-
-/// Requests from this one on go to the owner, because the announcing member may hold a stub.
-const PULL_FROM_OWNER: u32 = 2;
-
 /// An owner is busy if it has sent a rumor within this time. Busy owners leave half of the budget
 /// to others.
 const BUSY_TIME: Duration = Duration::from_millis(20);
@@ -106,17 +100,6 @@ struct EntryHop {
     failed: Vec<LifeId>,
 }
 
-/// Announced entries that this node lacks. It passes the announcement on when it has them.
-#[derive(Clone, Debug)]
-struct Pull {
-    owner: LifeId,
-    to: u64,
-    range: RingRange,
-    from: LifeId,
-    at: Time,
-    tries: u32,
-}
-
 /// State of the rumors of entries.
 #[derive(Debug)]
 pub(crate) struct EntryRumors {
@@ -126,7 +109,6 @@ pub(crate) struct EntryRumors {
     last: Time,
     window: Window,
     pending: PendingAcks<EntryHop>,
-    pulls: VecDeque<Pull>,
     /// Hashes of recent rumors with their range. A copy is not passed on again, because repeats
     /// would multiply down the tree.
     seen: VecDeque<u64>,
@@ -143,7 +125,6 @@ impl EntryRumors {
             last: now,
             window: Window::default(),
             pending: PendingAcks::default(),
-            pulls: VecDeque::new(),
             seen: VecDeque::new(),
             passed_on: HashMap::default(),
             budget: TokenBucket::new(now, RATE, BURST),
@@ -419,11 +400,7 @@ impl EntryRumors {
         if is_news {
             cx.note_load(head.owner);
         }
-        // A pull that this segment has satisfied is still in the list, but requests nothing more.
-        let is_open = |pull: &Pull| pull.owner == head.owner && !holds(cx, pull.owner, pull.to);
-        if !self.pulls.iter().any(is_open) {
-            sync.note_gap(cx, sender, head.owner, head.from);
-        }
+        sync.note_gap(cx, sender, head.owner, head.from);
         if tree::is_leaf(cx, cx.me(), range) || self.note_seen(head.owner, head.to, range) {
             return;
         }
@@ -449,6 +426,7 @@ impl EntryRumors {
     pub(crate) fn on_announcement(
         &mut self,
         cx: &mut Context,
+        sync: &mut Sync,
         sender: LifeId,
         announcement: Announcement,
     ) {
@@ -465,10 +443,8 @@ impl EntryRumors {
         }
         if holds(cx, owner, to) {
             self.announce(cx, owner, to, Branch::Local(range));
-        } else if self.pulls.len() < NOTED_MAX {
-            let at = cx.now + cx.timeout(sender, Wait::Answer);
-            self.pulls.push_back(Pull { owner, to, range, from: sender, at, tries: 0 });
-            self.schedule_pulls(cx);
+        } else {
+            sync.note_announced(cx, sender, announcement);
         }
     }
 
@@ -495,52 +471,15 @@ impl EntryRumors {
     }
 
     /// Passes on announcements that waited for entries of an owner.
-    pub(crate) fn on_entries_arrived(&mut self, cx: &mut Context, owner: LifeId) {
-        if !self.pulls.iter().any(|pull| pull.owner == owner) {
-            return;
+    pub(crate) fn on_entries_arrived(&mut self, cx: &mut Context, sync: &mut Sync, owner: LifeId) {
+        for Announcement { range, to, .. } in sync.take_announced(cx, owner) {
+            self.announce(cx, owner, to, Branch::Local(range));
         }
-        for pull in std::mem::take(&mut self.pulls) {
-            if pull.owner == owner && holds(cx, owner, pull.to) {
-                self.announce(cx, owner, pull.to, Branch::Local(pull.range));
-            } else {
-                self.pulls.push_back(pull);
-            }
-        }
-        self.schedule_pulls(cx);
-    }
-
-    fn schedule_pulls(&self, cx: &mut Context) {
-        cx.timers.set(Timer::Pull, self.next_pull());
-    }
-
-    fn next_pull(&self) -> Time {
-        self.pulls.iter().map(|pull| pull.at).min().unwrap_or(Time::NEVER)
-    }
-
-    /// Requests announced entries again that have not arrived.
-    pub(crate) fn on_pull_timeout(&mut self, cx: &mut Context) {
-        for mut pull in std::mem::take(&mut self.pulls) {
-            if pull.at <= cx.now {
-                pull.tries += 1;
-                if pull.tries >= PULLS_MAX {
-                    continue;
-                }
-                if pull.tries >= PULL_FROM_OWNER {
-                    pull.from = pull.owner;
-                }
-                let Some(to) = cx.members.target(pull.from) else { continue };
-                cx.send_rows(to, Purpose::Inform, cx.members.digest_rows(&[pull.owner]));
-                pull.at = cx.now + cx.timeout(pull.from, Wait::Answer) * (1 << pull.tries);
-            }
-            self.pulls.push_back(pull);
-        }
-        self.schedule_pulls(cx);
     }
 
     /// Checks timers against the queues that they belong to.
     pub(crate) fn check_invariants(&self, cx: &Context) -> Result<(), String> {
-        cx.timers.expect(Timer::RumorAck, self.pending.next_timeout())?;
-        cx.timers.expect(Timer::Pull, self.next_pull())
+        cx.timers.expect(Timer::RumorAck, self.pending.next_timeout())
     }
 }
 

@@ -6,7 +6,7 @@
 //! those of many, [`claims`] records, and [`groups`] the records of many origins. A rumor may be
 //! lost; the exchanges of [`crate::engine::sync`] find what is missing. The room may call the table
 //! of members and `sync`. Frames: `RUMOR`, `ANNOUNCEMENT`, `BATCH`, `BATCH_ACK`, `CLAIMS`, `GROUP`,
-//! `GROUP_ACK`. Timers: `LocalRumor`, `RumorAck`, `Pull`, `Batch`, `BatchAck`, `ClaimRumor`,
+//! `GROUP_ACK`. Timers: `LocalRumor`, `RumorAck`, `Batch`, `BatchAck`, `ClaimRumor`,
 //! `ClaimAck`, `Group`, `GroupAck`.
 
 pub(in crate::engine) mod batches;

@@ -1,5 +1,9 @@
-//! Delayed requests: entries that a peer holds and this node lacks, while a rumor may be bringing
-//! them.
+//! Delayed requests: entries that a peer holds and this node lacks, while a rumor or a transfer may
+//! be bringing them.
+//!
+//! A rumor, a comparison or an announcement shows the gap. If it is still open after a delay, the
+//! entries are requested through [`Requests`], so that only one peer sends them. The gap of an
+//! announcement also keeps the range in which this node passes it on once it has the entries.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,20 +12,24 @@ use crate::engine::context::Context;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::sync::requests::Requests;
 use crate::engine::timers::Timer;
-use crate::model::LifeId;
+use crate::model::{Held, LifeId, RingRange};
 use crate::time::Time;
-use crate::wire::frame::Purpose;
+use crate::wire::frame::{Announcement, Purpose};
 
-/// Delay for a gap below the entries of a rumor. Often another rumor closes it.
+/// Delay for a gap below the entries of a rumor. Rumors take different trees, and overtake each
+/// other by about the time that one needs in a LAN.
 const GAP_REQUEST_DELAY: Duration = Duration::from_millis(5);
 
-/// Delay for entries that a comparison finds missing.
-const MISSING_REQUEST_DELAY: Duration = Duration::from_millis(20);
+/// Delay for entries that a comparison finds missing. Their rumor may just have begun, so it gets
+/// time for a repeat and a take-over too.
+const MISSING_REQUEST_DELAY: Duration = GAP_REQUEST_DELAY.saturating_mul(4);
 
-/// Maximum number of gaps that wait.
+/// Maximum number of gaps that wait, because each new one scans them. Later comparisons find the
+/// others.
 const GAPS_MAX: usize = 256;
 
-/// Maximum number of requests for one gap.
+/// Maximum number of requests for one gap. With doubling pauses they take 0.6 s in a LAN, which is
+/// two default gossip intervals. Then comparisons have taken over.
 const TRIES_MAX: u32 = 6;
 
 /// Entries of an owner up to `below` that `peer` holds.
@@ -32,25 +40,70 @@ struct Gap {
     below: u64,
     peer: LifeId,
     tries: u32,
+    /// The range in which to announce the entries when they have arrived.
+    pass_on: Option<RingRange>,
 }
 
-/// Gaps by time.
+impl Gap {
+    fn new(at: Time, peer: LifeId, owner: LifeId, below: u64) -> Gap {
+        Gap { at, owner, below, peer, tries: 0, pass_on: None }
+    }
+
+    /// Whether entries are still missing. An announcement waits only for its own number.
+    fn is_open(&self, held: &Held) -> bool {
+        if self.pass_on.is_some() { !held.has(self.below) } else { held.watermark < self.below }
+    }
+}
+
+/// The gaps that wait.
 #[derive(Debug, Default)]
-pub(super) struct Gaps(VecDeque<Gap>);
+pub(super) struct Gaps {
+    /// The earliest first.
+    queue: VecDeque<Gap>,
+    /// False if no gap has a range to pass on. It saves a scan for each segment that arrives.
+    may_pass_on: bool,
+}
 
 impl Gaps {
     /// Whether a gap of this owner waits that is still open.
     fn contains(&self, cx: &Context, owner: LifeId) -> bool {
-        let watermark = cx.members.get(owner).map_or(0, |m| m.log.held().watermark);
-        self.0.iter().any(|gap| gap.owner == owner && gap.below > watermark)
+        let Some(held) = cx.members.get(owner).map(|m| m.log.held()) else { return false };
+        self.queue.iter().any(|gap| gap.owner == owner && gap.is_open(held))
     }
 
     /// Notes the gap below the entries of a rumor, if there is one.
     pub(super) fn add_below(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId, below: u64) {
         let is_missing = cx.members.get(owner).is_some_and(|m| m.log.held().watermark < below);
-        if is_missing && !self.contains(cx, owner) && self.0.len() < GAPS_MAX {
-            self.add(cx, Gap { at: cx.now + GAP_REQUEST_DELAY, owner, below, peer, tries: 0 });
+        if is_missing && !self.contains(cx, owner) && self.queue.len() < GAPS_MAX {
+            self.add(cx, Gap::new(cx.now + GAP_REQUEST_DELAY, peer, owner, below));
         }
+    }
+
+    /// Notes announced entries that this node lacks. The answer to the announcement is the first
+    /// request for them.
+    pub(super) fn add_announced(&mut self, cx: &mut Context, peer: LifeId, news: Announcement) {
+        if self.queue.len() < GAPS_MAX {
+            let gap = Gap::new(cx.now + cx.timeout(peer, Wait::Answer), peer, news.owner, news.to);
+            self.add(cx, Gap { pass_on: Some(news.range), ..gap });
+            self.may_pass_on = true;
+        }
+    }
+
+    /// Removes the announcements of an owner whose entries have arrived.
+    pub(super) fn take_announced(&mut self, cx: &mut Context, owner: LifeId) -> Vec<Announcement> {
+        let mut arrived = Vec::new();
+        if self.may_pass_on
+            && let Some(held) = cx.members.get(owner).map(|m| m.log.held())
+        {
+            self.queue.retain(|gap| {
+                let range = gap.pass_on.filter(|_| gap.owner == owner && !gap.is_open(held));
+                arrived.extend(range.map(|range| Announcement { range, owner, to: gap.below }));
+                range.is_none()
+            });
+            self.may_pass_on = self.queue.iter().any(|gap| gap.pass_on.is_some());
+            self.schedule(cx);
+        }
+        arrived
     }
 
     /// Notes that `peer` holds more of an owner than this node. Returns whether the entries will be
@@ -66,26 +119,26 @@ impl Gaps {
         let is_loaded = cx.pace.expects_batches(cx.now);
         if is_loaded && theirs > member.log.held().watermark {
             // The peer of an earlier request may be gone, or lack the entries too.
-            self.0.retain(|gap| gap.owner != owner || gap.tries == 0);
+            self.queue.retain(|gap| gap.owner != owner || gap.tries == 0 || gap.pass_on.is_some());
             cx.timers.set(Timer::Gap, self.next_timeout());
         }
-        let is_full = self.0.len() >= GAPS_MAX || is_loaded && self.contains(cx, owner);
+        let is_full = self.queue.len() >= GAPS_MAX || is_loaded && self.contains(cx, owner);
         if theirs <= member.log.held().watermark || is_full {
             return is_loaded;
         }
-        if !self.0.iter().any(|gap| gap.owner == owner && gap.peer == peer) {
+        if !self.queue.iter().any(|gap| gap.owner == owner && gap.peer == peer) {
             // A member of this zone may be fetching the entries, and will pass them on.
             let fetch = cx.members.is_remote(peer).then(|| cx.timeout(peer, Wait::Answer));
             let at = cx.now + fetch.unwrap_or_default().max(MISSING_REQUEST_DELAY);
-            self.add(cx, Gap { at, owner, below: theirs, peer, tries: 0 });
+            self.add(cx, Gap::new(at, peer, owner, theirs));
         }
         true
     }
 
     fn add(&mut self, cx: &mut Context, mut gap: Gap) {
         gap.at += cx.pace.repair_delay(cx.now);
-        let place = self.0.partition_point(|g| g.at <= gap.at);
-        self.0.insert(place, gap);
+        let place = self.queue.partition_point(|g| g.at <= gap.at);
+        self.queue.insert(place, gap);
         self.schedule(cx);
     }
 
@@ -95,15 +148,16 @@ impl Gaps {
 
     /// When the next gap is due.
     pub(super) fn next_timeout(&self) -> Time {
-        self.0.front().map_or(Time::NEVER, |gap| gap.at)
+        self.queue.front().map_or(Time::NEVER, |gap| gap.at)
     }
 
-    /// Requests the entries of due gaps that are still open. Returns whether there were any.
+    /// Requests the entries of due gaps that are still open. Returns whether rumors have missed
+    /// any. Announced ones may only be large.
     pub(super) fn on_timeout(&mut self, cx: &mut Context, requests: &mut Requests) -> bool {
         let mut was_open = false;
-        while let Some(gap) = self.0.front().copied().filter(|gap| gap.at <= cx.now) {
-            self.0.pop_front();
-            was_open |= self.request(cx, requests, gap);
+        while let Some(gap) = self.queue.front().copied().filter(|gap| gap.at <= cx.now) {
+            self.queue.pop_front();
+            was_open |= self.request(cx, requests, gap) && gap.pass_on.is_none();
         }
         self.schedule(cx);
         was_open
@@ -111,17 +165,72 @@ impl Gaps {
 
     /// Requests the entries of a gap, and plans to repeat the request, because packets get lost.
     fn request(&mut self, cx: &mut Context, requests: &mut Requests, mut gap: Gap) -> bool {
-        let is_open = cx.members.get(gap.owner).is_some_and(|m| m.log.held().watermark < gap.below);
+        let is_open = cx.members.get(gap.owner).is_some_and(|m| gap.is_open(m.log.held()));
         let Some(to) = cx.members.target(gap.peer).filter(|_| is_open) else { return false };
+        if gap.tries >= TRIES_MAX {
+            return false; // The last request has had its time.
+        }
         let owners = requests.open(cx, gap.peer, &[gap.owner]);
         let rows = cx.members.digest_rows(&owners);
         cx.counters.gaps_asked += rows.len() as u64;
         cx.send_rows(to, Purpose::Inform, rows);
         gap.tries += 1;
-        if gap.tries < TRIES_MAX {
+        if gap.tries < TRIES_MAX || gap.pass_on.is_some() {
             gap.at = cx.now + cx.timeout(gap.peer, Wait::Answer) * (1 << gap.tries);
             self.add(cx, gap);
         }
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::Engine;
+    use crate::engine::sync::apply::apply;
+    use crate::engine::testing::{START, engine, record};
+    use crate::model::MemberStatus;
+    use crate::wire::segment::{Segment, SegmentBuilder};
+
+    const OWNER: LifeId = LifeId(2);
+    const PEER: LifeId = LifeId(3);
+    const OTHER: LifeId = LifeId(4);
+    const NEWS: Announcement =
+        Announcement { range: RingRange { from: 1, to: 9 }, owner: OWNER, to: 7 };
+
+    fn announced() -> (Engine, Gaps) {
+        let (mut engine, mut gaps) = (engine(Settings::default()), Gaps::default());
+        for life in [OWNER, PEER, OTHER] {
+            engine.merge_for_test(START, LifeId(9), record(life, 1, MemberStatus::Alive));
+        }
+        gaps.add_announced(&mut engine.cx, PEER, NEWS);
+        (engine, gaps)
+    }
+
+    #[test]
+    fn announcement_is_passed_on_once_when_its_entries_are_here() {
+        let (mut engine, mut gaps) = announced();
+        for (from, to, expected) in [(0, 6, vec![]), (6, 7, vec![NEWS]), (7, 8, vec![])] {
+            let body = SegmentBuilder::new(OWNER, 0, from, false).finish(to);
+            let segment = Segment::decode(&body).expect("a segment");
+            apply(&mut engine.cx, &mut Requests::default(), OWNER, &segment, 0);
+            assert_eq!(gaps.take_announced(&mut engine.cx, OWNER), expected);
+        }
+        assert_eq!(gaps.next_timeout(), Time::NEVER);
+    }
+
+    #[test]
+    fn announced_entries_are_not_requested_while_another_peer_sends_them() {
+        for is_sending in [false, true] {
+            let ((mut engine, mut gaps), mut requests) = (announced(), Requests::default());
+            let cx = &mut engine.cx;
+            if is_sending {
+                requests.on_transfer_begin(cx, OTHER, OWNER, NEWS.to);
+            }
+            cx.now = gaps.next_timeout();
+            gaps.on_timeout(cx, &mut requests);
+            assert_eq!(cx.counters.gaps_asked, u64::from(!is_sending));
+        }
     }
 }

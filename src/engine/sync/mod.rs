@@ -6,7 +6,6 @@
 //! it, the logs included.
 //! Frames: `STATEMENT`, `SEGMENT`, `PART`, `TRANSFER_BEGIN`, `BUSY`, `BUCKETS`, `CONTENT`,
 //! `CONTENT_ROWS`, `REFUSED`, `ORPHANS`.
-//! Timers: `Exchange`, `Bootstrap`, `Gap`, `Content`, `Repair`.
 
 mod apply;
 mod compare;
@@ -31,7 +30,8 @@ use crate::engine::context::Context;
 use crate::engine::membership::orphans;
 use crate::model::LifeId;
 use crate::wire::frame::{
-    Buckets, ContentQuery, ContentRows, DigestRow, Frame, Part, Purpose, Record, Refused, Statement,
+    Announcement, Buckets, ContentQuery, ContentRows, DigestRow, Frame, Part, Purpose, Record,
+    Refused, Statement,
 };
 use crate::wire::segment::Segment;
 use content::Contents;
@@ -219,6 +219,16 @@ impl Sync {
     /// Notes a gap below the entries of a rumor.
     pub(super) fn note_gap(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId, below: u64) {
         self.gaps.add_below(cx, peer, owner, below);
+    }
+
+    /// Fetches announced entries that this node lacks.
+    pub(super) fn note_announced(&mut self, cx: &mut Context, peer: LifeId, news: Announcement) {
+        self.gaps.add_announced(cx, peer, news);
+    }
+
+    /// Removes the announcements of an owner whose entries have arrived, to pass them on.
+    pub(super) fn take_announced(&mut self, cx: &mut Context, owner: LifeId) -> Vec<Announcement> {
+        self.gaps.take_announced(cx, owner)
     }
 
     /// Handles `CONTENT`.
