@@ -93,11 +93,7 @@ use pace::Pace;
 use pace::budgets::work::WorkBudget;
 use pace::health::PAUSE_MIN;
 pub use report::accusations::Accusation;
-use rumor::batches::BatchRumors;
-use rumor::claims::ClaimRumors;
-use rumor::entries::EntryRumors;
-use rumor::groups::GroupRumors;
-use rumor::tree::Branch;
+use rumor::Rumors;
 use services::bans::Bans;
 use services::copies::Copies;
 use services::delivery::Deliveries;
@@ -132,10 +128,7 @@ pub struct Engine {
     cluster: u32,
     cx: Context,
     sync: Sync,
-    entry_rumors: EntryRumors,
-    batch_rumors: BatchRumors,
-    claim_rumors: ClaimRumors,
-    group_rumors: GroupRumors,
+    rumors: Rumors,
     vouching: Vouching,
     revival: Revival,
     detector: Detector,
@@ -223,10 +216,7 @@ impl Engine {
         let mut engine = Engine {
             cluster,
             sync,
-            entry_rumors: EntryRumors::new(now),
-            batch_rumors: BatchRumors::new(now),
-            claim_rumors: ClaimRumors::new(now),
-            group_rumors: GroupRumors::new(now),
+            rumors: Rumors::new(now),
             vouching: Vouching::default(),
             revival: Revival::new(now),
             detector,
@@ -288,6 +278,7 @@ impl Engine {
         if self.cx.store.has_questioned_lives() {
             self.latest.on_questions(&mut self.cx, &mut self.sync);
         }
+        self.rumors.schedule(&mut self.cx);
         let expiry = self.cx.members.expiries.first().map_or(Time::NEVER, |(at, _)| *at);
         self.cx.timers.set(Timer::Expiry, expiry);
         self.cx.outbox.flush(&mut self.cx.counters);
@@ -316,7 +307,7 @@ impl Engine {
                         self.bans.forget_own(cx);
                     }
                 }
-                Effect::Announce(life) => self.announce(life),
+                Effect::Announce(life) => self.rumors.announce(cx, life),
                 Effect::FirstPeer => self.on_first_peer(),
                 Effect::Equal(peer) => self.witnesses.on_equal(cx, &mut self.joining, peer),
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),
@@ -332,11 +323,9 @@ impl Engine {
                 Effect::WrongNumber(peer, number) => self.own_numbers.on_wrong(cx, peer, number),
                 Effect::MayBeRestored => self.sync.check_own_content(),
                 Effect::SeenAt(address) => self.copies.on_seen_at(cx, address),
-                Effect::LocalEntries => {
-                    self.entry_rumors.on_local_entries(cx, &mut self.batch_rumors)
-                }
+                Effect::LocalEntries => self.rumors.on_local_entries(cx),
                 Effect::EntriesArrived(owner) => {
-                    self.entry_rumors.on_entries_arrived(cx, &mut self.sync, owner)
+                    self.rumors.on_entries_arrived(cx, &mut self.sync, owner)
                 }
                 Effect::Stated(peer) => self.deliveries.on_stated(cx, peer),
                 Effect::Answered { peer, sent, is_equal } => {
@@ -347,17 +336,6 @@ impl Engine {
                 Effect::StreamsDropped(peer) => Detector::on_streams_dropped(cx, peer),
                 Effect::PathChanged(peer) => self.sync.on_path_changed(cx, peer),
             }
-        }
-    }
-
-    /// Sends the claim about a life to all members. A node that leaves cannot wait for a group.
-    fn announce(&mut self, life: LifeId) {
-        let cx = &mut self.cx;
-        cx.note_claims(1);
-        if cx.pace.expects_groups(cx.now) && cx.is_staying() {
-            self.group_rumors.announce(cx, life);
-        } else {
-            self.claim_rumors.announce(cx, life);
         }
     }
 
@@ -378,10 +356,10 @@ impl Engine {
         let Some(rank) = cx.members.claim(life).map(Claim::rank) else { return };
         match proven.source {
             _ if outcome != MergeOutcome::Applied => {}
-            ClaimSource::Tree(range) => self.claim_rumors.spread(cx, Branch::Local(range), &[life]),
+            ClaimSource::Tree(range) => self.rumors.pass_on_claim(cx, range, life),
             // Groups go on whether their claims are new or not.
             _ if proven.proof == ClaimSource::Vouched && cx.pace.expects_groups(cx.now) => {}
-            _ => self.claim_rumors.note_learned(cx.now, life, rank),
+            _ => self.rumors.note_learned(cx.now, life, rank),
         }
         if cx.pace.expects_groups(cx.now) && !matches!(proven.source, ClaimSource::Tree(_)) {
             return; // no sender waits, and a packet for each record would be too many
@@ -522,10 +500,7 @@ impl Engine {
         if self.observes() {
             return Ok(()); // the other rooms are not in use
         }
-        self.entry_rumors.check_invariants(cx)?;
-        self.batch_rumors.check_invariants(cx)?;
-        self.claim_rumors.check_invariants(cx)?;
-        self.group_rumors.check_invariants(cx)?;
+        self.rumors.check_invariants()?;
         self.deliveries.check_invariants(cx)?;
         self.detector.check_invariants(cx)
     }

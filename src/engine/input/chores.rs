@@ -36,7 +36,7 @@ impl Engine {
         self.detector.prune(cx);
         self.bans.prune(cx);
         self.sync.prune(cx);
-        self.claim_rumors.prune(cx.now);
+        self.rumors.prune(cx.now);
         let members = &cx.members;
         let is_known = |life| members.contains(life) || members.departed.get(life).is_some();
         cx.sealer.arrivals.prune(members.len() + members.departed.len(), is_known);

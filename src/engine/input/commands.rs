@@ -7,7 +7,6 @@ use crate::engine::Engine;
 use crate::engine::members::claim::shared_tags;
 use crate::engine::membership::local;
 use crate::engine::membership::removal;
-use crate::engine::rumor::tree::Branch;
 use crate::engine::services::housekeeping;
 use crate::engine::services::leave::{self, Leaving};
 use crate::engine::services::observer::{observing, serving};
@@ -69,9 +68,7 @@ impl Engine {
             housekeeping::expire(&mut self.cx);
             self.remembering.write(&mut self.cx);
             self.bans.flush(&mut self.cx);
-            self.batch_rumors.on_leave(&mut self.cx);
-            let waiting = self.group_rumors.take_waiting();
-            self.claim_rumors.spread(&mut self.cx, Branch::Root, &waiting);
+            self.rumors.on_leave(&mut self.cx);
             leave::publish(&mut self.cx);
             local::drain(&mut self.cx);
             self.settle();
@@ -80,7 +77,7 @@ impl Engine {
             serving::dismiss(&mut self.cx);
             self.settle();
             // The process may end after this call, so the rumor waits for no further claims.
-            self.claim_rumors.on_timeout(&mut self.cx);
+            self.rumors.flush_claims(&mut self.cx);
             self.advance_leaving();
         }
         self.finish();

@@ -293,11 +293,6 @@ impl Engine {
             }
             Frame::Challenge(challenge) => self.handle_challenge(sender, challenge),
             Frame::Members(records) => self.handle_records(life, records, touched),
-            Frame::Claims(claims) => {
-                touched.lives.extend(self.claim_rumors.on_claims(cx, life, claims))
-            }
-            Frame::Group(group) => self.group_rumors.on_group(cx, life, group),
-            Frame::GroupAck(id) => self.group_rumors.on_ack(life, id),
             Frame::MembersRequest(lives) => {
                 if lives == [cx.me()] {
                     self.copies.on_record_requested();
@@ -320,15 +315,14 @@ impl Engine {
                 touched.lives.push(part.segment.head.owner);
                 self.sync.on_part(cx, life, &part);
             }
-            Frame::Rumor(rumor) => {
-                touched.rumored.push(rumor.segment.head.owner);
-                self.entry_rumors.on_rumor(cx, &mut self.sync, life, &rumor);
-            }
-            Frame::Batch(batch) => self.batch_rumors.on_batch(cx, &mut self.sync, life, &batch),
-            Frame::BatchAck(id) => self.batch_rumors.on_ack(cx, life, id),
-            Frame::Announcement(announcement) => {
-                touched.lives.push(announcement.owner);
-                self.entry_rumors.on_announcement(cx, &mut self.sync, life, announcement);
+            Frame::Rumor(_)
+            | Frame::Announcement(_)
+            | Frame::Claims(_)
+            | Frame::Batch(_)
+            | Frame::BatchAck(_)
+            | Frame::Group(_)
+            | Frame::GroupAck(_) => {
+                self.rumors.on_frame(cx, &mut self.sync, (life, frame), touched)
             }
             Frame::Ping(ping) => self.handle_ping(sender, ping),
             Frame::Ack(ack) => match self.detector.on_ack(cx, life, ack) {
@@ -440,7 +434,7 @@ impl Engine {
             let (life, rank) = (record.nonce, claim_rank(record.incarnation, record.status));
             let outcome = merge::merge(&mut self.cx, sender, record, ClaimSource::Peer);
             if outcome == MergeOutcome::Applied {
-                self.claim_rumors.note_learned(self.cx.now, life, rank);
+                self.rumors.note_learned(self.cx.now, life, rank);
             }
             if outcome != MergeOutcome::Deferred {
                 touched.lives.push(life);

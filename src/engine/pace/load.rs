@@ -35,6 +35,10 @@ const DELAY_MAX: Duration = Duration::from_millis(500);
 /// more likely lost.
 pub(in crate::engine) const QUEUE_TIME_MAX: Duration = DELAY_MAX.saturating_mul(HOPS);
 
+/// Maximum growth of the delay of acknowledgements beyond its double, so that it can rise from
+/// zero. It is the step of the runtime's timers.
+const ACK_DELAY_STEP: Duration = Duration::from_millis(1);
+
 /// Detects that many owners write at once.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct LoadMeter {
@@ -48,6 +52,8 @@ pub(in crate::engine) struct LoadMeter {
     strained_until: Time,
     /// Time that the last entries of this node have needed to return to it in a batch.
     return_time: Duration,
+    /// Smoothed time until a batch is acknowledged. Probes are too rare to follow growing queues.
+    ack_delay: Duration,
     /// The longest recent wait of a timer or a packet, and until when it is expected again.
     delay: (Duration, Time),
 }
@@ -96,6 +102,20 @@ impl LoadMeter {
         if time >= REPAIR_DELAY_MIN && now.since(self.changed) <= time {
             self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * HOPS);
         }
+    }
+
+    /// Notes the time until a batch was acknowledged. The average has the weights of RFC 6298.
+    pub(in crate::engine) fn note_ack_delay(&mut self, delay: Duration) {
+        if delay < QUEUE_TIME_MAX {
+            // Limit the effect of one delay, because a single member may be slow.
+            let delay = delay.min(self.ack_delay * 2 + ACK_DELAY_STEP);
+            self.ack_delay = (self.ack_delay * 7 + delay) / 8;
+        }
+    }
+
+    /// Time that the acknowledgement of a batch takes at present.
+    pub(in crate::engine) fn ack_delay(&self) -> Duration {
+        self.ack_delay
     }
 
     /// Notes that this node has more entries than its flight carries. Flights keep the rumors few,

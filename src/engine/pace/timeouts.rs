@@ -12,6 +12,7 @@
 
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::engine::pace::Pace;
 use crate::time::Time;
 
@@ -22,6 +23,14 @@ pub(in crate::engine) enum Wait {
     Path,
     /// The acknowledgement of a rumor.
     Hop,
+    /// The acknowledgement of claims.
+    ClaimHop,
+    /// The same, after the first tries have failed.
+    LateClaimHop,
+    /// The acknowledgement of a batch.
+    BatchHop,
+    /// The acknowledgement of entries by their collector.
+    Submit,
     /// The acknowledgement of entries, or an answer that the peer sends at once.
     Answer,
     /// An answer whose absence makes this node turn to another member.
@@ -62,6 +71,10 @@ pub(in crate::engine) const HOP_MIN: Duration = ms(6);
 /// lose its turn, because the next member would send the same data again.
 pub(in crate::engine) const REQUEST_MIN: Duration = ms(50);
 
+/// Minimum time after which a flight is lost. It outlasts the longest wait for a batch, and all
+/// tries of a hop.
+pub(in crate::engine) const FLIGHT_MIN: Duration = ms(250);
+
 /// Maximum time for the way, and between repeats. Four round trips over a geostationary satellite
 /// take about as long. It bounds the delay after a path has healed.
 pub(in crate::engine) const WAIT_MAX: Duration = ms(2000);
@@ -93,6 +106,23 @@ const PATH: Row = Row {
 };
 
 const HOP: Row = Row { queued: |pace, _| pace.health.lag() * LAGS, ..PATH };
+
+/// Under load, claims wait in the same queues as batches do.
+const CLAIM_HOP: Row =
+    Row { queued: |pace, now| (HOP.queued)(pace, now) + pace.load.queue_time(now), ..PATH };
+
+/// The member may be overloaded, and no branch waits for it any more.
+const LATE_CLAIM_HOP: Row = Row { way: (ms(100), Duration::MAX), ..CLAIM_HOP };
+
+/// Batches are frequent enough to measure the queues. The factor covers the jitter, as in `BASE`.
+const BATCH_HOP: Row = Row {
+    queued: |pace, now| (HOP.queued)(pace, now) + pace.load.ack_delay() * BASE.round_trips,
+    ..PATH
+};
+
+/// The collector has the longest queue, and a change of collector costs more than a repeat.
+const SUBMIT: Row =
+    Row { queued: |pace, now| (HOP.queued)(pace, now) + pace.load.queue_time(now) * 2, ..PATH };
 
 /// A repeat may cost a whole transfer, so it also waits for the queues of a loaded cluster.
 const ANSWER: Row = Row {
@@ -135,6 +165,10 @@ impl Wait {
         match self {
             Wait::Path => &PATH,
             Wait::Hop => &HOP,
+            Wait::ClaimHop => &CLAIM_HOP,
+            Wait::LateClaimHop => &LATE_CLAIM_HOP,
+            Wait::BatchHop => &BATCH_HOP,
+            Wait::Submit => &SUBMIT,
             Wait::Answer => &ANSWER,
             Wait::Request => &REQUEST,
             Wait::Repeat => &REPEAT,
@@ -169,6 +203,17 @@ impl Pace {
         (self.health.lag() * 2).max(self.load.queue_time(now))
     }
 
+    /// Time within which a flight of entries returns in a batch. `drain`: time that the collector
+    /// may need for the flights of others. The queues may triple before the flight is lost.
+    pub(in crate::engine) fn flight_timeout(&self, now: Time, drain: Duration) -> Duration {
+        drain.max(FLIGHT_MIN) + self.load.queue_time(now) * 3
+    }
+
+    /// Doubles the expected time of a flight after one is lost, in case that queues are the cause.
+    pub(in crate::engine) fn note_lost_flight(&mut self, now: Time) {
+        self.load.note_return(now, Backoff::new(FLIGHT_MIN).after(self.load.queue_time(now)));
+    }
+
     /// Time for which a packet and its answer may wait in queues, under load or for a processor.
     pub(in crate::engine) fn backlog(&self, now: Time) -> Duration {
         self.load.repair_delay(now).max(self.health.lag() * LAGS)
@@ -187,6 +232,7 @@ mod tests {
         for (wait, expected) in [
             (Wait::Path, [150, 6, 180, 240, 6]),
             (Wait::Hop, [150, 6, 180, 240, 86]),
+            (Wait::LateClaimHop, [150, 100, 180, 240, 180]),
             (Wait::Answer, [100, 10, 240, 2000, 90]),
             (Wait::Request, [100, 50, 240, 2000, 90]),
             (Wait::Repeat, [100, 100, 240, 2000, 100]),

@@ -1,68 +1,163 @@
-//! The queue of a collector: segments of many owners that wait to fill a batch.
+//! Collecting: items of many origins wait at one member until they fill a datagram.
+//!
+//! [`Collector`] is the queue, and [`Choice`] picks the member. Every member collects on request,
+//! so members need not agree on the choice.
 
-use std::collections::VecDeque;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use crate::model::LifeId;
+use crate::engine::context::Context;
+use crate::engine::members::member::Member;
+use crate::engine::rumor::policy::Policy;
+use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::Segments;
-use crate::wire::segment::{self, Segment};
 
-/// Minimum time between two batches, unless the second is full.
-const GATHER_TIME: Duration = Duration::from_millis(10);
-
-/// Maximum of that time, well below the timeout of a flight.
-const GATHER_TIME_MAX: Duration = Duration::from_millis(100);
-
-/// Maximum size of all waiting segments in bytes. Further ones are left to the gossip interval.
+/// Maximum size of all waiting items in bytes. That holds a datagram of each of 870 owners, or the
+/// records of over 10,000 members. Further items are left to sync.
 const QUEUED_BYTES_MAX: usize = 1 << 20;
 
-/// Maximum number of waiting segments of one owner, so that a broken one cannot fill the queue.
-const OWNER_SEGMENTS_MAX: usize = 8;
+/// Number of items for which an empty queue keeps memory: those of a few datagrams.
+const CAPACITY_KEPT: usize = 64;
 
-/// Segments in the order of their arrival, each with its owner and the time of its ages.
-#[derive(Debug, Default)]
-pub(super) struct Collector {
-    queue: VecDeque<(LifeId, Vec<u8>, Time)>,
+/// Items in the order of their arrival.
+#[derive(Debug)]
+pub(super) struct Collector<T> {
+    /// Each with the life that it is about, and its size in bytes.
+    queue: VecDeque<(LifeId, usize, T)>,
     bytes: usize,
-    /// Time of the last batch.
+    /// Number of items of each life, and its maximum.
+    counts: BTreeMap<LifeId, usize>,
+    count_max: usize,
+    /// Time of the last datagram.
     last: Time,
 }
 
-impl Collector {
-    /// Adds a segment. Returns false, and drops it, if too many wait.
-    pub(super) fn add(&mut self, segment: &Segment<'_>, at: Time) -> bool {
-        let (owner, segment) = (segment.head.owner, segment.bytes());
-        let waiting = self.queue.iter().filter(|queued| queued.0 == owner).count();
-        let has_room = self.bytes < QUEUED_BYTES_MAX && waiting < OWNER_SEGMENTS_MAX;
+impl<T> Collector<T> {
+    /// An empty queue that takes up to `count_max` items of each life.
+    pub(super) fn new(count_max: usize) -> Collector<T> {
+        let (queue, counts, last) = Default::default();
+        Collector { queue, bytes: 0, counts, count_max, last }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Adds an item of `size` bytes. Returns false, and drops it, if too many wait.
+    pub(super) fn add(&mut self, life: LifeId, size: usize, item: T) -> bool {
+        let has_room = self.bytes < QUEUED_BYTES_MAX
+            && self.counts.get(&life).is_none_or(|count| *count < self.count_max);
         if has_room {
-            self.bytes += Segments::size_of(segment);
-            self.queue.push_back((owner, segment.to_vec(), at));
+            *self.counts.entry(life).or_default() += 1;
+            self.bytes += size;
+            self.queue.push_back((life, size, item));
         }
         has_room
     }
 
-    /// When the next batch of `room` bytes is due. `delay`: time that a hop takes at present.
-    /// Members that are busy would only queue smaller batches.
-    pub(super) fn due(&self, room: usize, delay: Duration) -> Time {
+    /// When the next datagram of `room` bytes is due: at once if it is full, and otherwise `gather`
+    /// after the last one.
+    pub(super) fn due(&self, room: usize, gather: Duration) -> Time {
         match self.bytes {
-            0 => Time::NEVER,
+            _ if self.is_empty() => Time::NEVER,
             bytes if bytes >= room => self.last,
-            _ => self.last + delay.clamp(GATHER_TIME, GATHER_TIME_MAX),
+            _ => self.last + gather,
         }
     }
 
-    /// Removes and encodes the segments that fit `room` bytes, or one larger segment.
-    pub(super) fn take(&mut self, now: Time, room: usize) -> Vec<u8> {
-        let mut batch = Vec::with_capacity(room);
-        while let Some((_, segment, at)) = self.queue.front()
-            && (batch.is_empty() || batch.len() + Segments::size_of(segment) <= room)
-        {
-            Segments::put(&segment::aged(segment, now.millis_since(*at)), &mut batch);
-            self.bytes -= Segments::size_of(segment);
-            self.queue.pop_front();
-        }
+    /// Removes the items that fit `room` bytes, or one larger item.
+    pub(super) fn take(&mut self, now: Time, room: usize) -> impl Iterator<Item = T> {
         self.last = now;
-        batch
+        let mut left = None;
+        std::iter::from_fn(move || {
+            let size = self.queue.front()?.1;
+            left = Some(match left {
+                None => room.saturating_sub(size),
+                Some(left) => usize::checked_sub(left, size)?,
+            });
+            self.pop()
+        })
+    }
+
+    fn pop(&mut self) -> Option<T> {
+        let (life, size, item) = self.queue.pop_front()?;
+        self.bytes -= size;
+        match self.counts.entry(life) {
+            Entry::Occupied(mut count) if *count.get() > 1 => *count.get_mut() -= 1,
+            Entry::Occupied(count) => _ = count.remove(),
+            Entry::Vacant(_) => {}
+        }
+        if self.is_empty() {
+            self.queue.shrink_to(CAPACITY_KEPT);
+        }
+        Some(item)
+    }
+}
+
+/// The choice of the member that collects.
+#[derive(Debug, Default)]
+pub(super) struct Choice {
+    /// Collectors that have failed, each with the time of its next try.
+    avoided: BTreeMap<LifeId, Time>,
+}
+
+impl Choice {
+    /// The first fit member on the ring of this zone. This node if there is none, or if too many
+    /// have `failed`.
+    pub(super) fn choose(&mut self, cx: &Context, policy: &Policy, failed: &[LifeId]) -> LifeId {
+        self.avoided.retain(|_, until| *until > cx.now);
+        let way = policy.submission.as_ref().filter(|_| failed.len() < policy.failed_max);
+        let (Some(way), Some(ring)) = (way, cx.members.local_ring()) else { return cx.me() };
+        let is_fit = |member: &Member| {
+            member.claim.status == MemberStatus::Alive
+                && cx.outbox.routes.reaches(member.claim.address)
+                && (!way.needs_established || member.is_established(cx.now))
+        };
+        let mut untried =
+            ring.iter().filter(|life| !failed.contains(life) && !self.avoided.contains_key(life));
+        untried.find(|life| cx.members.get(**life).is_some_and(is_fit)).map_or(cx.me(), |l| *l)
+    }
+
+    /// Passes over a collector for a while.
+    pub(super) fn avoid(&mut self, now: Time, policy: &Policy, collector: LifeId) {
+        if let Some(way) = &policy.submission {
+            self.avoided.insert(collector, now + way.avoided);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::testing::START;
+
+    const GATHER: Duration = Duration::from_millis(10);
+
+    #[test]
+    fn full_datagrams_leave_at_once_and_the_rest_waits() {
+        let mut collector = Collector::new(1);
+        for (life, size) in [(1, 150), (2, 60), (3, 40), (4, 30)] {
+            assert!(collector.add(LifeId(life), size, life));
+        }
+        for expected in [vec![1], vec![2, 3]] {
+            assert!(collector.due(100, GATHER) <= START);
+            assert_eq!(collector.take(START, 100).collect::<Vec<_>>(), expected);
+        }
+        assert_eq!(collector.due(100, GATHER), START + GATHER);
+        assert_eq!(collector.take(START, 100).count(), 1);
+        assert_eq!(collector.due(100, GATHER), Time::NEVER);
+    }
+
+    #[test]
+    fn items_are_bounded_for_each_life_and_in_all() {
+        let mut collector = Collector::new(2);
+        assert_eq!(
+            [1, 1, 1, 2].map(|l| collector.add(LifeId(l), 9, ())),
+            [true, true, false, true]
+        );
+        assert_eq!(collector.take(START, 9).count(), 1);
+        assert!(collector.add(LifeId(1), QUEUED_BYTES_MAX, ()));
+        assert!(!collector.add(LifeId(3), 1, ()));
     }
 }

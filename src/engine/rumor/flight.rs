@@ -9,18 +9,17 @@ use std::time::Duration;
 use rand::Rng;
 
 use crate::engine::context::Context;
+use crate::engine::pace::timeouts::FLIGHT_MIN;
+use crate::engine::rumor::policy::{RATE, RUMOR_BYTES_MAX};
 use crate::engine::rumor::tree::TREE_FANOUT;
-use crate::engine::rumor::{RATE, RUMOR_BYTES_MAX};
-use crate::engine::timers::Timer;
 use crate::time::Time;
 
-/// Maximum number of segments in a flight.
+/// Maximum number of segments in a flight. More would carry a burst of one owner sooner, and make
+/// the collector's queue longer for all others.
 const SEGMENTS_MAX: u32 = 3;
 
-/// Minimum time after which a flight counts as lost.
-const RETURN_TIMEOUT_MIN: Duration = Duration::from_millis(250);
-
 /// Time without entries of several owners that ends the pause after a flight: the queues are empty.
+/// It is the longest time between two batches of a collector.
 const QUIET_TIME: Duration = Duration::from_millis(100);
 
 /// The last flight of this node.
@@ -34,6 +33,8 @@ pub(super) struct Flight {
     awaited: Option<u64>,
     /// Earliest time of the next flight.
     next: Time,
+    /// When entries that wait should try again, after it has returned.
+    end: Option<Time>,
     /// Number of flights in a row before it that have not returned.
     pub lost: u32,
 }
@@ -51,12 +52,8 @@ impl Flight {
     pub(super) fn add(&mut self, cx: &mut Context, to: u64) {
         if self.sent != cx.now {
             self.lost = if self.awaited.is_some() { self.lost + 1 } else { 0 };
-            if self.awaited.is_some() && cx.now < self.next + RETURN_TIMEOUT_MIN {
-                // Wait longer for the next one, in case that queues are the cause.
-                cx.pace.load.note_return(
-                    cx.now,
-                    RETURN_TIMEOUT_MIN.max(cx.pace.load.queue_time(cx.now) * 2),
-                );
+            if self.awaited.is_some() && cx.now < self.next + FLIGHT_MIN {
+                cx.pace.note_lost_flight(cx.now);
                 self.segments = 0;
             }
             self.allowed = SEGMENTS_MAX.min(self.segments + 1);
@@ -66,24 +63,28 @@ impl Flight {
         self.awaited = Some(to);
         // The collector may have a segment of each member to send first.
         let bytes = cx.members.peer_count() * RUMOR_BYTES_MAX * TREE_FANOUT;
-        let timeout = Duration::from_secs_f64(bytes as f64 / RATE).max(RETURN_TIMEOUT_MIN);
-        self.next = cx.now + timeout + cx.pace.load.queue_time(cx.now) * 3;
+        let drain = Duration::from_secs_f64(bytes as f64 / RATE);
+        self.next = cx.now + cx.pace.flight_timeout(cx.now, drain);
     }
 
-    /// Notes that a segment has returned, whose last number is `to`. `time_min`: time that it needs
-    /// to other members at least.
-    pub(super) fn on_returned(&mut self, cx: &mut Context, to: u64, time_min: Duration) {
+    /// Notes that a segment has returned, whose last number is `to`.
+    pub(super) fn on_returned(&mut self, cx: &mut Context, to: u64) {
         if self.awaited.take_if(|awaited| *awaited == to).is_none() {
             return;
         }
+        // A collector gets its own segments back at once. Other members are about two hops away.
+        let time_min = cx.pace.load.ack_delay() * 2;
         cx.pace.load.note_return(cx.now, cx.now.since(self.sent).max(time_min));
         cx.times.note_acknowledged(cx.now, to);
         // One segment for each return time, so that queues hold one of each owner on average. The
         // random part keeps owners from sending together.
         let pauses = f64::from(self.segments - 1) * cx.rng.random_range(0.5..1.5);
         self.next = cx.now.max(self.sent + cx.pace.load.queue_time(cx.now).mul_f64(1.0 + pauses));
-        if cx.timers.get(Timer::LocalRumor) != Time::NEVER {
-            cx.timers.set(Timer::LocalRumor, self.next.min(cx.now + QUIET_TIME));
-        }
+        self.end = Some(self.next.min(cx.now + QUIET_TIME));
+    }
+
+    /// Returns once after the flight has returned: the time at which waiting entries try again.
+    pub(super) fn take_end(&mut self) -> Option<Time> {
+        self.end.take()
     }
 }

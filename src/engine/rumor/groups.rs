@@ -1,78 +1,79 @@
 //! Groups: during a surge, the claims of many origins share one tree.
 //!
-//! 1. An origin hands its claims to the collector: the first established member on the ring of its
-//!    zone. If there is none, the origin collects them itself.
+//! 1. An origin submits its claims to the collector.
 //! 2. The collector sends full datagrams of claims down a tree.
 //! 3. Each hop acknowledges at once. It passes the group on when the addresses in it are proven.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::update;
-use crate::engine::pace::timeouts::Wait;
-use crate::engine::rumor::pending_acks::PendingAcks;
+use crate::engine::rumor::collector::Collector;
+use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload};
+use crate::engine::rumor::policy::{Kind, RUMOR_BYTES_MAX, RUMOR_HEAD_BYTES, rumor_room};
+use crate::engine::rumor::records::{self, RECORD_BYTES};
 use crate::engine::rumor::tree::{self, Branch};
-use crate::engine::rumor::{BRANCH_TRIES, RATE, record_size, rumor_room};
-use crate::engine::timers::Timer;
 use crate::model::{Cause, ClaimRank, LifeId, RingRange, claim_rank};
 use crate::time::Time;
-use crate::wire::frame::{Frame, Group};
+use crate::wire::frame::{Frame, Group, kind};
 
-/// Interval at which claims and groups that wait are looked at.
+/// Interval at which claims and groups that wait are looked at. Each hop of a tree may add it, so
+/// it is about the time of a few round trips in a LAN.
 const INTERVAL: Duration = Duration::from_millis(5);
 
-/// Maximum number of groups that an origin or a collector starts in an interval.
+/// Maximum number of groups that an origin or a collector starts in an interval. With four copies
+/// of each, that is half of the rate of groups. The rest is for repeats.
 const SENT_MAX: usize = 4;
 
-/// Maximum time that a collector waits for a full datagram.
+/// Minimum time between two groups of a collector, unless the second is full. Each group costs
+/// every member a round of proofs, so claims wait longer than entries do.
 const GATHER_TIME: Duration = Duration::from_millis(50);
 
-/// Time for which a collector recognizes a claim, because each seed of a newcomer announces it.
+/// Time for which a collector recognizes a claim. Each seed of a newcomer announces it, and those
+/// rumors arrive within the time that a surge lasts at least.
 const KNOWN_KEPT: Duration = Duration::from_secs(2);
 
-/// Maximum number of claims at a collector. Further ones wait for the gossip interval.
-const COLLECTED_MAX: usize = 16_384;
+/// Maximum number of such claims: one for each member of the largest cluster, and more than half
+/// as many again.
+const KNOWN_MAX: usize = 16_384;
 
-/// Maximum number of groups that wait for proofs, and for how long.
+/// Maximum number of groups that wait for proofs. They hold the claims of 10,000 members.
 const HELD_MAX: usize = 1024;
+
+/// Maximum time that a group waits for proofs. One dead address in it delays the whole branch by
+/// this, and a shorter time would leave out addresses whose first proof is lost.
 const HELD_TIME: Duration = Duration::from_millis(500);
 
-/// Number of members that may fail to acknowledge in one range. It is high, because most members
-/// may be behind a partition.
-const FAILED_MAX: usize = 24;
-
-/// Number of received groups whose repeats are recognized.
-const SEEN_MAX: usize = 64;
-
-/// Maximum bytes of groups in one burst. Groups over [`RATE`] are not passed on.
-const BURST: f64 = 2e6;
-
-/// Bytes by which the records of a group may grow on their way, as their ages do.
-const GROWTH: usize = 32;
+/// Bytes by which the records of a group may grow on their way, as their ages do: the part of the
+/// room for the head that the head does not need.
+const GROWTH: usize = RUMOR_HEAD_BYTES / 2;
 
 /// The claims of a group on their way from this node.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct Outgoing {
-    lives: Arc<[LifeId]>,
+    lives: Vec<LifeId>,
     /// The member that has sent the claims here, and so knows them too.
     witness: LifeId,
-    /// The members to reach. `None`: the collector.
-    branch: Option<Branch>,
-    /// Members that have not acknowledged.
-    failed: Vec<LifeId>,
 }
 
-/// A group that was sent to a member and waits for its acknowledgement.
-#[derive(Debug)]
-struct Hop {
-    peer: LifeId,
-    group: Outgoing,
-    tries: u32,
+impl Payload for Outgoing {
+    fn kind(&self) -> Kind {
+        Kind::Groups
+    }
+
+    fn size(&self) -> usize {
+        RUMOR_BYTES_MAX.min(self.lives.len() * RECORD_BYTES)
+    }
+
+    fn encode(&self, cx: &Context, hop: &Hop) -> Encoded {
+        let records = records::of(cx, &self.lives);
+        let group = Group { id: hop.id, range: hop.range(cx), witness: self.witness, records };
+        (kind::GROUP, Frame::Group(group).encode())
+    }
 }
 
 /// A received group that is not passed on yet.
@@ -86,107 +87,101 @@ struct Incoming {
 
 /// State of the groups of claims.
 #[derive(Debug)]
-pub(crate) struct GroupRumors {
+pub(super) struct GroupRumors {
     /// Claims of this node for the collector.
-    own: BTreeSet<LifeId>,
-    /// Claims that this node has collected, and when to send them at the latest.
-    collected: BTreeSet<LifeId>,
-    collected_due: Time,
+    own: Collector<LifeId>,
+    /// Claims that this node has collected.
+    collected: Collector<LifeId>,
     /// Claims that this node has collected lately, and when to forget them.
     known: BTreeSet<(LifeId, ClaimRank, Cause)>,
     known_until: Time,
     held: Vec<Incoming>,
-    /// Sender and id of the last groups.
-    seen: VecDeque<(LifeId, u32)>,
-    hops: BTreeMap<u32, Hop>,
-    pending: PendingAcks<u32>,
-    last_id: u32,
-    budget: TokenBucket,
+    /// End of the present interval, while claims or groups wait.
+    due: Time,
 }
 
 impl GroupRumors {
     /// No group yet.
-    pub(crate) fn new(now: Time) -> GroupRumors {
+    pub(super) fn new(now: Time) -> GroupRumors {
         GroupRumors {
-            own: BTreeSet::new(),
-            collected: BTreeSet::new(),
-            collected_due: now,
+            own: records::queue(),
+            collected: records::queue(),
             known: BTreeSet::new(),
             known_until: now,
             held: Vec::new(),
-            seen: VecDeque::new(),
-            hops: BTreeMap::new(),
-            pending: PendingAcks::default(),
-            last_id: 0,
-            budget: TokenBucket::new(now, RATE, BURST),
+            due: Time::NEVER,
         }
     }
 
     /// Announces the claim about a life to all members.
-    pub(crate) fn announce(&mut self, cx: &mut Context, life: LifeId) {
-        self.own.insert(life);
-        self.schedule(cx);
+    pub(super) fn announce(&mut self, cx: &Context, life: LifeId) {
+        records::add(cx, &mut self.own, life);
+        self.schedule(cx.now);
     }
 
     /// Removes the claims that this node has not sent yet, because it leaves.
-    pub(crate) fn take_waiting(&mut self) -> Vec<LifeId> {
-        self.own.append(&mut self.collected);
-        std::mem::take(&mut self.own).into_iter().collect()
+    pub(super) fn take_waiting(&mut self, now: Time) -> Vec<LifeId> {
+        self.own.take(now, usize::MAX).chain(self.collected.take(now, usize::MAX)).collect()
     }
 
-    fn is_idle(&self) -> bool {
-        self.own.is_empty() && self.collected.is_empty() && self.held.is_empty()
+    /// When claims or groups are due.
+    pub(super) fn due(&self) -> Time {
+        self.due
     }
 
-    fn schedule(&self, cx: &mut Context) {
-        if !self.is_idle() && cx.timers.get(Timer::Group) == Time::NEVER {
-            cx.timers.set(Timer::Group, cx.now + INTERVAL);
+    fn schedule(&mut self, now: Time) {
+        if !self.own.is_empty() || !self.collected.is_empty() || !self.held.is_empty() {
+            self.due = self.due.min(now + INTERVAL);
         }
     }
 
     /// Sends the claims and groups whose wait is over.
-    pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
+    pub(super) fn send(&mut self, cx: &mut Context, hops: &mut Hops) {
+        if self.due > cx.now {
+            return;
+        }
+        self.due = Time::NEVER;
         for group in std::mem::take(&mut self.held) {
-            self.pass_on(cx, group);
+            self.pass_on(cx, hops, group);
         }
-        let room = rumor_room(cx);
-        for _ in 0..SENT_MAX {
-            let Some(lives) = take_datagram(cx, &mut self.own, room, true) else { break };
-            self.start(cx, lives, LifeId::NONE, None);
+        for lives in take_due(cx, &mut self.own, Duration::ZERO) {
+            let group = outgoing(cx, lives, LifeId::NONE);
+            if hops.submit(cx, group.clone()) == cx.me() {
+                self.collect(cx, group.lives.iter().copied());
+            }
         }
-        let is_due = self.collected_due <= cx.now;
-        for _ in 0..SENT_MAX {
-            let Some(lives) = take_datagram(cx, &mut self.collected, room, is_due) else { break };
-            self.collected_due = cx.now + GATHER_TIME;
-            self.start(cx, lives, LifeId::NONE, Some(Branch::Root));
+        for lives in take_due(cx, &mut self.collected, GATHER_TIME) {
+            let group = outgoing(cx, lives, LifeId::NONE);
+            hops.spread(cx, Branch::Root, group);
         }
-        self.schedule(cx);
+        self.schedule(cx.now);
     }
 
-    fn collect(&mut self, cx: &mut Context, lives: impl IntoIterator<Item = LifeId>) {
-        if self.collected.is_empty() {
-            self.collected_due = cx.now + GATHER_TIME;
-        }
-        if self.known_until <= cx.now || self.known.len() >= COLLECTED_MAX {
+    /// Queues the claims that this collector has not had lately.
+    pub(super) fn collect(&mut self, cx: &Context, lives: impl IntoIterator<Item = LifeId>) {
+        if self.known_until <= cx.now || self.known.len() >= KNOWN_MAX {
             (self.known, self.known_until) = (BTreeSet::new(), cx.now + KNOWN_KEPT);
         }
-        let is_news = |life: &LifeId| {
-            cx.members.claim(*life).is_some_and(|c| self.known.insert((*life, c.rank(), c.cause)))
-        };
-        let room = COLLECTED_MAX - self.collected.len();
-        self.collected.extend(lives.into_iter().filter(is_news).take(room));
-        self.schedule(cx);
+        for life in lives {
+            let claim = cx.members.claim(life);
+            if claim.is_some_and(|claim| self.known.insert((life, claim.rank(), claim.cause))) {
+                records::add(cx, &mut self.collected, life);
+            }
+        }
+        self.schedule(cx.now);
     }
 
     /// Handles `GROUP`: acknowledges it, merges its records and passes them on.
-    pub(crate) fn on_group(&mut self, cx: &mut Context, sender: LifeId, group: Group) {
-        let Some(to) = cx.members.target(sender) else { return };
-        cx.send(to, &Frame::GroupAck(group.id));
-        if self.seen.contains(&(sender, group.id)) {
+    pub(super) fn on_group(
+        &mut self,
+        cx: &mut Context,
+        hops: &mut Hops,
+        sender: LifeId,
+        group: Group,
+    ) {
+        if !hops.receive(cx, Kind::Groups, sender, group.id) {
             return;
         }
-        self.seen.truncate(SEEN_MAX - 1);
-        self.seen.push_front((sender, group.id));
         let mut claims = Vec::with_capacity(group.records.len());
         update::prefetch(cx, group.records.iter().map(|record| record.nonce));
         for record in group.records {
@@ -202,146 +197,52 @@ impl GroupRumors {
             }
         }
         let until = cx.now + HELD_TIME;
-        self.pass_on(cx, Incoming { sender, range: group.range, claims, until });
+        self.pass_on(cx, hops, Incoming { sender, range: group.range, claims, until });
     }
 
-    /// Passes on the claims that count here, or holds the group while proofs are open.
-    fn pass_on(&mut self, cx: &mut Context, group: Incoming) {
+    /// Passes on the claims that are accepted here, or holds the group while proofs are open.
+    fn pass_on(&mut self, cx: &mut Context, hops: &mut Hops, group: Incoming) {
         let is_open = |(life, _): &(LifeId, ClaimRank)| {
             cx.members.unproven.candidates.contains_key(life) || cx.members.is_waiting(*life)
         };
         if group.until > cx.now && self.held.len() < HELD_MAX && group.claims.iter().any(is_open) {
             self.held.push(group);
-            return self.schedule(cx);
+            return self.schedule(cx.now);
         }
         if group.range.is_some_and(|range| tree::is_leaf(cx, cx.me(), range)) {
             return note_spreading(cx, group.claims.len());
         }
-        let counts = |(life, rank): &&(LifeId, ClaimRank)| {
+        let is_accepted = |(life, rank): &&(LifeId, ClaimRank)| {
             cx.members.claim(*life).is_some_and(|claim| claim.rank() >= *rank)
                 && cx.members.role_of(*life).is_listed()
         };
-        let mut lives: BTreeSet<LifeId> =
-            group.claims.iter().filter(counts).map(|claim| claim.0).collect();
+        let lives: Vec<LifeId> = group.claims.iter().filter(is_accepted).map(|c| c.0).collect();
         let Some(range) = group.range else { return self.collect(cx, lives) };
         // The records may be larger here, or the datagrams smaller.
-        while let Some(lives) = take_datagram(cx, &mut lives, rumor_room(cx) + GROWTH, true) {
-            self.start(cx, lives, group.sender, Some(Branch::Local(range)));
+        for lives in records::split(cx, &lives, rumor_room(cx) + GROWTH) {
+            let part = outgoing(cx, lives, group.sender);
+            hops.spread(cx, Branch::Local(range), part);
         }
-    }
-
-    fn start(&mut self, cx: &mut Context, lives: Vec<LifeId>, witness: LifeId, to: Option<Branch>) {
-        cx.counters.claims_told += 1;
-        note_spreading(cx, lives.len());
-        self.hand_on(cx, Outgoing { lives: lives.into(), witness, branch: to, failed: Vec::new() });
-    }
-
-    /// Sends a group down its branch, or to the collector.
-    fn hand_on(&mut self, cx: &mut Context, group: Outgoing) {
-        let Some(branch) = group.branch else {
-            return match collector(cx, &group.failed) {
-                Some(peer) => self.open(cx, peer, group),
-                None => self.collect(cx, group.lives.iter().copied()),
-            };
-        };
-        if group.failed.len() >= FAILED_MAX {
-            return;
-        }
-        for (peer, branch) in tree::split(cx, branch, |life| group.failed.contains(&life)) {
-            // An accused member serves a branch only if all of its members are accused.
-            if cx.members.get(peer).is_some_and(|m| !m.claim.status.is_accused()) {
-                self.open(cx, peer, Outgoing { branch: Some(branch), ..group.clone() });
-            }
-        }
-    }
-
-    fn open(&mut self, cx: &mut Context, peer: LifeId, group: Outgoing) {
-        if !self.budget.spend(cx.now, rumor_room(cx), 0.0) {
-            cx.counters.rumors_held_back += 1;
-            return;
-        }
-        self.last_id = self.last_id.wrapping_add(1);
-        self.send(cx, self.last_id, Hop { peer, group, tries: 1 });
-    }
-
-    fn send(&mut self, cx: &mut Context, id: u32, hop: Hop) {
-        let Some(to) = cx.members.target(hop.peer) else { return };
-        let record = |life: &LifeId| Some(cx.members.claim(*life)?.to_record(cx.now));
-        let records = hop.group.lives.iter().filter_map(record).collect();
-        let (range, witness) = (hop.group.branch.map(|branch| branch.range(cx)), hop.group.witness);
-        cx.send(to, &Frame::Group(Group { id, range, witness, records }));
-        let due = cx.now + cx.timeout(hop.peer, Wait::Hop) + cx.pace.load.queue_time(cx.now);
-        if self.pending.add(due, id) {
-            self.hops.insert(id, hop);
-        }
-        cx.timers.set(Timer::GroupAck, self.pending.next_timeout());
-    }
-
-    /// Handles `GROUP_ACK`.
-    pub(crate) fn on_ack(&mut self, sender: LifeId, id: u32) {
-        if self.hops.get(&id).is_some_and(|hop| hop.peer == sender) {
-            self.hops.remove(&id);
-        }
-    }
-
-    /// Repeats an unacknowledged hop once. Then sends its group to other members.
-    pub(crate) fn on_ack_timeout(&mut self, cx: &mut Context) {
-        while let Some(id) = self.pending.pop_due(cx.now) {
-            let Some(mut hop) = self.hops.remove(&id) else { continue };
-            if let Some(member) = cx.members.get_mut(hop.peer) {
-                if hop.tries < BRANCH_TRIES {
-                    cx.counters.rumors_repeated += 1;
-                    self.send(cx, id, Hop { tries: hop.tries + 1, ..hop });
-                    continue;
-                }
-                member.peer.contact_mut().missed_ack = true;
-            }
-            cx.counters.rumor_arcs_taken_over += 1;
-            hop.group.failed.push(hop.peer);
-            self.hand_on(cx, hop.group);
-        }
-        cx.timers.set(Timer::GroupAck, self.pending.next_timeout());
-    }
-
-    /// Checks the timers against the queues.
-    pub(crate) fn check_invariants(&self, cx: &Context) -> Result<(), String> {
-        if !self.is_idle() && cx.timers.get(Timer::Group) == Time::NEVER {
-            return Err("claims wait for a group without a timer".to_owned());
-        }
-        cx.timers.expect(Timer::GroupAck, self.pending.next_timeout())
     }
 }
 
-/// Lets comparisons wait if a group has many claims.
+/// Removes the datagrams of claims that may leave in this interval.
+fn take_due(cx: &Context, queue: &mut Collector<LifeId>, gather: Duration) -> Vec<Vec<LifeId>> {
+    let room = rumor_room(cx);
+    let next = || (queue.due(room, gather) <= cx.now).then(|| queue.take(cx.now, room).collect());
+    std::iter::from_fn(next).take(SENT_MAX).collect()
+}
+
+/// Makes and counts a group that this node sends.
+fn outgoing(cx: &mut Context, lives: Vec<LifeId>, witness: LifeId) -> Arc<Outgoing> {
+    cx.counters.claims_told += 1;
+    note_spreading(cx, lives.len());
+    Arc::new(Outgoing { lives, witness })
+}
+
+/// Postpones comparisons of tables while large groups spread.
 fn note_spreading(cx: &mut Context, claims: usize) {
     if cx.pace.surge.is_high(cx.now) && claims >= cx.tuning.spreading_claims {
         cx.pace.surge.note_spreading(cx.now);
     }
-}
-
-/// The member that collects claims; `None` if this node does.
-fn collector(cx: &Context, failed: &[LifeId]) -> Option<LifeId> {
-    let is_fit = |life: &LifeId| {
-        let member = cx.members.get(*life).filter(|_| !failed.contains(life));
-        member.is_some_and(|m| m.is_established(cx.now))
-    };
-    let ring = cx.members.local_ring().filter(|_| failed.len() < FAILED_MAX)?;
-    ring.iter().copied().find(is_fit).filter(|life| *life != cx.me())
-}
-
-/// Removes the lives whose records fill `room` bytes. `is_due`: fewer are enough.
-fn take_datagram(
-    cx: &Context,
-    lives: &mut BTreeSet<LifeId>,
-    room: usize,
-    is_due: bool,
-) -> Option<Vec<LifeId>> {
-    let mut bytes = 0;
-    let fits = |life: &&LifeId| {
-        bytes += record_size(cx, **life);
-        bytes <= room
-    };
-    let count = lives.iter().take_while(fits).count().max(1);
-    let is_ready = count < lives.len() || is_due && !lives.is_empty();
-    is_ready.then(|| (0..count).filter_map(|_| lives.pop_first()).collect())
 }

@@ -2,56 +2,185 @@
 //! ring.
 //!
 //! The origin splits the ring into ranges ([`tree`]) and sends a rumor to one member of each. That
-//! member does the same within its range. [`entries`] sends the entries of one owner, [`batches`]
-//! those of many, [`claims`] records, and [`groups`] the records of many origins. A rumor may be
-//! lost; the exchanges of [`crate::engine::sync`] find what is missing. The room may call the table
-//! of members and `sync`. Frames: `RUMOR`, `ANNOUNCEMENT`, `BATCH`, `BATCH_ACK`, `CLAIMS`, `GROUP`,
-//! `GROUP_ACK`. Timers: `LocalRumor`, `RumorAck`, `Batch`, `BatchAck`, `ClaimRumor`,
-//! `ClaimAck`, `Group`, `GroupAck`.
+//! member does the same within its range. One table ([`hops`]) repeats what is not acknowledged,
+//! for all kinds of rumor. A rumor may still be lost; [`crate::engine::sync`] finds the gap.
+//!
+//! | carries | of one origin | of many, by a [`collector`] |
+//! | --- | --- | --- |
+//! | entries | [`entries`]: `RUMOR`, `ANNOUNCEMENT` | [`batches`]: `BATCH`, `BATCH_ACK` |
+//! | claims | [`claims`]: `CLAIMS` | [`groups`]: `GROUP`, `GROUP_ACK` |
+//!
+//! A new kind is a file that implements [`hops::Payload`], a row in [`policy`], and an arm in
+//! [`Rumors::on_frame`]. It needs no timer.
 
-pub(in crate::engine) mod batches;
-pub(in crate::engine) mod claims;
+mod batches;
+mod budget;
+mod claims;
 mod collector;
-pub(in crate::engine) mod entries;
+mod entries;
 mod flight;
-pub(in crate::engine) mod groups;
-mod pending_acks;
-pub(in crate::engine) mod tree;
+mod groups;
+mod hops;
+mod own;
+mod policy;
+mod records;
+mod tree;
 mod window;
 
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::model::LifeId;
+use crate::engine::sync::{Sync, Touched};
+use crate::engine::timers::Timer;
+use crate::model::{ClaimRank, LifeId, RingRange};
+use crate::time::Time;
+use crate::wire::frame::Frame;
+use batches::BatchRumors;
+use claims::ClaimRumors;
+use groups::GroupRumors;
+use hops::Hops;
+use own::{OwnEntries, Ways};
+use policy::{COALESCE_TIME, Kind};
+use tree::Branch;
 
-/// Minimum time between two rumors that this node starts. New entries or claims share one.
-const COALESCE_TIME: Duration = Duration::from_millis(1);
-
-/// Number of tries of a hop before another member gets its branch.
-const BRANCH_TRIES: u32 = 2;
-
-/// Number of members that may fail to acknowledge in one range. Then the range waits for the gossip
-/// interval.
-const FAILED_MAX: usize = 4;
-
-/// Maximum size in bytes of the payload of a rumor, if a datagram has room for it.
-const RUMOR_BYTES_MAX: usize = 1200;
-
-/// Maximum bytes per second of rumors of entries, and in one burst; batches have as much again.
-/// Over it entries wait, and only the latest version of each key is sent.
-const RATE: f64 = 8e6;
-const BURST: f64 = 256.0 * 1024.0;
-
-/// Bytes that the payload of a rumor may have.
-fn rumor_room(cx: &Context) -> usize {
-    cx.outbox.room().saturating_sub(64).min(RUMOR_BYTES_MAX)
+/// State of all rumors.
+#[derive(Debug)]
+pub(in crate::engine) struct Rumors {
+    hops: Hops,
+    own: OwnEntries,
+    batches: BatchRumors,
+    claims: ClaimRumors,
+    groups: GroupRumors,
 }
 
-/// Size in bytes of the record of a life; 0 if the life is unknown.
-fn record_size(cx: &Context, life: LifeId) -> usize {
-    let mut bytes = Vec::with_capacity(128);
-    if let Some(claim) = cx.members.claim(life) {
-        claim.to_record(cx.now).put(&mut bytes);
+impl Rumors {
+    /// No rumor yet.
+    pub(super) fn new(now: Time) -> Rumors {
+        Rumors {
+            hops: Hops::new(now),
+            own: OwnEntries::new(now),
+            batches: BatchRumors::new(),
+            claims: ClaimRumors::new(),
+            groups: GroupRumors::new(now),
+        }
     }
-    bytes.len()
+
+    /// Handles a frame of this room that a member has sent.
+    pub(super) fn on_frame(
+        &mut self,
+        cx: &mut Context,
+        sync: &mut Sync,
+        (sender, frame): (LifeId, Frame<'_>),
+        touched: &mut Touched,
+    ) {
+        let hops = &mut self.hops;
+        match frame {
+            Frame::Rumor(rumor) => {
+                touched.rumored.push(rumor.segment.head.owner);
+                entries::on_rumor(cx, hops, sync, sender, &rumor);
+            }
+            Frame::Announcement(announcement) => {
+                touched.lives.push(announcement.owner);
+                entries::on_announcement(cx, hops, sync, sender, announcement);
+            }
+            Frame::Claims(claims) => {
+                touched.lives.extend(self.claims.on_claims(cx, hops, sender, claims));
+            }
+            Frame::Batch(batch) => self.batches.on_batch(cx, (hops, sync), sender, &batch),
+            Frame::BatchAck(id) => batches::on_ack(cx, hops, sender, id),
+            Frame::Group(group) => self.groups.on_group(cx, hops, sender, group),
+            Frame::GroupAck(id) => _ = hops.on_ack(cx, Kind::Groups, sender, id),
+            _ => {}
+        }
+    }
+
+    /// Sends the new entries of this node.
+    pub(super) fn on_local_entries(&mut self, cx: &mut Context) {
+        self.own.on_written(cx, &mut Ways { hops: &mut self.hops, batches: &mut self.batches });
+    }
+
+    /// Passes on the announcements that have waited for entries of an owner.
+    pub(super) fn on_entries_arrived(&mut self, cx: &mut Context, sync: &mut Sync, owner: LifeId) {
+        for news in sync.take_announced(cx, owner) {
+            entries::announce(cx, &mut self.hops, (owner, news.to), Branch::Local(news.range));
+        }
+    }
+
+    /// Sends the claim about a life to all members. A node that leaves cannot wait for a group.
+    pub(super) fn announce(&mut self, cx: &mut Context, life: LifeId) {
+        cx.note_claims(1);
+        if cx.pace.expects_groups(cx.now) && cx.is_staying() {
+            self.groups.announce(cx, life);
+        } else {
+            self.claims.announce(cx, &mut self.hops, life);
+        }
+    }
+
+    /// Passes on a claim of a rumor that has waited for the proof of its address.
+    pub(super) fn pass_on_claim(&mut self, cx: &mut Context, range: RingRange, life: LifeId) {
+        claims::spread(cx, &mut self.hops, Branch::Local(range), &[life]);
+    }
+
+    /// Notes a claim that did not arrive by a rumor, so that its rumor is still passed on.
+    pub(super) fn note_learned(&mut self, now: Time, life: LifeId, rank: ClaimRank) {
+        self.claims.note_learned(now, life, rank);
+    }
+
+    /// Sends what waits for a batch or a group, because this node is about to leave.
+    pub(super) fn on_leave(&mut self, cx: &mut Context) {
+        self.own.on_leave(cx);
+        self.batches.flush(cx, &mut self.hops);
+        let waiting = self.groups.take_waiting(cx.now);
+        claims::spread(cx, &mut self.hops, Branch::Root, &waiting);
+    }
+
+    /// Sends the claims that wait for further ones.
+    pub(super) fn flush_claims(&mut self, cx: &mut Context) {
+        self.claims.send(cx, &mut self.hops, Duration::ZERO);
+    }
+
+    /// Sets the timers of this room. Call it at the end of each call of the engine.
+    pub(super) fn schedule(&mut self, cx: &mut Context) {
+        if let Some(at) = self.batches.flight.take_end() {
+            self.own.resume(at);
+        }
+        let due = [self.own.due(), self.batches.due(), self.claims.due(), self.groups.due()];
+        cx.timers.set(Timer::Rumor, due.into_iter().fold(Time::NEVER, Time::min));
+        cx.timers.set(Timer::Hop, self.hops.next_timeout());
+    }
+
+    /// Starts the rumors that are due.
+    pub(super) fn on_timeout(&mut self, cx: &mut Context) {
+        self.own.send(cx, &mut Ways { hops: &mut self.hops, batches: &mut self.batches });
+        self.batches.send(cx, &mut self.hops);
+        self.claims.send(cx, &mut self.hops, COALESCE_TIME);
+        self.groups.send(cx, &mut self.hops);
+    }
+
+    /// Checks the hops that are due, and collects the submissions that no collector has taken.
+    pub(super) fn on_hop_timeout(&mut self, cx: &mut Context) {
+        let me = cx.me();
+        for (kind, body) in self.hops.on_timeout(cx) {
+            match Frame::decode(kind, &body) {
+                Ok(Frame::Batch(own)) => {
+                    self.batches.collect(cx, &mut self.hops, me, &own.segments)
+                }
+                Ok(Frame::Group(own)) => {
+                    self.groups.collect(cx, own.records.iter().map(|r| r.nonce))
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Forgets old state.
+    pub(super) fn prune(&mut self, now: Time) {
+        self.claims.prune(now);
+        self.hops.prune();
+    }
+
+    /// Checks the table of hops. For the simulator.
+    pub(super) fn check_invariants(&self) -> Result<(), String> {
+        self.hops.check_invariants()
+    }
 }

@@ -11,15 +11,16 @@ use crate::engine::members::zones::ZoneId;
 use crate::model::{LifeId, RingRange};
 
 /// Number of parts into which a hop splits its range. With more of them the tree is flatter and
-/// faster, and the burst of each hop larger.
+/// faster, and the burst of each hop larger. With 4, five hops reach 1,000 members.
 pub(super) const TREE_FANOUT: usize = 4;
 
-/// Maximum number of members among which an established one is searched.
+/// Maximum number of members among which an established one is searched. It bounds the work for
+/// each part while all are new, and nearly always finds one if a tenth of them are established.
 const SEARCHED_MAX: usize = 64;
 
 /// The members that a rumor must reach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Branch {
+pub(super) enum Branch {
     /// All members.
     Root,
     /// The members of this node's zone in a range.

@@ -1,0 +1,220 @@
+//! The entries of this node: when they leave, and whether alone, in a batch, or by sync.
+//!
+//! Without load, the [`Window`] and the budget set the pace. Under load, flights do. If too many
+//! entries wait in either case, there is a flood: only the busy keys go ahead, and sync carries the
+//! rest.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::log::serve::Receiver;
+use crate::engine::pace::flood::WAITING_BYTES_MAX;
+use crate::engine::rumor::batches::{self, BatchRumors};
+use crate::engine::rumor::entries::{self, News};
+use crate::engine::rumor::hops::{Hops, Payload};
+use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
+use crate::engine::rumor::tree::Branch;
+use crate::engine::rumor::window::{self, Window};
+use crate::model::Held;
+use crate::time::Time;
+
+/// Maximum factor by which the pause between this node's rumors grows while other owners write too.
+/// Otherwise a sudden load would fill all queues before batches begin. The longest pause is about
+/// the time that entries wait for a batch.
+const COALESCE_FACTOR_MAX: u32 = 16;
+
+/// Maximum number of segments sent at one time. They hold a little more than may wait without a
+/// flood, so that a smaller burst leaves at once.
+const SEGMENTS_MAX: usize = 64;
+
+/// The ways on which entries leave.
+pub(super) struct Ways<'a> {
+    pub hops: &'a mut Hops,
+    pub batches: &'a mut BatchRumors,
+}
+
+/// State of the sending of this node's entries.
+#[derive(Debug)]
+pub(super) struct OwnEntries {
+    /// Entries up to this number were sent, or left to the gossip interval.
+    sent: u64,
+    /// Time of the last rumor, and of the next one if entries wait.
+    last: Time,
+    due: Time,
+    window: Window,
+}
+
+impl OwnEntries {
+    /// No entry yet.
+    pub(super) fn new(now: Time) -> OwnEntries {
+        OwnEntries { sent: 0, last: now, due: Time::NEVER, window: Window::default() }
+    }
+
+    /// When entries are due.
+    pub(super) fn due(&self) -> Time {
+        self.due
+    }
+
+    /// Ends the wait of entries at this time, if any wait.
+    pub(super) fn resume(&mut self, at: Time) {
+        if self.due != Time::NEVER {
+            self.due = at;
+        }
+    }
+
+    /// Sends new entries: at once after a quiet time, otherwise a little later together with
+    /// further ones.
+    pub(super) fn on_written(&mut self, cx: &mut Context, ways: &mut Ways<'_>) {
+        if self.due == Time::NEVER {
+            self.due = self.last + pause(cx);
+        }
+        // The busy keys of a flood do not wait for a flight.
+        if cx.pace.flood.next_cut().is_some() {
+            self.due = cx.now;
+        }
+        self.send(cx, ways);
+    }
+
+    /// Lets entries wait no longer, because this node is about to leave.
+    pub(super) fn on_leave(&mut self, cx: &mut Context) {
+        (cx.pace.load, cx.pace.flood) = Default::default();
+        self.due = cx.now;
+    }
+
+    /// Sends the entries that are due.
+    pub(super) fn send(&mut self, cx: &mut Context, ways: &mut Ways<'_>) {
+        if self.due > cx.now {
+            return;
+        }
+        (self.last, self.due) = (cx.now, Time::NEVER);
+        if cx.pace.flood.next_cut().is_some() && is_spreading(cx) {
+            if cx.store.is_draining() {
+                return; // The rest of the cut calls again.
+            }
+            self.skip_flood(cx, ways);
+        }
+        // A burst of each of many owners would fill all queues before batches begin.
+        let changes = cx.pace.load.recent_changes(cx.now);
+        for _ in 0..(SEGMENTS_MAX >> changes.saturating_sub(1).min(SEGMENTS_MAX.ilog2())) {
+            if !self.send_next(cx, ways) {
+                return;
+            }
+        }
+        if self.sent < cx.members.local().log.held().watermark {
+            self.due = cx.now + pause(cx);
+        }
+    }
+
+    /// Sends the next segment. Returns false if nothing is left to send now.
+    fn send_next(&mut self, cx: &mut Context, ways: &mut Ways<'_>) -> bool {
+        let (me, room) = (cx.me(), rumor_room(cx));
+        let end = cx.members.local().log.held().watermark;
+        let (is_silent, held) = (!is_spreading(cx), self.held());
+        let next = if end <= self.sent || is_silent {
+            None
+        } else if let Some(until) = self.blocked_until(cx, ways.batches) {
+            cx.counters.rumors_held_back += 1;
+            self.hold_back(cx, ways, until);
+            return false;
+        } else {
+            let receiver = Receiver {
+                held: &held,
+                reset: None,
+                after: self.sent,
+                part: (0, 0),
+                cuts: false,
+                is_observer: false,
+            };
+            cx.members.local().log.segment_for(me, receiver, room, cx.now)
+        };
+        let Some((segment, to)) = next else {
+            self.sent = end;
+            // Without rumors nothing else shows that hosts are too fast.
+            if is_silent && cx.members.local().log.has_surplus() {
+                cx.note_flood();
+            }
+            return false;
+        };
+        let fits = segment.len() <= room;
+        if fits && batches::are_on(cx) {
+            self.sent = to;
+            ways.batches.submit(cx, ways.hops, &segment, to);
+            return true;
+        }
+        let news = News { owner: me, to, segment: fits.then_some((segment, cx.now)) };
+        let size = news.size();
+        let Some(started) = ways.hops.spread(cx, Branch::Root, Arc::new(news)) else {
+            let wait = ways.hops.budget_wait(cx.now, Kind::Entries, size);
+            self.hold_back(cx, ways, cx.now + wait.max(COALESCE_TIME));
+            return false;
+        };
+        self.sent = to;
+        cx.counters.rumors_started += 1;
+        self.window.add(cx, to, started);
+        true
+    }
+
+    /// What members hold when all rumors so far have arrived.
+    fn held(&self) -> Held {
+        Held { watermark: self.sent, above: Vec::new() }
+    }
+
+    /// Time until which entries must wait for earlier ones, if they must. Notes it as a sign of
+    /// load.
+    fn blocked_until(&self, cx: &mut Context, batches: &BatchRumors) -> Option<Time> {
+        if batches::are_on(cx) {
+            let (until, room) = (batches.flight.blocked_until(cx)?, rumor_room(cx));
+            if cx.members.local().log.missing_bytes(&self.held(), room) >= room {
+                cx.pace.load.note_demand(cx.now);
+            }
+            Some(until)
+        } else if cx.is_staying() && self.window.is_full(cx) {
+            cx.pace.load.note_strain(cx.now);
+            Some(cx.now + window::LOOK_INTERVAL)
+        } else {
+            None
+        }
+    }
+
+    /// Lets entries wait, unless they are too many.
+    fn hold_back(&mut self, cx: &mut Context, ways: &mut Ways<'_>, until: Time) {
+        self.skip_flood(cx, ways);
+        if cx.pace.flood.next_cut().is_some() {
+            self.send_busy(cx, ways);
+        }
+        self.due = until;
+    }
+
+    /// If many entries wait, sends only the busy keys. Leaves the others to the gossip interval, or
+    /// announces them if they only wait for a batch.
+    fn skip_flood(&mut self, cx: &mut Context, ways: &mut Ways<'_>) {
+        let log = &cx.members.local().log;
+        if log.missing_bytes(&self.held(), WAITING_BYTES_MAX) < WAITING_BYTES_MAX {
+            return;
+        }
+        self.send_busy(cx, ways);
+        self.sent = cx.members.local().log.held().watermark;
+        if batches::are_on(cx) {
+            entries::announce(cx, ways.hops, (cx.me(), self.sent), Branch::Root);
+        }
+        cx.note_flood();
+    }
+
+    /// Sends the busy keys of the last cut ahead, unless rumors have sent them.
+    fn send_busy(&mut self, cx: &mut Context, ways: &mut Ways<'_>) {
+        let mut busy = cx.pace.flood.take_busy();
+        busy.retain(|seq| *seq > self.sent);
+        ways.batches.send_ahead(cx, ways.hops, &busy);
+    }
+}
+
+/// Whether this node sends its entries as rumors.
+fn is_spreading(cx: &Context) -> bool {
+    cx.settings.rumors && cx.members.peer_count() > 0 && cx.is_active()
+}
+
+/// Minimum time between two rumors of this node.
+fn pause(cx: &Context) -> Duration {
+    COALESCE_TIME * cx.pace.load.recent_changes(cx.now).clamp(1, COALESCE_FACTOR_MAX)
+}
