@@ -26,11 +26,13 @@ pub(super) struct Arrived {
     pub lacks_entries: bool,
 }
 
-/// Maximum memory in bytes of all values that have arrived in part. The largest one may exceed it.
+/// Maximum memory in bytes of all values that have arrived in part: four of the default
+/// `max_value_size`. The largest one may exceed it.
 const PARTIAL_BYTES_MAX: usize = 64 << 20;
 
-/// Bytes of one value between two counts of that memory. Counting takes time.
-const COUNTED_BYTES: u64 = 64 << 10;
+/// Bytes of one value between two counts of that memory. A count scans all members, and each value
+/// may exceed the limit by this much.
+const COUNTED_BYTES: u64 = (PARTIAL_BYTES_MAX / 1024) as u64;
 
 /// Handles a part of a value that is too large to be read. Its entry is refused at once, because
 /// its sender would otherwise repeat it for ever.

@@ -8,7 +8,7 @@ use rand::Rng;
 
 use crate::collections::recent::Recent;
 use crate::engine::context::Context;
-use crate::engine::sync::hash_budget::{HashBudget, state_size};
+use crate::engine::sync::hash_budget::{HASH_RATE, HashBudget, state_size};
 use crate::engine::sync::own_content::{self, OwnContent};
 use crate::engine::sync::repair::{self, Repairs};
 use crate::engine::timers::Timer;
@@ -17,15 +17,17 @@ use crate::time::Time;
 use crate::wire::frame::{ContentQuery, ContentRows, Frame};
 use crate::wire::segment::Segment;
 
-/// Size in bytes of the state that is compared at a time. Limited, because hashing delays all other
-/// work.
-const SLICE_BYTES: usize = 16 << 20;
+/// Size in bytes of the state that is compared at a time. Hashing delays all other work, so it is
+/// what a peer hashes for others in a second.
+const SLICE_BYTES: usize = HASH_RATE as usize;
 
 /// Interval until an unanswered comparison is repeated. A peer does not answer if its digest
-/// differs.
+/// differs. Each try hashes a slice, so it trades processor time against the chance to meet a quiet
+/// moment: there are 30 tries in the default `content_interval`.
 const RETRY_INTERVAL: Duration = Duration::from_secs(20);
 
-/// Maximum number of peers whose reply to an answer is awaited.
+/// Maximum number of peers whose reply to an answer is awaited. Each member queries one random peer
+/// at a time, so more than a few at once are unlikely.
 const ANSWERED_MAX: usize = 16;
 
 /// State of the comparison.

@@ -23,7 +23,7 @@ use crate::engine::members::peer::Request;
 use crate::engine::members::role::Relation;
 use crate::engine::membership::follow;
 use crate::engine::membership::inform;
-use crate::engine::pace::timeouts::Wait;
+use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::sync::compare::Plan;
 use crate::engine::sync::{Sync, ranges, refused};
 use crate::engine::timers::Timer;
@@ -32,11 +32,13 @@ use crate::model::event::Level;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Statement};
 
-/// Interval at which a newcomer compares with random peers.
-const BOOTSTRAP_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval at which a newcomer compares with random peers. Sooner, its requests to the last peer
+/// would still be open, and the next one could send nothing.
+const BOOTSTRAP_INTERVAL: Duration = REQUEST_MIN;
 
-/// Maximum time for which a newcomer does so.
-const BOOTSTRAP_TIME: Duration = Duration::from_secs(1);
+/// Maximum time for which a newcomer does so. 20 peers find what loss has left out. A newcomer that
+/// still differs then is in a busy cluster, where more comparisons only add load.
+const BOOTSTRAP_TIME: Duration = BOOTSTRAP_INTERVAL.saturating_mul(20);
 
 /// State of the exchanges of this node.
 #[derive(Debug)]

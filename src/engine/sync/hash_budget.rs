@@ -5,9 +5,11 @@ use crate::engine::context::Context;
 use crate::model::LifeId;
 use crate::time::Time;
 
-/// Maximum bytes hashed per second for other members, and in one burst. Queries are small, so a
-/// datagram could hold many.
-const HASH_RATE: f64 = (16 << 20) as f64;
+/// Maximum bytes hashed per second for other members: one value of the default `max_value_size`.
+/// Queries are small, so without a limit one datagram could keep this node busy.
+pub(super) const HASH_RATE: f64 = (16 << 20) as f64;
+
+/// Maximum bytes in one burst: the slices of four peers that query at the same moment.
 const HASH_BURST: f64 = 4.0 * HASH_RATE;
 
 /// Bytes that may be hashed now.

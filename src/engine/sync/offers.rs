@@ -12,13 +12,16 @@ use crate::model::{Claim, LifeId};
 use crate::time::Time;
 use crate::wire::frame::kind;
 
-/// Number of times that the offer to a newcomer is repeated, because packets get lost.
+/// Number of times that the offer to a newcomer is repeated. At 20 % loss, all five offers are lost
+/// for one newcomer in 3,000.
 const REPEATS: u32 = 4;
 
-/// Maximum number of newcomers to which it is repeated. Further ones wait for their random turn.
+/// Maximum number of newcomers to which it is repeated. It bounds the repeats of one second to
+/// 1,024 datagrams. Further newcomers wait for their random turn.
 const NEWCOMERS_MAX: usize = 64;
 
-/// Maximum number of datagrams of an offer to a newcomer. Each offer picks its lives at random.
+/// Maximum number of datagrams of an offer to a newcomer. They hold over 100 records, and fit its
+/// socket beside the table of members. Each offer picks its lives at random.
 const DATAGRAMS_MAX: usize = 16;
 
 /// Who gets the next offers.

@@ -14,11 +14,12 @@ use crate::model::LifeId;
 use crate::wire::frame::{ContentQuery, ContentRows, Frame};
 use crate::wire::segment::{Segment, WireEntry};
 
-/// Maximum number of rounds after an event. An answer counts only if the peer has the latest
-/// number, so a node that writes all the time needs several.
+/// Maximum number of rounds after an event. An answer is accepted only if the peer has the latest
+/// number, so a node that writes all the time needs several. Each round hashes all own entries.
 const ROUNDS_MAX: usize = 10;
 
-/// Number of peers in a round. One may have missed the lost entries, and hold the new ones.
+/// Number of peers in a round. One may have missed the lost entries and hold the new ones, and
+/// another may be gone.
 const PEERS: usize = 3;
 
 /// Sends an owner the checksum of its entries here, as if it had queried, if its segment has other

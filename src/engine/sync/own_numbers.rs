@@ -17,17 +17,20 @@ use crate::engine::context::Context;
 use crate::engine::log::NUMBER_STEP_MAX;
 use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::membership::local;
+use crate::engine::sync::send::STREAM_TIMEOUT;
 use crate::model::LifeId;
 use crate::model::event::Level;
 use crate::time::Time;
 use crate::wire::frame::Purpose;
 
-/// Minimum interval at which this node continues above wrong numbers.
+/// Minimum interval at which this node continues above wrong numbers. It trades the time for which
+/// members ignore new entries against the numbers that a broken member can use up.
 const SKIP_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Minimum pause until all members fetch this node's entries again. It doubles while wrong numbers
-/// go on to come, up to `content_interval`, because each time costs a transfer of the whole state.
-const RESEND_PAUSE_MIN: Duration = Duration::from_secs(5);
+/// Minimum pause until all members fetch this node's entries again: the time that a message of the
+/// last transfer may take. It doubles while wrong numbers keep coming, up to `content_interval`,
+/// because each time costs a transfer of the whole state.
+const RESEND_PAUSE_MIN: Duration = STREAM_TIMEOUT;
 
 /// Wrong numbers that are not corrected yet.
 #[derive(Debug, Default)]

@@ -11,7 +11,8 @@ use crate::engine::log::Log;
 use crate::model::LifeId;
 use crate::time::Time;
 
-/// Part of `max_state_size` that all copies may keep alive.
+/// All copies may keep `max_state_size` divided by this alive. It trades memory against the size of
+/// the logs that arrive whole while their owners keep writing.
 const MEMORY_PART: usize = 4;
 
 #[derive(Debug)]

@@ -5,18 +5,20 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::sync::requests::Requests;
+use crate::engine::sync::send::MESSAGE_MAX;
 use crate::engine::sync::stalls;
 use crate::model::LifeId;
 use crate::wire::frame::{Buckets, DigestRow, Frame, Purpose, Statement, kind};
 
-/// Maximum size in bytes of a message with a table. A receiver handles each message at once.
-const MESSAGE_BYTES: usize = 256 << 10;
-
-/// Number of highest bits of a nonce that select its bucket: usually, and for many members.
+/// Number of highest bits of a nonce that select its bucket. The 64 sums take 256 bytes, which fit
+/// the smallest datagram.
 const BUCKET_BITS: u32 = 6;
+
+/// The same for many members. The 256 sums take 1 KiB, the most that fits a usual datagram.
 const BUCKET_BITS_MAX: u32 = 8;
 
-/// Minimum interval between two tables for one peer.
+/// Minimum interval between two tables for one peer. It is below the default `gossip_interval`, so
+/// that each regular comparison may get a table, but not each repeat.
 const RANGES_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Sends a peer the rows of all members.
@@ -130,7 +132,7 @@ fn send_ranges(cx: &mut Context, requests: &Requests, peer: LifeId, ranges: &[(L
         let mut bytes = 0;
         let fits = |(_, body): &&(u8, Vec<u8>)| {
             bytes += body.len();
-            bytes <= MESSAGE_BYTES
+            bytes <= MESSAGE_MAX
         };
         let count = rest.iter().take_while(fits).count().max(1);
         cx.send_message(to, &rest[..count]);

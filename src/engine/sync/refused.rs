@@ -14,7 +14,7 @@ use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{Frame, Refused};
 
-/// Time in which the entries may arrive from elsewhere. Several rounds of sync.
+/// Time in which the entries may arrive from elsewhere: ten default gossip intervals.
 const ARRIVAL_TIME: Duration = Duration::from_secs(3);
 
 /// Owners of which a peer has refused entries that this node lacks: the watermark here, and since

@@ -23,16 +23,21 @@ use crate::model::event::Level;
 use crate::time::Time;
 use crate::wire::frame::{ContentRow, ContentRows, Frame};
 
-/// Interval of requests to an owner, and time without progress after which a step is given up.
+/// Interval of requests to an owner. Each may make both members hash its entries, so it is far
+/// above a round trip. Repairs are rare, and need not be fast.
 const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Time without progress after which a step is given up. It outlasts a pause or a queue of uploads
+/// at the owner. The next comparison of contents begins the repair again.
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Maximum number of owners under repair.
+/// Maximum number of owners under repair. Each costs a request a second and a whole transfer, and
+/// the list is scanned. The next comparison finds the others.
 const REPAIRS_MAX: usize = 64;
 
-/// Maximum number of owners under repair while another one is added for lack of memory. Leaves room
-/// for owners whose entries differ.
-const REFETCHES_MAX: usize = 16;
+/// Maximum number of owners under repair while another one is added for lack of memory. Leaves most
+/// of the room to owners whose entries differ.
+const REFETCHES_MAX: usize = REPAIRS_MAX / 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {

@@ -12,19 +12,23 @@ use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Purpose};
 
-/// Time that a peer has for each message of a transfer that it has begun. Each sign of progress
-/// extends it, however slow the path is.
+/// Time that a peer has for each message of a transfer that it has begun. A message has the bytes
+/// of a second, and TCP may need two more for lost packets. Each sign of progress extends it,
+/// however slow the path is.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Time without progress after which an owner may send its entries although another peer has begun
-/// to. That one may be broken, and only pretend to send them.
+/// to. That one may be broken, and only pretend to send them. A shorter time would send a large
+/// value twice on a slow path: one of 16 MiB takes this long at 2.2 Mbit/s.
 const OWNER_WAITS: Duration = Duration::from_secs(60);
 
-/// Maximum number of owners with an open request.
+/// Number of requests from which expired ones are removed, and transfers without a request are not
+/// noted. It trades memory against scans, and covers each owner of most clusters.
 const REQUESTS_MAX: usize = 1024;
 
 /// Maximum number of owners that are requested at a time to send their own entries, because other
-/// members have not sent them.
+/// members have not sent them. Each may answer with 16 KiB of datagrams at once, and all of them
+/// must fit the socket.
 const OWNERS_ASKED_MAX: usize = 4;
 
 /// An open request for the entries of one owner.

@@ -20,47 +20,54 @@ use crate::time::Time;
 use crate::wire::frame::Frame;
 use crate::wire::segment::SEGMENT_MAX;
 
-/// Maximum bytes sent to one peer at once as datagrams. More entries go on a stream.
+/// Maximum bytes sent to one peer at once as datagrams. They have no congestion control, so it is
+/// about the initial window of TCP (RFC 6928). More entries go on a stream.
 const DATAGRAM_BYTES_MAX: usize = 16 * 1024;
 
-/// Number of rounds, and of datagrams in them, that are lost before their size may be the cause.
-/// None of them has arrived.
+/// Number of rounds in a row without any large datagram arriving, before their size may be the
+/// cause. One short outage can take a round and its repeat.
 const LOST_ROUNDS: u32 = 3;
+
+/// Minimum number of datagrams in these rounds. Even 50 % loss takes so many in a row only once in
+/// 256 times.
 const LOST_DATAGRAMS: usize = 8;
 
-/// Maximum size of a stream message in bytes. Larger values are sent in parts. Small enough that
-/// applying one delays nothing else.
-const MESSAGE_MAX: usize = 256 * 1024;
+/// Maximum size of a stream message in bytes. Larger values are sent in parts. It trades the cost
+/// of each message and its acknowledgement against the time for which applying one delays probes.
+pub(super) const MESSAGE_MAX: usize = 256 * 1024;
 
 /// Minimum of that size on slow paths, where a message has as many bytes as arrive in a second.
-const MESSAGE_MIN: usize = 16 * 1024;
+/// Fewer bytes would go as datagrams.
+const MESSAGE_MIN: usize = DATAGRAM_BYTES_MAX;
 
-/// Maximum size in bytes of a message that belongs to a reset. The next one follows on its
-/// acknowledgement.
+/// Maximum size in bytes of a message that belongs to a reset. The next one follows only on its
+/// acknowledgement, so it is as large as a segment can be.
 const RESET_MESSAGE_MAX: usize = SEGMENT_MAX;
 
-/// Maximum number of unacknowledged bytes on streams to one peer.
+/// Maximum number of unacknowledged bytes on streams to one peer. It fills 1 Gbit/s up to a round
+/// trip of 33 ms, and bounds the memory of each upload.
 pub(super) const WINDOW_MAX: usize = 4 << 20;
 
-/// Window of a peer that has not acknowledged anything quickly. On a slow path, waiting bytes are
-/// wasted if another member sends them too.
-const WINDOW_MIN: usize = 512 * 1024;
+/// Window of a peer that has not acknowledged anything quickly: one message travels while the peer
+/// applies another. On a slow path, more would be wasted if another member sends them too.
+const WINDOW_MIN: usize = 2 * MESSAGE_MAX;
 
-/// Maximum time of an acknowledgement that lets the window grow: the piece has not waited behind
-/// others.
+/// Maximum time of an acknowledgement that lets the window grow. It exceeds a round trip between
+/// continents, so a slower piece has waited behind others.
 pub(super) const ACKED_FAST_MAX: Duration = Duration::from_millis(500);
 
-/// Maximum number of owners that wait for room, for each peer. Others are served at the next
-/// request.
+/// Maximum number of owners that wait for room, for each peer. Each acknowledgement sorts them, so
+/// it trades that time against requests: others are served at the next one.
 const BACKLOG_MAX: usize = 1024;
 
-/// Time without an acknowledgement after which pieces on a stream count as lost.
+/// Time without an acknowledgement after which pieces on a stream count as lost. It equals the time
+/// without progress after which the runtime closes a connection.
 pub(super) const STREAM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Values up to this size are read even if `max_value_size` is smaller, and kept as stubs. A
 /// message that is not read would be sent again and again, and its other entries would never
-/// arrive.
-const READABLE_MIN: usize = 63 << 20;
+/// arrive. With the rest of a segment, it makes a message of 64 MiB.
+const READABLE_MIN: usize = (64 << 20) - SEGMENT_MAX;
 
 /// The largest value in a message that a member with this `max_value_size` reads.
 pub fn largest_read(max_value_size: usize) -> usize {

@@ -13,8 +13,8 @@ use crate::error::Status;
 use crate::model::LifeId;
 use crate::wire::frame::{DigestRow, Frame, Purpose};
 
-/// Timeout of a greeting that shows whether any bytes pass. Short, so that the datagrams begin
-/// before the receiver turns to another member.
+/// Timeout of a greeting that shows whether any bytes pass. It is a third of the time that a
+/// receiver waits for a message, so that the datagrams begin before it turns to another member.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Handles a row of a peer. `is_streamed`: it has acknowledged pieces on a stream.
