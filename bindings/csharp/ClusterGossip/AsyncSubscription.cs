@@ -25,17 +25,9 @@ namespace ClusterGossip
             : base(node, 0)
         {
             this.handler = handler;
+            // Here the caller gets the error. The loop has nobody to throw it to.
+            QueueWaiter.Prepare();
             changes = node.Changes(filter);
-            try
-            {
-                // Here the caller gets the error. The loop has nobody to throw it to.
-                changes.PrepareWaits();
-            }
-            catch
-            {
-                changes.Dispose();
-                throw;
-            }
             node.Remember(this);
             // The handlers must not see the context of the caller, nor keep its objects alive.
             bool suppress = !ExecutionContext.IsFlowSuppressed();

@@ -93,20 +93,7 @@ namespace ClusterGossip
             Enter();
             try
             {
-                Deadline deadline = new Deadline(timeout);
-                while (IsEmpty && !ended)
-                {
-                    token.ThrowIfCancellationRequested();
-                    int slice = deadline.Slice;
-                    if (!Fill(slice))
-                    {
-                        if (slice == 0)
-                        {
-                            break;
-                        }
-                        Interrupts.Check();
-                    }
-                }
+                Wait(timeout);
                 return Drain();
             }
             finally
@@ -170,17 +157,10 @@ namespace ClusterGossip
                 Enter();
                 try
                 {
-                    while (IsEmpty)
+                    Wait(Timeout.InfiniteTimeSpan);
+                    if (IsEmpty)
                     {
-                        if (ended)
-                        {
-                            yield break;
-                        }
-                        token.ThrowIfCancellationRequested();
-                        if (!Fill(Constants.SliceMs))
-                        {
-                            Interrupts.Check();
-                        }
+                        yield break;
                     }
                     next = Next();
                 }
@@ -200,7 +180,6 @@ namespace ClusterGossip
         {
             disposed = true;
             ended = true;
-            QueueWaiter.Release(queue);
             queue.Dispose();
             if (Interlocked.CompareExchange(ref reading, Disposer, Nobody) == Nobody)
             {
@@ -215,31 +194,17 @@ namespace ClusterGossip
         /// </summary>
         internal async Task WaitAsync(CancellationToken cancellationToken)
         {
-            if (token.CanBeCanceled && cancellationToken.CanBeCanceled)
+            while (IsEmpty && !ended)
             {
-                using CancellationTokenSource both =
-                    CancellationTokenSource.CreateLinkedTokenSource(token, cancellationToken);
-                try
+                cancellationToken.ThrowIfCancellationRequested();
+                token.ThrowIfCancellationRequested();
+                if (!Fill(0))
                 {
-                    await WaitForAsync(both.Token).ConfigureAwait(false);
+                    await QueueWaiter.WaitAsync(queue, cancellationToken, token)
+                        .ConfigureAwait(false);
                 }
-                catch (OperationCanceledException)
-                {
-                    // Throw with the token that the caller knows.
-                    cancellationToken.ThrowIfCancellationRequested();
-                    token.ThrowIfCancellationRequested();
-                    throw;
-                }
-                return;
             }
-            await WaitForAsync(token.CanBeCanceled ? token : cancellationToken)
-                .ConfigureAwait(false);
         }
-
-        /// <summary>
-        /// Takes the resources that asynchronous waits need. Throws if there are none.
-        /// </summary>
-        internal void PrepareWaits() => QueueWaiter.Prepare(queue);
 
         /// <summary>
         /// Drops the changes that were not read, for a caller that only needs to know that
@@ -247,22 +212,21 @@ namespace ClusterGossip
         /// </summary>
         internal void Drop() => inbox.Clear();
 
-        private async Task WaitForAsync(CancellationToken cancellationToken)
+        /// <summary>Like <see cref="WaitAsync"/>, but blocks, and has a time limit.</summary>
+        private void Wait(TimeSpan timeout)
         {
+            Deadline deadline = new Deadline(timeout);
             while (IsEmpty && !ended)
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                if (!Fill(0))
+                token.ThrowIfCancellationRequested();
+                int slice = deadline.Slice;
+                if (!Fill(slice))
                 {
-                    try
+                    if (slice == 0)
                     {
-                        await QueueWaiter.WaitAsync(queue, cancellationToken).ConfigureAwait(false);
+                        break;
                     }
-                    catch (ObjectDisposedException)
-                    {
-                        // Another thread has disposed of the queue.
-                        ended = true;
-                    }
+                    Interrupts.Check();
                 }
             }
         }

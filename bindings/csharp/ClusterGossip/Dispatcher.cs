@@ -17,13 +17,13 @@ namespace ClusterGossip
     /// runtime: on a thread of the library, handlers would hang Mono at exit, and their exceptions
     /// would end the process.
     /// </remarks>
-    internal sealed class Dispatcher
+    internal sealed class Dispatcher : QueueThread
     {
         /// <summary>
-        /// Number of times that a change is read before it is given up for lack of memory, and the
-        /// pause between them in milliseconds. A full heap often has room again within a second.
+        /// Number of times that a change is read, with pauses, before it is given up for lack of
+        /// memory. A full heap often has room again within a second.
         /// </summary>
-        private const int Attempts = 10, PauseMs = 100;
+        private const int Attempts = 10;
 
         /// <summary>
         /// Maximum number of a node's subscriptions without a group that get their own thread.
@@ -31,31 +31,23 @@ namespace ClusterGossip
         /// </summary>
         private const int OwnThreadsMax = 64;
 
-        /// <summary>Timeout of a take. Only Mono delays its exit for a native call.</summary>
-#if NET
-        private const int TakeMs = Timeout.Infinite;
-#else
-        private const int TakeMs = Constants.SliceMs;
-#endif
-
         // Guards changes of ByGroup, tags, count and Node.OwnThreads.
         private static readonly object Lock = new object();
         private static readonly ConcurrentDictionary<object, Dispatcher> ByGroup =
             new ConcurrentDictionary<object, Dispatcher>();
-        private static volatile bool ended;
         private static ulong tags;
 
-        private readonly QueueHandle queue = QueueHandle.New();
         private readonly ConcurrentDictionary<ulong, HandlerSubscription> subscriptions =
             new ConcurrentDictionary<ulong, HandlerSubscription>(1, 1);
         private readonly object? group;
-        private volatile Thread? thread;
         private volatile int count;
         private volatile HandlerSubscription? calling;
 
         private Dispatcher(object? group)
         {
             this.group = group;
+            ByGroup[group ?? this] = this;
+            Start("cluster-gossip-changes");
         }
 
         /// <summary>The dispatcher whose thread this is; null on other threads.</summary>
@@ -64,29 +56,6 @@ namespace ClusterGossip
 
         /// <summary>Whether the current thread runs a handler of any node.</summary>
         internal static bool InHandler => Current != null;
-
-        /// <summary>
-        /// Ends all threads at exit. Takes no lock, because a stopped thread could hold it.
-        /// </summary>
-        internal static void End()
-        {
-            ended = true;
-            foreach (KeyValuePair<object, Dispatcher> each in ByGroup)
-            {
-                Native.gossip_queue_wake(each.Value.queue.Id);
-            }
-            Stopwatch time = Stopwatch.StartNew();
-            foreach (KeyValuePair<object, Dispatcher> each in ByGroup)
-            {
-                if (each.Value != Current)
-                {
-                    // Mono may abort the process if it has to stop a thread that is returning from
-                    // a native call.
-                    each.Value.thread?.Join(
-                        (int)Math.Max(0, Constants.ExitMs - time.ElapsedMilliseconds));
-                }
-            }
-        }
 
         /// <summary>Waits for the running handlers of a closed node.</summary>
         internal static void AwaitHandlers(Node node)
@@ -111,7 +80,7 @@ namespace ClusterGossip
             try
             {
                 node.Remember(subscription);
-                id = filter.Subscribe(nodeId, subscription.Dispatcher.queue.Id, subscription.Tag);
+                id = filter.Subscribe(nodeId, subscription.Dispatcher.Queue.Id, subscription.Tag);
             }
             catch
             {
@@ -129,7 +98,7 @@ namespace ClusterGossip
                 if (subscriptions.TryRemove(subscription.Tag, out _) && --count == 0)
                 {
                     subscription.Node.OwnThreads -= group == null ? 1 : 0;
-                    Native.gossip_queue_wake(queue.Id);
+                    Native.gossip_queue_wake(Queue.Id);
                 }
             }
         }
@@ -142,7 +111,6 @@ namespace ClusterGossip
                 if (group == null || !ByGroup.TryGetValue(group, out Dispatcher? dispatcher))
                 {
                     dispatcher = new Dispatcher(group);
-                    dispatcher.Start();
                 }
                 HandlerSubscription subscription =
                     new HandlerSubscription(dispatcher, node, ++tags, handler);
@@ -153,26 +121,9 @@ namespace ClusterGossip
             }
         }
 
-        private void Start()
+        protected override void Remove()
         {
-            try
-            {
-                // Made here, because a lack of memory in the thread would end the process.
-                Inbox inbox = new Inbox();
-                ByGroup[group ?? this] = this;
-                // Exit handlers of the program may still subscribe, but get no calls.
-                thread = ended ? null : Threads.Start(() => Run(inbox), "cluster-gossip-changes");
-            }
-            catch
-            {
-                Remove();
-                throw;
-            }
-        }
-
-        private void Remove()
-        {
-            queue.Dispose();
+            base.Remove();
             ByGroup.TryRemove(group ?? this, out _);
         }
 
@@ -180,47 +131,21 @@ namespace ClusterGossip
         /// Removes this dispatcher if it has no subscription. Only its thread does so, between
         /// calls, so that a group never has two running handlers.
         /// </summary>
-        private bool RemoveIfUnused()
+        protected override bool GoesOn()
         {
+            Current = this;
+            if (count != 0)
+            {
+                return true;
+            }
             lock (Lock)
             {
                 if (count == 0)
                 {
                     Remove();
                 }
-                return count == 0;
+                return count != 0;
             }
-        }
-
-        private void Run(Inbox inbox)
-        {
-            while (!ended)
-            {
-                try
-                {
-                    Current = this;
-                    if (count == 0 && RemoveIfUnused())
-                    {
-                        break;
-                    }
-                    if (!inbox.IsEmpty || inbox.Take(queue, TakeMs))
-                    {
-                        Deliver(inbox);
-                    }
-                }
-                catch (ObjectDisposedException)
-                {
-                    // The queue was freed.
-                    break;
-                }
-                catch (Exception error) when (!(error is ThreadAbortException))
-                {
-                    // Go on, so that the handlers get later changes.
-                    Report("a change could not be handed over", null, error);
-                    Thread.Sleep(PauseMs);
-                }
-            }
-            inbox.Dispose();
         }
 
         /// <summary>
@@ -254,8 +179,7 @@ namespace ClusterGossip
             Console.Error.WriteLine(text);
         }
 
-        /// <summary>Hands over the next change.</summary>
-        private void Deliver(Inbox inbox)
+        protected override void Deliver(Inbox inbox)
         {
             if (!subscriptions.TryGetValue(inbox.Tag, out HandlerSubscription? subscription))
             {
@@ -292,7 +216,7 @@ namespace ClusterGossip
                 }
                 catch (OutOfMemoryException error)
                 {
-                    if (attempt == Attempts || ended)
+                    if (attempt == Attempts || Ended)
                     {
                         Change lost = inbox.ReadWithoutValue();
                         inbox.Skip();

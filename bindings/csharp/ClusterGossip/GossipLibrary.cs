@@ -215,7 +215,7 @@ namespace ClusterGossip
         {
             ProcessEnd.Begin();
             foreach (Action step in new Action[]
-                { NodeHandle.AbandonAll, Dispatcher.End, QueueWaiter.End })
+                { NodeHandle.AbandonAll, QueueThread.EndAll, QueueWaiter.End })
             {
                 try
                 {

@@ -366,7 +366,7 @@ namespace ClusterGossip.Tests
                     });
                     both.SignalAndWait(Patience);
                     changes.Dispose();
-                    // The new queue may get the descriptor number of the closed one.
+                    // The new queue may get the slot of the freed one.
                     using (node.Changes())
                     {
                         await InTime(taking);

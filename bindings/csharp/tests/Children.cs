@@ -176,9 +176,7 @@ namespace ClusterGossip.Tests
             }
         }
 
-        /// <summary>
-        /// Subscribes an asynchronous handler while no descriptor is left, and again when one is.
-        /// </summary>
+        /// <summary>Subscribes an asynchronous handler while no descriptor is left.</summary>
         private static void NoDescriptors()
         {
             using (Node node = new Node(new NodeSettings { ["bind"] = "127.0.0.1:0" }))
@@ -196,21 +194,14 @@ namespace ClusterGossip.Tests
                 UIntPtr[] limit = new UIntPtr[2];
                 getrlimit(Descriptors, limit);
                 setrlimit(Descriptors, new[] { UIntPtr.Zero, limit[1] });
-                string text = "no error";
                 try
                 {
                     node.Subscribe(filter, Handle);
-                }
-                catch (GossipException error) when (error.Status == GossipStatus.NoResources)
-                {
-                    text = error.Message;
                 }
                 finally
                 {
                     setrlimit(Descriptors, limit);
                 }
-                Console.WriteLine(text);
-                node.Subscribe(filter, Handle);
                 node.Set("key", 1);
                 Console.WriteLine(called.Wait(Patience) ? "called" : "never called");
             }

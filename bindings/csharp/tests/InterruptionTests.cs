@@ -209,11 +209,9 @@ namespace ClusterGossip.Tests
             Check.True(all.All(each => !each.IsActive), "all have ended");
         }
 
-        public void MissingDescriptorsAreAnErrorAndTheNextTryWorks()
+        public void AsynchronousHandlersNeedNoDescriptor()
         {
-            string output = new Child("no-descriptors", null).End();
-            Check.True(output.Contains("no file descriptor is left") && output.EndsWith("called\n"),
-                output);
+            Check.Equal("called\n", new Child("no-descriptors", null).End());
         }
 
         public void ThreadsThatCannotStartAreAnErrorAndTheNextTryWorks()

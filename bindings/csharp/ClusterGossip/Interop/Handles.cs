@@ -96,12 +96,6 @@ namespace ClusterGossip.Interop
     /// </summary>
     internal sealed unsafe class QueueHandle : IdHandle
     {
-        /// <summary>True when the queue is about to be freed: no new wait may begin.</summary>
-        internal volatile bool Released;
-
-        /// <summary>Whether a task has ever waited for the queue.</summary>
-        internal volatile bool Awaited;
-
         internal static QueueHandle New()
         {
             QueueHandle queue = new QueueHandle();
