@@ -6,7 +6,8 @@
 //! [`revival`] brings back the other side of a partition. [`update`]
 //! reports each change, [`removal`] ends the state of members that are gone, [`pieces`] changes
 //! large logs in steps, and [`follow`] is what an observer does instead of all that.
-//! [`orphans`] keeps the journals of lives that departed before this node knew them.
+//! [`orphans`] keeps the journals of lives that departed before this node knew them. [`inform`]
+//! sends records, and [`changes`] plans the comparison after a change.
 //!
 //! The room changes the table of [`crate::engine::members`], may call the logs and the store, and
 //! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,

@@ -8,7 +8,8 @@ use crate::model::LifeId;
 use crate::time::Time;
 
 /// There is load after [`Tuning::load_changes`] of the owner of arriving entries within this time.
-/// One busy owner is no load, because its entries share rumors anyway.
+/// A shorter one would take bursts for load, and a longer one would start batches late. One busy
+/// owner is no load, because its entries share rumors anyway.
 const CHANGES_TIME: Duration = Duration::from_millis(200);
 
 /// A change weighs one more for each such lateness of timers: the smallest lag that is measured.

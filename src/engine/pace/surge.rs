@@ -6,7 +6,8 @@ use std::time::Duration;
 use crate::engine::tuning::Tuning;
 use crate::time::Time;
 
-/// There is a surge after [`Tuning::surge_claims`] within this time. It lasts as long again.
+/// There is a surge after [`Tuning::surge_claims`] within this time, and it lasts as long again.
+/// Two default probe intervals, so that the verdicts after one mass failure add up.
 const CLAIMS_TIME: Duration = Duration::from_secs(2);
 
 /// Time after a group or a revival in which the tables of members are expected to differ. It covers

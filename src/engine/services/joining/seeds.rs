@@ -12,7 +12,6 @@ use crate::collections::hash::HashSet;
 use crate::config::nearby::lan_port;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
-use crate::engine::members::following::Following;
 use crate::engine::membership::follow::server;
 use crate::engine::services::joining::echo;
 use crate::engine::services::joining::founding::Founding;
@@ -20,13 +19,14 @@ use crate::engine::services::joining::seed::{CONNECT_TIMEOUT, Connection, Seed};
 use crate::engine::services::joining::survey::Survey;
 use crate::engine::services::joining::sweep::{FEW, Sweep};
 use crate::engine::services::joining::turns::Turns;
+use crate::engine::services::observer::request::request;
 use crate::engine::timers::Timer;
 use crate::engine::{Action, Reached};
 use crate::error::Status;
 use crate::model::event::Level;
 use crate::model::{LifeId, NodeState};
 use crate::time::Time;
-use crate::wire::frame::{Frame, Join, Observe, kind};
+use crate::wire::frame::kind;
 use crate::wire::packet::Reject;
 
 /// Number of tries without an answer after which the host is warned. Fewer may be lost packets, or
@@ -644,17 +644,6 @@ fn ports(cx: &Context, seed: &Seed) -> (bool, bool) {
     }
     let is_answering = seed.answered.is_some_and(|at| at + cx.settings.join_retry_max > cx.now);
     (true, !is_answering && (seed.tries > 2 || !seed.balancers.is_empty()))
-}
-
-/// What this node sends to be let in: `JOIN`, or `OBSERVE` from an observer.
-pub(in crate::engine::services) fn request(cx: &Context, token: u64) -> Frame<'static> {
-    let record = cx.members.local().claim.to_record(cx.now);
-    match &cx.members.following {
-        None => Frame::Join(Join { token, record }),
-        Some(Following { is_handed_on, .. }) => {
-            Frame::Observe(Observe { token, is_handed_on: *is_handed_on, record })
-        }
-    }
 }
 
 /// Sends a first `JOIN` or `OBSERVE` to an address.
