@@ -180,8 +180,8 @@ mod tests {
     fn separated_members_are_forgotten_and_bounded() {
         let mut indirect = Indirect::new();
         (0..1000).for_each(|life| indirect.on_refuted(START, LifeId(life)));
-        assert_eq!(indirect.0.len(), MEMBERS_MAX);
+        assert_eq!(indirect.0.iter().count(), MEMBERS_MAX);
         indirect.on_refuted(START + KEPT, LIFE);
-        assert_eq!(indirect.0.len(), 1);
+        assert_eq!(indirect.0.iter().count(), 1);
     }
 }
