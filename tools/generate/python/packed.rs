@@ -10,7 +10,11 @@ use crate::packed::{Field, HEAD, Property, Reading, SOURCE, Shape, TEXTS, offset
 /// new property needs an attribute outside of its tuple.
 const ENTRY: &str = "member key value type_url raw seq generation age member_status gap";
 const MEMBER: &str = "id generation address status is_self status_age rtt tags name";
-const CHANGE: &str = "kind member key value type_url raw seq generation age member_status conflated code text info tag";
+const CHANGE: &str = "kind member key value type_url raw seq generation age member_status \
+                      conflated code text info tag";
+
+/// Texts that frequent records lack, so that testing their length is faster than decoding them.
+const OFTEN_EMPTY: [&str; 2] = ["type_url", "text"];
 
 /// The text of the file.
 pub fn decoders(api: &Api) -> String {
@@ -24,21 +28,25 @@ pub fn decoders(api: &Api) -> String {
             decoded: ReadValue = value
         elif value_kind == {}:  # float
             decoded = _DOUBLE.unpack_from(packed, at + {})[0]
+        elif value_kind:
+            decoded = read_value(value_kind, number, plain_off, type_url, value)
         else:
-            decoded = read_value(value_kind, number, plain_off, type_url, value)\n",
+            decoded = None\n",
         number("VALUE_BYTES"),
         number("VALUE_DOUBLE"),
         offset("number")
     );
+    // Continues the branch of records without a value, so that entries skip the test.
     let info = format!(
-        "        info = None\n        if kind & _MEMBERS:\n{}\
-         \x20           # These were the member's name, tags and address.\n\
-         \x20           key, value, text = \"\", b\"\", \"\"\n",
-        tuple("info", Shape::Member, MEMBER, "            ")
+        "            if kind & _MEMBERS:\n{}\
+         \x20               # These were the member's name, tags and address.\n\
+         \x20               key, value, text = \"\", b\"\", \"\"\n",
+        tuple("info", Shape::Member, MEMBER, "                ")
     );
+    let change = format!("        info = None\n{value}{info}");
     let item = |shape, names| tuple("item", shape, names, "        ");
     let all = [
-        decoder("changes", "Change", &(value.clone() + &info + &item(Shape::Change, CHANGE))),
+        decoder("changes", "Change", &(change + &item(Shape::Change, CHANGE))),
         decoder("entries", "Entry", &(value + &item(Shape::Entry, ENTRY))),
         decoder("members", "Member", &item(Shape::Member, MEMBER)),
         decoder("kinds", "int", "        item = kind\n"),
@@ -107,12 +115,20 @@ fn texts(body: &str) -> String {
     let mut start = "texts_at".to_string();
     let mut out = String::from(if count > 0 { "        texts_at = at + head\n" } else { "" });
     for Field { name, ty, .. } in &TEXTS[..count] {
-        out += &format!("        {name}_end = {start} + {name}_len\n");
-        if uses(body, name) {
-            let decode = format!(".decode() if {name}_len else \"\"");
-            let decode = if *ty == "str" { decode.as_str() } else { "" };
-            out += &format!("        {name} = packed[{start}:{name}_end]{decode}\n");
-        }
+        let end = format!("{name}_end = {start} + {name}_len");
+        let decode = if *ty == "str" { ".decode()" } else { "" };
+        let cut = format!("{name} = packed[{start}:{name}_end]{decode}");
+        out += &match (uses(body, name), OFTEN_EMPTY.contains(name)) {
+            (false, _) => format!("        {end}\n"),
+            (true, false) => format!("        {end}\n        {cut}\n"),
+            (true, true) => format!(
+                "        if {name}_len:
+            {end}
+            {cut}
+        else:
+            {name}, {name}_end = \"\", {start}\n"
+            ),
+        };
         start = format!("{name}_end");
     }
     out
@@ -129,7 +145,8 @@ fn tuple(variable: &str, shape: Shape, names: &str, indent: &str) -> String {
         format!("{indent}        {value},\n")
     });
     format!(
-        "{indent}{variable} = _new(\n{indent}    {shape:?},\n{indent}    (\n{}{indent}    ),\n{indent})\n",
+        "{indent}{variable} = _new(\n{indent}    {shape:?},\n\
+         {indent}    (\n{}{indent}    ),\n{indent})\n",
         items.collect::<String>()
     )
 }

@@ -51,39 +51,47 @@ def changes(packed: bytes) -> list[Change]:
             raise ValueError("packed record is shorter than its head")
         texts_at = at + head
         member_end = texts_at + member_len
-        member = packed[texts_at:member_end].decode() if member_len else ""
+        member = packed[texts_at:member_end].decode()
         key_end = member_end + key_len
-        key = packed[member_end:key_end].decode() if key_len else ""
-        type_url_end = key_end + type_url_len
-        type_url = packed[key_end:type_url_end].decode() if type_url_len else ""
+        key = packed[member_end:key_end].decode()
+        if type_url_len:
+            type_url_end = key_end + type_url_len
+            type_url = packed[key_end:type_url_end].decode()
+        else:
+            type_url, type_url_end = "", key_end
         value_end = type_url_end + value_len
         value = packed[type_url_end:value_end]
-        text_end = value_end + text_len
-        text = packed[value_end:text_end].decode() if text_len else ""
+        if text_len:
+            text_end = value_end + text_len
+            text = packed[value_end:text_end].decode()
+        else:
+            text, text_end = "", value_end
+        info = None
         if value_kind == 1:  # bytes
             decoded: ReadValue = value
         elif value_kind == 5:  # float
             decoded = _DOUBLE.unpack_from(packed, at + 72)[0]
-        else:
+        elif value_kind:
             decoded = read_value(value_kind, number, plain_off, type_url, value)
-        info = None
-        if kind & _MEMBERS:
-            info = _new(
-                Member,
-                (
-                    member,
-                    generation,
-                    text,
-                    _STATUSES.get(status) or MemberStatus(status),
-                    code == 1,
-                    age_ms / 1e3,
-                    number / 1e6 if number >= 0 else None,
-                    read_tags(value),
-                    key,
-                ),
-            )
-            # These were the member's name, tags and address.
-            key, value, text = "", b"", ""
+        else:
+            decoded = None
+            if kind & _MEMBERS:
+                info = _new(
+                    Member,
+                    (
+                        member,
+                        generation,
+                        text,
+                        _STATUSES.get(status) or MemberStatus(status),
+                        code == 1,
+                        age_ms / 1e3,
+                        number / 1e6 if number >= 0 else None,
+                        read_tags(value),
+                        key,
+                    ),
+                )
+                # These were the member's name, tags and address.
+                key, value, text = "", b"", ""
         item = _new(
             Change,
             (
@@ -139,19 +147,24 @@ def entries(packed: bytes) -> list[Entry]:
             raise ValueError("packed record is shorter than its head")
         texts_at = at + head
         member_end = texts_at + member_len
-        member = packed[texts_at:member_end].decode() if member_len else ""
+        member = packed[texts_at:member_end].decode()
         key_end = member_end + key_len
-        key = packed[member_end:key_end].decode() if key_len else ""
-        type_url_end = key_end + type_url_len
-        type_url = packed[key_end:type_url_end].decode() if type_url_len else ""
+        key = packed[member_end:key_end].decode()
+        if type_url_len:
+            type_url_end = key_end + type_url_len
+            type_url = packed[key_end:type_url_end].decode()
+        else:
+            type_url, type_url_end = "", key_end
         value_end = type_url_end + value_len
         value = packed[type_url_end:value_end]
         if value_kind == 1:  # bytes
             decoded: ReadValue = value
         elif value_kind == 5:  # float
             decoded = _DOUBLE.unpack_from(packed, at + 72)[0]
-        else:
+        elif value_kind:
             decoded = read_value(value_kind, number, plain_off, type_url, value)
+        else:
+            decoded = None
         item = _new(
             Entry,
             (
@@ -200,14 +213,17 @@ def members(packed: bytes) -> list[Member]:
             raise ValueError("packed record is shorter than its head")
         texts_at = at + head
         member_end = texts_at + member_len
-        member = packed[texts_at:member_end].decode() if member_len else ""
+        member = packed[texts_at:member_end].decode()
         key_end = member_end + key_len
-        key = packed[member_end:key_end].decode() if key_len else ""
+        key = packed[member_end:key_end].decode()
         type_url_end = key_end + type_url_len
         value_end = type_url_end + value_len
         value = packed[type_url_end:value_end]
-        text_end = value_end + text_len
-        text = packed[value_end:text_end].decode() if text_len else ""
+        if text_len:
+            text_end = value_end + text_len
+            text = packed[value_end:text_end].decode()
+        else:
+            text, text_end = "", value_end
         item = _new(
             Member,
             (

@@ -243,7 +243,7 @@ _OF_TOPOLOGY = (
 
 
 def read_value(kind: int, number: int, plain_off: int, type_url: str, raw: bytes) -> ReadValue:
-    """Converts a value other than bytes and floats, which the decoders read themselves."""
+    """Converts a value. The decoders themselves handle bytes, floats and no value."""
     if kind == VALUE_TEXT:
         try:
             return raw[plain_off : plain_off + number].decode()
@@ -259,7 +259,7 @@ def read_value(kind: int, number: int, plain_off: int, type_url: str, raw: bytes
             return structured
         except (ValueError, RecursionError):
             pass  # not written by the library, which checks it
-    return Any(type_url, raw) if kind else None
+    return Any(type_url, raw)
 
 
 def read_tags(lines: bytes) -> Dict[str, str]:
