@@ -12,11 +12,15 @@ import "C"
 
 import "unsafe"
 
-// failure returns the error of a call; nil for success.
+// failure returns the error of a call; nil for success. It is short, so that Go inlines it.
 func failure(result *C.shim_result) error {
 	if result.status == C.GOSSIP_OK {
 		return nil
 	}
+	return takeError(result)
+}
+
+func takeError(result *C.shim_result) error {
 	message := C.GoString(result.message)
 	if result.message != nil {
 		C.free(unsafe.Pointer(result.message))
@@ -84,8 +88,9 @@ func (l entryList) free() {
 }
 
 func (l entryList) all(known texts) ([]Entry, error) {
-	defer l.free()
-	return readEntries(l.packed, known)
+	entries, err := readEntries(l.packed, known)
+	l.free()
+	return entries, err
 }
 
 // first returns the first entry, and whether there is one.
