@@ -103,7 +103,8 @@ fn entry_of_change() -> String {
         _ => format!("            {0} = change.{0};\n", target(&each)),
     });
     format!(
-        "\n        internal Entry(Change change, in StoredValue stored)\n        {{\n{}        }}\n",
+        "\n        internal Entry(Change change, in StoredValue stored)\n\
+         \x20       {{\n{}        }}\n",
         body.collect::<String>()
     )
 }

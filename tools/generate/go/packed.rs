@@ -70,7 +70,8 @@ fn filler(shape: Shape) -> String {
     let own = properties(shape).into_iter().filter(|property| !LACKS.contains(&property.name));
     format!(
         "\n// to{shape:?} decodes the record into out.\n\
-         func (r *record) to{shape:?}(out *{shape:?}, known *texts) (err error) {{\n{}\treturn {}\n}}\n",
+         func (r *record) to{shape:?}(out *{shape:?}, known *texts) (err error) {{\n\
+         {}\treturn {}\n}}\n",
         own.map(|property| assignment(&property)).collect::<String>(),
         if shape == Shape::Change { "r.toEntry(&out.Entry, known)" } else { "err" }
     )

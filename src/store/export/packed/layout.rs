@@ -57,7 +57,10 @@ pub struct Field {
 }
 
 macro_rules! field {
-    ($name:ident, $ty:ident, $size:expr, $meaning:literal $(, $shape:ident $to:ident $how:ident)*) => {
+    (
+        $name:ident, $ty:ident, $size:expr, $meaning:literal
+        $(, $shape:ident $to:ident $how:ident)*
+    ) => {
         Field {
             name: stringify!($name),
             ty: stringify!($ty),
