@@ -1438,7 +1438,7 @@ const gossip_member *gossip_event_member(const gossip_event *event);
 const gossip_topology *gossip_event_topology(const gossip_event *event);
 
 
-/* ---- watches: conditions of the node, agreement of all members, and proof that they hold an entry ---- */
+/* ---- watches: conditions of the node, consensus, and proof that members hold an entry ---- */
 
 // Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
 #define GOSSIP_HELD_ALL 0

@@ -1,4 +1,4 @@
-//! watches: conditions of the node, agreement of all members, and proof that they hold an entry
+//! watches: conditions of the node, consensus, and proof that members hold an entry
 
 use std::ffi::{c_char, c_void};
 use std::sync::Arc;

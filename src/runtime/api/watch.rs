@@ -217,7 +217,7 @@ impl Node {
         self.shared().signals.wait_async(|| self.look_at(watch, next)).await
     }
 
-    /// Looks once at a watched condition, after a wait of `waited`. The error names what is missing.
+    /// Looks once at a condition, after a wait of `waited`. The error names what is missing.
     pub(crate) fn explain_watch(
         &self,
         watch: &Watch,

@@ -6,7 +6,7 @@ using System.Threading;
 
 namespace ClusterGossip.Interop
 {
-    /// <summary>A condition that the library watches for a node. Every wait is built on it.</summary>
+    /// <summary>A condition that the library watches for a node: the base of all waits.</summary>
     internal sealed unsafe partial class Watch : IDisposable
     {
         private readonly WatchHandle handle = new WatchHandle();
