@@ -23,7 +23,7 @@ use crate::engine::pace::budgets::reply::ReplyBudget;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::telemetry::metrics::{Counters, Times};
 use crate::engine::telemetry::warnings::Warnings;
-use crate::engine::timers::{Timer, Timers};
+use crate::engine::timers::Timers;
 use crate::engine::tuning::Tuning;
 use crate::error::Status;
 use crate::model::event::Level;
@@ -299,30 +299,6 @@ impl Context {
     /// before a pause in which others have removed its entries.
     pub(super) fn is_outdated(&self) -> bool {
         self.pace.health.queued_time(self.now) >= self.settings.departed_grace
-    }
-
-    /// Notes that a rumor of an owner has caused work.
-    pub(super) fn note_load(&mut self, owner: LifeId) {
-        self.pace.load.note(
-            self.now,
-            owner,
-            self.members.peer_count(),
-            self.pace.health.lag(),
-            &self.tuning,
-        );
-    }
-
-    /// Notes that this node has more entries to send than rumors can carry.
-    pub(super) fn note_flood(&mut self) {
-        if self.is_staying() {
-            self.pace.flood.begin(self.now, self.store.written_bytes());
-            self.timers.set(Timer::Cut, self.pace.flood.next_cut().unwrap_or(Time::NEVER));
-        }
-    }
-
-    /// Notes a number of new claims.
-    pub(super) fn note_claims(&mut self, claims: usize) {
-        self.pace.surge.note_claims(self.now, claims, self.members.len(), &self.tuning);
     }
 
     /// Changes Lifeguard's local health by `points`; more is worse.

@@ -12,6 +12,7 @@ use crate::engine::context::Context;
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::flight::Flight;
 use crate::engine::rumor::hops::{self, Encoded, Hop, Hops, Payload, Started};
+use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
 use crate::engine::rumor::tree::{self, Branch};
 use crate::engine::sync::Sync;
@@ -252,7 +253,7 @@ fn apply(cx: &mut Context, sync: &mut Sync, sender: LifeId, batch: &Batch<'_>) {
         // An owner passes batches on unchecked, so they do not count as its own statement.
         let is_passed_on = owner == sender && batch.range.is_some();
         if sync.on_segment(cx, if is_passed_on { LifeId::NONE } else { sender }, segment) {
-            cx.note_load(owner);
+            meters::note_load(cx, owner);
             sync.note_gap(cx, sender, owner, segment.head.from);
         }
     }

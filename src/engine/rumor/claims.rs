@@ -12,6 +12,7 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload, Receipt};
+use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
 use crate::engine::rumor::records::{self, RECORD_BYTES};
 use crate::engine::rumor::tree::Branch;
@@ -142,7 +143,7 @@ impl ClaimRumors {
                 news.push(life);
             }
         }
-        cx.note_claims(news.len());
+        meters::note_claims(cx, news.len());
         spread(cx, hops, Branch::Local(claims.range), &news);
         merged
     }

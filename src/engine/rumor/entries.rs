@@ -13,6 +13,7 @@ use std::sync::Arc;
 use crate::engine::context::Context;
 use crate::engine::pace::timeouts::REQUEST_MIN;
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload, Receipt};
+use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, RUMOR_HEAD_BYTES};
 use crate::engine::rumor::tree::{self, Branch};
 use crate::engine::sync::Sync;
@@ -78,7 +79,7 @@ impl Payload for News {
         }
         // An overloaded node reads too few rumors to notice the load, but its hops fail.
         cx.pace.load.note_strain(now);
-        cx.note_load(self.owner);
+        meters::note_load(cx, self.owner);
         Receipt::Missing
     }
 
@@ -105,7 +106,7 @@ pub(super) fn on_rumor(
     }
     let is_news = sync.on_segment(cx, sender, &rumor.segment);
     if is_news {
-        cx.note_load(head.owner);
+        meters::note_load(cx, head.owner);
     }
     sync.note_gap(cx, sender, head.owner, head.from);
     if tree::is_leaf(cx, cx.me(), range) || !is_first(hops, head.owner, head.to, range) {

@@ -14,6 +14,7 @@ use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::update;
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload};
+use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{Kind, RUMOR_BYTES_MAX, RUMOR_HEAD_BYTES, rumor_room};
 use crate::engine::rumor::records::{self, RECORD_BYTES};
 use crate::engine::rumor::tree::{self, Branch};
@@ -189,7 +190,7 @@ impl GroupRumors {
             let outcome = merge::merge(cx, sender, record, ClaimSource::Group(group.witness));
             let is_news = outcome != MergeOutcome::Stale;
             if is_news {
-                cx.note_claims(1);
+                meters::note_claims(cx, 1);
             }
             // In a surge, exchanges bring many claims first. The range still lacks them.
             if is_news || cx.pace.surge.is_high(cx.now) {

@@ -21,6 +21,7 @@ mod entries;
 mod flight;
 mod groups;
 mod hops;
+mod meters;
 mod own;
 mod policy;
 mod records;
@@ -108,7 +109,7 @@ impl Rumors {
 
     /// Sends the claim about a life to all members. A node that leaves cannot wait for a group.
     pub(super) fn announce(&mut self, cx: &mut Context, life: LifeId) {
-        cx.note_claims(1);
+        meters::note_claims(cx, 1);
         if cx.pace.expects_groups(cx.now) && cx.is_staying() {
             self.groups.announce(cx, life);
         } else {

@@ -13,6 +13,7 @@ use crate::engine::pace::flood::WAITING_BYTES_MAX;
 use crate::engine::rumor::batches::{self, BatchRumors};
 use crate::engine::rumor::entries::{self, News};
 use crate::engine::rumor::hops::{Hops, Payload};
+use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
 use crate::engine::rumor::tree::Branch;
 use crate::engine::rumor::window::{self, Window};
@@ -132,7 +133,7 @@ impl OwnEntries {
             self.sent = end;
             // Without rumors nothing else shows that hosts are too fast.
             if is_silent && cx.members.local().log.has_surplus() {
-                cx.note_flood();
+                meters::note_flood(cx);
             }
             return false;
         };
@@ -198,7 +199,7 @@ impl OwnEntries {
         if batches::are_on(cx) {
             entries::announce(cx, ways.hops, (cx.me(), self.sent), Branch::Root);
         }
-        cx.note_flood();
+        meters::note_flood(cx);
     }
 
     /// Sends the busy keys of the last cut ahead, unless rumors have sent them.
