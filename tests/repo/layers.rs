@@ -59,7 +59,7 @@ type Names = Vec<String>;
 /// Each module with the modules that it imports.
 type Imports = BTreeMap<Names, BTreeSet<Names>>;
 
-fn is_ident(c: char) -> bool {
+pub(crate) fn is_ident(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
@@ -126,6 +126,13 @@ fn read_sources(dir: &Path, module: &Names, sources: &mut BTreeMap<Names, String
     }
 }
 
+/// The code of each module of `src/`, without tests and comments.
+pub(crate) fn sources() -> BTreeMap<Names, String> {
+    let mut files = BTreeMap::new();
+    read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &Vec::new(), &mut files);
+    files
+}
+
 /// The source files, and the items that they re-export.
 struct Sources {
     files: BTreeMap<Names, String>,
@@ -135,9 +142,7 @@ struct Sources {
 
 impl Sources {
     fn read() -> Sources {
-        let mut files = BTreeMap::new();
-        read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &Vec::new(), &mut files);
-        let mut sources = Sources { files, origins: BTreeMap::new() };
+        let mut sources = Sources { files: sources(), origins: BTreeMap::new() };
         for (module, code) in &sources.files {
             for statement in code.split("pub use ").skip(1) {
                 let end = statement.find(';').expect("the end of a use");

@@ -2,4 +2,5 @@
 
 mod header;
 mod layers;
+mod modes;
 mod tables;
