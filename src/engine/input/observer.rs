@@ -11,7 +11,7 @@ use crate::engine::link::outbox::Target;
 use crate::engine::members::role::{Relation, Role};
 use crate::engine::membership::follow;
 use crate::engine::membership::merge::MergeOutcome;
-use crate::engine::services::joining::seeds::send_join;
+use crate::engine::services::joining::first_request::send_join;
 use crate::engine::services::observer::serving;
 use crate::engine::sync::Touched;
 use crate::engine::timers::Timer;

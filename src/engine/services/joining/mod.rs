@@ -7,9 +7,11 @@
 mod admission;
 pub(in crate::engine) mod comeback;
 pub(in crate::engine) mod echo;
+pub(in crate::engine) mod first_request;
 mod founding;
 pub(in crate::engine) mod join;
 mod look_up;
+mod pauses;
 pub(in crate::engine) mod seed;
 pub(in crate::engine) mod seeds;
 mod survey;

@@ -4,29 +4,28 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use rand::Rng;
 use rand::seq::IteratorRandom;
 
-use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashSet;
 use crate::config::nearby::lan_port;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::membership::follow::server;
-use crate::engine::services::joining::echo;
+use crate::engine::services::joining::first_request::{
+    ports, send_join, send_join_from_other_port,
+};
 use crate::engine::services::joining::founding::Founding;
+use crate::engine::services::joining::pauses::{JITTER, jitter, look_up_pause, next_pause};
 use crate::engine::services::joining::seed::{CONNECT_TIMEOUT, Connection, Seed};
 use crate::engine::services::joining::survey::Survey;
 use crate::engine::services::joining::sweep::{FEW, Sweep};
 use crate::engine::services::joining::turns::Turns;
-use crate::engine::services::observer::request::request;
 use crate::engine::timers::Timer;
 use crate::engine::{Action, Reached};
 use crate::error::Status;
 use crate::model::event::Level;
 use crate::model::{LifeId, NodeState};
 use crate::time::Time;
-use crate::wire::frame::kind;
 use crate::wire::packet::Reject;
 
 /// Number of tries without an answer after which the host is warned. Fewer may be lost packets, or
@@ -40,27 +39,13 @@ const CONNECT_TRIES: u32 = 3;
 /// Maximum number of seeds in one warning, so that it stays a line of a log.
 const REPORTED_MAX: usize = 4;
 
-/// First pause after a successful look-up. Name servers keep their answers for a second at least.
-const LOOK_UP_PAUSE: Duration = Duration::from_millis(500);
-
 /// Duration of a failed look-up from which on the host is warned at once, because several of them
 /// would take long.
 const SLOW_FAILURE: Duration = Duration::from_secs(1);
 
-/// Growth of the pause between tries, and between look-ups. That of gRPC's reconnects: a seed that
-/// starts late waits less than with doubling.
-const BACKOFF_FACTOR: f64 = 1.6;
-
-/// Share by which each pause varies at random, so that nodes that start together drift apart.
-const JITTER: f64 = 0.3;
-
 /// Number of absent addresses of a seed that each member tries, however many share the work. So a
 /// usual list of seeds is tried whole.
 const SHARE_MIN: usize = 32;
-
-/// Token of a request from another port. No seed has issued it, so the answer is a challenge. With
-/// 0 the seed would report the port as a sign of a wrong advertised address.
-const OTHER_PORT_TOKEN: u64 = 1;
 
 /// Maximum number of seeds in an error message, so that it stays readable.
 const RESULTS_MAX: usize = 3;
@@ -557,10 +542,6 @@ fn is_missed(cx: &Context, seed: &Seed) -> bool {
     !seed.is_own_range || seed.has_member() || cx.settings.bootstrap_timeout.is_zero()
 }
 
-fn jitter(cx: &mut Context) -> f64 {
-    cx.rng.random_range(1.0 - JITTER..1.0 + JITTER)
-}
-
 /// Starts the look-up of a seed, or warns that the last one does not end.
 fn look_up(cx: &mut Context, seed: &mut Seed) {
     let now = cx.now;
@@ -574,49 +555,6 @@ fn look_up(cx: &mut Context, seed: &mut Seed) {
     }
 }
 
-/// The pause after a look-up that has just ended.
-fn look_up_pause(cx: &Context, seed: &Seed) -> Duration {
-    let (settings, is_unresolved) = (&cx.settings, seed.addresses.is_empty());
-    let is_lonely = !cx.members.has_company();
-    let max = match (is_lonely, is_unresolved) {
-        // With jitter and the handshake, a new address is then reached within `join_retry_max`.
-        (true, _) => settings.join_retry_max / 2,
-        (false, true) => settings.join_retry_max,
-        // The next try comes sooner, and looks the name up.
-        (false, false) if seed.is_periodic => settings.seed_interval * 2,
-        (false, false) => settings.seed_interval,
-    };
-    let min = if is_unresolved { settings.join_retry } else { LOOK_UP_PAUSE };
-    Backoff::new(min).by(BACKOFF_FACTOR).up_to(max).after(seed.look_up.pause)
-}
-
-/// The pause after a try that begins now. `is_present`: a member has an address of the seed.
-fn next_pause(cx: &mut Context, seed: &mut Seed, is_present: bool) -> Duration {
-    let has_company = cx.members.has_company();
-    // Each try through a load balancer reaches one member, so it takes several to find all clusters
-    // that have formed behind it.
-    let is_behind = || cx.members.get(seed.answerer).is_some_and(|m| m.is_present());
-    let is_balancer = has_company
-        && cx.members.role().joins()
-        && (!seed.balancers.is_empty() || seed.may_balance() && !is_present && is_behind());
-    seed.has_balanced |= is_balancer;
-    let is_settled = seed.answered.is_some() || seed.is_own_range;
-    let is_periodic = has_company && is_settled && !is_balancer || seed.is_self();
-    let was_periodic = std::mem::replace(&mut seed.is_periodic, is_periodic);
-    let settings = &cx.settings;
-    if is_periodic && was_periodic {
-        settings.seed_interval
-    } else if is_periodic {
-        // Members that start together must not leave long times in which none tries a seed.
-        settings.seed_interval.mul_f64(cx.rng.random()).max(settings.join_retry)
-    } else {
-        let max = if is_balancer { settings.seed_interval } else { settings.join_retry_max };
-        let pauses = Backoff::new(settings.join_retry).by(BACKOFF_FACTOR).up_to(max);
-        seed.backoff = pauses.after(seed.backoff);
-        seed.backoff
-    }
-}
-
 /// Connects to an address of a silent seed. Returns false if all of them lead to this node.
 fn connect(cx: &mut Context, seed: &Seed) -> bool {
     let own = cx.members.local().claim.address;
@@ -625,45 +563,6 @@ fn connect(cx: &mut Context, seed: &Seed) -> bool {
     let Some(address) = member.or_else(|| others.choose(&mut cx.rng)) else { return false };
     cx.connect(Target { address, nonce: LifeId::NONE }, CONNECT_TIMEOUT);
     true
-}
-
-/// Whether the running try of a seed sends from this node's port, and whether from another one. A
-/// load balancer passes all packets from one port to the same place: to this node itself, to a
-/// member that has ended, or to one of several clusters.
-fn ports(cx: &Context, seed: &Seed) -> (bool, bool) {
-    // An observer is served at the port from which it sends.
-    if !seed.may_balance() || !cx.members.role().joins() || seed.notice.is_some() {
-        return (true, false);
-    }
-    if cx.members.has_company() {
-        // In turns, so that an absent seed costs no more packets. Not to a plain member, which
-        // would look for this node at the closed port if it has moved.
-        let is_other =
-            seed.tries.is_multiple_of(2) && (seed.has_balanced || seed.answered.is_none());
-        return (!is_other, is_other);
-    }
-    let is_answering = seed.answered.is_some_and(|at| at + cx.settings.join_retry_max > cx.now);
-    (true, !is_answering && (seed.tries > 2 || !seed.balancers.is_empty()))
-}
-
-/// Sends a first `JOIN` or `OBSERVE` to an address.
-pub(crate) fn send_join(cx: &mut Context, address: SocketAddr) {
-    send_request(cx, address, 0);
-}
-
-/// Sends a first `JOIN` from a new port. The challenge comes to the advertised address.
-fn send_join_from_other_port(cx: &mut Context, address: SocketAddr) {
-    let before = cx.outbox.complete(&mut cx.counters);
-    send_request(cx, address, OTHER_PORT_TOKEN);
-    cx.outbox.use_other_port(before, &mut cx.counters);
-}
-
-fn send_request(cx: &mut Context, address: SocketAddr, token: u64) {
-    if cx.is_staying() {
-        let to = Target { address, nonce: LifeId::NONE };
-        cx.send(to, &request(cx, token));
-        cx.send_encoded(to, kind::PADDING, &echo::mark(cx, address));
-    }
 }
 
 #[cfg(test)]
