@@ -13,6 +13,8 @@ use foldhash::fast::FoldHasher;
 pub(crate) type HashMap<K, V> = hashbrown::HashMap<K, V, HashState>;
 /// A set that hashes with the seed of the process.
 pub(crate) type HashSet<T> = hashbrown::HashSet<T, HashState>;
+/// A map that hashes with the seed of the process, and keeps its rows in a vector.
+pub(crate) type IndexMap<K, V> = indexmap::IndexMap<K, V, HashState>;
 
 static SEED: OnceLock<&'static SharedSeed> = OnceLock::new();
 

@@ -1,141 +1,143 @@
 //! Rows by life, with an index from each member id to one of its lives.
+//!
+//! Both keys are in the claim of a row, so the tables do not store them again.
 
 use std::hash::BuildHasher;
-use std::ops::Deref;
+
+use hashbrown::HashTable;
 
 use crate::collections::hash::HashState;
-use crate::collections::life_map::{HasLife, LifeMap};
-use crate::collections::slots::Slots;
-use crate::model::LifeId;
+use crate::model::{Claim, ClaimRef, LifeId};
 
-/// A row that has the id of its member.
-pub(crate) trait HasId: HasLife {
-    /// The member id.
-    fn id(&self) -> &str;
+/// A row about one life.
+pub(crate) trait HasClaim {
+    /// The claim, with the life and the member id.
+    fn claim(&self) -> &ClaimRef;
+}
 
-    /// [`id_hash`] of the id. A row may keep it, so that moving the row reads no text.
-    fn id_hash(&self) -> u32 {
-        id_hash(self.id())
+impl HasClaim for ClaimRef {
+    fn claim(&self) -> &ClaimRef {
+        self
     }
 }
 
-/// Hash of a member id, with the seed of the process.
-pub(crate) fn id_hash(id: &str) -> u32 {
-    HashState.hash_one(id) as u32
-}
-
-/// A [`LifeMap`] whose owner marks the latest life of each id.
+/// A map from a life to its row, whose owner marks the latest life of each id.
 #[derive(Debug)]
 pub(crate) struct Roster<T> {
-    rows: LifeMap<T>,
-    by_id: Slots,
+    rows: HashTable<T>,
+    /// The claims of the marked rows, by id.
+    latest: HashTable<ClaimRef>,
 }
 
 impl<T> Default for Roster<T> {
     fn default() -> Roster<T> {
-        Roster { rows: LifeMap::default(), by_id: Slots::default() }
+        Roster { rows: HashTable::new(), latest: HashTable::new() }
     }
 }
 
-impl<T> Deref for Roster<T> {
-    type Target = LifeMap<T>;
-    fn deref(&self) -> &LifeMap<T> {
-        &self.rows
-    }
-}
-
-impl<T: HasId> Roster<T> {
-    fn latest_slot(&self, id: &str) -> Option<usize> {
-        self.by_id.find(widen(id_hash(id)), |at| self.rows.at(at).id() == id)
+impl<T: HasClaim> Roster<T> {
+    /// The row of a life.
+    pub(crate) fn get(&self, life: LifeId) -> Option<&T> {
+        self.rows.find(HashState.hash_one(life), |row| row.claim().nonce == life)
     }
 
-    /// The row that is marked as the latest of an id.
-    pub(crate) fn latest(&self, id: &str) -> Option<&T> {
-        self.latest_slot(id).map(|at| self.rows.at(at))
+    /// The claim about the life that is marked as the latest of an id.
+    pub(crate) fn latest(&self, id: &str) -> Option<&ClaimRef> {
+        self.latest.find(HashState.hash_one(id), |claim| id_of(claim) == id)
+    }
+
+    /// Number of rows.
+    pub(crate) fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// All rows, in no order.
+    pub(crate) fn values(&self) -> impl Iterator<Item = &T> {
+        self.rows.iter()
     }
 
     /// Marks a life as the latest of its id.
-    pub(crate) fn mark_latest(&mut self, nonce: LifeId) {
-        let Some(slot) = self.rows.slot(nonce) else { return };
-        if let Some(former) = self.latest_slot(self.rows.at(slot).id()) {
-            self.by_id.remove(hash(self.rows.at(former)), former);
-        }
-        self.by_id.insert(slot, |at| hash(self.rows.at(at)));
+    pub(crate) fn mark_latest(&mut self, life: LifeId) {
+        let Some(claim) = self.get(life).map(|row| row.claim().clone()) else { return };
+        let is_rival = |other: &ClaimRef| id_of(other) == id_of(&claim);
+        self.latest.entry(id_hash(&claim), is_rival, id_hash).insert(claim);
     }
 
     /// Inserts a row; returns the row that it replaces. The mark stays if the id does.
     pub(crate) fn insert(&mut self, row: T) -> Option<T> {
-        if let Some(slot) = self.rows.slot(row.nonce())
-            && self.rows.at(slot).id_hash() != row.id_hash()
-        {
-            self.by_id.remove(hash(self.rows.at(slot)), slot);
+        let (claim, life) = (row.claim(), row.claim().nonce);
+        let is_latest = self.latest(id_of(claim)).is_some_and(|latest| latest.nonce == life);
+        let replaced = self.remove(life);
+        let life_hash = |row: &T| HashState.hash_one(row.claim().nonce);
+        self.rows.insert_unique(life_hash(&row), row, life_hash);
+        if is_latest {
+            self.mark_latest(life);
         }
-        self.rows.insert(row)
+        replaced
     }
 
     /// Removes a row, and its mark.
-    pub(crate) fn remove(&mut self, nonce: LifeId) -> Option<T> {
-        let (slot, row) = (self.rows.slot(nonce)?, self.rows.remove(&nonce)?);
-        let (last, hash_of) = (self.rows.len(), |at| hash(self.rows.at(at)));
-        self.by_id.remove(hash(&row), slot);
-        // The last row has moved to the free position.
-        if slot < last && self.by_id.remove(hash_of(slot), last) {
-            self.by_id.insert(slot, hash_of);
+    pub(crate) fn remove(&mut self, life: LifeId) -> Option<T> {
+        let entry = self.rows.find_entry(HashState.hash_one(life), |row| row.claim().nonce == life);
+        let (row, _) = entry.ok()?.remove();
+        if let Ok(mark) = self.latest.find_entry(id_hash(row.claim()), |claim| claim.nonce == life)
+        {
+            mark.remove();
         }
-        self.by_id.trim(hash_of);
         Some(row)
     }
 }
 
-fn hash(row: &impl HasId) -> u64 {
-    widen(row.id_hash())
+fn id_of(claim: &Claim) -> &str {
+    claim.life.id.as_str()
 }
 
-/// The index uses the lowest and the highest bits.
-fn widen(hash: u32) -> u64 {
-    u64::from(hash) << u32::BITS | u64::from(hash)
+fn id_hash(claim: &ClaimRef) -> u64 {
+    HashState.hash_one(id_of(claim))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::{Contact, Life, LifeRef, MemberId};
+    use crate::time::Time;
 
-    #[derive(Debug, PartialEq)]
-    struct Row(u64, String);
-
-    impl HasLife for Row {
-        fn nonce(&self) -> LifeId {
-            LifeId(self.0)
-        }
-    }
-
-    impl HasId for Row {
-        fn id(&self) -> &str {
-            &self.1
-        }
+    fn row(life: u64, id: &str, incarnation: u64) -> ClaimRef {
+        let id = MemberId::new(id).unwrap();
+        let contact = Contact {
+            life: LifeRef::new(Life { id, generation: 1, nonce: LifeId(life) }),
+            address: ([10, 0, 0, 1], 1).into(),
+            versions: (1, 1),
+            tags: Default::default(),
+            name: Default::default(),
+            sealing: Default::default(),
+        };
+        ClaimRef::new(Claim { incarnation, ..Claim::first(contact.into(), Time::default()) })
     }
 
     #[test]
-    fn rows_beyond_16_bits_are_found_after_moves() {
-        let (mut roster, row) = (Roster::default(), |n: u64| Row(n, n.to_string()));
-        for n in 0..70_000 {
-            roster.insert(row(n));
-            roster.mark_latest(LifeId(n));
+    fn mark_follows_its_row() {
+        let mut roster = Roster::default();
+        let latest = |r: &Roster<ClaimRef>| r.latest("a").map(|c| (c.nonce.0, c.incarnation));
+        for life in 1..=2 {
+            roster.insert(row(life, "a", 1));
+            roster.mark_latest(LifeId(life));
         }
-        for n in 0..70_000 {
-            assert_eq!(roster.latest("69000").is_some(), n <= 69_000);
-            assert_eq!(roster.latest(&n.to_string()), Some(&row(n)));
-            assert_eq!(roster.remove(LifeId(n)), Some(row(n)));
-        }
+        assert!(roster.insert(row(2, "a", 7)).is_some_and(|replaced| replaced.incarnation == 1));
+        roster.insert(row(1, "a", 8));
+        assert_eq!((latest(&roster), roster.len()), (Some((2, 7)), 2));
+        roster.remove(LifeId(1));
+        assert_eq!(latest(&roster), Some((2, 7)));
+        roster.remove(LifeId(2));
+        assert_eq!((latest(&roster), roster.len()), (None, 0));
     }
 
     #[test]
     fn mark_ends_when_the_id_changes() {
         let mut roster = Roster::default();
-        roster.insert(Row(1, "a".into()));
+        roster.insert(row(1, "a", 1));
         roster.mark_latest(LifeId(1));
-        roster.insert(Row(1, "b".into()));
-        roster.remove(LifeId(1));
-        assert_eq!((roster.latest("a"), roster.latest("b")), (None, None));
+        roster.insert(row(1, "b", 1));
+        assert!(roster.latest("a").is_none() && roster.latest("b").is_none());
     }
 }

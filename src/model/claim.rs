@@ -13,8 +13,6 @@ pub type ClaimRef = triomphe::Arc<Claim>;
 pub struct Claim {
     /// The nonce in `contact`. Look-ups compare it, and this copy saves them two pointers.
     pub nonce: LifeId,
-    /// Hash of the id in `contact`, for the same reason. Valid in this process only.
-    pub id_hash: u32,
     /// Identity, address, tags and name.
     pub contact: triomphe::Arc<Contact>,
     /// Raised only by the member itself.
@@ -27,6 +25,8 @@ pub struct Claim {
     pub cause: Cause,
     /// First accuser of a suspect or dead member.
     pub accuser: LifeId,
+    /// This node has revived the member after a partition, without a record. Never sent.
+    pub is_revived: bool,
 }
 
 impl Deref for Claim {
@@ -37,6 +37,13 @@ impl Deref for Claim {
 }
 
 impl Claim {
+    /// The first claim of a life: alive since its start.
+    pub(crate) fn first(contact: triomphe::Arc<Contact>, since: Time) -> Claim {
+        let nonce = contact.life.nonce;
+        let (status, cause, accuser) = (MemberStatus::Alive, Cause::None, LifeId::NONE);
+        Claim { nonce, contact, incarnation: 1, status, since, cause, accuser, is_revived: false }
+    }
+
     /// Marks the member as suspect or dead from `now` on.
     pub(crate) fn accuse(
         &mut self,
@@ -49,6 +56,7 @@ impl Claim {
         self.since = now;
         self.cause = cause;
         self.accuser = accuser;
+        self.is_revived = false;
     }
 
     /// The contact for writing. Rows that hosts have read keep the old one.

@@ -63,7 +63,7 @@ const SENDERS_MAX: usize = 4;
 pub(crate) fn is_proven(cx: &Context, record: &Record) -> bool {
     let departed = cx.members.departed.get(record.nonce);
     let answered = cx.members.unproven.answered(cx.now, record.nonce);
-    departed.is_some_and(|d| d.is_proven() && d.claim.address == record.address)
+    departed.is_some_and(|d| d.is_proven && d.claim.address == record.address)
         || answered.is_some_and(|answered| {
             answered.address == record.address || !cx.outbox.routes.family.reaches(record.address)
         })

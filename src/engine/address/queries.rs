@@ -92,7 +92,6 @@ pub(in crate::engine) fn capacity(cx: &Context) -> usize {
 /// Handles `VOUCH_QUERY`. The sender may be unknown: a newcomer, or a member behind a partition.
 pub(crate) fn answer(cx: &mut Context, from: Target, query: &VouchQuery) {
     let (token, mut alive, mut buffer) = (query.token, 0, Vec::new());
-    cx.members.prefetch(query.lives.iter().map(|(life, _)| *life));
     for (i, (life, checksum)) in query.lives.iter().enumerate() {
         let member = cx.members.get(*life).filter(|_| cx.members.role_of(*life).is_listed());
         let is_alive = member.is_some_and(|m| {
@@ -137,11 +136,9 @@ fn alive(cx: &Context) -> impl Iterator<Item = &Claim> {
 
 fn sums<'a>(token: u64, ranges: usize, claims: impl Iterator<Item = &'a Claim>) -> Vec<u32> {
     let (mut sums, mut buffer) = (vec![0u32; ranges], Vec::new());
-    // In this short loop, the waits for memory overlap.
-    let contacts: Vec<_> = claims.map(|claim| (claim.life.nonce, &*claim.contact)).collect();
-    for (life, contact) in contacts {
-        let sum = &mut sums[SideQuery::range_of(life, ranges)];
-        *sum = sum.wrapping_add(SideQuery::term(token, contact, &mut buffer));
+    for claim in claims {
+        let sum = &mut sums[SideQuery::range_of(claim.nonce, ranges)];
+        *sum = sum.wrapping_add(SideQuery::term(token, claim, &mut buffer));
     }
     sums
 }

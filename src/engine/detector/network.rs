@@ -109,8 +109,7 @@ impl Detector {
         why: SendFailure,
         error: &str,
     ) {
-        let observer =
-            || cx.members.observers.iter().map(|(life, _)| life).find(|life| is_at(cx, *life, to));
+        let observer = || cx.members.observers.keys().copied().find(|life| is_at(cx, *life, to));
         let Some(life) = present_at(cx, to).or_else(observer) else { return };
         if why == SendFailure::NotRead {
             // A stopped member reads nothing either.

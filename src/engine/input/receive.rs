@@ -399,7 +399,7 @@ impl Engine {
             Frame::SideQuery(query) => self.revival.on_query(cx, sender.source(), &query),
             Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::MembersRequest(lives) if lives.iter().all(|life| *life == cx.me()) => {
-                let departed = cx.members.departed.get(life).filter(|d| d.is_proven());
+                let departed = cx.members.departed.get(life).filter(|d| d.is_proven);
                 match departed.map(|d| d.claim.target()) {
                     // Each side counts the other as departed. One of them must send its record
                     // first.

@@ -135,7 +135,7 @@ pub(in crate::engine) fn identify(cx: &mut Context, sender: Sender) {
     if cx.members.is_waiting(sender.life) || !cx.reply.may_answer_stranger() {
         return;
     }
-    let departed = cx.members.departed.get(sender.life).filter(|d| d.is_proven());
+    let departed = cx.members.departed.get(sender.life).filter(|d| d.is_proven);
     let departed = departed.map(|d| d.claim.clone());
     let Some(claim) = departed.as_ref().filter(|claim| claim.address == sender.address) else {
         // The sender is unknown or has moved. Its record states its address.

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::collections::roster::id_hash;
 use crate::engine::link::outbox::Target;
 use crate::model::{Claim, Contact, Life, LifeId, LifeRef, MemberId, RingRange, Tags};
 use crate::store::members::MemberView;
@@ -42,13 +41,13 @@ impl Claim {
     ) -> Claim {
         Claim {
             nonce: record.nonce,
-            id_hash: id_hash(&record.id),
             contact,
             incarnation: record.incarnation,
             status: record.status,
             since: now.back(Duration::from_millis(record.age_ms)),
             cause: record.cause,
             accuser: record.accuser,
+            is_revived: false,
         }
     }
 

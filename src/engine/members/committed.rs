@@ -1,7 +1,6 @@
 //! Committed offsets: what a peer has stated to hold of each owner. Small and bounded, because
 //! after a burst of writes every member gets them from many others.
 
-use crate::collections::pages::reserve_one;
 use crate::model::{Held, LifeId};
 
 /// Maximum number of owners for each peer. A further one replaces another.
@@ -77,7 +76,10 @@ impl Committed {
                 at.saturating_sub(1)
             }
         };
-        reserve_one(&mut self.0);
+        if self.0.len() == self.0.capacity() {
+            // There is a vector for each peer, and doubling would leave a third of them empty.
+            self.0.reserve_exact(self.0.len() / 8 + 4);
+        }
         self.0.insert(at, (owner, Offset::of(held)));
     }
 

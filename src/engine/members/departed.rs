@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::collections::life_map::HasLife;
-use crate::collections::roster::{HasId, Roster};
+use crate::collections::roster::{HasClaim, Roster};
 use crate::model::{Claim, ClaimRef, LifeId};
 use crate::time::Time;
 
@@ -13,39 +12,15 @@ use crate::time::Time;
 pub(crate) struct DepartedLife {
     /// The last claim about it.
     pub claim: ClaimRef,
-    /// [`DepartedLife::known`] above one bit for [`DepartedLife::is_proven`], to keep rows small.
-    state: u64,
-}
-
-impl DepartedLife {
-    fn new(claim: ClaimRef, known: u64, is_proven: bool) -> DepartedLife {
-        DepartedLife { claim, state: known.min(u64::MAX >> 1) << 1 | u64::from(is_proven) }
-    }
-
     /// Highest sequence number that was known of its entries.
-    pub(crate) fn known(&self) -> u64 {
-        self.state >> 1
-    }
-
+    pub known: u64,
     /// Whether it was a member here, so that its address is proven. Others may have made it up.
-    pub(crate) fn is_proven(&self) -> bool {
-        self.state & 1 == 1
-    }
+    pub is_proven: bool,
 }
 
-impl HasLife for DepartedLife {
-    fn nonce(&self) -> LifeId {
-        self.claim.nonce
-    }
-}
-
-impl HasId for DepartedLife {
-    fn id_hash(&self) -> u32 {
-        self.claim.id_hash
-    }
-
-    fn id(&self) -> &str {
-        self.claim.id()
+impl HasClaim for DepartedLife {
+    fn claim(&self) -> &ClaimRef {
+        &self.claim
     }
 }
 
@@ -76,12 +51,12 @@ pub(crate) struct Departed {
 impl Departed {
     /// A departed life.
     pub(crate) fn get(&self, life: LifeId) -> Option<&DepartedLife> {
-        self.lives.get(&life)
+        self.lives.get(life)
     }
 
     /// The latest departed life of an id that was a member here.
     pub(crate) fn latest(&self, id: &str) -> Option<LifeId> {
-        self.lives.latest(id).map(DepartedLife::nonce)
+        self.lives.latest(id).map(|claim| claim.nonce)
     }
 
     /// The claims about all lives, in no order.
@@ -91,15 +66,7 @@ impl Departed {
 
     /// The claims about lives that were members here.
     pub(super) fn proven_claims(&self) -> impl Iterator<Item = &Claim> {
-        self.lives.values().filter(|d| d.is_proven()).map(|d| &*d.claim)
-    }
-
-    /// Loads the rows of lives into the processor's cache.
-    pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId> + Clone) {
-        self.lives.prefetch(lives.clone());
-        for departed in lives.filter_map(|life| self.get(life)) {
-            std::hint::black_box(departed.id().bytes().next());
-        }
+        self.lives.values().filter(|d| d.is_proven).map(|d| &*d.claim)
     }
 
     /// Number of lives.
@@ -116,10 +83,10 @@ impl Departed {
         is_proven: bool,
     ) {
         let (life, since) = (claim.nonce, claim.since);
-        let before = self.lives.get(&life);
-        let known = known.max(before.map_or(0, |before| before.known()));
+        let before = self.lives.get(life);
+        let known = known.max(before.map_or(0, |before| before.known));
         let is_same =
-            |before: &DepartedLife| before.is_proven() && before.claim.address == claim.address;
+            |before: &DepartedLife| before.is_proven && before.claim.address == claim.address;
         let is_proven = is_proven || before.is_some_and(is_same);
         let was_member =
             before.is_some_and(|before| !self.spare.remove(&(before.claim.since, life)));
@@ -127,8 +94,8 @@ impl Departed {
         if role == DepartedRole::Former || role == DepartedRole::Reported && !was_member {
             self.spare.insert((since, life));
         }
-        let former = self.lives.latest(claim.id()).map(|d| (d.claim.since, d.claim.nonce));
-        self.lives.insert(DepartedLife::new(claim, known, is_proven));
+        let former = self.lives.latest(claim.life.id.as_str()).map(|c| (c.since, c.nonce));
+        self.lives.insert(DepartedLife { claim, known, is_proven });
         // Anybody can report a life that was never here. It must not outrank another one.
         if role == DepartedRole::Member {
             self.lives.mark_latest(life);

@@ -15,7 +15,7 @@ const REMOTE_RTT_US: u32 = 100_000;
 impl Members {
     /// The zone of a member; the same for all members unless zones apply.
     pub(crate) fn zone(&self, life: LifeId) -> ZoneId {
-        let member = self.zones.apply().then(|| self.row(life)).flatten();
+        let member = self.zones.apply().then(|| self.table.get(&life)).flatten();
         member.map_or_else(ZoneId::default, |m| ZoneId::of(&m.claim.contact))
     }
 

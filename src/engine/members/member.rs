@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use crate::collections::lazy::Lazy;
-use crate::collections::life_map::HasLife;
 use crate::engine::log::Log;
 use crate::engine::members::peer::Peer;
-use crate::model::{ClaimRef, LifeId, MemberStatus};
+use crate::model::{ClaimRef, MemberStatus};
 use crate::time::Time;
 
 /// Time after its start or return at which a member probably knows all others.
@@ -21,12 +20,6 @@ pub(crate) struct Member {
     pub log: Lazy<Log>,
     /// Its state as a peer.
     pub peer: Peer,
-}
-
-impl HasLife for Member {
-    fn nonce(&self) -> LifeId {
-        self.claim.nonce
-    }
 }
 
 impl Member {

@@ -66,8 +66,7 @@ impl EntryMemory {
     }
 
     fn count(&mut self, members: &Members) {
-        let owners = members.others().chain(members.orphans.iter());
-        self.used = owners.map(|(_, member)| member.log.memory()).sum();
+        self.used = members.other_owners().map(|(_, member)| member.log.memory()).sum();
         self.sharers = members.others().filter(|(_, member)| is_sharer(member)).count();
     }
 }

@@ -5,7 +5,6 @@
 //! [`crate::engine::membership`] does. It may use the logs and types of the store. No frames and no
 //! timers.
 
-mod address_filter;
 pub(in crate::engine) mod backlog;
 mod brake;
 pub(in crate::engine) mod change_log;
@@ -24,16 +23,15 @@ pub(in crate::engine) mod sums;
 pub(in crate::engine) mod unproven;
 pub(in crate::engine) mod zones;
 
-use std::cell::Cell;
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rand::Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
 
-use crate::collections::hash::{HashMap, HashSet};
-use crate::collections::life_map::LifeMap;
+use crate::collections::hash::{HashMap, HashSet, IndexMap};
 use crate::engine::link::outbox::Target;
 use crate::engine::tuning::Tuning;
 use crate::model::{Claim, Held, LifeId, MemberStatus, member_term};
@@ -41,7 +39,6 @@ use crate::store::members::MemberView;
 use crate::store::members::contacts::Contacts;
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
-use address_filter::AddressFilter;
 use backlog::Backlog;
 use change_log::ChangeLog;
 use departed::Departed;
@@ -65,9 +62,7 @@ pub(in crate::engine) struct Members {
     /// Seed of the ring and the fingerprints: the tag of the cluster's name.
     cluster: u32,
     /// This node is the first row.
-    table: LifeMap<Member>,
-    /// The last look-up in the table. Each step of a change looks up the same life again.
-    last_found: Cell<(LifeId, Option<usize>)>,
+    table: IndexMap<LifeId, Member>,
     /// Highest number of members that the table has had.
     pub len_max: usize,
     /// See [`Tuning::shared_claims_members`].
@@ -90,10 +85,9 @@ pub(in crate::engine) struct Members {
     pub departed: Departed,
     /// Former members that count as dead, with their state here or only remembered.
     pub dead: Ring,
-    /// Addresses of departed members whose state is here, and some more.
-    pub vacated: AddressFilter,
-    /// Time of the last revival.
-    pub revived_at: Time,
+    /// Addresses of departed members whose state is here, and some more. They save a search of all
+    /// members for each newcomer.
+    pub vacated: HashSet<SocketAddr>,
     /// Members with entries that expire, by the next time.
     pub expiries: BTreeSet<(Time, LifeId)>,
     /// Logs that are changed in pieces.
@@ -108,10 +102,10 @@ pub(in crate::engine) struct Members {
     /// Whether a member has ever advertised an IPv4 address, and an IPv6 address.
     ip_versions: [bool; 2],
     /// Observers that this node serves. They are peers of sync, but no members.
-    pub observers: LifeMap<Member>,
+    pub observers: IndexMap<LifeId, Member>,
     /// Owners of orphaned journals: lives that departed before this node knew them. Sync carries
     /// their entries, but they are no members.
-    pub orphans: LifeMap<Member>,
+    pub orphans: IndexMap<LifeId, Member>,
     /// What an observer knows of the member that serves it. `None`: this node is a member.
     pub following: Option<Following>,
 }
@@ -122,8 +116,7 @@ impl Members {
         Members {
             me,
             cluster,
-            table: LifeMap::default(),
-            last_found: Cell::default(),
+            table: IndexMap::default(),
             len_max: 0,
             shared_from: Tuning::default().shared_claims_members,
             first_departure: Time::NEVER,
@@ -136,70 +129,64 @@ impl Members {
             unproven: Unproven::default(),
             departed: Departed::default(),
             dead: Ring::new(cluster),
-            vacated: AddressFilter::default(),
-            revived_at: Time::default(),
+            vacated: HashSet::default(),
             expiries: BTreeSet::new(),
             backlog: Backlog::default(),
             banned: HashSet::default(),
             tracked: HashMap::default(),
             local_rtt_us: None,
             ip_versions: [false; 2],
-            observers: LifeMap::default(),
-            orphans: LifeMap::default(),
+            observers: IndexMap::default(),
+            orphans: IndexMap::default(),
             following: None,
         }
-    }
-
-    #[inline]
-    fn slot(&self, life: LifeId) -> Option<usize> {
-        if self.last_found.get().0 != life {
-            self.last_found.set((life, self.table.slot(life)));
-        }
-        self.last_found.get().1
-    }
-
-    #[inline]
-    fn row(&self, life: LifeId) -> Option<&Member> {
-        self.slot(life).map(|slot| self.table.at(slot))
     }
 
     /// The member with this life, the observer that this node serves, or the owner of an orphaned
     /// journal.
     pub(super) fn get(&self, life: LifeId) -> Option<&Member> {
-        self.row(life).or_else(|| self.observers.get(&life)).or_else(|| self.orphans.get(&life))
+        self.table
+            .get(&life)
+            .or_else(|| self.observers.get(&life))
+            .or_else(|| self.orphans.get(&life))
     }
 
     /// Like [`Members::get`], for writing.
     pub(super) fn get_mut(&mut self, life: LifeId) -> Option<&mut Member> {
-        self.slot(life)
-            .map(|slot| self.table.at_mut(slot))
+        self.table
+            .get_mut(&life)
             .or_else(|| self.observers.get_mut(&life))
             .or_else(|| self.orphans.get_mut(&life))
     }
 
     /// Whether this life is a member whose state is kept here, or an observer.
     pub(super) fn contains(&self, life: LifeId) -> bool {
-        self.slot(life).is_some() || self.observers.contains_key(&life)
+        self.table.contains_key(&life) || self.observers.contains_key(&life)
     }
 
     /// This node.
     pub(super) fn local(&self) -> &Member {
-        self.table.at(0)
+        &self.table[0]
     }
 
     /// This node, for writing.
     pub(super) fn local_mut(&mut self) -> &mut Member {
-        self.table.at_mut(0)
+        &mut self.table[0]
     }
 
     /// All members whose state is here, in no order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (LifeId, &Member)> {
-        self.table.iter()
+        self.table.iter().map(|(life, member)| (*life, member))
     }
 
     /// All members but this node, in no order.
     pub(super) fn others(&self) -> impl Iterator<Item = (LifeId, &Member)> {
         self.iter().filter(|(life, _)| *life != self.me)
+    }
+
+    /// All lives but this node whose entries may be here: members and owners of orphaned journals.
+    pub(super) fn other_owners(&self) -> impl Iterator<Item = (LifeId, &Member)> {
+        self.others().chain(self.orphans.iter().map(|(life, member)| (*life, member)))
     }
 
     /// All peers for writing, in no order: the members whose state is here, and the observers.
@@ -219,7 +206,7 @@ impl Members {
 
     /// Whether this life has been a member here, so that its address is proven.
     pub(super) fn was_member(&self, life: LifeId) -> bool {
-        self.contains(life) || self.departed.get(life).is_some_and(|d| d.is_proven())
+        self.contains(life) || self.departed.get(life).is_some_and(|d| d.is_proven)
     }
 
     /// Number of present members besides this node.
@@ -229,7 +216,7 @@ impl Members {
 
     /// The claim about a life, whether its state is here or it is only remembered.
     pub(super) fn claim(&self, life: LifeId) -> Option<&Claim> {
-        let peer = self.row(life).or_else(|| self.observers.get(&life)).map(|m| &*m.claim);
+        let peer = self.table.get(&life).or_else(|| self.observers.get(&life)).map(|m| &*m.claim);
         let departed = || self.departed.get(life).map(|d| &*d.claim);
         peer.or_else(departed).or_else(|| self.orphans.get(&life).map(|m| &*m.claim))
     }
@@ -237,14 +224,6 @@ impl Members {
     /// The claims about all lives that are or were members here, in no order.
     pub(super) fn proven_claims(&self) -> impl Iterator<Item = &Claim> {
         self.table.values().map(|m| &*m.claim).chain(self.departed.proven_claims())
-    }
-
-    /// Loads the rows of lives into the processor's cache.
-    pub(super) fn prefetch(&self, lives: impl Iterator<Item = LifeId> + Clone) {
-        self.table.prefetch(lives.clone());
-        self.departed.prefetch(lives.clone());
-        self.dead.prefetch(lives.clone());
-        self.ring.prefetch(lives);
     }
 
     /// Address and life of a member.
@@ -302,7 +281,7 @@ impl Members {
     /// Updates the rings and the set of dead lives after a change of a claim. Returns whether the
     /// ring changed.
     pub(super) fn refresh(&mut self, life: LifeId) -> bool {
-        let member = self.slot(life).map(|slot| self.table.at(slot));
+        let member = self.table.get(&life);
         let is_present = member.is_some_and(|m| self.is_counted(m));
         if life == self.me {
             self.is_on_ring = is_present;
@@ -323,10 +302,8 @@ impl Members {
     /// Removes addresses from `vacated` if most of their members are removed or present again.
     pub(super) fn prune_vacated(&mut self) {
         if self.vacated.len() > 2 * (self.table.len() - self.ring.len()) {
-            self.vacated = AddressFilter::default();
-            for member in self.table.values().filter(|m| !m.is_present()) {
-                self.vacated.insert(member.claim.address);
-            }
+            let gone = self.table.values().filter(|m| !m.is_present());
+            self.vacated = gone.map(|m| m.claim.address).collect();
         }
     }
 
@@ -342,7 +319,7 @@ impl Members {
 
     /// Updates the index of expiries after a change of a member's entries.
     pub(super) fn refresh_expiry(&mut self, life: LifeId) {
-        let Some(member) = self.slot(life).map(|slot| self.table.at_mut(slot)) else { return };
+        let Some(member) = self.table.get_mut(&life) else { return };
         let next = member.log.next_expiry();
         if member.log.noted_expiry == next {
             return;

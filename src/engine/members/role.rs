@@ -113,7 +113,7 @@ impl Members {
             Some(following) if following.server == life => Relation::Server,
             Some(_) => Relation::Bystander,
             None if self.observers.contains_key(&life) => Relation::Observer,
-            None if self.slot(life).is_some() => Relation::Member,
+            None if self.table.contains_key(&life) => Relation::Member,
             None => Relation::Stranger,
         }
     }

@@ -9,7 +9,7 @@ use crate::model::{Cause, Claim, ClaimRef, Held, LifeId, Roots, member_term, sta
 use crate::wire::frame::DigestRow;
 
 /// Resolution of the time in a shared claim. Exact times would differ from node to node.
-pub(crate) const SINCE_STEP: Duration = Duration::from_millis(100);
+const SINCE_STEP: Duration = Duration::from_millis(100);
 
 /// Numbers of other members. Members whose process has ended do not count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,7 +50,7 @@ impl Members {
     pub(crate) fn fingerprints_with(&self, rows: &[DigestRow]) -> Roots {
         let mut sum = self.sums.fingerprints;
         for row in rows {
-            let ours = self.row(row.nonce).map_or_else(Roots::default, |m| self.terms_of(m));
+            let ours = self.table.get(&row.nonce).map_or_else(Roots::default, |m| self.terms_of(m));
             let theirs = if row.status.is_present() {
                 self.terms(row.nonce, &row.held, row.incarnation)
             } else {
@@ -108,25 +108,24 @@ impl Members {
         debug_assert!(claim.status.is_present() && !self.table.contains_key(&claim.nonce));
         let member = Member::new(self.keep(claim));
         self.sums.replace(Sums::default(), self.share_of(&member));
-        self.table.insert(member);
-        self.last_found.take();
+        self.table.insert(member.claim.nonce, member);
         self.len_max = self.len_max.max(self.table.len());
     }
 
     /// Replaces the claim about a member. Call [`Members::refresh`] after a change of its status.
     pub(crate) fn set_claim(&mut self, claim: Claim) {
-        let Some(slot) = self.slot(claim.nonce) else { return };
-        let (old, claim) = (self.share_of(self.table.at(slot)), self.keep(claim));
+        let Some(slot) = self.table.get_index_of(&claim.nonce) else { return };
+        let (old, claim) = (self.share_of(&self.table[slot]), self.keep(claim));
         if !claim.status.is_present() {
             self.first_departure = self.first_departure.min(claim.since);
         }
-        self.table.at_mut(slot).claim = claim;
-        self.sums.replace(old, self.share_of(self.table.at(slot)));
+        self.table[slot].claim = claim;
+        self.sums.replace(old, self.share_of(&self.table[slot]));
     }
 
     /// Like [`Members::set_claim`], with a changed copy of the claim.
     pub(crate) fn edit_claim(&mut self, life: LifeId, edit: impl FnOnce(&mut Claim)) {
-        let Some(member) = self.row(life) else { return };
+        let Some(member) = self.table.get(&life) else { return };
         let mut claim = Claim::clone(&member.claim);
         edit(&mut claim);
         self.set_claim(claim);
@@ -135,8 +134,7 @@ impl Members {
     /// Removes a member. Call [`Members::refresh`] afterwards.
     pub(crate) fn remove(&mut self, life: LifeId) -> Option<Member> {
         debug_assert!(life != self.me, "this node stays the first row");
-        let member = self.table.remove(&life)?;
-        self.last_found.take();
+        let member = self.table.swap_remove(&life)?;
         self.sums.replace(self.share_of(&member), Sums::default());
         if let Some(at) = member.log.noted_expiry {
             self.expiries.remove(&(at, life));
@@ -146,10 +144,9 @@ impl Members {
 
     /// Updates fingerprints and change log after a change of a member's claim or entries.
     pub(crate) fn note_change(&mut self, life: LifeId) {
-        let Some(slot) = self.slot(life) else { return };
-        let (position, is_counted) =
-            (self.changes.note(life), self.is_counted(self.table.at(slot)));
-        let Some(log) = self.table.at_mut(slot).log.get_mut() else { return };
+        let Some(slot) = self.table.get_index_of(&life) else { return };
+        let (position, is_counted) = (self.changes.note(life), self.is_counted(&self.table[slot]));
+        let Some(log) = self.table[slot].log.get_mut() else { return };
         log.noted_position = position;
         let new = state_term(self.cluster, life, log.held());
         let old = log.noted_term.replace(new);

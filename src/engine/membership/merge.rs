@@ -16,7 +16,6 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
 use crate::engine::members::role::Relation;
-use crate::engine::members::sums::SINCE_STEP;
 use crate::engine::membership::changes;
 use crate::engine::membership::inform;
 use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting, refute};
@@ -67,7 +66,7 @@ pub(crate) fn merge(
             proofs::add(cx, sender, &record, source);
             return MergeOutcome::Deferred;
         }
-        cx.members.observers.remove(&life);
+        cx.members.observers.swap_remove(&life);
     }
     let distance = distance(cx, &record);
     let has_other_id = has_other_id(cx, &record);
@@ -237,10 +236,9 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     let Some(member) = cx.members.get(record.nonce).filter(|_| record.status.is_accused()) else {
         return false;
     };
-    // The sender is about to revive this member too.
-    let since_revival = cx.now.since(cx.members.revived_at);
-    if member.claim.since.round(SINCE_STEP) == cx.members.revived_at.round(SINCE_STEP)
-        && since_revival < OLD_CLAIM.min(Duration::from_millis(record.age_ms))
+    // The accusation is older than the revival, and its sender is about to revive this member too.
+    if member.claim.is_revived
+        && cx.now.since(member.claim.since) < OLD_CLAIM.min(Duration::from_millis(record.age_ms))
     {
         return true;
     }
@@ -286,7 +284,7 @@ pub(crate) fn merge_new_life(
     let Some(mut claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else {
         return MergeOutcome::Stale;
     };
-    let returned = cx.members.departed.get(record.nonce).map(|d| d.known());
+    let returned = cx.members.departed.get(record.nonce).map(|d| d.known);
     if returned.is_some() {
         claim.since = cx.now;
     }
@@ -482,7 +480,7 @@ fn answer_with(
     let stated = Target { address: record.address, nonce: sender };
     let proven = matches!(source, ClaimSource::Direct | ClaimSource::Own).then_some(stated);
     let known = cx.members.target(sender);
-    let former = cx.members.departed.get(sender).filter(|d| d.is_proven());
+    let former = cx.members.departed.get(sender).filter(|d| d.is_proven);
     let former = former.map(|d| d.claim.target());
     let former = former.filter(|to| is_own && to.address == record.address);
     if let Some(to) = proven.or(known).or(former) {
@@ -539,6 +537,22 @@ mod tests {
         let false_record = alive(2 + INCARNATION_STEP_MAX);
         assert_eq!(merge(cx, other, false_record, ClaimSource::Vouched), MergeOutcome::Deferred);
         assert_eq!(merge(cx, other, alive(2), ClaimSource::Vouched), MergeOutcome::Applied);
+    }
+
+    #[test]
+    fn old_death_is_ignored_only_for_a_revived_member() {
+        let (revived, joined, other) = (LifeId(2), LifeId(3), LifeId(4));
+        let mut engine = engine(Settings::default());
+        for life in [revived, joined] {
+            engine.merge_for_test(START, other, record(life, 1, MemberStatus::Alive));
+        }
+        let cx = &mut engine.cx;
+        cx.members.edit_claim(revived, |claim| claim.is_revived = true);
+        let death = |life| Record { age_ms: 1000, ..record(life, 1, MemberStatus::Dead) };
+        assert_eq!(merge(cx, other, death(revived), ClaimSource::Peer), MergeOutcome::Deferred);
+        assert_eq!(merge(cx, other, death(joined), ClaimSource::Peer), MergeOutcome::Applied);
+        cx.now += OLD_CLAIM;
+        assert_eq!(merge(cx, other, death(revived), ClaimSource::Peer), MergeOutcome::Applied);
     }
 
     /// A former life answers for itself, but only where this node has a way to it.

@@ -27,7 +27,7 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     }
     warn_if_unreachable(cx, &claim);
     // A departed member with the same address is gone for good.
-    if cx.members.vacated.may_contain(address) {
+    if cx.members.vacated.contains(&address) {
         removal::end_grace(cx, |m| m.claim.address == address && Some(m.claim.nonce) != former);
     }
     cx.members.insert(claim);

@@ -40,13 +40,13 @@ pub(crate) fn adopt(cx: &mut Context, record: &Record) -> bool {
     give_way(cx, &claim);
     let member = Member::new(claim.into());
     cx.store.members.orphans.insert(member.claim.clone());
-    cx.members.orphans.insert(member);
+    cx.members.orphans.insert(life, member);
     true
 }
 
 /// Removes the orphaned journals of a life that is about to be added, and of its id.
 pub(super) fn give_way(cx: &mut Context, claim: &Claim) {
-    if cx.members.orphans.len() == 0 {
+    if cx.members.orphans.is_empty() {
         return;
     }
     // All at once, because the entries arrive again. Only then hosts get their events.
@@ -66,13 +66,13 @@ pub(crate) fn prune(cx: &mut Context) {
             || cx.members.banned.contains(claim.life.id.as_str())
     };
     let over = cx.members.orphans.iter().filter(|(_, member)| is_over(&member.claim));
-    for life in over.map(|(life, _)| life).collect::<Vec<_>>() {
+    for life in over.map(|(life, _)| *life).collect::<Vec<_>>() {
         remove(cx, life);
     }
 }
 
 fn remove(cx: &mut Context, life: LifeId) {
-    if let Some(mut member) = cx.members.orphans.remove(&life) {
+    if let Some(mut member) = cx.members.orphans.swap_remove(&life) {
         pieces::clear(cx, &mut member);
         cx.store.members.orphans.remove(life);
     }

@@ -11,8 +11,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
-use crate::engine::membership::pieces;
-use crate::engine::membership::update::{self, PREFETCHED};
+use crate::engine::membership::{pieces, update};
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::kind;
 use crate::model::keys::key;
@@ -214,10 +213,7 @@ pub(crate) fn end_grace(cx: &mut Context, ends: impl Fn(&Member) -> bool) {
     gone.sort_unstable();
     forget_at_peers(cx, &gone);
     let mut had_bans = false;
-    for (i, &life) in gone.iter().enumerate() {
-        if i % PREFETCHED == 0 {
-            update::prefetch(cx, gone[i..].iter().copied().take(PREFETCHED));
-        }
+    for life in gone {
         let Some(mut member) = remove(cx, life) else { continue };
         had_bans |= cx.store.entry(key::BANNED, life).is_some();
         let known = pieces::clear(cx, &mut member);

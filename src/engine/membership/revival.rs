@@ -22,7 +22,7 @@ use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::inform;
-use crate::engine::membership::{merge, newcomer, pieces, removal, update};
+use crate::engine::membership::{merge, newcomer, pieces, removal};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
@@ -277,15 +277,9 @@ fn is_lost(claim: &&Claim) -> bool {
 fn revive_side(cx: &mut Context, side: &[LifeId]) {
     let mut peers = cx.members.pick_peers(&mut cx.rng, NOTIFIED, Member::is_responsive);
     peers.extend(cx.members.ring.after(cx.me()).next());
-    let mut lives = Vec::with_capacity(side.len());
-    // Backwards, because a departed life that is not the last row makes another one move.
-    for chunk in side.rchunks(update::PREFETCHED) {
-        update::prefetch(cx, chunk.iter().copied());
-        lives.extend(chunk.iter().rev().filter(|life| revive(cx, **life)));
-    }
+    let mut lives: Vec<LifeId> = side.iter().copied().filter(|life| revive(cx, *life)).collect();
     cx.counters.members_revived += lives.len() as u64;
     cx.log(Level::Info, || format!("a partition has healed: {} members are back", lives.len()));
-    cx.members.revived_at = cx.now;
     cx.pace.note_revival(cx.now, lives.len(), cx.members.len(), &cx.tuning);
     lives.truncate(cx.tuning.side_stated * 2);
     for peer in peers {
@@ -301,7 +295,7 @@ fn revive(cx: &mut Context, life: LifeId) -> bool {
         return false;
     };
     let (status, cause, accuser) = (MemberStatus::Alive, Cause::None, LifeId::NONE);
-    let claim = Claim { status, cause, accuser, since: cx.now, ..claim.clone() };
+    let claim = Claim { status, cause, accuser, since: cx.now, is_revived: true, ..claim.clone() };
     if cx.members.contains(life) {
         merge::replace_claim(cx, life, claim);
         return true;
@@ -312,7 +306,7 @@ fn revive(cx: &mut Context, life: LifeId) -> bool {
     if has_rival || !removal::make_room(cx) {
         return false;
     }
-    let known = cx.members.departed.remove(life).map(|departed| departed.known());
+    let known = cx.members.departed.remove(life).map(|departed| departed.known);
     newcomer::add(cx, claim, None, known);
     true
 }

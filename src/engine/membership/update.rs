@@ -11,9 +11,6 @@ use crate::model::keys::key;
 use crate::model::{Claim, LifeId};
 use crate::store::members::MemberView;
 
-/// Number of members that are loaded into the cache together.
-pub(super) const PREFETCHED: usize = 64;
-
 /// Adds this node to the table and to the store.
 pub(crate) fn insert_local(cx: &mut Context, claim: Claim) {
     let life = claim.nonce;
@@ -69,10 +66,4 @@ pub(crate) fn bequeath_bans(cx: &mut Context, life: LifeId) {
     if let Some(entry) = cx.store.entry(key::BANNED, life).filter(|_| cx.members.contains(life)) {
         cx.effects.push(Effect::BansBequeathed(life, entry));
     }
-}
-
-/// Prepares changes of many members. In a large table, each would wait for memory several times.
-pub(crate) fn prefetch(cx: &Context, lives: impl Iterator<Item = LifeId> + Clone) {
-    cx.members.prefetch(lives.clone());
-    cx.store.members.prefetch(lives);
 }

@@ -11,7 +11,6 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
-use crate::engine::membership::update;
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload};
 use crate::engine::rumor::meters;
@@ -184,7 +183,6 @@ impl GroupRumors {
             return;
         }
         let mut claims = Vec::with_capacity(group.records.len());
-        update::prefetch(cx, group.records.iter().map(|record| record.nonce));
         for record in group.records {
             let claim = (record.nonce, claim_rank(record.incarnation, record.status));
             let outcome = merge::merge(cx, sender, record, ClaimSource::Group(group.witness));

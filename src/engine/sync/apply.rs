@@ -59,7 +59,7 @@ pub(super) fn may_collect(cx: &Context, owner: LifeId, part: &Part<'_>) -> bool 
     if part.offset > 0 && continues && part.offset / COUNTED_BYTES == end / COUNTED_BYTES {
         return true;
     }
-    let others = cx.members.others().chain(cx.members.orphans.iter());
+    let others = cx.members.other_owners();
     let others = others.filter(|(life, _)| *life != owner);
     let (sum, largest) = others
         .map(|(_, member)| member.log.partial_memory())

@@ -59,7 +59,7 @@ impl Offers {
             self.next = cx.now + cx.settings.dead_probe_interval;
             if !lives.is_empty() {
                 let mut peers = cx.members.pick_peers(&mut cx.rng, 1, |_| true);
-                peers.extend(cx.members.observers.iter().map(|(life, _)| life));
+                peers.extend(cx.members.observers.keys());
                 peers.into_iter().for_each(|peer| send(cx, peer, &mut lives, 1));
             }
         }
@@ -68,7 +68,7 @@ impl Offers {
 
 /// The departed lives whose journals this node sends, ascending.
 fn offered(cx: &Context) -> Vec<LifeId> {
-    let has_departed = cx.members.len() > cx.members.ring.len() || cx.members.orphans.len() > 0;
+    let has_departed = cx.members.len() > cx.members.ring.len() || !cx.members.orphans.is_empty();
     if !has_departed || !cx.is_staying() {
         return Vec::new();
     }

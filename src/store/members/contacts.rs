@@ -30,7 +30,8 @@ impl Contacts {
     /// The stored copy of a claim. Stores it if there is none.
     pub fn share(&self, claim: Claim) -> ClaimRef {
         let key = |c: &Claim| {
-            (Arc::as_ptr(&c.contact), c.since, c.incarnation, c.accuser, c.status, c.cause)
+            let contact = Arc::as_ptr(&c.contact);
+            (contact, c.since, c.incarnation, c.accuser, c.status, c.cause, c.is_revived)
         };
         let (hash, claims) = (self.hasher.hash_one(key(&claim)), &mut self.table.lock().claims);
         if let Some(known) = claims.find(hash, |known| key(known) == key(&claim)) {

@@ -13,10 +13,9 @@ use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
 
 use crate::collections::hash::{HashMap, HashSet};
-use crate::collections::life_map::HasLife;
-use crate::collections::roster::{HasId, Roster, id_hash};
+use crate::collections::roster::Roster;
 use crate::lock::RwLock;
-use crate::model::{Cause, Claim, ClaimRef, Contact, LifeId, MemberStatus};
+use crate::model::{Claim, ClaimRef, Contact, LifeId, MemberStatus};
 use crate::time::Time;
 
 /// A member, as of the time it was read.
@@ -50,31 +49,6 @@ impl MemberView {
     }
 }
 
-impl Claim {
-    /// The first claim of a life: alive since its start.
-    pub(crate) fn first(contact: triomphe::Arc<Contact>, since: Time) -> Claim {
-        let (nonce, id_hash) = (contact.life.nonce, id_hash(contact.life.id.as_str()));
-        let (status, cause, accuser) = (MemberStatus::Alive, Cause::None, LifeId::NONE);
-        Claim { nonce, id_hash, contact, incarnation: 1, status, since, cause, accuser }
-    }
-}
-
-impl HasLife for ClaimRef {
-    fn nonce(&self) -> LifeId {
-        self.nonce
-    }
-}
-
-impl HasId for ClaimRef {
-    fn id_hash(&self) -> u32 {
-        self.id_hash
-    }
-
-    fn id(&self) -> &str {
-        self.life.id.as_str()
-    }
-}
-
 /// The table of members: one row for each life.
 #[derive(Debug, Default)]
 pub struct Members {
@@ -101,7 +75,7 @@ struct Table {
 
 impl Table {
     fn status(&self, nonce: LifeId) -> Option<MemberStatus> {
-        self.rows.get(&nonce).map(|row| row.status)
+        self.rows.get(nonce).map(|row| row.status)
     }
 
     fn view(&self, row: &Claim) -> MemberView {
@@ -176,20 +150,15 @@ impl Members {
     /// Sets the round-trip time to a member, in µs.
     pub fn set_rtt(&self, nonce: LifeId, rtt_us: u32) {
         let mut table = self.table.write();
-        if table.rows.contains_key(&nonce) {
+        if table.rows.get(nonce).is_some() {
             table.rtts_us.insert(nonce, rtt_us);
         }
-    }
-
-    /// Loads the rows of lives into the processor's cache.
-    pub fn prefetch(&self, lives: impl Iterator<Item = LifeId>) {
-        self.table.read().rows.prefetch(lives);
     }
 
     /// The life with this nonce.
     pub fn get(&self, nonce: LifeId) -> Option<MemberView> {
         let table = self.table.read();
-        table.rows.get(&nonce).map(|row| table.view(row))
+        table.rows.get(nonce).map(|row| table.view(row))
     }
 
     /// The status of a life; `Left` if it is unknown.

@@ -37,7 +37,7 @@ pub(crate) fn on_observe(cx: &mut Context, sync: &mut Sync, from: Target, reques
     }
     if request.record.status == MemberStatus::Left {
         if cx.members.observers.get(&life).is_some_and(|o| o.claim.address == from.address) {
-            cx.members.observers.remove(&life);
+            cx.members.observers.swap_remove(&life);
         }
         return;
     }
@@ -87,7 +87,7 @@ fn serve(cx: &mut Context, sync: &mut Sync, from: Target, claim: Claim) {
     let mut observer = Member::new(claim.into());
     observer.peer.contact_mut().notified = cx.members.changes.head();
     observer.peer.contact_mut().heard = cx.now;
-    cx.members.observers.insert(observer);
+    cx.members.observers.insert(observer.claim.nonce, observer);
     cx.counters.observers_accepted += 1;
     let lives: Vec<LifeId> = std::iter::once(cx.me()).chain(last_dead(cx)).collect();
     inform::send_records(cx, from, &lives);
@@ -134,7 +134,7 @@ pub(crate) fn prune(cx: &mut Context) {
     let is_gone = |observer: &&Member| observer.peer.contact().heard + LEASE <= now;
     let gone = cx.members.observers.values().filter(is_gone).map(|o| o.claim.nonce);
     for life in gone.collect::<Vec<_>>() {
-        cx.members.observers.remove(&life);
+        cx.members.observers.swap_remove(&life);
     }
 }
 
