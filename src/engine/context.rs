@@ -8,6 +8,7 @@ use rand::rngs::SmallRng;
 
 use crate::config::settings::Settings;
 use crate::engine::Action;
+use crate::engine::address::state::Unproven;
 use crate::engine::effects::Effects;
 use crate::engine::link::outbox::{Form, Outbox, Target};
 use crate::engine::link::paths::address_token::AddressTokens;
@@ -17,9 +18,10 @@ use crate::engine::link::silence::Silence;
 use crate::engine::members::Members;
 use crate::engine::members::member::Member;
 use crate::engine::members::memory::EntryMemory;
-use crate::engine::members::repeat_guard::{RepeatGuard, RepeatKey};
+use crate::engine::membership::state::Membership;
 use crate::engine::pace::Pace;
 use crate::engine::pace::budgets::reply::ReplyBudget;
+use crate::engine::pace::repeat_guard::{RepeatGuard, RepeatKey};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::telemetry::metrics::{Counters, Times};
 use crate::engine::telemetry::warnings::Warnings;
@@ -55,6 +57,10 @@ pub(super) struct Context {
     pub store: Arc<Store>,
     /// Who is known.
     pub members: Members,
+    /// The state of the room `membership`.
+    pub membership: Membership,
+    /// The state of the room `address`.
+    pub unproven: Unproven,
     /// Packets to send.
     pub outbox: Outbox,
     /// Seals and opens packets.

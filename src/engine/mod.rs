@@ -11,6 +11,9 @@
 //! state that they share. A room calls only rooms below it in this table, and reports to those
 //! above by [`effects`]. It asks to be called again by [`timers`].
 //!
+//! Each room owns its state, which is a field of the [`Engine`]. Many rooms call `membership` and
+//! `address`, so the context carries the state of these two. Only they can change it.
+//!
 //! | room | concern |
 //! | --- | --- |
 //! | [`input`] | packets, timers and commands, passed to their rooms |
@@ -84,7 +87,7 @@ use link::sealing::Sealer;
 pub use link::sealing::arrivals::Gate;
 use members::Members;
 use members::claim::{ClaimSource, shared_tags};
-use members::following::Following;
+use members::role::Role;
 pub(crate) use membership::local::GENERATION_AHEAD_MAX;
 use membership::merge::MergeOutcome;
 use membership::revival::Revival;
@@ -181,6 +184,8 @@ impl Engine {
             now,
             began: now,
             members: Members::new(identity.nonce, cluster, store.contacts.clone()),
+            membership: Default::default(),
+            unproven: Default::default(),
             outbox: Outbox::new(cluster, identity.nonce, settings.max_packet),
             sealer: Sealer::new(&settings, cluster, identity.nonce),
             silence: Default::default(),
@@ -204,7 +209,7 @@ impl Engine {
         };
         cx.outbox.seals = cx.sealer.is_on();
         if cx.settings.observer {
-            cx.members.following = Some(Following::default());
+            cx.members.role = Role::Observer;
             cx.outbox.routes.is_of_observer = true;
             cx.store.refuse_writes(Some(Status::Observer));
         }

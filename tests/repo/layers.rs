@@ -53,6 +53,10 @@ const ROOMS: [(&str, &[&str]); 3] = [
 /// without a rank.
 const ENGINE_ROOT: [&str; 5] = ["drain", "effects", "interface", "timers", "tuning"];
 
+/// The rooms whose `state.rs` the engine's context carries for them. Such a file cannot use the
+/// context in turn, because that would be a circle.
+const CARRIED_STATES: [&str; 2] = ["membership", "address"];
+
 /// The names in the path of a module, `["store", "members"]`, or of an item in one.
 type Names = Vec<String>;
 
@@ -221,6 +225,9 @@ fn assert_only_downward(rank: impl Fn(&Names) -> Option<usize>) {
     let mut upward = Sources::read().imports();
     for (from, all) in &mut upward {
         all.retain(|to| rank(from).zip(rank(to)).is_some_and(|(from, to)| to < from));
+        if *from == ["engine", "context"] {
+            all.retain(|to| !CARRIED_STATES.iter().any(|room| *to == ["engine", room, "state"]));
+        }
     }
     assert!(upward.values().all(BTreeSet::is_empty), "upward imports:\n{}", show(&upward));
 }

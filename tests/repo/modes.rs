@@ -41,6 +41,5 @@ fn only_the_input_asks_for_the_role() {
     let names = ["Role::Member", "Role::Observer", ".observes()", "settings.observer"];
     assert_only_in(&["", "input", "members/role"], &names, advice);
     // The state of an observer shows the role too.
-    let homes = ["", "members", "membership/follow", "services/observer"];
-    assert_only_in(&homes, &[".following"], advice);
+    assert_only_in(&["membership/follow"], &[".following"], advice);
 }

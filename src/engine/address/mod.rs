@@ -7,5 +7,6 @@
 
 pub(in crate::engine) mod proofs;
 pub(in crate::engine) mod queries;
+pub(in crate::engine) mod state;
 pub(in crate::engine) mod unreached;
 pub(in crate::engine) mod vouching;

@@ -13,13 +13,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::engine::address::state::{Answered, Candidate, Informants, Place, Waiting};
 use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::{Effect, Proven};
 use crate::engine::link::outbox::Target;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
-use crate::engine::members::unproven::{Answered, Candidate, Informants, Place, Waiting};
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::timers::Timer;
 use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
@@ -62,7 +62,7 @@ const SENDERS_MAX: usize = 4;
 /// that address, an answer from another one counts.
 pub(crate) fn is_proven(cx: &Context, record: &Record) -> bool {
     let departed = cx.members.departed.get(record.nonce);
-    let answered = cx.members.unproven.answered(cx.now, record.nonce);
+    let answered = cx.unproven.answered(cx.now, record.nonce);
     departed.is_some_and(|d| d.is_proven && d.claim.address == record.address)
         || answered.is_some_and(|answered| {
             answered.address == record.address || !cx.outbox.routes.family.reaches(record.address)
@@ -84,7 +84,7 @@ fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: Clai
         ClaimSource::Group(witness) if witness != LifeId::NONE => witness,
         _ => return false,
     };
-    let (life, unproven) = (record.nonce, &cx.members.unproven);
+    let (life, unproven) = (record.nonce, &cx.unproven);
     let singles_max =
         cx.tuning.proven_members.saturating_sub(cx.members.len()).max(cx.tuning.proofs_at_once);
     let is_one_of_many = witness != LifeId::NONE
@@ -102,7 +102,7 @@ fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: Clai
     }
     let Some(claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else { return false };
     let due = cx.now + cx.timeout(sender, Wait::Request);
-    let unproven = &mut cx.members.unproven;
+    let unproven = &mut cx.unproven;
     if let Some(known) = unproven.candidates.get(&life) {
         // A false record must not displace the true one.
         return known.claim.contact == claim.contact && known.claim.rank() >= claim.rank();
@@ -128,7 +128,7 @@ pub(super) fn add_single(cx: &mut Context, sender: LifeId, record: &Record, sour
     let (place, is_member) = ((record.nonce, record.address), cx.members.contains(sender));
     let can_answer = cx.outbox.routes.family.reaches(record.address);
     let timeout = if can_answer { cx.timeout(record.nonce, Wait::Request) } else { Duration::ZERO };
-    let unproven = &mut cx.members.unproven;
+    let unproven = &mut cx.unproven;
     if !unproven.waiting.contains_key(&place) {
         let max = if is_member { WAITING_MAX } else { WAITING_MAX_STRANGERS };
         if unproven.waiting.len() >= max {
@@ -151,7 +151,7 @@ pub(super) fn add_single(cx: &mut Context, sender: LifeId, record: &Record, sour
             request_proof(cx, at, is_member);
         }
     }
-    let Some(waiting) = cx.members.unproven.waiting.get_mut(&place) else { return };
+    let Some(waiting) = cx.unproven.waiting.get_mut(&place) else { return };
     let rank = |record: &Record| claim_rank(record.incarnation, record.status);
     if rank(record) > rank(&waiting.record) {
         (*waiting.record, waiting.since) = (record.clone(), now);
@@ -196,7 +196,7 @@ fn request_proof(cx: &mut Context, to: Target, is_member: bool) {
 /// believes any member if it reaches none of these.
 fn is_vouched(cx: &Context, place: Place) -> bool {
     let (life, address) = place;
-    let Some(waiting) = cx.members.unproven.waiting.get(&place) else { return false };
+    let Some(waiting) = cx.unproven.waiting.get(&place) else { return false };
     let can_know = |peer: &&LifeId| {
         let is_heard = |m: &&Member| m.peer.contact().heard + HEARD_WITHIN > cx.now;
         let member = cx.members.get(**peer).filter(|_| **peer != cx.me() && **peer != life);
@@ -218,7 +218,7 @@ pub(crate) fn on_proof(cx: &mut Context, from: Target, token: u64) {
     let (now, life) = (cx.now, from.nonce);
     // A host with several addresses may answer from another one than it was asked at.
     let is_proven = |address: &SocketAddr| cx.is_proof(Target { address: *address, ..from }, token);
-    let stated = cx.members.unproven.addresses(life).take(PLACES_MAX);
+    let stated = cx.unproven.addresses(life).take(PLACES_MAX);
     let proven = std::iter::once(from.address).chain(stated).find(is_proven);
     let known = cx.members.target(life).map(|to| cx.outbox.routes.towards(to.address));
     if known.as_ref().is_some_and(is_proven) {
@@ -238,13 +238,13 @@ pub(crate) fn on_proof(cx: &mut Context, from: Target, token: u64) {
         (recent.source, recent.source_proven) = (Some(from.address), now);
         return;
     }
-    cx.members.unproven.note_answer(now, from);
+    cx.unproven.note_answer(now, from);
 }
 
 /// Lets a record count, once the effects are settled.
 fn accept(cx: &mut Context, place: Place, proof: ClaimSource) {
-    let Some(mut waiting) = cx.members.unproven.waiting.remove(&place) else { return };
-    cx.members.unproven.note_move(place.0);
+    let Some(mut waiting) = cx.unproven.waiting.remove(&place) else { return };
+    cx.unproven.note_move(place.0);
     let waited = cx.now.millis_since(waiting.since);
     waiting.record.age_ms = waiting.record.age_ms.saturating_add(waited);
     let Waiting { record, source, senders, .. } = waiting;
@@ -254,7 +254,7 @@ fn accept(cx: &mut Context, place: Place, proof: ClaimSource) {
 /// Notes where to send packets to a new member that has answered before, if its address is of an IP
 /// version that this node lacks.
 pub(crate) fn learn_route(cx: &mut Context, life: LifeId, advertised: SocketAddr) {
-    if let Some(answered) = cx.members.unproven.answered(cx.now, life) {
+    if let Some(answered) = cx.unproven.answered(cx.now, life) {
         cx.outbox.routes.learn(advertised, answered.address, cx.members.len());
     }
 }
@@ -268,7 +268,7 @@ fn keep_route(cx: &mut Context, (life, advertised): Place) {
 }
 
 fn schedule(cx: &mut Context) {
-    if cx.members.unproven.waiting.is_empty() {
+    if cx.unproven.waiting.is_empty() {
         cx.timers.stop(Timer::Unproven);
     } else if cx.timers.get(Timer::Unproven) == Time::NEVER {
         cx.timers.set(Timer::Unproven, cx.now + INTERVAL);
@@ -279,8 +279,8 @@ fn schedule(cx: &mut Context) {
 pub(crate) fn on_timeout(cx: &mut Context) {
     let (now, timeout) = (cx.now, cx.timeout(cx.me(), Wait::Request));
     let (mut late, mut senders, mut unreached) = (Vec::new(), Vec::new(), Vec::new());
-    let (before, mut dropped) = (cx.members.unproven.waiting.len(), Vec::new());
-    cx.members.unproven.waiting.retain(|(life, _), waiting| {
+    let (before, mut dropped) = (cx.unproven.waiting.len(), Vec::new());
+    cx.unproven.waiting.retain(|(life, _), waiting| {
         let is_late = waiting.due <= now;
         if is_late && waiting.rounds < ROUNDS_MAX {
             (waiting.rounds, waiting.due) = (waiting.rounds + 1, now + timeout);
@@ -303,7 +303,7 @@ pub(crate) fn on_timeout(cx: &mut Context) {
             false => notify_unreached(cx, record.nonce, record.address, &record.id),
         }
     }
-    cx.counters.records_unproven += (before - cx.members.unproven.waiting.len()) as u64;
+    cx.counters.records_unproven += (before - cx.unproven.waiting.len()) as u64;
     late.dedup();
     senders.sort_unstable();
     senders.dedup();
@@ -328,7 +328,7 @@ fn notify_sender(cx: &mut Context, sender: LifeId, record: &Record) {
 
 /// Notifies a life that has answered for a while, but never at the address that it states.
 fn notify_unreached(cx: &mut Context, life: LifeId, advertised: SocketAddr, id: &str) {
-    let answered = cx.members.unproven.answered(cx.now, life);
+    let answered = cx.unproven.answered(cx.now, life);
     if let Some(Answered { address, first, .. }) = answered
         && address != advertised
         && first + unreached::UNREACHED_AFTER <= cx.now
@@ -347,7 +347,7 @@ fn notify_failed_move(cx: &mut Context, record: &Record) {
     if !is_news || !cx.outbox.routes.family.reaches(advertised) {
         return;
     }
-    let failed = cx.members.unproven.note_failed_move(cx.now, (life, advertised));
+    let failed = cx.unproven.note_failed_move(cx.now, (life, advertised));
     if failed.tries >= unreached::MOVE_TRIES && failed.first + unreached::UNREACHED_AFTER <= cx.now
     {
         unreached::report(cx, &record.id, to, advertised);
@@ -371,7 +371,7 @@ fn request_from_members(cx: &mut Context, lives: &[LifeId], sender: Option<LifeI
 
 /// Checks that the timer runs while records wait.
 pub(crate) fn check_invariants(cx: &Context) -> Result<(), String> {
-    let (unproven, runs) = (&cx.members.unproven, |timer| cx.timers.get(timer) != Time::NEVER);
+    let (unproven, runs) = (&cx.unproven, |timer| cx.timers.get(timer) != Time::NEVER);
     if (unproven.waiting.is_empty() || runs(Timer::Unproven))
         && (unproven.candidates.is_empty() || runs(Timer::Vouching))
     {

@@ -142,22 +142,22 @@ pub(crate) fn report(cx: &mut Context, id: &str, to: Target, advertised: SocketA
 /// Notes that this node advertises another address.
 pub(crate) fn on_moved(cx: &mut Context) {
     let is_known = cx.members.len() > 1;
-    cx.members.unproven.own_move = is_known.then_some(cx.members.local().claim.incarnation);
+    cx.unproven.own_move = is_known.then_some(cx.members.local().claim.incarnation);
 }
 
 /// Handles a digest row about this node. Warns if all members go on stating the claim from before
 /// its move, because those of former releases send no notice.
 pub(crate) fn on_own_row(cx: &mut Context, sender: LifeId, row: &DigestRow) {
-    let Some(moved) = cx.members.unproven.own_move else { return };
+    let Some(moved) = cx.unproven.own_move else { return };
     let (me, own) = (cx.me(), cx.members.local().claim.address);
     if row.incarnation >= moved {
-        cx.members.unproven.own_move = None;
-        return cx.members.unproven.note_move(me);
+        cx.unproven.own_move = None;
+        return cx.unproven.note_move(me);
     }
     if row.status != MemberStatus::Alive || !cx.members.contains(sender) {
         return;
     }
-    let failed = cx.members.unproven.note_failed_move(cx.now, (me, own));
+    let failed = cx.unproven.note_failed_move(cx.now, (me, own));
     if failed.tries >= MOVE_TRIES && failed.first + UNCONFIRMED_AFTER <= cx.now {
         cx.warn("advertise", Status::Advertise, || {
             format!(

@@ -14,11 +14,11 @@ use rand::seq::SliceRandom;
 
 use crate::engine::address::proofs;
 use crate::engine::address::queries::Queries;
+use crate::engine::address::state::{Candidate, Informants};
 use crate::engine::context::Context;
 use crate::engine::effects::{Effect, Proven};
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
-use crate::engine::members::unproven::{Candidate, Informants};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
@@ -53,9 +53,7 @@ impl Vouching {
         if self.due.take_if(|due| *due <= cx.now).is_some() {
             self.next_round(cx);
         }
-        for (Informants { sender, witness }, lives) in
-            std::mem::take(&mut cx.members.unproven.arrived)
-        {
+        for (Informants { sender, witness }, lives) in std::mem::take(&mut cx.unproven.arrived) {
             self.query(cx, sender, &lives);
             if ![sender, cx.me()].contains(&witness) && cx.members.ring.contains(witness) {
                 self.query(cx, witness, &lives);
@@ -63,9 +61,9 @@ impl Vouching {
                 self.query_random(cx, sender, &lives);
             }
         }
-        if cx.members.unproven.candidates.is_empty() {
+        if cx.unproven.candidates.is_empty() {
             // Frees the tables.
-            cx.members.unproven.candidates = Default::default();
+            cx.unproven.candidates = Default::default();
             *self = Vouching::default();
             return;
         }
@@ -74,14 +72,14 @@ impl Vouching {
     }
 
     fn next_round(&mut self, cx: &mut Context) {
-        let candidates = cx.members.unproven.candidates.iter();
+        let candidates = cx.unproven.candidates.iter();
         let mut lives: Vec<LifeId> =
             candidates.filter(|(_, c)| c.due <= cx.now).map(|(life, _)| *life).collect();
         lives.shuffle(&mut cx.rng);
         let proven = (lives.len() / PROVEN_ONE_IN).max(cx.tuning.proofs_per_round);
         let (mut vouched, mut unvouched) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         for (i, life) in lives.into_iter().enumerate() {
-            let Some(candidate) = cx.members.unproven.candidates.get_mut(&life) else { continue };
+            let Some(candidate) = cx.unproven.candidates.get_mut(&life) else { continue };
             candidate.rounds += 1;
             let is_vouched = candidate.voucher != LifeId::NONE;
             let rounds_max = if is_vouched { ROUNDS_MAX } else { UNVOUCHED_ROUNDS_MAX };
@@ -110,7 +108,7 @@ impl Vouching {
 
     fn query(&mut self, cx: &mut Context, peer: LifeId, lives: &[LifeId]) {
         let Some(to) = cx.members.target(peer) else { return };
-        let candidates = lives.iter().filter_map(|life| cx.members.unproven.candidates.get(life));
+        let candidates = lives.iter().filter_map(|life| cx.unproven.candidates.get(life));
         let open = candidates.filter(|c| c.voucher != peer);
         let contacts: Vec<_> = open.map(|c| c.claim.contact.clone()).collect();
         self.queries.send(cx, to, &contacts);
@@ -128,7 +126,7 @@ impl Vouching {
         let contacts = self.queries.close(sender, vouch).unwrap_or_default();
         for contact in contacts {
             let life = contact.life.nonce;
-            let candidate = cx.members.unproven.candidates.get_mut(&life);
+            let candidate = cx.unproven.candidates.get_mut(&life);
             let Some(candidate) = candidate.filter(|c| c.claim.contact == contact) else {
                 continue;
             };
@@ -153,7 +151,7 @@ impl Vouching {
 
 /// Removes a candidate. Returns it unless its claim has arrived in another way meanwhile.
 fn take(cx: &mut Context, life: LifeId) -> Option<Candidate> {
-    let candidate = cx.members.unproven.candidates.remove(&life)?;
+    let candidate = cx.unproven.candidates.remove(&life)?;
     let is_known = cx.members.claim(life).is_some_and(|c| c.rank() >= candidate.claim.rank());
     (!is_known).then_some(candidate)
 }

@@ -8,7 +8,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::{Outbox, Target};
 use crate::engine::link::sealing::Opened;
-use crate::engine::members::repeat_guard::RepeatKey;
+use crate::engine::pace::repeat_guard::RepeatKey;
 use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::error::Status;
 use crate::model::LifeId;

@@ -132,7 +132,7 @@ pub(in crate::engine) fn identify(cx: &mut Context, sender: Sender) {
     if cx.members.role().follows_server() {
         return; // its server introduces itself
     }
-    if cx.members.is_waiting(sender.life) || !cx.reply.may_answer_stranger() {
+    if cx.unproven.contains(sender.life) || !cx.reply.may_answer_stranger() {
         return;
     }
     let departed = cx.members.departed.get(sender.life).filter(|d| d.is_proven);

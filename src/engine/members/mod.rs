@@ -5,22 +5,18 @@
 //! [`crate::engine::membership`] does. It may use the logs and types of the store. No frames and no
 //! timers.
 
-pub(in crate::engine) mod backlog;
 mod brake;
 pub(in crate::engine) mod change_log;
 pub(in crate::engine) mod claim;
 pub(in crate::engine) mod committed;
 pub(in crate::engine) mod departed;
 mod distance;
-pub(in crate::engine) mod following;
 pub(in crate::engine) mod member;
 pub(in crate::engine) mod memory;
 pub(in crate::engine) mod peer;
-pub(in crate::engine) mod repeat_guard;
 pub(in crate::engine) mod ring;
 pub(in crate::engine) mod role;
 pub(in crate::engine) mod sums;
-pub(in crate::engine) mod unproven;
 pub(in crate::engine) mod zones;
 
 use std::collections::BTreeSet;
@@ -39,14 +35,12 @@ use crate::store::members::MemberView;
 use crate::store::members::contacts::Contacts;
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
-use backlog::Backlog;
 use change_log::ChangeLog;
 use departed::Departed;
-use following::Following;
 use member::Member;
 use ring::Ring;
+use role::Role;
 use sums::Sums;
-use unproven::Unproven;
 use zones::{ZoneId, Zones};
 
 /// Peers that have not answered this many requests are picked rarely.
@@ -79,8 +73,6 @@ pub(in crate::engine) struct Members {
     /// Members by their latest local change.
     pub changes: ChangeLog,
     sums: Sums,
-    /// Records that do not count yet.
-    pub unproven: Unproven,
     /// Lives whose state is gone.
     pub departed: Departed,
     /// Former members that count as dead, with their state here or only remembered.
@@ -90,8 +82,6 @@ pub(in crate::engine) struct Members {
     pub vacated: HashSet<SocketAddr>,
     /// Members with entries that expire, by the next time.
     pub expiries: BTreeSet<(Time, LifeId)>,
-    /// Logs that are changed in pieces.
-    pub backlog: Backlog,
     /// Ids with a ban in force.
     pub banned: HashSet<String>,
     /// Lives whose latest claim is tracked: this node notes which peers know it. The value is the
@@ -106,8 +96,10 @@ pub(in crate::engine) struct Members {
     /// Owners of orphaned journals: lives that departed before this node knew them. Sync carries
     /// their entries, but they are no members.
     pub orphans: IndexMap<LifeId, Member>,
-    /// What an observer knows of the member that serves it. `None`: this node is a member.
-    pub following: Option<Following>,
+    /// The role of this node. Set it before the first row is added.
+    pub role: Role,
+    /// The member that serves this observer; 0 if there is none, or if this node is a member.
+    pub server: LifeId,
 }
 
 impl Members {
@@ -126,19 +118,18 @@ impl Members {
             zones: Zones::default(),
             changes: ChangeLog::default(),
             sums: Sums::default(),
-            unproven: Unproven::default(),
             departed: Departed::default(),
             dead: Ring::new(cluster),
             vacated: HashSet::default(),
             expiries: BTreeSet::new(),
-            backlog: Backlog::default(),
             banned: HashSet::default(),
             tracked: HashMap::default(),
             local_rtt_us: None,
             ip_versions: [false; 2],
             observers: IndexMap::default(),
             orphans: IndexMap::default(),
-            following: None,
+            role: Role::default(),
+            server: LifeId::NONE,
         }
     }
 
@@ -197,11 +188,6 @@ impl Members {
     /// Number of members whose state is here.
     pub(super) fn len(&self) -> usize {
         self.table.len()
-    }
-
-    /// Whether a record of this life waits for a proof of its address.
-    pub(super) fn is_waiting(&self, life: LifeId) -> bool {
-        self.unproven.contains(life)
     }
 
     /// Whether this life has been a member here, so that its address is proven.

@@ -8,9 +8,10 @@ use crate::engine::members::Members;
 use crate::model::LifeId;
 
 /// What a node is in its cluster. It never changes within a life.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::engine) enum Role {
     /// It takes part in the whole protocol.
+    #[default]
     Member,
     /// It reads the cluster through one member, its server.
     Observer,
@@ -93,7 +94,7 @@ impl Role {
 impl Members {
     /// The role of this node.
     pub(in crate::engine) fn role(&self) -> Role {
-        if self.following.is_some() { Role::Observer } else { Role::Member }
+        self.role
     }
 
     /// The role of a life. Observers that other members serve are unknown here.
@@ -109,20 +110,20 @@ impl Members {
 
     /// What another life is to this node.
     pub(in crate::engine) fn relation(&self, life: LifeId) -> Relation {
-        match &self.following {
-            Some(following) if following.server == life => Relation::Server,
-            Some(_) => Relation::Bystander,
-            None if self.observers.contains_key(&life) => Relation::Observer,
-            None if self.table.contains_key(&life) => Relation::Member,
-            None => Relation::Stranger,
+        match self.role {
+            Role::Observer if self.server == life => Relation::Server,
+            Role::Observer => Relation::Bystander,
+            Role::Member if self.observers.contains_key(&life) => Relation::Observer,
+            Role::Member if self.table.contains_key(&life) => Relation::Member,
+            Role::Member => Relation::Stranger,
         }
     }
 
     /// Whether another member is present, or serves this observer.
     pub(in crate::engine) fn has_company(&self) -> bool {
-        match &self.following {
-            Some(following) => following.server != LifeId::NONE,
-            None => self.peer_count() > 0,
+        match self.role {
+            Role::Observer => self.server != LifeId::NONE,
+            Role::Member => self.peer_count() > 0,
         }
     }
 }

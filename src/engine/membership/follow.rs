@@ -23,15 +23,26 @@ const ABSENT_TIME: Duration = Duration::from_secs(1);
 
 /// The member that serves this observer; 0 if there is none, or if this node is a member.
 pub(in crate::engine) fn server(cx: &Context) -> LifeId {
-    cx.members.following.as_ref().map_or(LifeId::NONE, |following| following.server)
+    cx.members.server
+}
+
+/// Whether this observer was sent from one member to another, or has lost its server.
+pub(in crate::engine) fn is_handed_on(cx: &Context) -> bool {
+    cx.membership.following.is_handed_on
+}
+
+/// Notes that this observer turns to another member, which then serves it if it has room.
+pub(in crate::engine) fn hand_on(cx: &mut Context) {
+    cx.membership.following.is_handed_on = true;
 }
 
 /// Sets the server; 0 for none. This node is not synced until it has caught up with the new one.
 pub(in crate::engine) fn set_server(cx: &mut Context, server: LifeId) {
-    let Some(following) = cx.members.following.as_mut().filter(|f| f.server != server) else {
+    if cx.members.server == server {
         return;
-    };
-    (following.server, following.goal) = (server, None);
+    }
+    let following = &mut cx.membership.following;
+    (cx.members.server, following.goal) = (server, None);
     following.doubts.clear();
     cx.store.set_unsynced();
 }
@@ -107,8 +118,7 @@ pub(in crate::engine) fn on_absent(cx: &mut Context, life: LifeId) {
 /// The lives in doubt, ascending. Their records show whether the server still knows less, or knows
 /// why a member is absent.
 pub(in crate::engine) fn doubted(cx: &mut Context) -> Vec<LifeId> {
-    let now = cx.now;
-    let Some(following) = &mut cx.members.following else { return Vec::new() };
+    let (now, following) = (cx.now, &mut cx.membership.following);
     // The server does not answer for a life that it has forgotten.
     following.doubts.retain(|_, since| *since + DOUBT_TIME * 2 > now);
     let mut lives: Vec<LifeId> = following.doubts.keys().copied().collect();
@@ -118,8 +128,8 @@ pub(in crate::engine) fn doubted(cx: &mut Context) -> Vec<LifeId> {
 
 /// Notes that the server knows as much about a life as this node.
 pub(in crate::engine) fn agree(cx: &mut Context, life: LifeId) {
-    if let Some(following) = &mut cx.members.following {
-        following.doubts.remove(&life);
+    if cx.members.role().follows_server() {
+        cx.membership.following.doubts.remove(&life);
     }
 }
 
@@ -138,12 +148,12 @@ pub(in crate::engine) fn agree_on_all(cx: &mut Context) {
 /// While members write all the time, the digests are never equal. So this node is synced as well
 /// when it has everything that the server had at an earlier reply.
 pub(in crate::engine) fn on_reply(cx: &mut Context, whole: Option<&[DigestRow]>) {
-    let Some(goal) = cx.members.following.as_mut().map(|f| f.goal.take()) else { return };
+    let goal = cx.membership.following.goal.take();
     if goal.as_ref().is_some_and(|rows| rows.iter().all(|row| has_reached(cx, row))) {
         cx.store.set_synced();
     }
-    if let Some(following) = cx.members.following.as_mut().filter(|_| !cx.store.is_synced()) {
-        following.goal = goal.or_else(|| whole.map(<[DigestRow]>::to_vec));
+    if !cx.store.is_synced() {
+        cx.membership.following.goal = goal.or_else(|| whole.map(<[DigestRow]>::to_vec));
     }
 }
 
@@ -165,12 +175,10 @@ fn has_reached(cx: &Context, row: &DigestRow) -> bool {
 }
 
 fn is_doubted(cx: &Context, life: LifeId) -> bool {
-    cx.members.following.as_ref().is_some_and(|following| following.doubts.contains_key(&life))
+    cx.membership.following.doubts.contains_key(&life)
 }
 
 /// Whether the server has known less about a life than this node for `time`.
 fn has_lasted(cx: &mut Context, life: LifeId, time: Duration) -> bool {
-    let now = cx.now;
-    let Some(following) = &mut cx.members.following else { return false };
-    *following.doubts.entry(life).or_insert(now) + time <= now
+    *cx.membership.following.doubts.entry(life).or_insert(cx.now) + time <= cx.now
 }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
-use crate::engine::members::repeat_guard::RepeatKey;
+use crate::engine::pace::repeat_guard::RepeatKey;
 use crate::model::{Cause, LifeId};
 use crate::wire::frame::{Frame, kind};
 

@@ -24,4 +24,5 @@ pub(in crate::engine) mod pieces;
 pub(in crate::engine) mod refute;
 pub(in crate::engine) mod removal;
 pub(in crate::engine) mod revival;
+pub(in crate::engine) mod state;
 pub(in crate::engine) mod update;

@@ -32,7 +32,7 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     }
     cx.members.insert(claim);
     proofs::learn_route(cx, life, address);
-    cx.members.unproven.answered.remove(&life);
+    cx.unproven.answered.remove(&life);
     if let Some(known) = returned.filter(|known| *known > 0)
         && let Some(member) = cx.members.get_mut(life)
     {

@@ -2,8 +2,8 @@
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::members::backlog::Backlog;
 use crate::engine::members::member::Member;
+use crate::engine::membership::state::Backlog;
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -11,7 +11,7 @@ use crate::time::Time;
 /// Plans the next pieces of a member's log, if there are any.
 pub(crate) fn add(cx: &mut Context, life: LifeId) {
     if cx.members.get(life).is_some_and(|member| member.log.has_pieces()) {
-        cx.members.backlog.changed.insert(life);
+        cx.membership.backlog.changed.insert(life);
         cx.timers.set(Timer::Backlog, cx.now);
     }
 }
@@ -23,7 +23,7 @@ pub(crate) fn clear(cx: &mut Context, member: &mut Member) -> u64 {
     if let Some(mut log) = member.log.take()
         && !log.clear(&cx.store)
     {
-        cx.members.backlog.removed.insert(member.claim.nonce, log);
+        cx.membership.backlog.removed.insert(member.claim.nonce, log);
         cx.timers.set(Timer::Backlog, cx.now);
     }
     known
@@ -31,12 +31,12 @@ pub(crate) fn clear(cx: &mut Context, member: &mut Member) -> u64 {
 
 /// Whether entries of a removed life are left. If it returned now, readers would see them again.
 pub(crate) fn is_clearing(cx: &Context, life: LifeId) -> bool {
-    cx.members.backlog.removed.contains_key(&life)
+    cx.membership.backlog.removed.contains_key(&life)
 }
 
 /// Makes one piece.
 pub(crate) fn on_timeout(cx: &mut Context) {
-    let backlog = &mut cx.members.backlog;
+    let backlog = &mut cx.membership.backlog;
     if let Some(life) = backlog.changed.pop_first() {
         let log = cx.members.get_mut(life).and_then(|member| member.log.get_mut());
         if log.is_some_and(|log| log.next_piece(&cx.store, cx.now)) {
@@ -48,7 +48,7 @@ pub(crate) fn on_timeout(cx: &mut Context) {
     {
         backlog.removed.insert(life, log);
     }
-    let backlog = &cx.members.backlog;
+    let backlog = &cx.membership.backlog;
     if !backlog.changed.is_empty() || !backlog.removed.is_empty() {
         cx.timers.set(Timer::Backlog, cx.now);
     }
@@ -56,7 +56,7 @@ pub(crate) fn on_timeout(cx: &mut Context) {
 
 /// Checks that a timer is set while pieces are left.
 pub(crate) fn check_invariants(cx: &Context) -> Result<(), String> {
-    let Backlog { changed, removed } = &cx.members.backlog;
+    let Backlog { changed, removed } = &cx.membership.backlog;
     let is_idle = changed.is_empty() && removed.is_empty();
     if !is_idle && cx.timers.get(Timer::Backlog) == Time::NEVER {
         return Err("logs have pieces left, and no timer is set".to_owned());

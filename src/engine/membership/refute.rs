@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::membership::changes;
+use crate::engine::pace::repeat_guard::RepeatKey;
 use crate::model::MemberStatus;
 
 /// Maximum difference between two claims about a life that needs no confirmation by the life

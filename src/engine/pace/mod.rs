@@ -8,6 +8,7 @@ pub(in crate::engine) mod flood;
 pub(in crate::engine) mod health;
 pub(in crate::engine) mod load;
 mod questions;
+pub(in crate::engine) mod repeat_guard;
 pub(in crate::engine) mod surge;
 pub(in crate::engine) mod timeouts;
 

@@ -114,7 +114,7 @@ pub(in crate::engine) fn prune(cx: &mut Context, pruned: &mut usize) {
     removal::prune(cx);
     orphans::prune(cx);
     cx.repeats.prune(now);
-    cx.members.unproven.prune(now);
+    cx.unproven.prune(now);
 }
 
 #[cfg(test)]
@@ -129,11 +129,11 @@ mod tests {
         let cx = &mut engine(Settings::default()).cx;
         let mut from = cx.members.local().claim.target();
         from.nonce = LifeId(2);
-        cx.members.unproven.note_answer(START, from);
+        cx.unproven.note_answer(START, from);
         prune(cx, &mut 0);
-        assert!(cx.members.unproven.answered(cx.now, from.nonce).is_some());
+        assert!(cx.unproven.answered(cx.now, from.nonce).is_some());
         cx.now += INTERVAL * 60;
         prune(cx, &mut 0);
-        assert_eq!(cx.members.unproven.answered.capacity(), 0);
+        assert_eq!(cx.unproven.answered.capacity(), 0);
     }
 }

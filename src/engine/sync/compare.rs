@@ -9,10 +9,10 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::paths::watch::Sent;
 use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, has_passed};
-use crate::engine::members::repeat_guard::RepeatKey;
 use crate::engine::members::role::Relation;
 use crate::engine::membership::changes;
 use crate::engine::membership::{follow, orphans, pieces, refute};
+use crate::engine::pace::repeat_guard::RepeatKey;
 use crate::engine::sync::send::{ACKED_FAST_MAX, STREAM_TIMEOUT, WINDOW_MAX};
 use crate::engine::sync::stalls;
 use crate::model::{Held, LifeId, MemberStatus, claim_rank};
@@ -114,7 +114,7 @@ impl Plan {
             }
             Some(known) if known == rank => {}
             None if !row.status.is_present() => {}
-            _ if cx.members.unproven.candidates.contains_key(&row.nonce) => {}
+            _ if cx.unproven.candidates.contains_key(&row.nonce) => {}
             _ if may_request_record(cx, sender, row) => self.request_records.push(row.nonce),
             _ => {}
         }

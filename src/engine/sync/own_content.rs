@@ -7,7 +7,7 @@
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::members::repeat_guard::RepeatKey;
+use crate::engine::pace::repeat_guard::RepeatKey;
 use crate::engine::sync::hash_budget::HashBudget;
 use crate::engine::sync::repair::send_sums;
 use crate::model::LifeId;

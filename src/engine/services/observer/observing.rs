@@ -107,7 +107,6 @@ impl Observing {
             return false; // a later packet of the answer has overtaken the first one
         }
         self.expected = None;
-        let Some(following) = &mut cx.members.following else { return false };
         let Some(first) = records.first() else {
             cx.warn("observers", Status::Limit, || {
                 let address = from.address;
@@ -116,7 +115,7 @@ impl Observing {
             return false;
         };
         if first.nonce != from.nonce {
-            following.is_handed_on = true;
+            follow::hand_on(cx);
             if self.hops.1 + HOPS_INTERVAL <= cx.now {
                 self.hops = (0, cx.now);
             }
@@ -192,9 +191,9 @@ impl Observing {
         if let Some((owner, (_, since))) =
             longest.filter(|(_, (_, at))| *at + WITHHELD_AFTER <= now)
             && let Some(to) = cx.members.target(*owner)
-            && let Some(following) = &mut cx.members.following
         {
-            (self.wanted, *since, following.is_handed_on) = (*owner, now, true);
+            (self.wanted, *since) = (*owner, now);
+            follow::hand_on(cx);
             send_join(cx, to.address);
         }
     }
@@ -216,9 +215,8 @@ impl Observing {
     }
 
     fn leave_server(&mut self, cx: &mut Context) {
-        let Some(following) = &mut cx.members.following else { return };
-        let former = following.server;
-        following.is_handed_on = true;
+        let former = follow::server(cx);
+        follow::hand_on(cx);
         follow::set_server(cx, LifeId::NONE);
         (self.lost, self.pause) = (self.lost.or(Some(cx.now)), INTERVAL_MIN);
         let claim = cx.members.claim(former);
