@@ -8,7 +8,7 @@ use rand::rngs::SmallRng;
 
 use crate::config::settings::Settings;
 use crate::engine::Action;
-use crate::engine::address::state::Unproven;
+use crate::engine::address::state::Addresses;
 use crate::engine::effects::Effects;
 use crate::engine::link::outbox::{Form, Outbox, Target};
 use crate::engine::link::paths::address_token::AddressTokens;
@@ -60,7 +60,7 @@ pub(super) struct Context {
     /// The state of the room `membership`.
     pub membership: Membership,
     /// The state of the room `address`.
-    pub unproven: Unproven,
+    pub addresses: Addresses,
     /// Packets to send.
     pub outbox: Outbox,
     /// Seals and opens packets.

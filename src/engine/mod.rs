@@ -185,7 +185,7 @@ impl Engine {
             began: now,
             members: Members::new(identity.nonce, cluster, store.contacts.clone()),
             membership: Default::default(),
-            unproven: Default::default(),
+            addresses: Default::default(),
             outbox: Outbox::new(cluster, identity.nonce, settings.max_packet),
             sealer: Sealer::new(&settings, cluster, identity.nonce),
             silence: Default::default(),

@@ -1,20 +1,18 @@
-//! Records of lives that have not answered at their address yet.
+//! Decides when the address in a record is proven.
 //!
-//! Anybody can put any address into a record. So the record of an unknown life waits here, and so
-//! does the new address of a member. The life receives a small `PROVE` there, and nothing else. Its
-//! `PROOF` makes the record count. Until then the record is passed on to nobody, so a false one
-//! stays where it was sent.
+//! Anybody can put any address into a record. So the record of an unknown life waits in
+//! [`super::unproven`], and so does the new address of a member. It is accepted in one of two ways:
 //!
-//! Some members cannot reach each other, for example because of their IP versions. If no proof
-//! comes, this node requests the record from random members. They know it only if the life has
-//! answered one of them. Their answers must return a token, so that nobody can answer in their
-//! names.
+//! - The life returns the token of a small `PROVE`. Nothing else is sent to its address.
+//! - Two members vouch for it, which [`super::vouching`] requests. They know the record only if its
+//!   address was proven to them. Their answers return a token, so that nobody else can send them.
+//!
+//! Until then the record is passed on to nobody, so a false one stays where it was sent.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::engine::address::state::{Answered, Candidate, Informants, Place, Waiting};
-use crate::engine::address::unreached;
+use crate::engine::address::unproven::{Informants, Pending, Place, Stage};
 use crate::engine::context::Context;
 use crate::engine::effects::{Effect, Proven};
 use crate::engine::link::outbox::Target;
@@ -22,181 +20,173 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::member::Member;
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::timers::Timer;
-use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
+use crate::model::{Claim, LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{Accusation, Frame, Record};
+use crate::wire::frame::{Frame, Record};
 
-/// Interval at which the waiting records are looked through.
-const INTERVAL: Duration = Duration::from_millis(20);
+/// Interval of the search for missing proofs. It is below half of the shortest timeout,
+/// [`REQUEST_MIN`], so it adds little delay. A timer for each record would prevent joint requests.
+pub(super) const SEARCH_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Maximum number of waiting records, and maximum number up to which strangers can add one.
-const WAITING_MAX: usize = 4096;
-const WAITING_MAX_STRANGERS: usize = 256;
-
-/// Maximum number of tags of all candidates, because each tag has allocations of its own.
-const CANDIDATE_TAGS_MAX: usize = 1 << 17;
-
-/// Time for which candidates gather before their first round.
+/// Time for which candidates gather before their first query. The datagrams of one table or group
+/// arrive within it in a LAN, and then share their queries.
 const GATHER_TIME: Duration = Duration::from_millis(2);
 
-/// Number of members that must know a life that does not answer this node. See [`is_vouched`].
-const VOUCHERS: usize = 2;
+/// Maximum number of records that wait for a `PROOF`. It bounds the memory and the packets that a
+/// broken member can cause. Sync brings a dropped record again.
+const PROVING_MAX: usize = 4096;
 
-/// Time for which a member counts as reached after a packet from it. Neighbors on the ring send one
-/// every second.
+/// Number of such records up to which strangers can add one. They get a small share, so that forged
+/// packets cannot keep out the records that members send.
+const PROVING_MAX_STRANGERS: usize = PROVING_MAX / 16;
+
+/// Number of members that must vouch for a record: the fewest that outvote one broken member.
+pub(super) const VOUCHERS: usize = 2;
+
+/// Time after its last packet for which a member is expected to vouch. It spans many probes, so
+/// that lost packets do not lower the number of vouchers that a record needs.
 const HEARD_WITHIN: Duration = Duration::from_secs(30);
 
-/// Number of times that members are asked for a record.
-const ROUNDS_MAX: u32 = 3;
-
-/// Maximum number of records that are requested together. The answer should fit a datagram.
-const REQUESTED_MAX: usize = 8;
-
-/// Maximum number of addresses that are compared with a proof from yet another one.
+/// Maximum number of a life's addresses against which a `PROOF` is checked. A true life states one
+/// or two, and each check costs a keyed hash.
 const PLACES_MAX: usize = 8;
 
-/// Maximum number of members to acknowledge when a record counts.
+/// Maximum number of senders that get an acknowledgement when their record is accepted. A rumor and
+/// its repeats come from few members. Any other one only sends the record again.
 const SENDERS_MAX: usize = 4;
 
 /// Whether the life of a record was reached at its address. If this node lacks the IP version of
-/// that address, an answer from another one counts.
+/// that address, an answer from another address is enough.
 pub(crate) fn is_proven(cx: &Context, record: &Record) -> bool {
     let departed = cx.members.departed.get(record.nonce);
-    let answered = cx.unproven.answered(cx.now, record.nonce);
+    let answer = cx.addresses.answer(cx.now, record.nonce);
     departed.is_some_and(|d| d.is_proven && d.claim.address == record.address)
-        || answered.is_some_and(|answered| {
-            answered.address == record.address || !cx.outbox.routes.family.reaches(record.address)
+        || answer.is_some_and(|answer| {
+            answer.address == record.address || !cx.outbox.routes.family.reaches(record.address)
         })
 }
 
 /// Keeps a record that `sender` has sent until its address is proven.
 pub(crate) fn add(cx: &mut Context, sender: LifeId, record: &Record, source: ClaimSource) {
-    if !add_candidate(cx, sender, record, source) {
-        add_single(cx, sender, record, source);
+    let Some(claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else { return };
+    if !add_candidate(cx, sender, &claim, source) {
+        add_single(cx, sender, claim, source);
     }
 }
 
-/// Keeps one of many records for [`super::vouching`]. Returns false if it needs a proof of its own.
-fn add_candidate(cx: &mut Context, sender: LifeId, record: &Record, source: ClaimSource) -> bool {
+/// Keeps one of many records as a candidate. Returns false if it needs a `PROVE` of its own.
+fn add_candidate(cx: &mut Context, sender: LifeId, claim: &Claim, source: ClaimSource) -> bool {
     let witness = match source {
         ClaimSource::Peer => LifeId::NONE,
-        // Near the origin of a group no second member knows its lives.
+        // A group without a witness is near its origin, where no second member knows its lives.
         ClaimSource::Group(witness) if witness != LifeId::NONE => witness,
         _ => return false,
     };
-    let (life, unproven) = (record.nonce, &cx.unproven);
+    let (life, unproven) = (claim.nonce, &cx.addresses.unproven);
     let singles_max =
         cx.tuning.proven_members.saturating_sub(cx.members.len()).max(cx.tuning.proofs_at_once);
     let is_one_of_many = witness != LifeId::NONE
-        || cx.now.since(unproven.candidates_since) < REQUEST_MIN
-        || unproven.waiting.len() + unproven.candidates.len() >= singles_max;
+        || unproven.candidates_age(cx.now) < REQUEST_MIN
+        || unproven.len() >= singles_max;
     if !is_one_of_many
-        || record.status != MemberStatus::Alive
+        || claim.status != MemberStatus::Alive
         || sender == life
-        || unproven.contains(life)
-        || unproven.candidates.len() >= cx.settings.max_members
+        || unproven.count(Stage::Candidate) >= cx.settings.max_members
         || !cx.members.contains(sender)
-        || !cx.outbox.routes.family.reaches(record.address)
+        || !cx.outbox.routes.family.reaches(claim.address)
     {
         return false;
     }
-    let Some(claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else { return false };
+    if unproven.contains(life) {
+        // Queries name one record of a life. Another one may be the true one, and gets a `PROVE`.
+        let known = unproven.get((life, claim.address)).filter(|known| known.is_candidate());
+        return known
+            .is_some_and(|k| k.claim.contact == claim.contact && k.claim.rank() >= claim.rank());
+    }
     let due = cx.now + cx.timeout(sender, Wait::Request);
-    let unproven = &mut cx.unproven;
-    if let Some(known) = unproven.candidates.get(&life) {
-        // A false record must not displace the true one.
-        return known.claim.contact == claim.contact && known.claim.rank() >= claim.rank();
+    let informants = Informants { sender, witness };
+    let is_added = cx.addresses.unproven.add_candidate(cx.now, claim, informants, due);
+    if is_added {
+        cx.timers.hasten(Timer::Unproven, cx.now + GATHER_TIME);
     }
-    if unproven.candidates.is_empty() {
-        (unproven.candidates_since, unproven.candidate_tags) = (cx.now, 0);
-    }
-    if unproven.candidate_tags + record.tags.len() > CANDIDATE_TAGS_MAX {
-        return false;
-    }
-    unproven.candidate_tags += record.tags.len();
-    unproven
-        .candidates
-        .insert(life, Candidate { claim, voucher: LifeId::NONE, sender, due, rounds: 0 });
-    unproven.arrived.entry(Informants { sender, witness }).or_default().push(life);
-    cx.timers.set(Timer::Vouching, cx.timers.get(Timer::Vouching).min(cx.now + GATHER_TIME));
-    true
+    is_added
 }
 
 /// Keeps a record until its life has answered, and requests that answer.
-pub(super) fn add_single(cx: &mut Context, sender: LifeId, record: &Record, source: ClaimSource) {
-    let (now, at) = (cx.now, Target { address: record.address, nonce: record.nonce });
-    let (place, is_member) = ((record.nonce, record.address), cx.members.contains(sender));
-    let can_answer = cx.outbox.routes.family.reaches(record.address);
-    let timeout = if can_answer { cx.timeout(record.nonce, Wait::Request) } else { Duration::ZERO };
-    let unproven = &mut cx.unproven;
-    if !unproven.waiting.contains_key(&place) {
-        let max = if is_member { WAITING_MAX } else { WAITING_MAX_STRANGERS };
-        if unproven.waiting.len() >= max {
-            cx.counters.records_unproven += 1;
-            return;
-        }
-        let waiting = Waiting {
-            record: Box::new(record.clone()),
-            since: now,
-            is_own: false,
-            source,
-            senders: Vec::new(),
-            vouchers: Vec::new(),
-            rounds: 0,
-            due: now + timeout,
-        };
-        unproven.waiting.insert(place, waiting);
-        schedule(cx);
-        if can_answer {
-            request_proof(cx, at, is_member);
-        }
-    }
-    let Some(waiting) = cx.unproven.waiting.get_mut(&place) else { return };
-    let rank = |record: &Record| claim_rank(record.incarnation, record.status);
-    if rank(record) > rank(&waiting.record) {
-        (*waiting.record, waiting.since) = (record.clone(), now);
-    }
-    if let ClaimSource::Tree(_) = source {
-        waiting.source = source;
-    }
-    waiting.is_own |= sender == record.nonce;
-    if is_member && sender == record.nonce && !can_answer && cx.reply.is_proven() {
-        // The life has moved, and answers at an address that this node can reach. Nothing is ever
-        // sent to the new one from here.
-        keep_route(cx, place);
-        return accept(cx, place, ClaimSource::Vouched);
-    }
-    if !is_member || sender == record.nonce {
+fn add_single(cx: &mut Context, sender: LifeId, claim: Claim, source: ClaimSource) {
+    let (place, is_member) = ((claim.nonce, claim.address), cx.members.contains(sender));
+    let is_first = cx.addresses.unproven.get(place).is_none_or(Pending::is_candidate);
+    if is_first && !request_proof(cx, &claim, is_member) {
         return;
     }
-    if !waiting.senders.contains(&sender) && waiting.senders.len() < SENDERS_MAX {
-        waiting.senders.push(sender);
+    let Some(pending) = cx.addresses.unproven.get_mut(place) else { return };
+    // A false candidate must not be accepted in place of a true record with the same rank.
+    if claim.rank() > pending.claim.rank() || is_first && claim.rank() == pending.claim.rank() {
+        pending.claim = claim;
     }
-    if cx.reply.is_proven() && !waiting.vouchers.contains(&sender) {
-        waiting.vouchers.push(sender);
-        if is_vouched(cx, place) {
+    if let ClaimSource::Tree(_) = source {
+        pending.source = source;
+    }
+    if sender == place.0 {
+        pending.is_own = true;
+        if is_member && !cx.outbox.routes.family.reaches(place.1) && cx.reply.is_proven() {
+            // The life has moved, and answers at an address that this node can reach. Nothing is
+            // ever sent to the new one from here.
+            keep_route(cx, place);
+            accept(cx, place, ClaimSource::Vouched);
+        }
+    } else if is_member {
+        if !pending.senders.contains(&sender) && pending.senders.len() < SENDERS_MAX {
+            pending.senders.push(sender);
+        }
+        if cx.reply.is_proven() && add_voucher(cx, place, sender) {
             accept(cx, place, ClaimSource::Vouched);
         }
     }
 }
 
-/// Sends a `PROVE`. That to a stranger is no larger than its packet.
-fn request_proof(cx: &mut Context, to: Target, is_member: bool) {
-    let frame = Frame::Prove(cx.address_token(to));
-    if is_member {
-        cx.send(to, &frame);
-    } else {
-        cx.answer(to, &frame);
+/// Sends a `PROVE` to the address of a claim, and lets its record wait for the answer. Returns
+/// false if too many wait. The `PROVE` that a stranger causes is no larger than its packet.
+pub(super) fn request_proof(cx: &mut Context, claim: &Claim, is_from_member: bool) -> bool {
+    let max = if is_from_member { PROVING_MAX } else { PROVING_MAX_STRANGERS };
+    if cx.addresses.unproven.count(Stage::Proving) >= max {
+        cx.counters.records_unproven += 1;
+        return false;
     }
+    let (to, mut due) = (claim.target(), cx.now);
+    if cx.outbox.routes.family.reaches(to.address) {
+        due += cx.timeout(to.nonce, Wait::Request);
+        let frame = Frame::Prove(cx.address_token(to));
+        if is_from_member {
+            cx.send(to, &frame);
+        } else {
+            cx.answer(to, &frame);
+        }
+    }
+    cx.addresses.unproven.start_proving(claim, due);
+    cx.timers.hasten(Timer::Unproven, cx.now + SEARCH_INTERVAL);
+    true
 }
 
-/// Whether enough members have answered with a record. Those count that have the IP version of its
-/// address, as far as this node receives packets from them: members behind one address translation
-/// may reach only those outside. If this node lacks that version, it cannot send there anyway, and
-/// believes any member if it reaches none of these.
-fn is_vouched(cx: &Context, place: Place) -> bool {
-    let (life, address) = place;
-    let Some(waiting) = cx.unproven.waiting.get(&place) else { return false };
+/// Notes that a member vouches for a record. Returns whether enough members have done so.
+pub(super) fn add_voucher(cx: &mut Context, place: Place, voucher: LifeId) -> bool {
+    let Some(pending) = cx.addresses.unproven.get_mut(place) else { return false };
+    if !pending.vouchers.contains(&voucher) {
+        pending.vouchers.push(voucher);
+    }
+    if pending.is_candidate() {
+        // The exceptions below are not needed yet: the life can still answer for itself.
+        return pending.vouchers.len() >= VOUCHERS;
+    }
+    cx.addresses.unproven.get(place).is_some_and(|p| are_enough(cx, place, &p.vouchers))
+}
+
+/// Whether these vouchers are enough for a life that does not answer this node.
+///
+/// A voucher must have the IP version of the address. If this node receives packets from only one
+/// such member, that one suffices: members behind a NAT may reach only a member outside. If this
+/// node lacks the version, it never sends to the address, so any member can vouch.
+fn are_enough(cx: &Context, (life, address): Place, vouchers: &[LifeId]) -> bool {
     let can_know = |peer: &&LifeId| {
         let is_heard = |m: &&Member| m.peer.contact().heard + HEARD_WITHIN > cx.now;
         let member = cx.members.get(**peer).filter(|_| **peer != cx.me() && **peer != life);
@@ -207,18 +197,18 @@ fn is_vouched(cx: &Context, place: Place) -> bool {
     };
     let needed = cx.members.ring.iter().filter(can_know).take(VOUCHERS).count();
     if cx.outbox.routes.family.reaches(address) {
-        needed > 0 && waiting.vouchers.iter().filter(can_know).count() >= needed
+        needed > 0 && vouchers.iter().filter(can_know).count() >= needed
     } else {
-        waiting.vouchers.len() >= needed.max(1)
+        vouchers.len() >= needed.max(1)
     }
 }
 
 /// Handles `PROOF`: a life receives packets at an address.
 pub(crate) fn on_proof(cx: &mut Context, from: Target, token: u64) {
     let (now, life) = (cx.now, from.nonce);
-    // A host with several addresses may answer from another one than it was asked at.
+    // A host with several addresses may answer from another one than the `PROVE` was sent to.
     let is_proven = |address: &SocketAddr| cx.is_proof(Target { address: *address, ..from }, token);
-    let stated = cx.unproven.addresses(life).take(PLACES_MAX);
+    let stated = cx.addresses.unproven.of_life(life).map(|p| p.claim.address).take(PLACES_MAX);
     let proven = std::iter::once(from.address).chain(stated).find(is_proven);
     let known = cx.members.target(life).map(|to| cx.outbox.routes.towards(to.address));
     if known.as_ref().is_some_and(is_proven) {
@@ -238,25 +228,27 @@ pub(crate) fn on_proof(cx: &mut Context, from: Target, token: u64) {
         (recent.source, recent.source_proven) = (Some(from.address), now);
         return;
     }
-    cx.unproven.note_answer(now, from);
+    cx.addresses.note_answer(now, from);
 }
 
-/// Lets a record count, once the effects are settled.
-fn accept(cx: &mut Context, place: Place, proof: ClaimSource) {
-    let Some(mut waiting) = cx.unproven.waiting.remove(&place) else { return };
-    cx.unproven.note_move(place.0);
-    let waited = cx.now.millis_since(waiting.since);
-    waiting.record.age_ms = waiting.record.age_ms.saturating_add(waited);
-    let Waiting { record, source, senders, .. } = waiting;
-    cx.effects.push(Effect::Proven(Box::new(Proven { record: *record, proof, source, senders })));
+/// Removes a record from the table. It is merged when the effects are settled.
+pub(super) fn accept(cx: &mut Context, place: Place, proof: ClaimSource) {
+    let Some(pending) = cx.addresses.unproven.remove(place) else { return };
+    cx.addresses.note_move(place.0);
+    // The senders of candidates wait for nothing, and a packet for each record would be too many.
+    let senders = if pending.is_candidate() { Vec::new() } else { pending.senders };
+    let Pending { claim, source, .. } = pending;
+    let record = claim.to_record(cx.now);
+    cx.effects.push(Effect::Proven(Box::new(Proven { record, proof, source, senders })));
 }
 
-/// Notes where to send packets to a new member that has answered before, if its address is of an IP
-/// version that this node lacks.
-pub(crate) fn learn_route(cx: &mut Context, life: LifeId, advertised: SocketAddr) {
-    if let Some(answered) = cx.unproven.answered(cx.now, life) {
-        cx.outbox.routes.learn(advertised, answered.address, cx.members.len());
+/// Handles a new member. If this node lacks the IP version that it advertises, packets go to the
+/// address from which it has answered.
+pub(crate) fn on_added(cx: &mut Context, life: LifeId, advertised: SocketAddr) {
+    if let Some(answer) = cx.addresses.answer(cx.now, life) {
+        cx.outbox.routes.learn(advertised, answer.address, cx.members.len());
     }
+    cx.addresses.forget_answer(life);
 }
 
 /// Lets packets to a member that has moved go to where they went before.
@@ -267,117 +259,12 @@ fn keep_route(cx: &mut Context, (life, advertised): Place) {
     }
 }
 
-fn schedule(cx: &mut Context) {
-    if cx.unproven.waiting.is_empty() {
-        cx.timers.stop(Timer::Unproven);
-    } else if cx.timers.get(Timer::Unproven) == Time::NEVER {
-        cx.timers.set(Timer::Unproven, cx.now + INTERVAL);
-    }
-}
-
-/// Asks other members about lives that do not answer, and drops the records that nobody confirms.
-pub(crate) fn on_timeout(cx: &mut Context) {
-    let (now, timeout) = (cx.now, cx.timeout(cx.me(), Wait::Request));
-    let (mut late, mut senders, mut unreached) = (Vec::new(), Vec::new(), Vec::new());
-    let (before, mut dropped) = (cx.unproven.waiting.len(), Vec::new());
-    cx.unproven.waiting.retain(|(life, _), waiting| {
-        let is_late = waiting.due <= now;
-        if is_late && waiting.rounds < ROUNDS_MAX {
-            (waiting.rounds, waiting.due) = (waiting.rounds + 1, now + timeout);
-            late.push(*life);
-            senders.extend(waiting.senders.first());
-            return true;
-        }
-        if is_late && waiting.is_own {
-            unreached.push(waiting.record.clone());
-        }
-        if is_late && let Some(sender) = waiting.senders.first() {
-            dropped.push((*sender, waiting.record.clone()));
-        }
-        !is_late
-    });
-    dropped.iter().for_each(|(sender, record)| notify_sender(cx, *sender, record));
-    for record in unreached {
-        match cx.members.contains(record.nonce) {
-            true => notify_failed_move(cx, &record),
-            false => notify_unreached(cx, record.nonce, record.address, &record.id),
-        }
-    }
-    cx.counters.records_unproven += (before - cx.unproven.waiting.len()) as u64;
-    late.dedup();
-    senders.sort_unstable();
-    senders.dedup();
-    for (i, lives) in late.chunks(REQUESTED_MAX).enumerate() {
-        // A member that has sent the record knows it, unless it is a false one.
-        request_from_members(cx, lives, senders.get(i % senders.len().max(1)).copied());
-    }
-    schedule(cx);
-}
-
-/// Notifies the sender of a record that its life has not answered, if the sender may lack the IP
-/// version to find that out. All members that could probe the life may be gone.
-fn notify_sender(cx: &mut Context, sender: LifeId, record: &Record) {
-    if let Some(to) = cx.members.target(sender)
-        && to.address.is_ipv4() != record.address.is_ipv4()
-        && cx.outbox.routes.family.reaches(record.address)
-    {
-        let (target, incarnation) = (record.nonce, record.incarnation);
-        cx.send(to, &Frame::SuspectVote(Accusation { target, incarnation, cause: Cause::Silent }));
-    }
-}
-
-/// Notifies a life that has answered for a while, but never at the address that it states.
-fn notify_unreached(cx: &mut Context, life: LifeId, advertised: SocketAddr, id: &str) {
-    let answered = cx.unproven.answered(cx.now, life);
-    if let Some(Answered { address, first, .. }) = answered
-        && address != advertised
-        && first + unreached::UNREACHED_AFTER <= cx.now
-    {
-        unreached::report(cx, id, Target { address, nonce: life }, advertised);
-    }
-}
-
-/// Notifies a member that has stated a new address for a while, but never answers there. It stays a
-/// member at the former one, so no probe fails, and nothing else would show the fault.
-fn notify_failed_move(cx: &mut Context, record: &Record) {
-    let (life, advertised) = (record.nonce, record.address);
-    let rank = claim_rank(record.incarnation, record.status);
-    let is_news = cx.members.claim(life).is_some_and(|claim| claim.rank() < rank);
-    let Some(to) = cx.members.target(life).filter(|to| to.address != advertised) else { return };
-    if !is_news || !cx.outbox.routes.family.reaches(advertised) {
-        return;
-    }
-    let failed = cx.unproven.note_failed_move(cx.now, (life, advertised));
-    if failed.tries >= unreached::MOVE_TRIES && failed.first + unreached::UNREACHED_AFTER <= cx.now
-    {
-        unreached::report(cx, &record.id, to, advertised);
-    }
-}
-
-/// Requests records from a member that has sent them and from random ones, together with a token
-/// that shows who answers.
-fn request_from_members(cx: &mut Context, lives: &[LifeId], sender: Option<LifeId>) {
-    let routes = &cx.outbox.routes;
-    let is_fit =
-        |m: &Member| m.claim.status == MemberStatus::Alive && routes.reaches(m.claim.address);
-    let mut peers = cx.members.pick_peers(&mut cx.rng, VOUCHERS, is_fit);
-    peers.extend(sender.filter(|sender| !peers.contains(sender)));
-    for peer in peers {
-        let Some(to) = cx.members.target(peer) else { continue };
-        cx.prove(to);
-        cx.request_records(to, lives);
-    }
-}
-
-/// Checks that the timer runs while records wait.
+/// Checks the table, and that the timer runs while records wait.
 pub(crate) fn check_invariants(cx: &Context) -> Result<(), String> {
-    let (unproven, runs) = (&cx.unproven, |timer| cx.timers.get(timer) != Time::NEVER);
-    if (unproven.waiting.is_empty() || runs(Timer::Unproven))
-        && (unproven.candidates.is_empty() || runs(Timer::Vouching))
-    {
-        return Ok(());
+    if cx.addresses.unproven.len() > 0 && cx.timers.get(Timer::Unproven) == Time::NEVER {
+        return Err("unproven records wait without a timer".to_owned());
     }
-    Err("unproven records wait without a timer".to_owned())
+    cx.addresses.unproven.check_invariants()
 }
 
 #[cfg(test)]
@@ -391,6 +278,8 @@ mod tests {
 
     const VOUCHER: LifeId = LifeId(2);
     const NEWCOMER: LifeId = LifeId(3);
+    const SECOND: LifeId = LifeId(4);
+    const THIRD: LifeId = LifeId(5);
 
     /// An engine with one other member, which sends from another address than it advertises.
     fn engine_and_source() -> (Engine, SocketAddr) {
@@ -451,5 +340,52 @@ mod tests {
             sent.to == own && kinds.starts_with(&[kind::PROOF, kind::MEMBERS])
         });
         assert!(is_whole);
+    }
+
+    /// An engine with three other members, and a candidate that the first one has sent.
+    fn engine_with_candidate() -> (Engine, Record) {
+        let mut engine = engine(Settings::default());
+        for life in [VOUCHER, SECOND, THIRD] {
+            engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+        }
+        let candidate = record(NEWCOMER, 2, MemberStatus::Alive);
+        add(&mut engine.cx, VOUCHER, &candidate, ClaimSource::Group(SECOND));
+        assert!(engine.cx.addresses.unproven.is_in(NEWCOMER, Stage::Candidate));
+        (engine, candidate)
+    }
+
+    #[test]
+    fn candidate_needs_two_different_vouchers() {
+        let (mut engine, candidate) = engine_with_candidate();
+        let place = (NEWCOMER, candidate.address);
+        let enough = [VOUCHER, VOUCHER, SECOND].map(|by| add_voucher(&mut engine.cx, place, by));
+        assert_eq!(enough, [false, false, true]);
+    }
+
+    #[test]
+    fn false_address_does_not_displace_candidate_or_share_its_vouchers() {
+        let (mut engine, candidate) = engine_with_candidate();
+        let (cx, elsewhere) = (&mut engine.cx, SocketAddr::from(([10, 9, 9, 9], 9)));
+        add_voucher(cx, (NEWCOMER, candidate.address), VOUCHER);
+        let forged = Record { address: elsewhere, incarnation: 9, ..candidate.clone() };
+        add(cx, THIRD, &forged, ClaimSource::Group(SECOND));
+        let state = |address| {
+            let pending = cx.addresses.unproven.get((NEWCOMER, address)).expect("it waits");
+            (pending.is_candidate(), pending.vouchers.len())
+        };
+        assert_eq!([state(candidate.address), state(elsewhere)], [(true, 1), (false, 0)]);
+    }
+
+    #[test]
+    fn other_record_at_same_address_ends_candidacy_and_wins_unless_older() {
+        for (incarnation, id) in [(1, "m3"), (2, "other"), (3, "other")] {
+            let (mut engine, candidate) = engine_with_candidate();
+            let other = Record { id: "other".to_owned(), incarnation, ..candidate };
+            add(&mut engine.cx, THIRD, &other, ClaimSource::Group(SECOND));
+            let waiting: Vec<_> = engine.cx.addresses.unproven.of_life(NEWCOMER).collect();
+            assert!(waiting.len() == 1 && !waiting[0].is_candidate());
+            assert_eq!(waiting[0].claim.life.id.as_str(), id);
+            check_invariants(&engine.cx).unwrap();
+        }
     }
 }

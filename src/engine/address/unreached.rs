@@ -9,20 +9,21 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::collections::recent::Recent;
+use crate::engine::address::unproven::Pending;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::error::{Status, shown};
-use crate::model::{LifeId, MemberStatus};
+use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{Challenge, DigestRow, Frame, Record};
+use crate::wire::frame::{Accusation, Challenge, DigestRow, Frame, Record};
 
 /// Time without an answer after which an address counts as unreachable. Long enough for several
 /// tries over a slow path that loses packets.
-pub(crate) const UNREACHED_AFTER: Duration = Duration::from_secs(2);
+const UNREACHED_AFTER: Duration = Duration::from_secs(2);
 
 /// Number of tries after which the new address of a member counts as wrong. A try is one packet.
-pub(crate) const MOVE_TRIES: u32 = 4;
+const MOVE_TRIES: u32 = 4;
 
 /// Time after which a node warns that no member has accepted its new address. Their notices come
 /// earlier, and may make it choose another one.
@@ -124,9 +125,60 @@ pub(crate) fn check_member(cx: &mut Context, life: LifeId, probed: Time) -> bool
     true
 }
 
+/// Notifies the senders of a record that is dropped because its address has not answered.
+pub(super) fn on_dropped(cx: &mut Context, dropped: &Pending) {
+    let claim = &dropped.claim;
+    if let Some(sender) = dropped.senders.first() {
+        notify_sender(cx, *sender, claim);
+    }
+    if dropped.is_own && cx.members.contains(claim.nonce) {
+        notify_failed_move(cx, claim);
+    } else if dropped.is_own {
+        notify_stranger(cx, claim);
+    }
+}
+
+/// Sends a vote against a life to the sender of its record, if the sender may lack the IP version
+/// to probe it. All members that have this version may be gone.
+fn notify_sender(cx: &mut Context, sender: LifeId, claim: &Claim) {
+    if let Some(to) = cx.members.target(sender)
+        && to.address.is_ipv4() != claim.address.is_ipv4()
+        && cx.outbox.routes.family.reaches(claim.address)
+    {
+        let (target, incarnation) = (claim.nonce, claim.incarnation);
+        cx.send(to, &Frame::SuspectVote(Accusation { target, incarnation, cause: Cause::Silent }));
+    }
+}
+
+/// Notifies a life that has answered for a while, but never at the address that it states.
+fn notify_stranger(cx: &mut Context, claim: &Claim) {
+    if let Some(answer) = cx.addresses.answer(cx.now, claim.nonce)
+        && answer.address != claim.address
+        && answer.first + UNREACHED_AFTER <= cx.now
+    {
+        let to = Target { address: answer.address, nonce: claim.nonce };
+        report(cx, claim.life.id.as_str(), to, claim.address);
+    }
+}
+
+/// Notifies a member that has stated a new address for a while, but never answers there. It stays a
+/// member at the former one, so no probe fails, and nothing else would show the fault.
+fn notify_failed_move(cx: &mut Context, claim: &Claim) {
+    let (life, advertised) = (claim.nonce, claim.address);
+    let is_news = cx.members.claim(life).is_some_and(|known| known.rank() < claim.rank());
+    let Some(to) = cx.members.target(life).filter(|to| to.address != advertised) else { return };
+    if !is_news || !cx.outbox.routes.family.reaches(advertised) {
+        return;
+    }
+    let failed = cx.addresses.note_failed_move(cx.now, (life, advertised));
+    if failed.tries >= MOVE_TRIES && failed.first + UNREACHED_AFTER <= cx.now {
+        report(cx, claim.life.id.as_str(), to, advertised);
+    }
+}
+
 /// Warns the host of a member that has proven to be at `to`, but does not answer where it
 /// advertises to be, and notifies the member.
-pub(crate) fn report(cx: &mut Context, id: &str, to: Target, advertised: SocketAddr) {
+fn report(cx: &mut Context, id: &str, to: Target, advertised: SocketAddr) {
     let from = to.address;
     let why = flaw(advertised, from, cx.members.local().claim.address);
     cx.warn("unreached", Status::Timeout, || {
@@ -142,22 +194,22 @@ pub(crate) fn report(cx: &mut Context, id: &str, to: Target, advertised: SocketA
 /// Notes that this node advertises another address.
 pub(crate) fn on_moved(cx: &mut Context) {
     let is_known = cx.members.len() > 1;
-    cx.unproven.own_move = is_known.then_some(cx.members.local().claim.incarnation);
+    cx.addresses.own_move = is_known.then_some(cx.members.local().claim.incarnation);
 }
 
 /// Handles a digest row about this node. Warns if all members go on stating the claim from before
 /// its move, because those of former releases send no notice.
 pub(crate) fn on_own_row(cx: &mut Context, sender: LifeId, row: &DigestRow) {
-    let Some(moved) = cx.unproven.own_move else { return };
+    let Some(moved) = cx.addresses.own_move else { return };
     let (me, own) = (cx.me(), cx.members.local().claim.address);
     if row.incarnation >= moved {
-        cx.unproven.own_move = None;
-        return cx.unproven.note_move(me);
+        cx.addresses.own_move = None;
+        return cx.addresses.note_move(me);
     }
     if row.status != MemberStatus::Alive || !cx.members.contains(sender) {
         return;
     }
-    let failed = cx.unproven.note_failed_move(cx.now, (me, own));
+    let failed = cx.addresses.note_failed_move(cx.now, (me, own));
     if failed.tries >= MOVE_TRIES && failed.first + UNCONFIRMED_AFTER <= cx.now {
         cx.warn("advertise", Status::Advertise, || {
             format!(

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::engine::address::{proofs, unreached};
+use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::input::observer::needs_timer;
@@ -119,8 +119,7 @@ impl Engine {
             }
             Timer::Repair => self.sync.on_repair_timeout(cx),
             Timer::Backlog => pieces::on_timeout(cx),
-            Timer::Unproven => proofs::on_timeout(cx),
-            Timer::Vouching => self.vouching.on_timeout(cx),
+            Timer::Unproven => self.vouching.on_timeout(cx),
             Timer::Revival => self.revival.on_timeout(cx),
             Timer::Seeds => self.joining.on_timeout(cx),
             Timer::Hints => {

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::engine::Path;
+use crate::engine::address::unproven::Stage;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::role::Relation;
@@ -132,7 +133,7 @@ pub(in crate::engine) fn identify(cx: &mut Context, sender: Sender) {
     if cx.members.role().follows_server() {
         return; // its server introduces itself
     }
-    if cx.unproven.contains(sender.life) || !cx.reply.may_answer_stranger() {
+    if cx.addresses.unproven.is_in(sender.life, Stage::Proving) || !cx.reply.may_answer_stranger() {
         return;
     }
     let departed = cx.members.departed.get(sender.life).filter(|d| d.is_proven);

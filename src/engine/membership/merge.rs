@@ -216,7 +216,7 @@ fn merge_known(
 /// missing until then.
 fn awaits_later_life(cx: &Context, record: &Record) -> bool {
     (record.status, record.cause) == (MemberStatus::Dead, Cause::Replaced)
-        && cx.unproven.has_later_life(&record.id, record.generation)
+        && cx.addresses.unproven.has_later_life(&record.id, record.generation)
 }
 
 /// Whether a record with this status changes a member's address. An accusation comes from others,

@@ -31,8 +31,7 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
         removal::end_grace(cx, |m| m.claim.address == address && Some(m.claim.nonce) != former);
     }
     cx.members.insert(claim);
-    proofs::learn_route(cx, life, address);
-    cx.unproven.answered.remove(&life);
+    proofs::on_added(cx, life, address);
     if let Some(known) = returned.filter(|known| *known > 0)
         && let Some(member) = cx.members.get_mut(life)
     {

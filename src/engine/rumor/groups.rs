@@ -201,9 +201,7 @@ impl GroupRumors {
 
     /// Passes on the claims that are accepted here, or holds the group while proofs are open.
     fn pass_on(&mut self, cx: &mut Context, hops: &mut Hops, group: Incoming) {
-        let is_open = |(life, _): &(LifeId, ClaimRank)| {
-            cx.unproven.candidates.contains_key(life) || cx.unproven.contains(*life)
-        };
+        let is_open = |(life, _): &(LifeId, ClaimRank)| cx.addresses.unproven.contains(*life);
         if group.until > cx.now && self.held.len() < HELD_MAX && group.claims.iter().any(is_open) {
             self.held.push(group);
             return self.schedule(cx.now);

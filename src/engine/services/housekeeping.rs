@@ -114,14 +114,15 @@ pub(in crate::engine) fn prune(cx: &mut Context, pruned: &mut usize) {
     removal::prune(cx);
     orphans::prune(cx);
     cx.repeats.prune(now);
-    cx.unproven.prune(now);
+    cx.addresses.prune(now);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::config::settings::Settings;
-    use crate::engine::testing::{START, engine};
+    use crate::engine::address::proofs;
+    use crate::engine::testing::engine;
     use crate::model::LifeId;
 
     #[test]
@@ -129,11 +130,12 @@ mod tests {
         let cx = &mut engine(Settings::default()).cx;
         let mut from = cx.members.local().claim.target();
         from.nonce = LifeId(2);
-        cx.unproven.note_answer(START, from);
+        let token = cx.address_token(from);
+        proofs::on_proof(cx, from, token);
         prune(cx, &mut 0);
-        assert!(cx.unproven.answered(cx.now, from.nonce).is_some());
+        assert!(cx.addresses.answers_capacity() > 0);
         cx.now += INTERVAL * 60;
         prune(cx, &mut 0);
-        assert_eq!(cx.unproven.answered.capacity(), 0);
+        assert_eq!(cx.addresses.answers_capacity(), 0);
     }
 }

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::time::Duration;
 
 use crate::collections::hash::HashSet;
+use crate::engine::address::unproven::Stage;
 use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
@@ -114,7 +115,7 @@ impl Plan {
             }
             Some(known) if known == rank => {}
             None if !row.status.is_present() => {}
-            _ if cx.unproven.candidates.contains_key(&row.nonce) => {}
+            _ if cx.addresses.unproven.is_in(row.nonce, Stage::Candidate) => {}
             _ if may_request_record(cx, sender, row) => self.request_records.push(row.nonce),
             _ => {}
         }

@@ -30,7 +30,7 @@ pub(super) fn send_all(cx: &mut Context, requests: &Requests, peer: LifeId) {
 
 /// Whether rumors or proofs are about to remove most of the difference to other members.
 pub(super) fn is_changing(cx: &Context) -> bool {
-    cx.unproven.is_learning(cx.now, &cx.tuning) || cx.pace.postpones_tables(cx.now)
+    cx.addresses.unproven.is_learning(cx.now, &cx.tuning) || cx.pace.postpones_tables(cx.now)
 }
 
 fn may_send(cx: &mut Context, peer: LifeId) -> bool {

@@ -169,7 +169,7 @@ mod tests {
         assert_eq!(merge(cx, other, observer, ClaimSource::Direct), MergeOutcome::Stale);
         let member = record(life, 1, MemberStatus::Alive);
         assert_eq!(merge(cx, other, member.clone(), ClaimSource::Peer), MergeOutcome::Deferred);
-        assert!(cx.unproven.contains(life), "it is asked at its address");
+        assert!(cx.addresses.unproven.contains(life), "it is asked at its address");
         assert_eq!(merge(cx, life, member, ClaimSource::Direct), MergeOutcome::Applied);
         assert!(
             !cx.members.observers.contains_key(&life) && cx.store.members.by_id("m2").is_some()
