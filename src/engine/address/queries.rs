@@ -9,7 +9,8 @@ use crate::engine::link::outbox::Target;
 use crate::model::{Claim, Contact, LifeId, MemberStatus};
 use crate::wire::frame::{Frame, SideQuery, Vouch, VouchQuery};
 
-/// Maximum number of open queries. A further one replaces the oldest.
+/// Maximum number of open queries. A further one replaces the oldest. At about 100 lives in a
+/// query, they cover the default `max_members` six times.
 const OPEN_MAX: usize = 1024;
 
 /// A query that is not answered yet.
@@ -113,7 +114,7 @@ pub(in crate::engine) fn about_side(cx: &Context, to: Target, side: &[&Claim]) -
     SideQuery { token, sums: both.map(|(side, own)| [side, side.wrapping_add(own)]).collect() }
 }
 
-/// Answers `SIDE_QUERY`. Without `may_sum`, all ranges count as different.
+/// Answers `SIDE_QUERY`. Without `may_sum`, all ranges are reported as different.
 pub(in crate::engine) fn answer_side(
     cx: &mut Context,
     from: Target,

@@ -18,22 +18,24 @@ use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{Accusation, Challenge, DigestRow, Frame, Record};
 
-/// Time without an answer after which an address counts as unreachable. Long enough for several
-/// tries over a slow path that loses packets.
+/// Time without an answer after which an address is reported as unreachable. Long enough for
+/// several tries over a slow path that loses packets.
 const UNREACHED_AFTER: Duration = Duration::from_secs(2);
 
-/// Number of tries after which the new address of a member counts as wrong. A try is one packet.
+/// Number of tries after which the new address of a member is reported as wrong. A try is one round
+/// trip, so at 5 % loss all four fail by chance once in 10,000 moves.
 const MOVE_TRIES: u32 = 4;
 
-/// Time after which a node warns that no member has accepted its new address. Their notices come
-/// earlier, and may make it choose another one.
-const UNCONFIRMED_AFTER: Duration = Duration::from_secs(6);
+/// Time after which a node warns that no member has accepted its new address. It is three times
+/// [`UNREACHED_AFTER`], so that their notices come first: they may make it choose another address.
+const UNCONFIRMED_AFTER: Duration = UNREACHED_AFTER.saturating_mul(3);
 
-/// Maximum number of newcomers to remember, the latest ones.
+/// Maximum number of newcomers to remember, the latest ones. Each `JOIN` searches them, and a
+/// forgotten newcomer only delays a warning.
 const NEWCOMERS_MAX: usize = 32;
 
-/// Maximum number of warnings about newcomers in [`WARNING_INTERVAL`], because strangers can cause
-/// them.
+/// Maximum number of warnings about newcomers in [`WARNING_INTERVAL`]. A few show a wrong
+/// deployment, and more would let strangers fill the log.
 const WARNINGS_MAX: usize = 8;
 
 /// The notice to a node that it cannot be reached. The token of a challenge is never 0, and that of

@@ -15,8 +15,9 @@ use crate::wire::segment::{Segment, WireEntry};
 /// Reason to refuse an entry for which there is no memory left.
 const FULL: &str = "the entries of all members would exceed max_state_size";
 
-/// Maximum number of tombstones above the watermark while the owner exceeds its limits. Bounds the
-/// memory for an owner that leaves a gap for ever.
+/// Maximum number of tombstones above the watermark while the owner exceeds its limits. It allows
+/// some dozen datagrams of deletes behind a lost one, and bounds the memory if the gap never
+/// closes.
 const UNSETTLED_MAX: usize = 4096;
 
 impl Log {

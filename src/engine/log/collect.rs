@@ -15,8 +15,8 @@ use crate::time::Time;
 /// send resets to members that are only a moment behind.
 const WORTH_MIN: usize = 20_000;
 
-/// Time in which members receive a tombstone as a rule. It is worth its memory for so long, so that
-/// the deletion of a large state causes no resets.
+/// Time within which members usually receive a tombstone: three default gossip intervals. It is
+/// kept at least this long, so that the deletion of a large state causes no resets.
 const SPREAD_TIME: Duration = Duration::from_secs(1);
 
 impl Log {

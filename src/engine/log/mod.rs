@@ -149,7 +149,8 @@ pub(super) const NUMBER_STEP_MAX: u64 = 1 << 36;
 /// older than the entry. Longer than packets are under way, unless this process was paused.
 const LATE_STATEMENT: Duration = Duration::from_secs(5);
 
-/// Maximum number of remembered stubs. Beyond it, the lowest one is forgotten.
+/// Maximum number of remembered stubs. Beyond it, the lowest one is forgotten. Each holds a key, so
+/// an owner beyond its limits could otherwise fill the memory with refused entries.
 const STUBS_MAX: usize = 4096;
 
 impl Log {

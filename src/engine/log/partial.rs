@@ -8,14 +8,16 @@ use crate::engine::log::Log;
 use crate::time::Time;
 use crate::wire::frame::Part;
 
-/// Time without another part after which a value that is not complete is dropped.
+/// Time without another part after which an incomplete value is dropped. A transfer can resume
+/// after a short partition, and a sender that is gone holds the memory no longer.
 const KEPT: Duration = Duration::from_secs(60);
 
 /// Time for which a later value does not replace an earlier one, whose next part may come late.
+/// Without it, a large value that changes often would never complete.
 const REPLACED_AFTER: Duration = Duration::from_secs(1);
 
-/// Maximum number of bytes to keep that have arrived before others. As many may be under way at
-/// once.
+/// Maximum number of bytes to keep that have arrived before others. It equals the largest window of
+/// a sender, so no more can be under way.
 const AHEAD_MAX: usize = 4 << 20;
 
 /// The beginning of a value.

@@ -12,7 +12,7 @@ use crate::model::LifeRef;
 use crate::store::Store;
 use crate::time::Time;
 
-/// Maximum number of entries in a piece.
+/// Maximum number of entries in a piece: a millisecond of work, at a million entries a second.
 pub(super) const PIECE: usize = 1024;
 
 /// A raised generation that some entries have not adopted yet.

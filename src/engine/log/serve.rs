@@ -283,13 +283,16 @@ impl Log {
     }
 }
 
-/// Minimum number of bytes of a value in a part.
+/// Minimum number of bytes of a value in a part. A smaller part would consist mostly of its head,
+/// which repeats the key.
 const PART_MIN: usize = 64;
 
-/// Number of copies of a value while its message is encoded and compressed.
+/// Number of copies of a value while its message is encoded and compressed. It is an upper
+/// estimate, because a failed allocation would end the process.
 const ENCODING_COPIES: usize = 5;
 
-/// Approximate size in bytes of an entry in a segment besides key, type and value.
+/// Approximate size in bytes of an entry in a segment besides key, type and value: a few bytes each
+/// for its number, its times and the lengths. It only serves estimates of size.
 const ENTRY_HEAD_BYTES: usize = 16;
 
 enum Filled {

@@ -6,10 +6,12 @@
 use crate::collections::hash::{HashSet, HashState};
 use crate::model::LifeId;
 
-/// Minimum number of members that are kept. No statement or notice has more recent rows.
+/// Minimum number of members that are kept: four datagrams of rows, which is the longest notice to
+/// an observer. A peer that is further behind compares whole tables.
 pub(crate) const KEPT: usize = 240;
 
-/// Minimum number of changes between two clean-ups.
+/// Minimum number of changes between two clean-ups. Each allocates, so a few busy members must not
+/// cause one at every change.
 const SPARE_MIN: usize = 32;
 
 /// The latest changes.

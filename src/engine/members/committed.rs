@@ -3,7 +3,8 @@
 
 use crate::model::{Held, LifeId};
 
-/// Maximum number of owners for each peer. A further one replaces another.
+/// Maximum number of owners for each peer, which bounds its offsets to 24 kB. A further one
+/// replaces another. A forgotten offset only makes this node send entries that the peer holds.
 pub(crate) const COMMITTED_MAX: usize = 1024;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

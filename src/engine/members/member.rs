@@ -8,7 +8,8 @@ use crate::engine::members::peer::Peer;
 use crate::model::{ClaimRef, MemberStatus};
 use crate::time::Time;
 
-/// Time after its start or return at which a member probably knows all others.
+/// Time after its start or return at which a member probably knows all others. That takes a table
+/// and a few rounds of vouching. A longer time leaves a young cluster without such members.
 pub(crate) const ESTABLISHED_AFTER: Duration = Duration::from_secs(5);
 
 /// A member whose state is kept here.

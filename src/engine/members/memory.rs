@@ -11,10 +11,12 @@ use crate::engine::members::member::Member;
 use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 
-/// Part of the limit that is shared equally.
+/// One part in this many of the limit is shared equally. A larger part would protect small owners
+/// better, and leave less to a cluster in which one owner has most entries.
 const SHARED_PART: usize = 4;
 
-/// Minimum interval between two counts over all members.
+/// Minimum interval between two counts over all members. Near the limit each packet would cause
+/// one. Freed memory stays unused for this long, less than a default gossip interval.
 const COUNT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Memory of other members' entries.

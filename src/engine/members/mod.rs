@@ -43,10 +43,16 @@ use role::Role;
 use sums::Sums;
 use zones::{ZoneId, Zones};
 
-/// Peers that have not answered this many requests are picked rarely.
+/// Number of unanswered requests from which a peer is picked rarely. One or two may be lost
+/// packets.
 const UNANSWERED_MAX: u8 = 3;
 
-/// Time since the last packet of a peer that is probably within reach.
+/// Such a peer is still picked at one in this many draws. More picks would notice its return
+/// sooner, and waste more requests.
+const SILENT_ONE_IN: u32 = 8;
+
+/// Time since the last packet of a peer that is probably within reach. It spans five default probe
+/// intervals, so that neighbors on the ring stay within it despite lost packets.
 const HEARD_LATELY: Duration = Duration::from_secs(5);
 
 /// Everything that is known about members.
@@ -75,7 +81,7 @@ pub(in crate::engine) struct Members {
     sums: Sums,
     /// Lives whose state is gone.
     pub departed: Departed,
-    /// Former members that count as dead, with their state here or only remembered.
+    /// Dead members, whether their state is here or they are only remembered.
     pub dead: Ring,
     /// Addresses of departed members whose state is here, and some more. They save a search of all
     /// members for each newcomer.
@@ -338,9 +344,8 @@ impl Members {
                 continue;
             }
             let Some(member) = self.get(life) else { continue };
-            // A peer that has been silent for long is still tried now and then.
-            let is_silent =
-                member.peer.contact().unanswered >= UNANSWERED_MAX && !rng.random_ratio(1, 8);
+            let is_silent = member.peer.contact().unanswered >= UNANSWERED_MAX
+                && !rng.random_ratio(1, SILENT_ONE_IN);
             if prefer(member) && !is_silent {
                 picked.push(life);
             } else {

@@ -121,7 +121,8 @@ pub(crate) struct StatedPart {
     at: Time,
 }
 
-/// Time for which a smaller part counts as an older statement, which another one has overtaken.
+/// Within this time, a lower offset is taken for a reordered packet. Packets are rarely later.
+/// After it, the peer must have dropped its part, and the transfer goes back.
 const OVERTAKEN_WITHIN: Duration = Duration::from_secs(1);
 
 /// A member as a peer.
@@ -238,13 +239,16 @@ impl Empty for PeerRecent {
     }
 }
 
-/// Time from a peer's last statement until its statements are forgotten.
+/// Time from a peer's last statement until its statements are forgotten. It outlasts several
+/// repeats at the longest timeout. A longer time would keep the offsets of more idle peers.
 pub(crate) const RECENT_KEPT: Duration = Duration::from_secs(10);
 
-/// Time from a peer's last packet until its proofs are forgotten.
+/// Time from a peer's last packet until its proofs are forgotten. With about one new peer a second,
+/// a node keeps this state for some 60 members, however large the cluster is.
 pub(crate) const CONTACT_KEPT: Duration = Duration::from_secs(60);
 
-/// A round trip is an outlier if it is more than four times the average plus this.
+/// A round trip is an outlier if it is more than four times the average plus this. In a LAN, one
+/// wait for the scheduler exceeds four round trips, and is no outlier.
 const OUTLIER_MIN_US: u32 = 10_000;
 
 /// This node's own entries, as peers are pruned.

@@ -8,10 +8,11 @@ use crate::engine::members::member::Member;
 use crate::model::{Cause, Claim, ClaimRef, Held, LifeId, Roots, member_term, state_term};
 use crate::wire::frame::DigestRow;
 
-/// Resolution of the time in a shared claim. Exact times would differ from node to node.
+/// Resolution of the time in a shared claim. Exact times would differ from node to node. A rumor
+/// reaches most nodes within one step, and the error is small beside the timeouts of suspicion.
 const SINCE_STEP: Duration = Duration::from_millis(100);
 
-/// Numbers of other members. Members whose process has ended do not count.
+/// Numbers of other members. Members whose process has ended are left out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Census {
     /// Present and not suspect.

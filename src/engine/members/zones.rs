@@ -7,8 +7,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::engine::members::ring::Ring;
 use crate::model::{Contact, LifeId, ZONE_TAG};
 
-/// Maximum number of zones that count. The origin of a rumor sends a copy into each, so with more
-/// of them one tree over all members is cheaper.
+/// Maximum number of zones in use. The origin of a rumor sends a copy into each, so with more of
+/// them one tree over all members is cheaper.
 const ZONES_MAX: usize = 32;
 
 /// Hash of the name of a zone. Members without a zone share the default one.

@@ -1,8 +1,8 @@
 //! How an observer adopts what its server states about members.
 //!
 //! An observer takes part in no decision. It believes the member that serves it, and sends no
-//! record to anybody. A record of a higher rank counts at once. One of a lower rank may be a late
-//! packet, or the observer has a new server on the other side of a partition. It counts if the
+//! record to anybody. It accepts a record of a higher rank at once. One of a lower rank may be a
+//! late packet, or come from a new server on the other side of a partition. It is accepted if the
 //! server states it for a while. The same holds for a table that lacks a member.
 
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::engine::membership::{pieces, removal};
 use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{DigestRow, Record};
 
-/// Time after which a record of a lower rank counts. Longer than any packet is under way.
+/// Time after which a record of a lower rank is accepted. Longer than any packet is under way.
 const DOUBT_TIME: Duration = Duration::from_secs(5);
 
 /// Time after which a member that the server does not list is dead. Shorter than [`DOUBT_TIME`],
@@ -104,7 +104,7 @@ fn is_back(cx: &Context, known: &Claim, record: &Record) -> bool {
     known.status == MemberStatus::Dead && (is_revived || known.accuser == LifeId::NONE)
 }
 
-/// Handles a member that the server does not list. If that lasts, the member counts as dead.
+/// Handles a member that the server does not list. If that lasts, the member is marked dead.
 pub(in crate::engine) fn on_absent(cx: &mut Context, life: LifeId) {
     let Some(known) = cx.members.get(life).map(|m| m.claim.to_record(cx.now)) else { return };
     if has_lasted(cx, life, ABSENT_TIME) {

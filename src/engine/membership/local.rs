@@ -10,7 +10,8 @@ use crate::engine::timers::Timer;
 use crate::model::{Life, LifeRef};
 use crate::time::Time;
 
-/// Maximum number of entries that are drained at once. The rest follows at the next wake-up.
+/// Maximum number of entries that are drained at once. The rest follows at the next wake-up. More
+/// would delay packets and timers, and fewer would leave the log incomplete for more wake-ups.
 const DRAIN_ENTRIES: usize = 16_384;
 
 /// Maximum generation that this node exceeds, in ms after the clock at its start. A false one must
@@ -18,7 +19,8 @@ const DRAIN_ENTRIES: usize = 16_384;
 /// this is much more than the usual difference of clocks: about 100 years.
 pub(crate) const GENERATION_AHEAD_MAX: u64 = 100 * 365 * 24 * 3600 * 1000;
 
-/// If rumors are off: time that a new entry waits for further ones before it is compared.
+/// If rumors are off: time that a new entry waits for further ones before it is compared. One step
+/// of the runtime's timers is enough for a loop of writes to share a comparison.
 const COALESCE_TIME: Duration = Duration::from_millis(1);
 
 /// Moves new entries of hosts from the store into the log, unless they wait for the next cut of a

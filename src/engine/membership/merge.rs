@@ -1,5 +1,4 @@
-//! Merging of claims: which of two claims about a life counts, and which ones must be verified
-//! first.
+//! Merging of claims: which of two claims about a life wins, and which ones are verified first.
 //!
 //! The higher rank wins; see [`crate::model::claim_rank`]. Some claims are deferred until a probe
 //! has answered: an old accusation, and the accusation of a member that is in trouble itself. A new
@@ -25,17 +24,18 @@ use crate::model::event::{Level, kind};
 use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{Frame, Record};
 
-/// Verify a reported death older than this if this node still sees the member alive. Its neighbors
-/// probe it each second and would have noticed, so the claim comes from behind a partition.
+/// Age from which the death of a member that is alive here is verified. It is two default probe
+/// intervals. Its neighbors would have noticed by then, so the claim comes from behind a partition.
 pub(crate) const OLD_CLAIM: Duration = Duration::from_secs(2);
 
-/// A suspected accuser cannot declare a member dead that has sent a packet within this time.
+/// A suspected accuser cannot declare a member dead that has sent a packet within this time. It
+/// spans ten default probe intervals. A longer time would delay true deaths that only it reports.
 const HEARD_RECENTLY_MAX: Duration = Duration::from_secs(10);
 
 /// Outcome of merging a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MergeOutcome {
-    /// The record was newer and counts now.
+    /// The record was newer, and is accepted.
     Applied,
     /// The record was known or older.
     Stale,
@@ -231,7 +231,7 @@ pub(crate) fn raise_cause(cx: &mut Context, life: LifeId, cause: Cause) {
     cx.effects.push(Effect::StatusChanged(life));
 }
 
-/// Whether an accusation needs a probe before it counts, or is ignored.
+/// Whether an accusation needs a probe before it is accepted, or is ignored.
 fn should_verify(cx: &mut Context, record: &Record) -> bool {
     let Some(member) = cx.members.get(record.nonce).filter(|_| record.status.is_accused()) else {
         return false;
@@ -257,7 +257,7 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
         cx.counters.claims_doubted += 1;
         return true;
     }
-    // A stopped process may stay suspect for long before it counts as dead.
+    // A stopped process may stay suspect for long before it is declared dead.
     let is_stalled = record.status == MemberStatus::Suspect && record.cause == Cause::Stalled;
     let age_max = if is_stalled { cx.settings.suspicion_stalled } else { OLD_CLAIM };
     let age = Duration::from_millis(record.age_ms).saturating_add(queued);
@@ -313,7 +313,7 @@ pub(crate) fn merge_new_life(
             on_death_refuted(cx, sender, &old, record.status);
         }
         let (life, former) = (claim.nonce, known.and_then(|former| cx.members.get(former)));
-        // A life that this node has no way to cannot answer for itself here, so the sender counts.
+        // If this node cannot reach the former life to check, it trusts the sender.
         let routes = &cx.outbox.routes;
         let may_run = |m: &&Member| m.is_present() && routes.reaches(m.claim.address);
         let runs = former.filter(may_run).map(|former| former.claim.target());
@@ -330,7 +330,7 @@ pub(crate) fn merge_new_life(
         }
         return MergeOutcome::Stale;
     }
-    // Only the server can show that the members which take the room of an observer are gone.
+    // A full observer still adds its server, which alone can report that members are gone.
     let is_server = cx.members.relation(claim.nonce) == Relation::Server;
     if known.is_none() && !removal::make_room(cx) && !is_server {
         cx.counters.members_refused += 1;
@@ -401,7 +401,7 @@ pub(super) fn replace_claim(cx: &mut Context, sender: LifeId, mut claim: Claim) 
     on_death_refuted(cx, sender, &old, status);
 }
 
-/// Follows a claim of `sender` about a member that counted as dead. If that member has left, its
+/// Follows a claim of `sender` about a member that was held dead. If that member has left, its
 /// accuser announces it to the others, and so does each member that it has notified.
 fn on_death_refuted(cx: &mut Context, sender: LifeId, old: &Claim, status: MemberStatus) {
     let life = old.life.nonce;
@@ -555,7 +555,7 @@ mod tests {
         assert_eq!(merge(cx, other, death(revived), ClaimSource::Peer), MergeOutcome::Applied);
     }
 
-    /// A former life answers for itself, but only where this node has a way to it.
+    /// A former life can object to its end, but only if this node can reach it.
     #[test]
     fn later_life_that_has_left_ends_former_one_without_a_way() {
         let (former, later, other) = (LifeId(2), LifeId(4), LifeId(3));

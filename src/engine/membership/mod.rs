@@ -1,4 +1,4 @@
-//! What is known about members changes here: which claims count, which must be proven first, and
+//! Changes the table of members: decides which claims are accepted, which must be proven first, and
 //! when a member is gone.
 //!
 //! [`merge`] compares claims, [`newcomer`] adds lives, and [`refute`] answers wrong claims about

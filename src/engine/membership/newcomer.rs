@@ -1,4 +1,4 @@
-//! Adds a life whose record counts, or stops this node if that life has its id.
+//! Adds a life whose record is accepted, or stops this node if that life has its id.
 
 use crate::engine::address::proofs;
 use crate::engine::context::{Context, TARGET};

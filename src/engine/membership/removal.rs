@@ -18,7 +18,8 @@ use crate::model::keys::key;
 use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
 
-/// Number of departed lives that are remembered besides two for each member at the peak.
+/// Number of departed lives that are remembered besides two for each member at the peak. It lets a
+/// small cluster remember many restarts with random ids, for some hundred kB.
 const DEPARTED_SPARE: usize = 1024;
 
 /// Minimum time for which a departed life is remembered, as a multiple of `suspicion_stalled`. A

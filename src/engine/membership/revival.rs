@@ -31,21 +31,27 @@ use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, SideQuery, Vouch};
 
 /// The members of a side die within this time of their median. Other deaths would spoil its sums.
+/// It is several times what a large cluster needs to declare a side dead.
 const SIDE_TIME: Duration = Duration::from_secs(60);
 
-/// Maximum number of open queries, so that they fit the socket buffer of the peer.
+/// Maximum number of open queries. Each is a full datagram, and together they must fit the socket
+/// buffer of the peer beside those of other members.
 const WINDOW: usize = 8;
 
-/// Number of timeouts in a row that end an attempt.
+/// Number of timeouts in a row that end an attempt. Each is twice as long as the one before, so
+/// together they wait 15 times as long as the first, for a side that is far away.
 const TIMEOUTS_MAX: u32 = 4;
 
-/// Maximum length of an attempt, because a broken peer may answer slowly.
+/// Maximum length of an attempt, because a broken peer may answer slowly, and dead members do not
+/// refute meanwhile. It leaves a dozen round trips between continents.
 const ATTEMPT_TIME: Duration = Duration::from_secs(5);
 
-/// Minimum time between two attempts. Meanwhile dead members refute one by one.
+/// Minimum time between two attempts. Each one visits all dead members, so packets of theirs must
+/// not start one each. Meanwhile dead members refute one by one.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Number of random peers that are notified, besides the successor on the ring.
+/// Number of random peers that are notified. With two, the revival spreads exponentially. The
+/// successor on the ring is notified too, so that no member is left out by chance.
 const NOTIFIED: usize = 2;
 
 /// Maximum number of members that queries of others visit in a second: some 20 ms of work.
