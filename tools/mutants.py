@@ -8,26 +8,39 @@ A line `simulate: OPTIONS` changes the scenario. A line `test: PROGRAM PATH` nam
 must fail instead, for a bug that changes nothing that the checkers see.
 
 A mutant fails if it does not apply, does not build or is not found. The tree without a bug must
-pass the same seeds.
+pass the test or the seed that has found it.
+
+Compiling costs more than running. So all mutants share one incremental build with little
+optimisation, and those of one file follow each other. The seed that found a bug in the last run is
+tried first.
 
 `tools/mutants.py --check` only checks that the patches still apply; `make test` runs it. Each patch
 must remove a line, so that it applies at one place only, even after other lines have moved.
 """
 
+import json
 import os
 import pathlib
 import re
 import shutil
 import subprocess
 import sys
-import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 MUTANTS = ROOT / "tests" / "mutants"
 WORK = ROOT / "build" / "mutants"
 TREE = WORK / "tree"
-PROGRAM = WORK / "target/release/simulate"
+# The seed that has found each mutant, by its name.
+KILLERS = WORK / "killers.json"
 SEEDS = 1024
+# Cargo compiles the workspace's own crates through this script, because a profile cannot set LTO
+# for a package, nor a level for a target. Even the LTO within a crate optimises all code twice.
+# Small units keep most of the former build. Programs only call the libraries, so they get level 0.
+WRAPPER = WORK / "rustc.sh"
+WRAPPER_TEXT = """#!/bin/sh
+case "$*" in *"--crate-type lib"*) level=1 ;; *) level=0 ;; esac
+exec "$@" -Copt-level=$level -Clto=off -Ccodegen-units=256 -Cincremental="$MUTANTS_CACHE"
+"""
 # Limit for one batch of seeds, because a mutant may cause an endless loop.
 LIMIT_SECONDS = 600
 # Files and folders that the simulator needs to build.
@@ -107,44 +120,44 @@ def put_tree(sources):
     for name in files(TREE) - sources.keys():
         (TREE / name).unlink()
     for name, content in sources.items():
-        target = TREE / name
-        if not target.is_file() or target.read_bytes() != content:
-            target.parent.mkdir(parents=True, exist_ok=True)
-            target.write_bytes(content)
+        path = TREE / name
+        if not path.is_file() or path.read_bytes() != content:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
 
 
-def cargo(command, *arguments):
-    """Runs cargo in the tree."""
+def build(*targets):
+    """Builds targets of the tree. Returns the problem as text or None, and the programs by name."""
     env = {
         k: v
         for k, v in os.environ.items()
         if k not in ("CARGO_TARGET_DIR", "CARGO_BUILD_TARGET", "RUSTFLAGS")
     }
-    # All mutants share a build directory, so that cargo compiles only what differs.
-    env |= {
-        "CARGO_INCREMENTAL": "1",
-        "CARGO_PROFILE_RELEASE_DEBUG": "0",
-        "CARGO_PROFILE_RELEASE_CODEGEN_UNITS": "64",
-    }
-    common = ["--release", "--locked", "--target-dir", WORK / "target"]
-    command = ["cargo", command, *common, *arguments]
-    return subprocess.run(command, cwd=TREE, env=env, capture_output=True, text=True)
+    env |= {"RUSTC_WORKSPACE_WRAPPER": str(WRAPPER), "MUTANTS_CACHE": str(WORK / "incremental")}
+    command = ["cargo", "build", "--release", "--locked", "--target-dir", WORK / "target"]
+    # With the example, the library has the features of the tests, so one build serves both.
+    command += ["-p", "cluster-gossip", "-p", "gossip-simulate", "--example", "demo", *targets]
+    command += ["--message-format=json-render-diagnostics"]
+    done = subprocess.run(command, cwd=TREE, env=env, capture_output=True, text=True)
+    if done.returncode:
+        errors = [line for line in done.stderr.splitlines() if line.startswith("error")]
+        return "does not build: " + (errors or done.stderr.strip().splitlines() or ["?"])[0], {}
+    messages = map(json.loads, done.stdout.splitlines())
+    return None, {m["target"]["name"]: m["executable"] for m in messages if m.get("executable")}
+
+
+def target(patch):
+    """Returns cargo's arguments for the program that must find a mutant."""
+    test = words(patch, "test")
+    return ("--test", test[0]) if test else ("--bin", "simulate")
 
 
 def outcome(program, name):
-    """Runs a test of the tree. Returns "ok", "FAILED", or None if it did not run."""
-    done = cargo("test", "--test", program, "--", "--include-ignored", "--exact", name)
+    """Runs a test. Returns "ok", "FAILED", or None if it did not run."""
+    command = [program, "--include-ignored", "--exact", name]
+    done = subprocess.run(command, cwd=TREE, capture_output=True, text=True)
     found = re.search(rf"^test {name} \.\.\. (ok|FAILED)$", done.stdout, re.M)
     return found and found.group(1)
-
-
-def build():
-    """Builds the simulator. Returns the problem as text, or None."""
-    done = cargo("build", "--package", "gossip-simulate")
-    if done.returncode == 0:
-        return None
-    errors = [line for line in done.stderr.splitlines() if line.startswith("error")]
-    return "does not build: " + (errors or done.stderr.strip().splitlines() or ["?"])[0]
 
 
 def run(program, arguments, first, count):
@@ -178,13 +191,50 @@ def run(program, arguments, first, count):
     )
 
 
-def search(arguments):
-    """Runs seeds until one fails, one batch with a seed for each core at a time."""
+def search(program, arguments, likely):
+    """Runs seeds until one fails: the likely one, then batches with a seed for each core."""
     step = os.cpu_count() or 1
-    for first in range(0, SEEDS, step):
-        if found := run(PROGRAM, arguments, first, min(step, SEEDS - first)):
+    batches = [(first, min(step, SEEDS - first)) for first in range(0, SEEDS, step)]
+    for first, count in [(likely, 1), *batches]:
+        if found := run(program, arguments, first, count):
             return found
     return None
+
+
+def hunt(patch, plain, killers):
+    """Applies a mutant and looks for it. Returns its seed or None, and what was reported.
+
+    `plain` has the programs without a bug. They must pass whatever finds the mutant.
+    """
+    problem = apply(patch, TREE)
+    problem, programs = (problem, {}) if problem else build(*target(patch))
+    if problem:
+        return None, problem
+    if test := words(patch, "test"):
+        program, name = test
+        if outcome(plain[program], name) != "ok":
+            return None, "its test does not pass without the bug"
+        is_found = outcome(programs[program], name) == "FAILED"
+        return ("any", "its test") if is_found else (None, "NOT FOUND by its test")
+    arguments = words(patch, "simulate") or ("--members", "20")
+    found = search(programs["simulate"], arguments, killers.get(patch.stem, 0))
+    if not found:
+        return None, f"NOT FOUND within {SEEDS} seeds"
+    if also := run(plain["simulate"], arguments, found[0], 1):
+        return None, f"the tree without the bug fails too, at seed {also[0]}: {also[1]}"
+    killers[patch.stem] = found[0]
+    KILLERS.write_text(json.dumps(killers))
+    return found
+
+
+def patched_files(patch):
+    """Returns the paths that a patch changes."""
+    return re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
+
+
+def cpu_seconds():
+    """Returns the processor time of all programs that have ended so far."""
+    return os.times().children_user + os.times().children_system
 
 
 def words(patch, name):
@@ -213,48 +263,32 @@ def main(names):
     # Read once, so that edits during the run have no effect.
     sources = {name: (ROOT / name).read_bytes() for name in files(ROOT)}
     put_tree(sources)
+    WRAPPER.write_text(WRAPPER_TEXT)
+    WRAPPER.chmod(0o755)
     print(f"building in {WORK.relative_to(ROOT)}", flush=True)
-    if problem := build():
+    problem, programs = build(*(word for patch in patches for word in target(patch)))
+    if problem:
         print(f"the tree itself {problem}")
         return 1
-    plain = shutil.copy2(PROGRAM, WORK / "simulate-plain")
+    print(f"built in {cpu_seconds():.0f} CPU s", flush=True)
+    plain = {name: shutil.copy2(path, WORK / f"{name}-plain") for name, path in programs.items()}
+    killers = json.loads(KILLERS.read_text()) if KILLERS.is_file() else {}
 
-    rows, needed = [], {}
-    for patch in patches:
-        start = time.monotonic()
+    rows = []
+    for patch in sorted(patches, key=patched_files):
+        start = cpu_seconds()
         put_tree(sources)
-        arguments, test = words(patch, "simulate") or ("--members", "20"), words(patch, "test")
-        if test and outcome(*test) != "ok":
-            problem = "its test does not pass without the bug"
-        else:
-            problem = apply(patch, TREE) or build()
-        found = None if problem or test else search(arguments)
-        if test and not problem:
-            is_found = outcome(*test) == "FAILED"
-            row, said = ("its test", "any") if is_found else ("NOT FOUND by its test", "-"), ""
-        elif found:
-            seed, said = found
-            row = (said.split(":", 1)[0].strip(), str(seed))
-            needed[arguments] = max(needed.get(arguments, 0), seed + 1)
-        else:
-            row, said = (problem or f"NOT FOUND within {SEEDS} seeds", "-"), ""
-        rows.append((patch.stem, *row, f"{time.monotonic() - start:.0f}"))
-        print(f"{patch.stem}: {said[:240] or row[0]} (seed {row[1]}, {rows[-1][3]} s)", flush=True)
+        seed, said = hunt(patch, plain, killers)
+        seed = "-" if seed is None else str(seed)
+        rows.append((patch.stem, said.split(":", 1)[0], seed, f"{cpu_seconds() - start:.0f}"))
+        print(f"{patch.stem}: {said[:240]} (seed {seed}, {rows[-1][3]} CPU s)", flush=True)
 
     failed = sum(row[2] == "-" for row in rows)
     width = max((len(row[0]) for row in rows), default=0) + 2
-    print(f"\n{'mutant':<{width}}{'found by':<16}{'seed':>6}{'seconds':>9}")
+    print(f"\n{'mutant':<{width}}{'found by':<16}{'seed':>6}{'CPU s':>9}")
     for name, what, seed, seconds in rows:
         print(f"{name:<{width}}{what:<16}{seed:>6}{seconds:>9}")
-    print(f"\n{len(rows) - failed} of {len(rows)} mutants were found")
-    for arguments, count in needed.items():
-        if found := run(plain, arguments, 0, count):
-            print(
-                f"and yet the tree without a bug fails too, with {' '.join(arguments)} at seed "
-                f"{found[0]}: {found[1]}"
-            )
-            return 1
-        print(f"the tree without a bug passes the seeds 0 to {count - 1} of {' '.join(arguments)}")
+    print(f"\n{len(rows) - failed} of {len(rows)} mutants were found in {cpu_seconds():.0f} CPU s")
     return 1 if failed or not rows else 0
 
 
