@@ -2,4 +2,5 @@
 
 pub(crate) mod batches;
 pub(crate) mod entries;
+mod without_sync;
 pub(crate) mod zones;
