@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
-	bench-apart bench-costs bench-discovery plots sim-large soak sim-soak sim-coverage mutants
+	bench-apart bench-costs bench-discovery plots sim-large soak sim-soak sim-small sim-coverage mutants
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -107,6 +107,11 @@ sim-soak: ## Adversarial runs of the simulator with new seeds (SECONDS=300, MEMB
 	tools/simulate.sh --scenario adversary --members $(MEMBERS) --swarm --minimize 120 --wall $(SECONDS) --seed $$(date +%s)000
 
 SIMULATE = tools/simulate.sh
+
+SEEDS ?= 2000
+
+sim-small: ## Adversarial runs with small thresholds: 12 members act like thousands (SEEDS=2000).
+	$(SIMULATE) --scenario adversary --swarm --small --invariants --members 12 --time 60 --faults 30 --seeds $(SEEDS)
 
 plots: ## Draws the simulated curves of docs/benchmarks.md anew, and prints their figures.
 	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg

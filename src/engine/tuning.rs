@@ -2,7 +2,7 @@
 //!
 //! They are no settings: each node has [`Tuning::default`]. The simulator shrinks them, so that a
 //! dozen members reach these mechanisms under random faults. So a new threshold that a small
-//! cluster never reaches belongs here, and into the simulator's draw in `tests/sim/faults/small.rs`.
+//! cluster never reaches belongs here, and into the draw in `tests/sim/faults/small.rs`.
 //!
 //! Each value only chooses between ways that all members understand, so members need not agree on
 //! it. A number that both sides of a packet rely on is wire format, and belongs in `wire`.

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use gossip_sim::checks::coverage::Coverage;
 use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::run::{MS, cluster, seeds_in, variable};
@@ -25,8 +26,9 @@ fn equal_seeds_give_equal_runs() {
     assert_ne!(run(7), run(8));
 }
 
-/// Runs the adversarial scenario with these seeds. `SIM_SEEDS` changes their number.
-fn adversary(seeds: Range<u64>, how: impl Fn(u64) -> Adversary + Sync) {
+/// Runs the adversarial scenario with these seeds. `SIM_SEEDS` changes their number. Returns what
+/// they have reached.
+pub(crate) fn adversary(seeds: Range<u64>, how: impl Fn(u64) -> Adversary + Sync) -> Coverage {
     let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
     let seeds = seeds_in(seeds.start..end);
     let (first, count) = (seeds.start, seeds.end - seeds.start);
@@ -52,8 +54,10 @@ fn adversary(seeds: Range<u64>, how: impl Fn(u64) -> Adversary + Sync) {
         "{} seeds failed; their repeating commands are above",
         outcome.failures.len()
     );
-    // A run of only some kinds of fault may not reach 200.
-    assert!(least >= Some(if how(first).only.is_empty() { 200 } else { 1 }), "{least:?} faults");
+    // A run of only some kinds of fault may not reach 200, and a `Split` takes up to a minute.
+    let is_full = how(first).only.is_empty() && !how(first).small;
+    assert!(least >= Some(if is_full { 200 } else { 1 }), "{least:?} faults");
+    Coverage::sum(outcome.done.iter().map(|(_, report)| &report.coverage))
 }
 
 fn usual(seed: u64) -> Adversary {

@@ -27,6 +27,7 @@ mod renaming;
 mod rumor;
 mod sealing;
 mod services;
+mod small;
 mod snapshots;
 mod steps;
 mod sync;

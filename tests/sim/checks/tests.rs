@@ -717,3 +717,16 @@ fn events_that_do_not_add_up_to_get_are_reported() {
     table.add(&told(kind::ENTRY_DELETED, REMOVED)).expect("it was there");
     table.equals(&store, START).expect("both are empty");
 }
+
+#[test]
+fn frames_and_mechanisms_that_never_ran_are_missing() {
+    use super::coverage::Coverage;
+
+    let none = Coverage::default().missing();
+    let frames = none.iter().filter(|name| name.starts_with("frames_sent_"));
+    assert_eq!(frames.count(), cluster_gossip::wire::frame::kind::ALL.len());
+    let calm = Coverage::of(&at_rest(1, Network::default(), 3));
+    let missing = Coverage::sum([&calm, &Coverage::default()]).missing();
+    assert!(missing.contains(&"frames_sent_group") && missing.contains(&"members_revived"));
+    assert!(!missing.contains(&"frames_sent_ping"));
+}

@@ -67,8 +67,8 @@ faults! {
     /// All members write so fast that entries travel in batches, while another fault begins. Drawn
     /// only by name, by swarm runs, and with small thresholds.
     ManyWriters,
-    /// Several members start at once, while another fault begins. Drawn only by
-    /// name, and with small thresholds, like the next two.
+    /// Several members start at once, while another fault begins. Drawn only by name, and with
+    /// small thresholds, like the next two.
     ManyJoin,
     /// Up to half of the members end at once.
     ManyEnd,

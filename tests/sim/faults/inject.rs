@@ -136,7 +136,7 @@ impl Run<'_> {
     }
 
     /// Schedules the end of a fault, in `from` to `to` milliseconds.
-    pub(super) fn later(&mut self, from: u64, to: u64, undo: Undo) {
+    fn later(&mut self, from: u64, to: u64, undo: Undo) {
         let d = MS
             * u32::try_from(self.world.rng.random_range(from..to)).expect("a few minutes at most");
         self.undo.push((self.world.now + d, undo));

@@ -1,0 +1,66 @@
+//! Random faults with small thresholds, so that a dozen members run the code for thousands.
+
+use cluster_gossip::model::{Holders, LifeId};
+use cluster_gossip::wire::frame::{Frame, kind};
+use cluster_gossip::wire::packet::{ANY_CLUSTER, Head};
+use gossip_sim::checks::coverage::Coverage;
+use gossip_sim::checks::proofs::Written;
+use gossip_sim::faults::adversary::Adversary;
+use gossip_sim::faults::forge::{self, Forger, raw};
+use gossip_sim::faults::swarm::key;
+use gossip_sim::run::{SECOND, variable};
+use gossip_sim::world::{Network, World};
+
+use crate::adversary::adversary;
+use crate::helpers::noise;
+
+/// Short runs, because many draws of thresholds and settings find more than few long runs.
+fn small() -> Adversary {
+    let (members, time, faults) = (12, 60 * SECOND, 30);
+    Adversary { members, time, faults, small: true, invariants: true, ..Adversary::default() }
+}
+
+/// Frames that need what no random fault does, because members would never agree: different limits
+/// and a lasting cut. And the answer to a program that is no member.
+fn rare_frames() -> Coverage {
+    let mut world = World::new(0, Network::default());
+    let strict = world.start("strict", &[], |s| s.max_value_size = 100);
+    let [owner, reader] = ["owner", "reader"].map(|id| world.start(id, &[strict], |_| ()));
+    world.run(5 * SECOND);
+
+    world.nodes[reader].tcp_blocked = true;
+    world.set(owner, "in parts", &noise(0, 20_000), None);
+    world.run(10 * SECOND);
+
+    world.cuts.one_way(owner, reader);
+    world.cuts.one_way(reader, owner);
+    let seq = world.set(owner, "refused", &[1; 500], None).expect("the owner runs");
+    world.wait_held(owner, Written::Key("refused".to_owned(), seq), Holders::All);
+    world.run(10 * SECOND);
+
+    let stranger = Forger::stranger();
+    let head = Head { cluster: ANY_CLUSTER, sender: stranger.life, target: LifeId::NONE };
+    let request = forge::packet(head, &[(kind::CLUSTER, Vec::new()), raw(&Frame::Padding(300))]);
+    world.inject(strict, stranger.address, &request);
+    Coverage::of(&world)
+}
+
+/// If this fails for a new frame, add a fault that causes it. The last resort is [`rare_frames`].
+#[test]
+fn few_seeds_send_every_frame_and_run_every_mechanism() {
+    let settings = [("keys", key(0)), ("seal", "accept"), ("content_interval", "5s")];
+    let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
+    let how = Adversary { settings, faults: 40, ..small() };
+    let seeds = adversary(0..6, |_| how.clone());
+    // One seed that is repeated alone cannot reach everything.
+    if variable("SIM_SEED").is_none() {
+        let missing = Coverage::sum([&seeds, &rare_frames()]).missing();
+        assert!(missing.is_empty(), "these counters are 0 in all runs: {missing:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn swarm_of_2000_seeds_ends_in_agreement() {
+    adversary(0..2000, |seed| small().swarm(seed));
+}
