@@ -245,7 +245,8 @@ impl Members {
             floor: log.map_or(0, |log| log.floor()),
             reset: log.and_then(|log| log.reset_pos()),
             part: log.and_then(|log| log.partial()),
-            asked: false,
+            // Entries of a life without a log would be dropped here, and sent again and again.
+            asked: log.is_none(),
         })
     }
 

@@ -22,7 +22,8 @@ pub struct DigestRow {
     pub reset: Option<u64>,
     /// Number of an entry whose value the sender has in part, and the size of that part in bytes.
     pub part: Option<(u64, u64)>,
-    /// The sender has requested its missing entries from another member: do not send them.
+    /// Do not send the missing entries: the sender has requested them from another member, or keeps
+    /// none of this life.
     pub asked: bool,
 }
 

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
+use cluster_gossip::model::{Cause, Held, MemberStatus};
+use cluster_gossip::wire::frame::{DigestRow, Frame, Purpose, Record, Statement};
 use gossip_sim::checks;
+use gossip_sim::faults::forge::{Forger, raw, record_of};
 use gossip_sim::run::{MS, SECOND, cluster, converge, must};
 use gossip_sim::world::{Network, World};
 
-use crate::helpers::{equal_cluster, has, lossy, noise, settled};
+use crate::helpers::{equal_cluster, has, lossy, noise, settled, until_dead};
 
 #[test]
 fn values_of_every_size_arrive() {
@@ -17,6 +20,30 @@ fn values_of_every_size_arrive() {
     }
     converge(&mut world, 6, 60 * SECOND);
     must(6, checks::order(&mut world));
+}
+
+/// The newcomer knows of the death alone, so its row of that life states no entries.
+#[test]
+fn entries_of_dead_member_go_to_nobody_who_never_had_it() {
+    let mut world = equal_cluster(1, Network::default(), 3);
+    world.set(2, "k", &noise(0, 100_000), None);
+    world.run(SECOND);
+    let (status, cause) = (MemberStatus::Dead, Cause::Refused);
+    let death = Record { status, cause, ..record_of(&world, 2) };
+    world.kill(2);
+    until_dead(&mut world, 1, "m2");
+    let newcomer = world.start("newcomer", &[0], |_| ());
+    converge(&mut world, 1, 10 * SECOND);
+    let (nonce, incarnation, held) = (death.nonce, death.incarnation, Held::default());
+    let (floor, reset, part, asked) = Default::default();
+    let row = DigestRow { nonce, incarnation, status, held, floor, reset, part, asked };
+    let query = Frame::Statement(Statement::of_rows(Purpose::Query, vec![row]));
+    let frames = [raw(&Frame::Members(vec![death])), raw(&query)];
+    let before = world.traffic.bytes();
+    Forger::member(&world, 0).send(&mut world, newcomer, &frames);
+    world.run(5 * SECOND);
+    let sent = world.traffic.bytes() - before;
+    assert!(sent < 100_000, "{sent} bytes");
 }
 
 /// Number of entries of `member` that a node has.
