@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::sync::requests::Requests;
@@ -176,7 +177,7 @@ impl Gaps {
         cx.send_rows(to, Purpose::Inform, rows);
         gap.tries += 1;
         if gap.tries < TRIES_MAX || gap.pass_on.is_some() {
-            gap.at = cx.now + cx.timeout(gap.peer, Wait::Answer) * (1 << gap.tries);
+            gap.at = cx.now + Backoff::new(cx.timeout(gap.peer, Wait::Answer)).nth(gap.tries);
             self.add(cx, gap);
         }
         true
