@@ -20,8 +20,8 @@ pub struct Tuning {
     /// Minimum number of members for a surge, in which claims travel in groups and seeds admit at a
     /// pace. With fewer, a tree for each claim is cheap, and faster. Any value.
     pub surge_members: usize,
-    /// Number of claims within the meter's window that start a surge. About a datagram of records,
-    /// so that a group saves more than its wait costs. 1 or more.
+    /// Number of claims within the meter's window that start a surge. About a datagram of records
+    /// without tags, so that a group saves more than its wait costs. 1 or more.
     pub surge_claims: usize,
     /// Number of claims in a group that postpone comparisons of tables. A group that is half full
     /// shows that more are under way. 1 or more.
@@ -69,8 +69,8 @@ pub struct Tuning {
     /// Number of members up to which tables are compared row by row, which costs no more than a
     /// round trip with sums over buckets. Any value.
     pub rows_only_members: usize,
-    /// Number of members above which a table has four times as many buckets, so that a bucket that
-    /// differs costs about 16 rows at most. Any value.
+    /// Number of members above which a table has four times as many buckets. At this size, a bucket
+    /// that differs costs about 16 rows. Any value.
     pub coarse_bucket_members: usize,
     /// Maximum number of datagrams for a table. A longer one goes on a stream, because a burst may
     /// overflow the peer's socket buffer. Any value.

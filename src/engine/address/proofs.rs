@@ -24,8 +24,8 @@ use crate::model::{Claim, LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{Frame, Record};
 
-/// Interval of the search for missing proofs. It is below half of the shortest timeout,
-/// [`REQUEST_MIN`], so it adds little delay. A timer for each record would prevent joint requests.
+/// Interval of the search for missing proofs. It is below half of [`REQUEST_MIN`], the least that a
+/// proof is awaited, so it adds little delay. A timer for each record would prevent joint requests.
 pub(super) const SEARCH_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Time for which candidates gather before their first query. The datagrams of one table or group
@@ -40,7 +40,7 @@ const PROVING_MAX: usize = 4096;
 /// packets cannot keep out the records that members send.
 const PROVING_MAX_STRANGERS: usize = PROVING_MAX / 16;
 
-/// Number of members that must vouch for a record: the fewest that outvote one broken member.
+/// Number of members that must vouch for a record: two, so that one broken member is not enough.
 pub(super) const VOUCHERS: usize = 2;
 
 /// Time after its last packet for which a member is expected to vouch. It spans many probes, so

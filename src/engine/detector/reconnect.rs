@@ -21,16 +21,16 @@ use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::Purpose;
 
-/// Time until the first contact: about that of a probe and a short suspicion, so that a brief cut
-/// costs little more than it lasts. The pause doubles until it reaches the steady interval.
+/// Time until the first contact: a default probe interval, so that a brief cut costs little more
+/// than it lasts. The pause doubles until it reaches the steady interval.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
 
 /// Maximum number of members that are contacted soon. One answer heals a whole partition, so the
 /// others can wait for the steady interval.
 const RECENT_MAX: usize = 16;
 
-/// Maximum number of dead members that are compared with a peer at a time: about one datagram of
-/// rows.
+/// Maximum number of dead members that are compared with a peer at a time, so that their rows fit a
+/// datagram.
 const COMPARED_MAX: usize = 40;
 
 /// Number of turns that follow each other after [`FIRST_DELAY`] when a dead member has returned. It

@@ -12,7 +12,8 @@ use crate::model::LifeRef;
 use crate::store::Store;
 use crate::time::Time;
 
-/// Maximum number of entries in a piece: a millisecond of work, at a million entries a second.
+/// Maximum number of entries in a piece. Packets and hosts wait for a whole piece, and a smaller
+/// one needs more wake-ups for a large log.
 pub(super) const PIECE: usize = 1024;
 
 /// A raised generation that some entries have not adopted yet.

@@ -243,8 +243,8 @@ impl Empty for PeerRecent {
 /// repeats at the longest timeout. A longer time would keep the offsets of more idle peers.
 pub(crate) const RECENT_KEPT: Duration = Duration::from_secs(10);
 
-/// Time from a peer's last packet until its proofs are forgotten. With about one new peer a second,
-/// a node keeps this state for some 60 members, however large the cluster is.
+/// Time from a peer's last packet until its proofs are forgotten. A node that meets one new peer a
+/// second keeps this state for 60 members, however large the cluster is.
 pub(crate) const CONTACT_KEPT: Duration = Duration::from_secs(60);
 
 /// A round trip is an outlier if it is more than four times the average plus this. In a LAN, one

@@ -51,7 +51,7 @@ impl Role {
         self == Role::Member
     }
 
-    /// Whether the node tells others what it knows and holds of members.
+    /// Whether the node states to others what it knows and holds of members.
     pub(in crate::engine) fn informs(self) -> bool {
         self == Role::Member
     }

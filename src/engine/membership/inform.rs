@@ -1,4 +1,4 @@
-//! Sends records to peers that lack them, and tells members of their accusation.
+//! Sends records to peers that lack them, and notifies members of their accusation.
 
 use std::net::SocketAddr;
 

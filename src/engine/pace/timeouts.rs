@@ -71,8 +71,8 @@ pub(in crate::engine) const HOP_MIN: Duration = ms(6);
 /// lose its turn, because the next member would send the same data again.
 pub(in crate::engine) const REQUEST_MIN: Duration = ms(50);
 
-/// Minimum time after which a flight is lost. It outlasts the longest wait for a batch, and all
-/// tries of a hop.
+/// Minimum time after which a flight is lost. It outlasts the longest wait for a batch, and in a
+/// LAN all tries of a hop.
 pub(in crate::engine) const FLIGHT_MIN: Duration = ms(250);
 
 /// Maximum time for the way, and between repeats. Four round trips over a geostationary satellite

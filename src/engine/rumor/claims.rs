@@ -21,7 +21,7 @@ use crate::time::Time;
 use crate::wire::frame::{Claims, Frame, kind};
 
 /// A claim that an exchange has brought is still passed on if the tree brings it within this time.
-/// All tries of a hop take less.
+/// In a LAN without load, all tries of a hop take less.
 const PASS_ON_WINDOW: Duration = Duration::from_secs(1);
 
 /// Maximum number of such claims. The budget would not pass on more in that time.

@@ -13,8 +13,8 @@ use crate::engine::rumor::policy::Policy;
 use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 
-/// Maximum size of all waiting items in bytes. That holds a datagram of each of 870 owners, or the
-/// records of over 10,000 members. Further items are left to sync.
+/// Maximum size of all waiting items in bytes. That holds a datagram of each of 870 owners, or
+/// 10,000 records of 100 bytes. Further items are left to sync.
 const QUEUED_BYTES_MAX: usize = 1 << 20;
 
 /// Number of items for which an empty queue keeps memory: those of a few datagrams.

@@ -33,12 +33,11 @@ const SENT_MAX: usize = 4;
 /// every member a round of proofs, so claims wait longer than entries do.
 const GATHER_TIME: Duration = Duration::from_millis(50);
 
-/// Time for which a collector recognizes a claim. Each seed of a newcomer announces it, and those
-/// rumors arrive within the time that a surge lasts at least.
+/// Maximum time for which a collector recognizes a claim. Each seed of a newcomer announces it, and
+/// those rumors arrive within the time that a surge lasts at least.
 const KNOWN_KEPT: Duration = Duration::from_secs(2);
 
-/// Maximum number of such claims: one for each member of the largest cluster, and more than half
-/// as many again.
+/// Maximum number of such claims: one for each member at the default `max_members`.
 const KNOWN_MAX: usize = 16_384;
 
 /// Maximum number of groups that wait for proofs. They hold the claims of 10,000 members.

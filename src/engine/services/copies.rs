@@ -35,9 +35,11 @@ const OWN_INTERVAL: Duration = Duration::from_secs(5);
 /// Difference up to which two processes count as having run equally long. More than a query takes.
 const RUN_MARGIN: Duration = Duration::from_secs(1);
 
-/// Time after its answer to a challenge until a node that is still alone requests its own record,
-/// and the interval of further requests. Thousands may wait for their admission.
+/// Time after its answer to a challenge until a node that is still alone requests its own record. A
+/// usual admission takes far less.
 const UNADMITTED_DELAY: Duration = Duration::from_secs(2);
+
+/// Interval of further requests. It is long, because thousands may wait for their admission.
 const UNADMITTED_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The search for another process with this node's life.

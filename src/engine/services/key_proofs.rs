@@ -17,9 +17,11 @@ use crate::wire::frame::Frame;
 /// cluster.
 const ASKED_MAX: usize = 8;
 
-/// Minimum interval of requests to a peer, and that after it has ignored several. The first is
-/// longer than a round trip. The second is for older members, which never answer.
+/// Minimum interval of requests to a peer. It is longer than a round trip.
 const INTERVAL: Duration = Duration::from_millis(500);
+
+/// The same after the peer has ignored several requests. It is for older members, which never
+/// answer.
 const SLOW_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Asks some peers whose keys are not proven. Call it about once a second.

@@ -34,7 +34,7 @@ use standstill::Standstill;
 /// early gets the entry twice.
 const HOP_TIME: Duration = Duration::from_micros(250);
 
-/// Number of members that one member passes a rumor on to.
+/// Number of members that one member passes a rumor on to. It must equal `TREE_FANOUT`.
 const FANOUT: f64 = 4.0;
 
 /// Bytes that a member passes on in a second at least. Large values are queried later.

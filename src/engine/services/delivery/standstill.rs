@@ -12,8 +12,8 @@ use crate::engine::membership::local;
 use crate::model::LifeId;
 use crate::time::Time;
 
-/// Maximum time that writes wait. Far more than a round trip, and far less than any time after
-/// which members take silence for a fault.
+/// Maximum time that writes wait. It is far more than a round trip. With a longer time, one slow
+/// member would delay all new writes for longer.
 const STANDSTILL_MAX: Duration = Duration::from_secs(1);
 
 /// A time in which new writes of hosts do not enter the log.

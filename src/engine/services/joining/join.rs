@@ -39,9 +39,12 @@ use crate::wire::packet::{Frames, HEAD};
 /// still runs is enough, and each one that does may send its table.
 const REJOIN_MAX: usize = 16;
 
-/// Maximum number of admissions that are remembered, the latest ones, and for how long. A seed that
-/// was not heard of since then holds this node dead already.
+/// Maximum number of admissions that are remembered, the latest ones. A few seeds admit a node at a
+/// time, so this only bounds the memory.
 const ADMISSIONS_MAX: usize = 32;
+
+/// Time for which an admission is remembered. A seed that has been silent for so long holds this
+/// node dead already.
 const ADMISSION_KEPT: Duration = Duration::from_secs(60);
 
 /// Maximum number of lives whose confirmation is awaited. It bounds the memory that false records

@@ -29,9 +29,12 @@ use crate::wire::frame::Record;
 /// round trip; a later answer is for a former try.
 const ACCEPT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Interval of comparisons with the server, which renew the lease. The first ones follow each other
-/// faster, until the interval has doubled often enough.
+/// Interval of comparisons with the server, which renew the lease. The lease outlasts several of
+/// them, so that lost packets do not end it.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+/// First of these intervals, as between a newcomer's comparisons, because the host waits for the
+/// sync. It doubles up to [`INTERVAL`].
 const INTERVAL_MIN: Duration = Duration::from_millis(50);
 
 /// Interval at which a request without an answer is repeated, and number of requests after which
@@ -44,9 +47,11 @@ const UNANSWERED_MAX: u8 = 3;
 /// are open: the path may be long.
 const SILENT_MIN: Duration = Duration::from_secs(1);
 
-/// Maximum number of members to which this node is sent on within a second. Then it waits for the
-/// next try, because full members would send it round in a circle.
+/// Maximum number of members to which this node is sent on within [`HOPS_INTERVAL`]. Then it waits
+/// for the next try, because full members would send it round in a circle.
 const HOPS_MAX: u32 = 4;
+
+/// Time within which these members are counted: long enough for a handshake with each.
 const HOPS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time without a server after which the host is notified. Another member usually takes over within

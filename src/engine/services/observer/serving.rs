@@ -18,7 +18,8 @@ use crate::engine::sync::Sync;
 use crate::model::{Claim, LifeId, MemberStatus};
 use crate::wire::frame::{DigestRow, Frame, Observe, Purpose, Record};
 
-/// Time without a packet after which an observer is forgotten. It sends one each second.
+/// Time without a packet after which an observer is forgotten. It sends one each second, so a few
+/// in a row may be lost.
 const LEASE: Duration = Duration::from_secs(5);
 
 /// Maximum number of rows in the notice of a change. The next comparison finds the others.
