@@ -25,8 +25,8 @@ const GAP_REQUEST_DELAY: Duration = Duration::from_millis(5);
 /// time for a repeat and a take-over too.
 const MISSING_REQUEST_DELAY: Duration = GAP_REQUEST_DELAY.saturating_mul(4);
 
-/// Maximum number of gaps that wait, because each new one scans them. Later comparisons find the
-/// others.
+/// Maximum number of gaps in each queue, because each new one scans them. Later comparisons find
+/// the others.
 const GAPS_MAX: usize = 256;
 
 /// Maximum number of requests for one gap. With doubling pauses they take 0.6 s in a LAN, which is
@@ -56,13 +56,14 @@ impl Gap {
     }
 }
 
-/// The gaps that wait.
+/// The gaps that wait, the earliest first.
 #[derive(Debug, Default)]
 pub(super) struct Gaps {
-    /// The earliest first.
+    /// Those that rumors and comparisons have shown.
     queue: VecDeque<Gap>,
-    /// False if no gap has a range to pass on. It saves a scan for each segment that arrives.
-    may_pass_on: bool,
+    /// Those with a range to pass on. They are apart, because an announcer that has crashed must
+    /// not keep this node from requesting entries from others.
+    announced: VecDeque<Gap>,
 }
 
 impl Gaps {
@@ -83,25 +84,23 @@ impl Gaps {
     /// Notes announced entries that this node lacks. The answer to the announcement is the first
     /// request for them.
     pub(super) fn add_announced(&mut self, cx: &mut Context, peer: LifeId, news: Announcement) {
-        if self.queue.len() < GAPS_MAX {
+        if self.announced.len() < GAPS_MAX {
             let gap = Gap::new(cx.now + cx.timeout(peer, Wait::Answer), peer, news.owner, news.to);
             self.add(cx, Gap { pass_on: Some(news.range), ..gap });
-            self.may_pass_on = true;
         }
     }
 
     /// Removes the announcements of an owner whose entries have arrived.
     pub(super) fn take_announced(&mut self, cx: &mut Context, owner: LifeId) -> Vec<Announcement> {
         let mut arrived = Vec::new();
-        if self.may_pass_on
+        if !self.announced.is_empty()
             && let Some(held) = cx.members.get(owner).map(|m| m.log.held())
         {
-            self.queue.retain(|gap| {
+            self.announced.retain(|gap| {
                 let range = gap.pass_on.filter(|_| gap.owner == owner && !gap.is_open(held));
                 arrived.extend(range.map(|range| Announcement { range, owner, to: gap.below }));
                 range.is_none()
             });
-            self.may_pass_on = self.queue.iter().any(|gap| gap.pass_on.is_some());
             self.schedule(cx);
         }
         arrived
@@ -120,7 +119,7 @@ impl Gaps {
         let is_loaded = cx.pace.expects_batches(cx.now);
         if is_loaded && theirs > member.log.held().watermark {
             // The peer of an earlier request may be gone, or lack the entries too.
-            self.queue.retain(|gap| gap.owner != owner || gap.tries == 0 || gap.pass_on.is_some());
+            self.queue.retain(|gap| gap.owner != owner || gap.tries == 0);
             cx.timers.set(Timer::Gap, self.next_timeout());
         }
         let is_full = self.queue.len() >= GAPS_MAX || is_loaded && self.contains(cx, owner);
@@ -138,8 +137,8 @@ impl Gaps {
 
     fn add(&mut self, cx: &mut Context, mut gap: Gap) {
         gap.at += cx.pace.repair_delay(cx.now);
-        let place = self.queue.partition_point(|g| g.at <= gap.at);
-        self.queue.insert(place, gap);
+        let queue = if gap.pass_on.is_some() { &mut self.announced } else { &mut self.queue };
+        queue.insert(queue.partition_point(|g| g.at <= gap.at), gap);
         self.schedule(cx);
     }
 
@@ -149,15 +148,20 @@ impl Gaps {
 
     /// When the next gap is due.
     pub(super) fn next_timeout(&self) -> Time {
-        self.queue.front().map_or(Time::NEVER, |gap| gap.at)
+        let first = self.queue.front().into_iter().chain(self.announced.front());
+        first.map(|gap| gap.at).min().unwrap_or(Time::NEVER)
+    }
+
+    fn take_due(&mut self, now: Time) -> Option<Gap> {
+        let is_due = |queue: &&mut VecDeque<Gap>| queue.front().is_some_and(|gap| gap.at <= now);
+        [&mut self.announced, &mut self.queue].into_iter().find(is_due)?.pop_front()
     }
 
     /// Requests the entries of due gaps that are still open. Returns whether rumors have missed
     /// any. Announced ones may only be large.
     pub(super) fn on_timeout(&mut self, cx: &mut Context, requests: &mut Requests) -> bool {
         let mut was_open = false;
-        while let Some(gap) = self.queue.front().copied().filter(|gap| gap.at <= cx.now) {
-            self.queue.pop_front();
+        while let Some(gap) = self.take_due(cx.now) {
             was_open |= self.request(cx, requests, gap) && gap.pass_on.is_none();
         }
         self.schedule(cx);
@@ -191,6 +195,7 @@ mod tests {
     use crate::engine::Engine;
     use crate::engine::sync::apply::apply;
     use crate::engine::testing::{START, engine, record};
+    use crate::engine::tuning::Tuning;
     use crate::model::MemberStatus;
     use crate::wire::segment::{Segment, SegmentBuilder};
 
@@ -219,6 +224,29 @@ mod tests {
             assert_eq!(gaps.take_announced(&mut engine.cx, OWNER), expected);
         }
         assert_eq!(gaps.next_timeout(), Time::NEVER);
+    }
+
+    #[test]
+    fn announcements_of_a_silent_peer_keep_no_gap_from_being_requested() {
+        for count in [1, GAPS_MAX] {
+            let (mut engine, mut gaps) = announced();
+            let cx = &mut engine.cx;
+            (1..count).for_each(|_| gaps.add_announced(cx, PEER, NEWS));
+            for owner in (10..100).map(LifeId) {
+                cx.pace.load.note(START, owner, 100, Duration::ZERO, &Tuning::default());
+            }
+            assert!(cx.pace.expects_batches(START));
+            let held = Held { watermark: NEWS.to, above: Vec::new() };
+            cx.members
+                .get_mut(OTHER)
+                .expect("a member")
+                .peer
+                .recent_mut()
+                .commit(START, OWNER, &held);
+            assert!(gaps.defer(cx, OTHER, OWNER));
+            let planned: Vec<_> = gaps.queue.iter().map(|gap| (gap.peer, gap.below)).collect();
+            assert_eq!(planned, [(OTHER, NEWS.to)], "beside {count} announcements");
+        }
     }
 
     #[test]
