@@ -12,7 +12,8 @@
 //! above by [`effects`]. It asks to be called again by [`timers`].
 //!
 //! Each room owns its state, which is a field of the [`Engine`]. Many rooms call `membership` and
-//! `address`, so the context carries the state of these two. Only they can change it.
+//! `address`, so the context carries the state of these two. Only they can change it. The table of
+//! [`members`] also has what lower rooms read of higher ones: banned ids, observers, the server.
 //!
 //! | room | concern |
 //! | --- | --- |

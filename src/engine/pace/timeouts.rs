@@ -1,6 +1,7 @@
 //! How long this node waits for a peer before it concludes that no answer comes.
 //!
-//! All such timeouts have one formula, and each kind of [`Wait`] has a row of numbers for it:
+//! Each timeout that depends on the path has the same formula, and each kind of [`Wait`] has a row
+//! of numbers for it. Fixed limits, such as that of a stream, stand beside their use.
 //!
 //! ```text
 //! way     = round trips × round-trip time, within its limits

@@ -162,7 +162,8 @@ impl BatchRumors {
         };
     }
 
-    /// Sends all that this collector has, because it is about to leave.
+    /// Sends what this collector has without waiting, because it is about to leave. Batches beyond
+    /// the budget would overflow the sockets of their receivers, and are left to sync.
     pub(super) fn flush(&mut self, cx: &mut Context, hops: &mut Hops) {
         while !self.collector.is_empty() {
             self.start(cx, hops);

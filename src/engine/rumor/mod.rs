@@ -11,7 +11,8 @@
 //! | claims | [`claims`]: `CLAIMS` | [`groups`]: `GROUP`, `GROUP_ACK` |
 //!
 //! A new kind is a file that implements [`hops::Payload`], a row in [`policy`], and an arm in
-//! [`Rumors::on_frame`]. It needs no timer.
+//! [`Rumors::on_frame`], to which `input/receive.rs` passes its frame. It needs no timer. With a
+//! collector, it also needs a line in each method of [`Rumors`] that names `groups`.
 
 mod batches;
 mod budget;

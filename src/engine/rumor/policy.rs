@@ -36,17 +36,26 @@ pub(super) fn rumor_room(cx: &Context) -> usize {
     cx.outbox.room().saturating_sub(RUMOR_HEAD_BYTES).min(RUMOR_BYTES_MAX)
 }
 
-/// A kind of rumor. Its number is its place in [`POLICIES`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
-    Entries,
-    Claims,
-    Batches,
-    Groups,
+/// Declares each kind with its policy, so that neither can lack the other.
+macro_rules! kinds {
+    ($($kind:ident: $policy:ident,)*) => {
+        /// A kind of rumor. Its number is its place in [`POLICIES`].
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub(super) enum Kind {
+            $($kind,)*
+        }
+
+        /// The policies, in the order of [`Kind`].
+        pub(super) const POLICIES: &[Policy] = &[$($policy,)*];
+    };
 }
 
-/// The policies, in the order of [`Kind`].
-pub(super) const POLICIES: &[Policy] = &[ENTRIES, CLAIMS, BATCHES, GROUPS];
+kinds! {
+    Entries: ENTRIES,
+    Claims: CLAIMS,
+    Batches: BATCHES,
+    Groups: GROUPS,
+}
 
 impl Kind {
     pub(super) fn policy(self) -> &'static Policy {
