@@ -59,6 +59,30 @@ fn version_that_a_large_one_replaces_is_proven_by_that_one() {
     }
 }
 
+/// Its successors arrive above a missing number, so that the member shows neither for a moment.
+#[test]
+fn member_stays_a_holder_of_an_entry_that_its_journal_cuts_off() {
+    for seed in seeds(2) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        world.partition(&[1]);
+        let written = Written::Appended(world.append(0, 1, 8).expect("it runs"));
+        let outcome = world.wait_held(0, written, Holders::All);
+        world.run(100 * MS);
+        world.net.loss = 1.0;
+        set(&mut world, "missing", b"v");
+        world.run(2 * MS);
+        world.net.loss = 0.0;
+        world.append(0, 1, 8);
+        let is_empty =
+            |w: &World| w.nodes[2].store.read_journal(w.now, "m0", JOURNAL, 0, 9).is_empty();
+        assert!(world.run_until(SECOND, MS / 10, |w| is_empty(w)), "seed {seed}");
+        world.pause(2, 10 * SECOND);
+        world.heal();
+        assert_eq!(ended(&mut world, seed, &outcome), None, "seed {seed}");
+        assert!(is_empty(&world), "seed {seed}");
+    }
+}
+
 /// The newcomer is behind the floor if the tombstones are collected.
 #[test]
 fn member_that_catches_up_holds_no_empty_place() {

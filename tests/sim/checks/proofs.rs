@@ -4,7 +4,9 @@
 use std::time::Duration;
 
 use cluster_gossip::engine::Outcome;
+use cluster_gossip::model::keys::journal_slot;
 use cluster_gossip::model::{Holders, LifeId};
+use cluster_gossip::store::entries::journals::position;
 use cluster_gossip::time::Time;
 
 use super::agreement::present;
@@ -30,6 +32,8 @@ struct Wait {
     outcome: Outcome,
     /// The members that its node saw before its last step, and the store's count of them.
     seen: (Vec<LifeId>, usize),
+    /// The nodes whose hosts could read the appended entry after some step.
+    readers: Vec<LifeId>,
 }
 
 /// The open waits of all hosts.
@@ -51,7 +55,8 @@ impl World {
         let id = (1 << 32) + self.proofs.begun;
         self.proofs.begun += 1;
         let (wanted, noted) = ((number, holders.clone()), outcome.clone());
-        let wait = Wait { id, node, written, holders, since, outcome: outcome.clone(), seen };
+        let (readers, shared) = (Vec::new(), outcome.clone());
+        let wait = Wait { id, node, written, holders, since, outcome: shared, seen, readers };
         self.proofs.open.push(wait);
         if let Err(error) = self.call(node, |e, now| e.add_delivery(now, id, wanted, noted)) {
             self.violations.push(format!("proofs: the wait for {number} is refused: {error}"));
@@ -77,10 +82,16 @@ impl World {
 pub(crate) fn after_step(world: &mut World, node: usize) {
     let mut open = std::mem::take(&mut world.proofs.open);
     open.retain_mut(|wait| {
+        let at = &world.nodes[node];
         if wait.node != node {
+            if let Written::Appended(position) = &wait.written
+                && !wait.readers.contains(&at.nonce)
+                && journal(world, at, &world.nodes[wait.node]).contains(position)
+            {
+                wait.readers.push(at.nonce);
+            }
             return true;
         }
-        let at = &world.nodes[node];
         let Some(outcome) = wait.outcome.get() else {
             if at.store.members.present() != wait.seen.1 {
                 wait.seen = (present(at), at.store.members.present());
@@ -88,7 +99,8 @@ pub(crate) fn after_step(world: &mut World, node: usize) {
             return true;
         };
         if outcome.is_none() {
-            let checked = check(world, node, (&wait.written, &wait.holders), &wait.seen.0);
+            let wanted = (&wait.written, &wait.holders);
+            let checked = check(world, node, wanted, &wait.seen.0, &wait.readers);
             world.violations.extend(checked.err());
             world.proofs.checked += 1;
         }
@@ -98,12 +110,14 @@ pub(crate) fn after_step(world: &mut World, node: usize) {
 }
 
 /// Checks a proof that the node `owner` has just given. `before`: the members that it saw before
-/// that step. One that has come or gone in the step may be no part of the proof.
+/// that step. One that has come or gone in the step may be no part of the proof. `readers`: the
+/// nodes whose hosts could read an appended entry at some time.
 pub fn check(
     world: &World,
     owner: usize,
     (written, holders): (&Written, &Holders),
     before: &[LifeId],
+    readers: &[LifeId],
 ) -> Result<(), String> {
     let owner = &world.nodes[owner];
     let mut counted = present(owner);
@@ -116,7 +130,10 @@ pub fn check(
         _ => true,
     };
     let asked = world.nodes.iter().filter(is_asked);
-    let (holding, lacking): (Vec<_>, Vec<_>) = asked.partition(|n| holds(world, n, owner, written));
+    let (holding, lacking): (Vec<_>, Vec<_>) = asked.partition(|node| {
+        holds(world, node, owner, written)
+            || readers.contains(&node.nonce) && is_cut_off_at(node, owner, written)
+    });
     let needed = match holders {
         Holders::Members(ids) => ids.len(),
         Holders::Count(count) => *count,
@@ -149,12 +166,26 @@ fn holds(world: &World, holder: &SimNode, owner: &SimNode, written: &Written) ->
             None => world.oracle.has_ended(owner.nonce, key, *seq, world.now),
         },
         Written::Appended(position) => {
-            let read = |node: &SimNode| {
-                let all = node.store.read_journal(world.now, &owner.id, JOURNAL, 0, usize::MAX);
-                all.iter().map(|view| view.seq()).collect::<Vec<u64>>()
-            };
+            let read = |node| journal(world, node, owner);
             let (there, is_cut_off) = (read(holder), !read(owner).contains(position));
             there.contains(position) || is_cut_off && there.last() > Some(position)
         }
     }
+}
+
+/// The positions in the journal of `owner` that the host of `reader` can read.
+fn journal(world: &World, reader: &SimNode, owner: &SimNode) -> Vec<u64> {
+    let all = reader.store.read_journal(world.now, &owner.id, JOURNAL, 0, usize::MAX);
+    all.iter().map(|view| view.seq()).collect()
+}
+
+/// Whether later entries of the journal have taken the place of an appended one at `holder`. They
+/// stay hidden while a lower number is missing, so its host may read neither for a moment.
+fn is_cut_off_at(holder: &SimNode, owner: &SimNode, written: &Written) -> bool {
+    let Written::Appended(appended) = written else { return false };
+    let slots = (0..).map(|slot| journal_slot(JOURNAL, slot));
+    let used = slots.take_while(|slot| owner.store.entry(slot, owner.nonce).is_some());
+    let entries = used.filter_map(|slot| holder.store.entry(&slot, owner.nonce));
+    let kept: Vec<u64> = entries.map(|entry| position(owner.nonce, entry.seq())).collect();
+    !kept.contains(appended) && kept.iter().any(|at| at > appended)
 }

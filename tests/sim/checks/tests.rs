@@ -683,14 +683,14 @@ fn proof_that_is_not_so_is_found() {
     let named = Holders::Members(vec!["m2".into()]);
     let all = [Holders::All, Holders::Majority, Holders::Count(2), named];
     let cases = || writes.iter().flat_map(|written| all.iter().map(move |by| (written, by)));
-    cases().for_each(|case| fails(check(&world, 0, case, &present), "proofs"));
+    cases().for_each(|case| fails(check(&world, 0, case, &present, &present), "proofs"));
     // The world checks by itself, after the step in which a wait ends.
     let outcome = world.wait_held(0, writes[1].clone(), Holders::All);
     outcome.set(None).expect("it is open");
     world.call(0, |_, _| ());
     fails(checks::order(&mut world), "proofs");
     world.run(SECOND);
-    cases().for_each(|case| assert_eq!(check(&world, 0, case, &present), Ok(())));
+    cases().for_each(|case| assert_eq!(check(&world, 0, case, &present, &[]), Ok(())));
 }
 
 #[test]
