@@ -26,7 +26,7 @@ mod meters;
 mod own;
 mod policy;
 mod records;
-mod tree;
+pub(in crate::engine) mod tree;
 mod window;
 
 use std::time::Duration;

@@ -12,7 +12,7 @@ use crate::model::{LifeId, RingRange};
 
 /// Number of parts into which a hop splits its range. With more of them the tree is flatter and
 /// faster, and the burst of each hop larger. With 4, five hops reach 1,000 members.
-pub(super) const TREE_FANOUT: usize = 4;
+pub(in crate::engine) const TREE_FANOUT: usize = 4;
 
 /// Maximum number of members among which an established one is searched. It bounds the work for
 /// each part while all are new, and nearly always finds one if a tenth of them are established.

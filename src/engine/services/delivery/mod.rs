@@ -20,6 +20,7 @@ use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
+use crate::engine::rumor::tree::TREE_FANOUT;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::{Holders, LifeId, MemberStatus, NodeState};
@@ -33,9 +34,6 @@ use standstill::Standstill;
 /// Time in which a rumor passes a member, besides the way to it. A member that is queried too
 /// early gets the entry twice.
 const HOP_TIME: Duration = Duration::from_micros(250);
-
-/// Number of members that one member passes a rumor on to. It must equal `TREE_FANOUT`.
-const FANOUT: f64 = 4.0;
 
 /// Bytes that a member passes on in a second at least. Large values are queried later.
 const RATE_MIN: f64 = 50e6;
@@ -442,7 +440,7 @@ fn spread_time(cx: &Context, seq: u64) -> Duration {
     if !cx.settings.rumors {
         return Duration::ZERO;
     }
-    let hops = (cx.members.peer_count().max(1) as f64).log(FANOUT).ceil().max(1.0);
+    let hops = (cx.members.peer_count().max(1) as f64).log(TREE_FANOUT as f64).ceil().max(1.0);
     let bytes = cx.members.local().log.entry(seq).map_or(0, Entry::size) as f64;
     let rtt = cx.members.rtt(cx.me()).unwrap_or_default();
     (rtt / 2 + HOP_TIME + Duration::from_secs_f64(bytes / RATE_MIN)).mul_f64(hops)
