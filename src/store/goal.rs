@@ -3,7 +3,7 @@
 //! A new kind of wait is a variant of [`Goal`] with its line in [`Goal::look`]. Whatever changes
 //! its result must call [`Store::check_goals`].
 //!
-//! Locks: the list of watches; under it those of the node's state and of the members.
+//! Locks: the table of watches; under it those of the node's state and of the members.
 
 use std::sync::{Arc, OnceLock};
 
@@ -67,23 +67,29 @@ impl Store {
     pub(crate) fn add_goal(&self, id: u64, watch: &Arc<GoalWatch>) {
         let mut goals = self.goals.lock();
         if watch.look(self).is_none() {
-            goals.push((id, watch.clone()));
+            goals.insert(id, watch.clone());
         }
     }
 
-    /// Ends a watch with `error`, unless it has a result.
-    pub(crate) fn end_goal(&self, watch: &GoalWatch, error: Error) {
-        if watch.result.set(Err(error)).is_ok() {
-            self.check_goals();
-        }
+    /// Ends a watch with `error`, unless it has a result. It looks at no other watch, because
+    /// thousands may be cancelled together.
+    pub(crate) fn end_goal(&self, id: u64, watch: &GoalWatch, error: Error) {
+        let result = watch.result.get_or_init(|| Err(error));
+        let was_followed = self.goals.lock().remove(&id).is_some();
+        self.report_goals(was_followed.then(|| (id, result.clone())));
     }
 
-    /// Reports the watches that have a result now, and wakes the callers that wait.
+    /// Reports the watches that have a result now.
     pub(super) fn check_goals(&self) {
         let mut ended = Vec::new();
-        self.goals.lock().retain(|(id, watch)| {
-            watch.look(self).map(|result| ended.push((*id, result))).is_none()
-        });
+        self.goals
+            .lock()
+            .retain(|id, watch| watch.look(self).map(|result| ended.push((*id, result))).is_none());
+        self.report_goals(ended);
+    }
+
+    /// Reports results, and wakes the callers that wait.
+    fn report_goals(&self, ended: impl IntoIterator<Item = (u64, Result<()>)>) {
         for (id, result) in ended {
             let (status, text) = match &result {
                 Ok(()) => (Status::Ok, ""),

@@ -21,6 +21,7 @@ pub mod statistics;
 
 pub use entries::writer::SetRequest;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -70,8 +71,8 @@ pub struct Store {
     /// The subscriptions.
     pub hub: hub::Hub,
     checks: consensus::Checks,
-    /// The watches for goals that have no result yet, with their ids.
-    goals: Mutex<Vec<(u64, Arc<goal::GoalWatch>)>>,
+    /// The watches for goals that have no result yet, by their ids.
+    goals: Mutex<BTreeMap<u64, Arc<goal::GoalWatch>>>,
     shards: shards::Shards,
     types: interner::Interner,
     writer: Mutex<writer::Writer>,

@@ -131,7 +131,7 @@ impl Node {
                 store.report_delivery(id, error.status().code(), error.message());
             }
             Condition::Held(_) => {}
-            Condition::Goal(goal) => store.end_goal(goal, ended()),
+            Condition::Goal(goal) => store.end_goal(id, goal, ended()),
         }
         store.end_watch(id);
     }
