@@ -195,6 +195,13 @@ def test_asyncio_waits(pair: List[Node]) -> None:
     asyncio.run(main())
 
 
+def test_asyncio_wait_with_timeout_zero_does_not_yield(pair: List[Node]) -> None:
+    with pytest.raises(StopIteration):
+        pair[0].wait_for_members_async(2, 0).send(None)
+    with pytest.raises(cg.TimeoutError):
+        pair[0].wait_for_members_async(3, 0).send(None)
+
+
 def test_asyncio_waits_without_descriptors(
     pair: List[Node], monkeypatch: pytest.MonkeyPatch
 ) -> None:

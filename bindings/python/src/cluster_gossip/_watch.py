@@ -108,8 +108,10 @@ class Watch(Unique):
                     await changes.wait()
                     changes._drop()
 
-        with contextlib.suppress(asyncio.TimeoutError):
-            return await asyncio.wait_for(until_there(), left)
+        # A timeout of 0 only looks, so no other task may run meanwhile.
+        if left is None or left > 0:
+            with contextlib.suppress(asyncio.TimeoutError):
+                return await asyncio.wait_for(until_there(), left)
         return self.look(flags, 0)
 
     def wait_once(self, timeout: Optional[Seconds]) -> None:
