@@ -183,8 +183,8 @@ typedef struct gossip_sub {
     uint64_t id;
 } gossip_sub;
 
-// A watch: a condition over several members that a node watches for you. They agree on a value, or
-// hold an entry.
+// A watch: a condition that a node watches for you. Members agree on a value or hold an entry, or
+// the node itself reaches a state.
 typedef struct gossip_watch {
     // Below 2^53; 0 stands for none.
     uint64_t id;
@@ -1465,7 +1465,9 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 // - number: as that constant says; otherwise ignored.
 // - name: NULL. For waits that are about a text; there is none so far.
 //
-// The first result stays, even if the condition ends again, and GOSSIP_EVENT_HELD reports it.
+// The first result stays until the node is closed, even if the condition ends again.
+// GOSSIP_EVENT_HELD reports a result that comes after the subscription, so subscribe first.
+//
 // GOSSIP_ERR_TIMEOUT always means "not yet". So a watch for GOSSIP_WAIT_LEFT ends with
 // GOSSIP_ERR_LEFT if too few members acknowledge within leave_timeout. It does not make the node
 // leave: call gossip_leave_nowait.
@@ -1552,7 +1554,8 @@ gossip_status gossip_watch_held(gossip_node node,
 // GOSSIP_ERR_BANNED or GOSSIP_ERR_FAILED if the node is in that state, GOSSIP_ERR_NOT_FOUND (a
 // member that must hold the entry is unknown, banned or has left), GOSSIP_ERR_LIMIT (the cluster
 // is larger than topology_members), GOSSIP_ERR_WOULD_DEADLOCK (in a callback of the node, if other
-// callbacks compute parts for this watch).
+// callbacks compute parts for this watch). A watch for GOSSIP_WAIT_LEFT goes on while the node
+// leaves or is banned.
 gossip_status gossip_watch_wait(gossip_watch watch,
                                 uint32_t flags,
                                 int32_t timeout_ms,
@@ -1599,8 +1602,9 @@ gossip_status gossip_watch_subscribe_queue(gossip_watch watch,
                                            gossip_sub *out);
 
 // Frees a watch, also after its node was closed. Calls that wait for it fail with
-// GOSSIP_ERR_CLOSED. Its subscriptions get GOSSIP_CONSENSUS_LOST or GOSSIP_EVENT_HELD, and then
-// end with GOSSIP_EVENT_CLOSED. Their memory stays until gossip_unsubscribe or the node's end.
+// GOSSIP_ERR_CLOSED. Its subscriptions get GOSSIP_CONSENSUS_LOST, or
+// GOSSIP_EVENT_HELD if it had no result, and then end with GOSSIP_EVENT_CLOSED. Their memory stays
+// until gossip_unsubscribe or the node's end.
 gossip_status gossip_watch_free(gossip_watch watch);
 
 // Waits until members are proven to hold an entry of this node: gossip_watch_held and

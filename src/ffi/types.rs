@@ -52,8 +52,8 @@ pub struct gossip_sub {
     pub id: u64,
 }
 
-/// A watch: a condition over several members that a node watches for you. They agree on a value, or
-/// hold an entry.
+/// A watch: a condition that a node watches for you. Members agree on a value or hold an entry, or
+/// the node itself reaches a state.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct gossip_watch {

@@ -86,7 +86,9 @@ fn add(node: gossip_node, make: impl FnOnce(&NodeObject, u64) -> Result<Watch>) 
 /// - number: as that constant says; otherwise ignored.
 /// - name: NULL. For waits that are about a text; there is none so far.
 ///
-/// The first result stays, even if the condition ends again, and GOSSIP_EVENT_HELD reports it.
+/// The first result stays until the node is closed, even if the condition ends again.
+/// GOSSIP_EVENT_HELD reports a result that comes after the subscription, so subscribe first.
+///
 /// GOSSIP_ERR_TIMEOUT always means "not yet". So a watch for GOSSIP_WAIT_LEFT ends with
 /// GOSSIP_ERR_LEFT if too few members acknowledge within leave_timeout. It does not make the node
 /// leave: call gossip_leave_nowait.
@@ -269,7 +271,8 @@ pub unsafe extern "C" fn gossip_watch_held(
 /// GOSSIP_ERR_BANNED or GOSSIP_ERR_FAILED if the node is in that state, GOSSIP_ERR_NOT_FOUND (a
 /// member that must hold the entry is unknown, banned or has left), GOSSIP_ERR_LIMIT (the cluster
 /// is larger than topology_members), GOSSIP_ERR_WOULD_DEADLOCK (in a callback of the node, if other
-/// callbacks compute parts for this watch).
+/// callbacks compute parts for this watch). A watch for GOSSIP_WAIT_LEFT goes on while the node
+/// leaves or is banned.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_watch_wait(
     watch: gossip_watch,
@@ -419,8 +422,9 @@ pub unsafe extern "C" fn gossip_watch_subscribe_queue(
 }
 
 /// Frees a watch, also after its node was closed. Calls that wait for it fail with
-/// GOSSIP_ERR_CLOSED. Its subscriptions get GOSSIP_CONSENSUS_LOST or GOSSIP_EVENT_HELD, and then
-/// end with GOSSIP_EVENT_CLOSED. Their memory stays until gossip_unsubscribe or the node's end.
+/// GOSSIP_ERR_CLOSED. Its subscriptions get GOSSIP_CONSENSUS_LOST, or
+/// GOSSIP_EVENT_HELD if it had no result, and then end with GOSSIP_EVENT_CLOSED. Their memory stays
+/// until gossip_unsubscribe or the node's end.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_watch_free(watch: gossip_watch) -> gossip_status {
     guard(|| {
