@@ -222,6 +222,22 @@ while interrupted < 30:
     )
 
 
+def test_close_runs_no_callback_of_a_weak_reference() -> None:
+    # Python ignores an exception there, so a Ctrl-C would be lost.
+    run(
+        """
+        import gc
+        gc.disable()
+        node = Node(cluster="weak", bind="127.0.0.1:0")
+        called = []
+        sys.setprofile(lambda frame, event, argument: called.append(frame.f_code.co_name))
+        node.close()
+        sys.setprofile(None)
+        assert "leave" in called and "_remove" not in called, called
+        """
+    )
+
+
 def test_signal_handler_may_subscribe_during_the_first_subscription() -> None:
     # Calls the handler at each line of the binding that the first subscription runs.
     run(

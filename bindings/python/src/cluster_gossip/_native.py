@@ -349,6 +349,14 @@ class _Survivors:
         """
         self._objects.add(owner)
 
+    def discard(self, owner: AnyType) -> None:
+        """Forgets an object that has freed its resources.
+
+        Otherwise its collection runs a callback, in which Python ignores an exception such as that
+        of Ctrl-C.
+        """
+        self._objects.discard(owner)
+
     def _after_fork(self) -> None:
         for owner in list(self._objects):
             owner.after_fork()

@@ -136,6 +136,7 @@ class Watch(Unique):
     def close(self) -> None:
         """Ends the watch. Waiting calls raise ClosedError."""
         self._finalizer()
+        survivors.discard(self)
 
     def after_fork(self) -> None:
         # The native watch belongs to the parent.
