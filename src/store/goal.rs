@@ -126,3 +126,35 @@ impl Store {
         Some(Err(Error::new(status, format!("{text}: {}", progress.why))))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::model::{Life, LifeId, LifeRef, MemberId};
+    use crate::store::Waker;
+
+    struct NoWaker;
+
+    impl Waker for NoWaker {
+        fn wake_engine(&self) {}
+        fn progress(&self) {}
+    }
+
+    #[test]
+    fn ended_watch_causes_no_look_at_the_others() {
+        let id = MemberId::new("a").unwrap();
+        let life = LifeRef::new(Life { id, generation: 1, nonce: LifeId(1) });
+        let store = Store::new(1, life, Arc::new(Settings::default()), Arc::new(NoWaker));
+        let [ended, other] = [(); 2].map(|()| GoalWatch::new(Goal::Synced));
+        store.add_goal(1, &ended);
+        store.add_goal(2, &other);
+        // Reaches the goal without a check, so that a result shows a look.
+        store.hub.set_synced(true);
+        store.end_goal(1, &ended, Status::Closed.into());
+        assert_eq!(ended.result.get(), Some(&Err(Status::Closed.into())));
+        assert_eq!(other.result.get(), None);
+        store.check_goals();
+        assert_eq!(other.result.get(), Some(&Ok(())));
+    }
+}
