@@ -489,7 +489,11 @@ fn page_shows_the_cluster_in_a_browser() {
 /// Runs the command in a terminal of its own.
 fn in_terminal(args: &str) -> Running {
     let program = env!("CARGO_BIN_EXE_cluster-gossip");
-    let shell = format!("stty rows 40 cols 160; exec {program} {args}");
+    shell_in_terminal(&format!("exec {program} {args}"))
+}
+
+fn shell_in_terminal(script: &str) -> Running {
+    let shell = format!("stty rows 40 cols 160; {script}");
     let mut child = Command::new("script");
     child.args(["--quiet", "--return", "--command", &shell, "/dev/null"]);
     let child = child.stdin(Stdio::piped()).stdout(Stdio::piped()).env("TERM", "xterm").spawn();
@@ -539,6 +543,24 @@ fn top_shows_the_cluster_in_a_terminal() {
     // Leaves the alternate screen.
     read_until("\u{1b}[?1049l");
     assert!(child.0.wait().unwrap().success());
+}
+
+#[test]
+fn top_ends_with_its_terminal_although_hang_ups_are_ignored() {
+    let (_nodes, seed) = cluster(&Config::new().cluster("cli-top-gone"));
+    let (program, folder) = (env!("CARGO_BIN_EXE_cluster-gossip"), Folder::new("top-gone"));
+    let status = format!("{}/status", folder.0);
+    // `timeout` ends the command if this test fails.
+    let mut child = shell_in_terminal(&format!(
+        "trap '' HUP; timeout --foreground -s KILL 120 env --ignore-signal=HUP {program} -a {seed} \
+         top; echo $? >{status}"
+    ));
+    let mut parts = BufReader::new(child.0.stdout.take().unwrap()).split(0x1b).map(Result::unwrap);
+    assert!(parts.any(|part| String::from_utf8_lossy(&part).contains("cli-top-gone")));
+    drop(child);
+    let read = || std::fs::read_to_string(&status).unwrap_or_default();
+    until("top ends", || !read().is_empty());
+    assert_eq!(read(), "1\n");
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod view;
 use std::io::{IsTerminal, stdout};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
 use cluster_gossip::{Entry, Metrics, Node, NodeState, Query};
@@ -36,11 +37,11 @@ pub fn top(options: &Options) -> Outcome {
         signal_hook::flag::register(signal, is_over.clone()).map_err(failed)?;
     }
     ratatui::run(|terminal| {
-        let mut screen = Screen::new(&node)?;
+        let (mut screen, inputs) = (Screen::new(&node)?, read_inputs());
         while !is_over.load(Ordering::Relaxed) && !screen.has_ended {
             terminal.draw(|frame| view::draw(frame, &screen)).map_err(failed)?;
-            if event::poll(INTERVAL).map_err(failed)?
-                && let Input::Key(key) = event::read().map_err(failed)?
+            if let Ok(input) = inputs.recv_timeout(INTERVAL)
+                && let Input::Key(key) = input.map_err(failed)?
                 && key.is_press()
             {
                 screen.press(key);
@@ -54,7 +55,18 @@ pub fn top(options: &Options) -> Outcome {
     })
 }
 
+/// Reads the terminal in a thread, because crossterm reads for ever once the terminal is gone.
+fn read_inputs() -> Receiver<std::io::Result<Input>> {
+    let (sender, inputs) = mpsc::sync_channel(0);
+    std::thread::spawn(move || while sender.send(event::read()).is_ok() {});
+    inputs
+}
+
 fn failed(error: std::io::Error) -> Failure {
+    if !stdout().is_terminal() {
+        // Nothing is left to restore, and ratatui panics if it cannot report that.
+        std::process::exit(1);
+    }
     Failure::Other(format!("the terminal cannot be used: {error}"))
 }
 
