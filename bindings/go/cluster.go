@@ -74,7 +74,10 @@ func (n *Node) Bans() ([]Ban, error) {
 	}
 	bans := make([]Ban, len(rows))
 	for i, row := range rows {
-		bans[i] = Ban{row.texts[0], row.texts[1], row.texts[2], milliseconds(row.number)}
+		bans[i] = Ban{
+			Member: row.texts[0], By: row.texts[1], Reason: row.texts[2],
+			Left: milliseconds(row.number),
+		}
 	}
 	return bans, nil
 }

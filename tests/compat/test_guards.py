@@ -107,8 +107,8 @@ BREAKS = {
     ),
     "metric's label": (
         "hold metrics]",
-        'socket="udp"',
-        ("library", 'socket="udp"', 'socket="UDP"'),
+        'reason="send_dropped"',
+        ("library", "send_dropped", "send_droppex"),
     ),
     "library's JSON": (
         "hold json]",
