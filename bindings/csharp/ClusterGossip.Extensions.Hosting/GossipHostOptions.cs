@@ -2,7 +2,7 @@ using System;
 
 namespace ClusterGossip.Extensions.Hosting
 {
-    /// <summary>How the host starts its nodes.</summary>
+    /// <summary>How the host starts and stops its nodes.</summary>
     public sealed class GossipHostOptions
     {
         /// <summary>
@@ -10,5 +10,18 @@ namespace ClusterGossip.Extensions.Hosting
         /// The host starts afterwards in any case. Zero does not wait. Default: 10 s.
         /// </summary>
         public TimeSpan SyncTimeout { get; set; } = TimeSpan.FromSeconds(10);
+
+        /// <summary>
+        /// Whether the node may open. If false, the host starts without it, and a request for the
+        /// node fails. Default: true, except under a tool that starts the program during a build.
+        /// </summary>
+        public bool Enabled { get; set; } = true;
+
+        /// <summary>
+        /// Whether the node leaves as soon as the host begins to stop. Other members then learn of
+        /// it sooner, but writes of requests under way fail. Default: false, the node leaves after
+        /// all services have stopped.
+        /// </summary>
+        public bool LeaveEarly { get; set; }
     }
 }
