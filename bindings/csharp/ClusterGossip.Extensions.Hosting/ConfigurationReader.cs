@@ -15,9 +15,34 @@ namespace ClusterGossip.Extensions.Hosting
                 GossipLibrary.Settings.ToDictionary(setting => Plain(setting.Name));
             foreach (IConfigurationSection each in section.GetChildren())
             {
+                if (Plain(each.Key) == "SYNCTIMEOUT" || Plain(each.Key) == "ENABLED"
+                    || Plain(each.Key) == "LEAVEEARLY")
+                {
+                    continue;
+                }
                 // The library refuses an unknown name, and proposes a similar one.
                 known.TryGetValue(Plain(each.Key), out Setting? setting);
                 settings[setting?.Name ?? each.Key] = Value(each, setting);
+            }
+        }
+
+        internal static void Read(IConfiguration section, GossipHostOptions options)
+        {
+            foreach (IConfigurationSection each in section.GetChildren())
+            {
+                switch (string.IsNullOrEmpty(each.Value) ? null : Plain(each.Key))
+                {
+                    case "SYNCTIMEOUT":
+                        options.SyncTimeout =
+                            TimeSpan.Parse(each.Value!, CultureInfo.InvariantCulture);
+                        break;
+                    case "ENABLED":
+                        options.Enabled = bool.Parse(each.Value!);
+                        break;
+                    case "LEAVEEARLY":
+                        options.LeaveEarly = bool.Parse(each.Value!);
+                        break;
+                }
             }
         }
 

@@ -20,14 +20,17 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly string nodeName;
         private readonly object reading = new object();
         private ILookup<string, MetricSample> samples;
+        private readonly bool ownsMeter;
         private long read;
+        private bool frozen;
 
-        internal NodeMeter(Node node, string nodeName)
+        internal NodeMeter(Node node, string nodeName, IMeterFactory? factory = null)
         {
             this.node = node;
             this.nodeName = nodeName;
-            meter = new Meter("ClusterGossip", GossipLibrary.Version,
-                new[] { new KeyValuePair<string, object?>("member", node.Id) });
+            ownsMeter = factory == null;
+            meter = factory?.Create("ClusterGossip", GossipLibrary.Version)
+                ?? new Meter("ClusterGossip", GossipLibrary.Version);
             samples = node.MetricSamples().ToLookup(sample => sample.Name);
             read = Stopwatch.GetTimestamp();
             foreach (MetricSample first in samples.Select(family => family.First()))
@@ -44,13 +47,32 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
-        public void Dispose() => meter.Dispose();
+        public void Dispose()
+        {
+            if (ownsMeter)
+            {
+                meter.Dispose();
+            }
+        }
+
+        /// <summary>Takes the last reading, for exports after the node has closed.</summary>
+        internal void Freeze()
+        {
+            lock (reading)
+            {
+                if (!frozen && !node.IsDisposed)
+                {
+                    samples = node.MetricSamples().ToLookup(sample => sample.Name);
+                }
+                frozen = true;
+            }
+        }
 
         private IEnumerable<Measurement<double>> Measure(string name)
         {
             lock (reading)
             {
-                if (Stopwatch.GetElapsedTime(read) > Collection && !node.IsDisposed)
+                if (Stopwatch.GetElapsedTime(read) > Collection && !frozen && !node.IsDisposed)
                 {
                     samples = node.MetricSamples().ToLookup(sample => sample.Name);
                     read = Stopwatch.GetTimestamp();
