@@ -118,6 +118,8 @@
 #define GOSSIP_ERR_INTERRUPTED -26
 // The node is an observer: it reads the state of the cluster, but cannot change it.
 #define GOSSIP_ERR_OBSERVER -27
+// This node is not in the roster, and cannot return: stop the work that needs the roster.
+#define GOSSIP_ERR_EXCLUDED -28
 
 #ifdef __cplusplus
 extern "C" {
@@ -382,6 +384,9 @@ gossip_status gossip_key_new(gossip_bytes **out);
 // Value of `wait`: the members differ from those of the topology with the version `number`, as in
 // gossip_wait_topology.
 #define GOSSIP_WAIT_TOPOLOGY 4
+// Value of `wait`: the roster has another version than `number`; see gossip_roster, whose errors
+// end the wait too. With 0: this node is admitted.
+#define GOSSIP_WAIT_ROSTER 5
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 // Waits for a look-up only if the setting `bind` has a host name.
@@ -1082,6 +1087,24 @@ const uint8_t *gossip_topology_packed(const gossip_topology *topology, size_t *l
 
 // Frees a topology from gossip_topology_get. NULL is allowed.
 void gossip_topology_free(gossip_topology *topology);
+
+
+/* ---- roster: the members that stay after a partition ---- */
+
+// Reads the roster: the entries under the setting roster_key of the members that stay, ordered by
+// member id. A member that was dropped never returns. docs/roster.md has the rules.
+//
+// *version grows with each change at this node. It is 0, and the list is empty, until this node is
+// admitted. Wait for the next version with gossip_watch_node and GOSSIP_WAIT_ROSTER. Free *out
+// with gossip_entries_free.
+//
+// GOSSIP_ERR_EXCLUDED (errbuf says why), GOSSIP_ERR_BAD_SETTING (the node has no roster_key),
+// GOSSIP_ERR_ID_TAKEN.
+gossip_status gossip_roster(gossip_node node,
+                            uint64_t *version,
+                            gossip_entries **out,
+                            char *errbuf,
+                            size_t errbuf_len);
 
 
 /* ---- subscriptions: each has one sink, a queue or a callback ---- */

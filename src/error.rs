@@ -101,6 +101,8 @@ statuses! {
         c"Another call has ended the wait.";
     Observer = -27, c"GOSSIP_ERR_OBSERVER", false,
         c"The node is an observer: it reads the state of the cluster, but cannot change it.";
+    Excluded = -28, c"GOSSIP_ERR_EXCLUDED", false,
+        c"This node is not in the roster, and cannot return: stop the work that needs the roster.";
 }
 
 impl Status {

@@ -128,14 +128,14 @@ mod wire;
 pub mod wire;
 
 pub use config::reload::Reloaded;
-pub use config::{Config, Profile};
+pub use config::{Config, Profile, RosterRule};
 pub use engine::Accusation;
 pub use error::{Error, ErrorKind, Result, Status};
 pub use model::event::Level;
 pub use model::{Ban, BanOptions, Cause, Holders, MemberStatus, Metric, NodeState, SealMode};
 pub use runtime::api::{
     Agreement, ChangeStream, Changes, Consensus, Entry, Event, EventKinds, Filter, Member, Metrics,
-    Node, Query, SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name,
+    Node, Query, Roster, SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name,
     new_key,
 };
 pub use runtime::api::{EntryView, Format, MemberView, kind};

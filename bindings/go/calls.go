@@ -134,6 +134,8 @@ package clustergossip
 // #cgo nocallback shim_topology_get
 // #cgo noescape shim_wait_topology
 // #cgo nocallback shim_wait_topology
+// #cgo noescape shim_roster
+// #cgo nocallback shim_roster
 // #cgo noescape shim_filter_check
 // #cgo nocallback shim_filter_check
 // #cgo noescape shim_subscribe_queue
@@ -643,6 +645,15 @@ func gossip_topology_get(node nodeID) (*Topology, error) {
 func gossip_wait_topology(node nodeID, version uint64, timeoutMS int32) error {
 	result := C.shim_wait_topology(node.c(), C.uint64_t(version), C.int32_t(timeoutMS))
 	return failure(&result)
+}
+
+// Reads the roster: the entries under the setting roster_key of the members that stay, ordered by
+// member id.
+func gossip_roster(node nodeID) (uint64, entryList, error) {
+	var version C.uint64_t
+	result := C.shim_roster(node.c(), &version)
+	object, err := takeEntries(&result)
+	return uint64(version), object, err
 }
 
 // Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf

@@ -42,6 +42,10 @@ const waitLeft = C.GOSSIP_WAIT_LEFT
 // gossip_wait_topology.
 const waitTopology = C.GOSSIP_WAIT_TOPOLOGY
 
+// Value of `wait`: the roster has another version than `number`; see gossip_roster, whose errors
+// end the wait too. With 0: this node is admitted.
+const waitRoster = C.GOSSIP_WAIT_ROSTER
+
 // Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 // is kept for departed_grace.
 const getDeparted = C.GOSSIP_GET_DEPARTED

@@ -65,6 +65,8 @@ const (
 	ErrInterrupted Status = C.GOSSIP_ERR_INTERRUPTED
 	// The node is an observer: it reads the state of the cluster, but cannot change it.
 	ErrObserver Status = C.GOSSIP_ERR_OBSERVER
+	// This node is not in the roster, and cannot return: stop the work that needs the roster.
+	ErrExcluded Status = C.GOSSIP_ERR_EXCLUDED
 )
 
 var statusNames = map[Status]string{
@@ -96,6 +98,7 @@ var statusNames = map[Status]string{
 	ErrFailed:          "GOSSIP_ERR_FAILED",
 	ErrInterrupted:     "GOSSIP_ERR_INTERRUPTED",
 	ErrObserver:        "GOSSIP_ERR_OBSERVER",
+	ErrExcluded:        "GOSSIP_ERR_EXCLUDED",
 }
 
 // MarshalText returns the name; a number for a value without one.

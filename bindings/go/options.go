@@ -172,4 +172,15 @@ type Options struct {
 	// Time after which a node that is among its own seeds founds a cluster, if no other seed
 	// answers. Default: 10s. Allowed: 0ms..24h.
 	BootstrapTimeout *time.Duration `gossip:"bootstrap_timeout"`
+	// Key of the entry with which a member applies for the roster: the list of the members that
+	// stay after a partition. Default: none. Allowed: 0 to 255 bytes.
+	RosterKey string `gossip:"roster_key"`
+	// Who stays in the roster. Default: majority. Allowed: majority strict local.
+	RosterRule string `gossip:"roster_rule"`
+	// Time without a majority after which this node is excluded from the roster. Default: 10s.
+	// Allowed: 0ms..24h.
+	RosterTimeout *time.Duration `gossip:"roster_timeout"`
+	// Time from the start after which a node that is not admitted to the roster is excluded.
+	// Default: 30s. Allowed: 0ms..24h.
+	RosterJoinTimeout *time.Duration `gossip:"roster_join_timeout"`
 }

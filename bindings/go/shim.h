@@ -763,6 +763,20 @@ static inline shim_result shim_wait_topology(gossip_node node, uint64_t version,
     return result;
 }
 
+static inline shim_result shim_roster(gossip_node node, uint64_t *version)
+{
+    shim_result result = {0};
+    gossip_entries *object = NULL;
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_roster(node, version, &object, errbuf, sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    result.object = object;
+    if (object) result.data = gossip_entries_packed(object, &result.len);
+    return result;
+}
+
 static inline shim_result shim_filter_check(uint32_t kinds, const char *member, size_t member_len,
     const char *key, size_t key_len, uint32_t flags)
 {

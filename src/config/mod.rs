@@ -15,6 +15,7 @@ mod parse;
 pub mod ports;
 mod profile;
 pub(crate) mod reload;
+mod roster;
 mod row;
 pub mod seed;
 pub mod settings;
@@ -31,6 +32,7 @@ pub use crate::model::TAGS_MAX;
 use crate::model::{SealMode, ZONE_TAG};
 use crate::seal::key::has_key;
 pub use profile::Profile;
+pub use roster::RosterRule;
 use settings::Settings;
 use table::{ROWS, Setting};
 

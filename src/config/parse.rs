@@ -135,6 +135,14 @@ pub(super) fn zone(text: &str) -> Parsed<String> {
     name(text, NAME_MAX)
 }
 
+/// Checks the key of the roster, which hosts must be able to write.
+pub(super) fn roster_key(text: &str) -> Parsed<String> {
+    if text.starts_with(crate::model::keys::RESERVED_PREFIX) {
+        return Err("is a key that is kept for the library; choose another one".into());
+    }
+    name(text, crate::model::keys::KEY_MAX)
+}
+
 /// Checks the path of the file with the keys.
 pub(super) fn keys_file(text: &str) -> Parsed<String> {
     if keys(text).is_ok_and(|keys| !keys.is_empty()) {

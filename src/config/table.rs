@@ -20,6 +20,7 @@ use super::declare::settings;
 use super::form::{Address, Choice, Integer, KeyList, SeedList, Size, Switch, TagList, Text, Time};
 use super::parse::{self, CLUSTER_MAX};
 use super::profile::Profile;
+use super::roster::RosterRule;
 pub use super::row::{Group, Setting, Type};
 use crate::model::event::Level;
 use crate::model::{NAME_MAX, SealMode, Tags};
@@ -369,6 +370,33 @@ settings! {
         /// change costs a message from every member to every other, which does not suit large
         /// clusters; GOSSIP_EVENT_TOPOLOGY informs the host at any size.
         28 topology_members: usize = "50", Integer in "0..1000000", Live;
+    }
+
+    "The roster" {
+        /// Key of the entry with which a member applies for the roster: the list of the members
+        /// that stay after a partition. The providers for Proto.Actor set it. Empty: this node has
+        /// no roster, and sends nothing for one.
+        59 roster_key: String = "", Text(parse::roster_key) in "0 to 255 bytes", Fixed;
+
+        /// Who stays in the roster. majority: the larger side of a partition; a member whose host
+        /// refuses connections goes at once, so a firewall that rejects them makes each side drop
+        /// the other. strict: such a member counts as out of reach, so a killed process is dropped
+        /// later, and only by a majority. local: each side stays and drops the other. Set it to the
+        /// same value at all members.
+        60 roster_rule: RosterRule = "majority",
+            Choice(&RosterRule::ALL) in "majority strict local", Fixed;
+
+        /// Time without a majority after which this node is excluded from the roster. The majority
+        /// drops a silent member after 1.5 times as long. Lower: the work of a lost host moves
+        /// sooner, and shorter failures of the network end members. Set it to the same value at all
+        /// members.
+        61 roster_timeout: Duration = "10s", Time in "0ms..24h", Live;
+
+        /// Time from the start after which a node that is not admitted to the roster is excluded.
+        /// An observer, or a node with roster_rule=local, lists the members that it knows by then.
+        /// Admission waits until silent members are dropped, so this should be more than twice
+        /// roster_timeout. 0: no limit.
+        62 roster_join_timeout: Duration = "30s", Time in "0ms..24h", Live;
     }
 
     "The process" {

@@ -19,7 +19,7 @@
 //! | --- | --- |
 //! | [`input`] | packets, timers and commands, passed to their rooms |
 //! | [`report`] | reports on request |
-//! | [`services`] | joining, leaving, observers, bans, heartbeat, topology, deliveries |
+//! | [`services`] | joining, leaving, observers, bans, heartbeat, topology, deliveries, roster |
 //! | [`detector`] | who is alive |
 //! | [`rumor`] | speed: fresh entries and claims, down a tree |
 //! | [`sync`] | certainty: comparison and transfer |
@@ -116,6 +116,7 @@ use services::nearby::remembering::Remembering;
 use services::observer::observing::Observing;
 use services::path_faults::PathFaults;
 use services::renaming;
+use services::roster::Roster;
 use services::topology::Topology;
 pub use sync::largest_read;
 use sync::own_numbers::OwnNumbers;
@@ -146,6 +147,7 @@ pub struct Engine {
     bans: Bans,
     heartbeat: Heartbeat,
     topology: Topology,
+    roster: Option<Box<Roster>>,
     path_faults: PathFaults,
     deliveries: Deliveries,
     latest: Latest,
@@ -236,6 +238,7 @@ impl Engine {
             bans: Bans::default(),
             heartbeat: Heartbeat::new(&mut cx),
             topology: Topology::default(),
+            roster: Roster::new(&mut cx),
             path_faults: PathFaults::default(),
             deliveries: Deliveries::default(),
             latest: Latest::default(),
@@ -295,6 +298,7 @@ impl Engine {
     fn settle(&mut self) {
         while let Some(effect) = self.cx.effects.pop() {
             let cx = &mut self.cx;
+            self.roster.iter().for_each(|roster| roster.on_effect(cx, &effect));
             if !observer::needs_effect(cx.members.role(), &effect) {
                 continue;
             }

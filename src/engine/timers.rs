@@ -26,6 +26,7 @@ timers! {
     Topology: "The topology is reported, or published.",
     Heartbeat: "The heartbeat is published.",
     Bans: "A ban ends, or changes of a long list of bans are published.",
+    Roster: "The roster has news, or waits for something.",
     Content: "Contents are compared with a peer.",
     Repair: "Entries that differ are requested again.",
     Backlog: "A large log is changed by another piece.",

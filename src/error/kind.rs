@@ -63,6 +63,8 @@ pub enum ErrorKind {
     Failed,
     /// A bug of this library.
     Internal,
+    /// The node is not in the roster, and cannot return.
+    Excluded,
 }
 
 impl ErrorKind {
@@ -103,6 +105,7 @@ impl ErrorKind {
             Status::Banned => ErrorKind::Banned,
             Status::WrongType => ErrorKind::WrongType,
             Status::Observer => ErrorKind::Observer,
+            Status::Excluded => ErrorKind::Excluded,
             Status::NoResources => ErrorKind::NoResources,
             Status::Failed => ErrorKind::Failed,
             // Only the C ABI has handles and queues that fail with these.

@@ -10,7 +10,7 @@
 //! | [`types`] | the types of the header |
 //! | [`status`], [`setting`] | statuses and settings, for bindings |
 //! | [`config`], [`node`], [`queue`], [`sub`], [`watch`] | objects with ids |
-//! | [`cluster`], [`state`], [`journal`], [`merge`] | calls of a node: bans, entries |
+//! | [`cluster`], [`state`], [`journal`], [`merge`], [`roster`] | calls of a node: bans, entries |
 //! | [`entries`], [`members`], [`topology`], [`events`] | results, and their accessors |
 //! | [`table`], [`bytes`] | more of them |
 //! | `objects` | the objects that ids name |
@@ -29,6 +29,7 @@ pub mod merge;
 pub mod node;
 mod objects;
 pub mod queue;
+pub mod roster;
 pub mod setting;
 pub mod state;
 pub mod status;

@@ -52,6 +52,9 @@ pub const GOSSIP_WAIT_LEFT: i32 = 3;
 /// Value of `wait`: the members differ from those of the topology with the version `number`, as in
 /// gossip_wait_topology.
 pub const GOSSIP_WAIT_TOPOLOGY: i32 = 4;
+/// Value of `wait`: the roster has another version than `number`; see gossip_roster, whose errors
+/// end the wait too. With 0: this node is admitted.
+pub const GOSSIP_WAIT_ROSTER: i32 = 5;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.
 pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
@@ -61,6 +64,7 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
         GOSSIP_WAIT_SYNCED => Ok(Goal::Synced),
         GOSSIP_WAIT_LEFT => Ok(Goal::Left),
         GOSSIP_WAIT_TOPOLOGY => Ok(Goal::Topology(number)),
+        GOSSIP_WAIT_ROSTER => Ok(Goal::Roster(number)),
         _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),
     }
 }

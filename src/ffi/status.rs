@@ -63,6 +63,8 @@ pub const GOSSIP_ERR_FAILED: gossip_status = -25;
 pub const GOSSIP_ERR_INTERRUPTED: gossip_status = -26;
 /// The node is an observer: it reads the state of the cluster, but cannot change it.
 pub const GOSSIP_ERR_OBSERVER: gossip_status = -27;
+/// This node is not in the roster, and cannot return: stop the work that needs the roster.
+pub const GOSSIP_ERR_EXCLUDED: gossip_status = -28;
 
 /// Number of statuses. Bindings read all of them to make their own errors.
 #[unsafe(no_mangle)]

@@ -19,9 +19,13 @@ pub mod key {
     pub const PATHS: &str = "cluster:paths";
     /// The setting `cluster` of a member that has `cluster_alias` too, as text.
     pub const NAME: &str = "cluster:name";
+    /// The setting `roster_key` of a member that votes on a roster, as text.
+    pub const ROSTER: &str = "cluster:roster";
+    /// What the member states about that roster, as `cluster_gossip.RosterVote`.
+    pub const VOTE: &str = "cluster:vote";
 
     /// All reserved keys.
-    pub const ALL: [&str; 6] = [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME];
+    pub const ALL: [&str; 8] = [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE];
 }
 
 /// Maximum size in bytes of a value under a reserved key. Fits a message whatever `max_value_size`

@@ -3,7 +3,7 @@
 //! A new kind of wait is a variant of [`Goal`] with its line in [`Goal::look`]. Whatever changes
 //! its result must call [`Store::check_goals`].
 //!
-//! Locks: the table of watches; under it those of the node's state and of the members.
+//! Locks: the table of watches; under it those of the node's state, the members and the roster.
 
 use std::sync::{Arc, OnceLock};
 
@@ -24,6 +24,8 @@ pub(crate) enum Goal {
     Left,
     /// The present members differ from those of this version of the topology.
     Topology(u64),
+    /// The roster has another version than this one.
+    Roster(u64),
 }
 
 impl Goal {
@@ -34,6 +36,10 @@ impl Goal {
             Goal::Members(count) => store.members.present() >= count,
             Goal::Synced => store.is_synced(),
             Goal::Topology(version) => store.members.version() != version,
+            Goal::Roster(version) => match store.roster_version() {
+                Ok(present) => present != version,
+                Err(error) => return Some(Err(error)),
+            },
         };
         store.why_over().map(Err).or(is_reached.then_some(Ok(())))
     }

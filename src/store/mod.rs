@@ -17,6 +17,7 @@ pub mod export;
 pub(crate) mod goal;
 pub mod members;
 pub mod merge;
+mod roster;
 pub mod statistics;
 
 pub use entries::writer::SetRequest;
@@ -73,6 +74,7 @@ pub struct Store {
     checks: consensus::Checks,
     /// The watches for goals that have no result yet, by their ids.
     goals: Mutex<BTreeMap<u64, Arc<goal::GoalWatch>>>,
+    roster: Mutex<roster::Shown>,
     shards: shards::Shards,
     types: interner::Interner,
     writer: Mutex<writer::Writer>,
@@ -110,6 +112,7 @@ impl Store {
             hub,
             checks: consensus::Checks::default(),
             goals: Mutex::default(),
+            roster: Mutex::default(),
             members,
             contacts,
             shards: shards::Shards::default(),

@@ -183,6 +183,7 @@ fn header_constants_match_library() {
     put("GOSSIP_WAIT_MEMBERS", ffi::node::GOSSIP_WAIT_MEMBERS.into());
     put("GOSSIP_WAIT_SYNCED", ffi::node::GOSSIP_WAIT_SYNCED.into());
     put("GOSSIP_WAIT_LEFT", ffi::node::GOSSIP_WAIT_LEFT.into());
+    put("GOSSIP_WAIT_ROSTER", ffi::node::GOSSIP_WAIT_ROSTER.into());
     put("GOSSIP_WAIT_TOPOLOGY", ffi::node::GOSSIP_WAIT_TOPOLOGY.into());
     put("GOSSIP_HELD_ALL", ffi::watch::GOSSIP_HELD_ALL.into());
     put("GOSSIP_HELD_MAJORITY", ffi::watch::GOSSIP_HELD_MAJORITY.into());

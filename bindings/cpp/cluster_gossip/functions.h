@@ -122,6 +122,7 @@
     X(gossip_topology_banned) \
     X(gossip_topology_packed) \
     X(gossip_topology_free) \
+    X(gossip_roster) \
     X(gossip_filter_check) \
     X(gossip_subscribe) \
     X(gossip_subscribe_queue) \

@@ -272,6 +272,25 @@ public:
     result<void> try_bootstrap_timeout(std::chrono::milliseconds value) {
         return put("bootstrap_timeout", setting_text(value));
     }
+    /// Key of the entry with which a member applies for the roster: the list of the members that
+    /// stay after a partition. Default: none. Allowed: 0 to 255 bytes.
+    result<void> try_roster_key(std::string_view value) {
+        return put("roster_key", setting_text(value));
+    }
+    /// Who stays in the roster. Default: majority. Allowed: majority strict local.
+    result<void> try_roster_rule(std::string_view value) {
+        return put("roster_rule", setting_text(value));
+    }
+    /// Time without a majority after which this node is excluded from the roster. Default: 10s.
+    /// Allowed: 0ms..24h.
+    result<void> try_roster_timeout(std::chrono::milliseconds value) {
+        return put("roster_timeout", setting_text(value));
+    }
+    /// Time from the start after which a node that is not admitted to the roster is excluded.
+    /// Default: 30s. Allowed: 0ms..24h.
+    result<void> try_roster_join_timeout(std::chrono::milliseconds value) {
+        return put("roster_join_timeout", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -365,6 +384,14 @@ public:
     C &cluster_alias(std::string_view value) { return checked(try_cluster_alias(value)); }
     C &bootstrap_timeout(std::chrono::milliseconds value) {
         return checked(try_bootstrap_timeout(value));
+    }
+    C &roster_key(std::string_view value) { return checked(try_roster_key(value)); }
+    C &roster_rule(std::string_view value) { return checked(try_roster_rule(value)); }
+    C &roster_timeout(std::chrono::milliseconds value) {
+        return checked(try_roster_timeout(value));
+    }
+    C &roster_join_timeout(std::chrono::milliseconds value) {
+        return checked(try_roster_join_timeout(value));
     }
 #endif
 

@@ -104,6 +104,11 @@ namespace ClusterGossip
         /// The node is an observer: it reads the state of the cluster, but cannot change it.
         /// </summary>
         Observer = -27,
+
+        /// <summary>
+        /// This node is not in the roster, and cannot return: stop the work that needs the roster.
+        /// </summary>
+        Excluded = -28,
     }
 
     /// <summary>The state of a node in its cluster.</summary>

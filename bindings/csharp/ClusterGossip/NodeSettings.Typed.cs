@@ -573,5 +573,44 @@ namespace ClusterGossip
             get => Typed<TimeSpan?>("bootstrap_timeout");
             set => this["bootstrap_timeout"] = value;
         }
+
+        /// <summary>
+        /// Key of the entry with which a member applies for the roster: the list of the members
+        /// that stay after a partition. Default: none. Allowed: 0 to 255 bytes.
+        /// </summary>
+        public string? RosterKey
+        {
+            get => Typed<string?>("roster_key");
+            set => this["roster_key"] = value;
+        }
+
+        /// <summary>
+        /// Who stays in the roster. Default: majority. Allowed: majority strict local.
+        /// </summary>
+        public string? RosterRule
+        {
+            get => Typed<string?>("roster_rule");
+            set => this["roster_rule"] = value;
+        }
+
+        /// <summary>
+        /// Time without a majority after which this node is excluded from the roster. Default: 10s.
+        /// Allowed: 0ms..24h.
+        /// </summary>
+        public TimeSpan? RosterTimeout
+        {
+            get => Typed<TimeSpan?>("roster_timeout");
+            set => this["roster_timeout"] = value;
+        }
+
+        /// <summary>
+        /// Time from the start after which a node that is not admitted to the roster is excluded.
+        /// Default: 30s. Allowed: 0ms..24h.
+        /// </summary>
+        public TimeSpan? RosterJoinTimeout
+        {
+            get => Typed<TimeSpan?>("roster_join_timeout");
+            set => this["roster_join_timeout"] = value;
+        }
     }
 }

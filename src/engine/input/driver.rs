@@ -111,6 +111,7 @@ impl Engine {
             Timer::Topology => self.topology.on_timeout(cx),
             Timer::Heartbeat => self.heartbeat.on_timeout(cx),
             Timer::Bans => self.bans.on_timeout(cx),
+            Timer::Roster => self.roster.iter_mut().for_each(|roster| roster.look(cx)),
             Timer::Content => {
                 self.sync.on_content_timeout(cx);
                 if cx.is_active() {

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::config::Profile;
+use crate::config::{Profile, RosterRule};
 use crate::error::{ErrorKind, Status};
 use crate::model::event::Level;
 use crate::model::{Ban, Cause, MemberStatus, NodeState, SealMode};
@@ -36,6 +36,7 @@ macro_rules! as_words {
 }
 
 as_words!(Cause, ErrorKind, Level, MemberStatus, Merge, NodeState, Profile, SealMode, Status);
+as_words!(RosterRule);
 
 /// Writes texts, JSON, numbers and booleans as they are. Of bytes and messages it writes the size.
 impl Display for Value {

@@ -23,6 +23,10 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
             let present = shared.store.members.present();
             format!("the members are the same{after}: {present} are present")
         }
+        Goal::Roster(0) => {
+            format!("this node is not admitted to the roster{after}; {}", seeds(shared)?)
+        }
+        Goal::Roster(_) => format!("the roster is the same{after}"),
         Goal::Synced => {
             let present = shared.store.members.present();
             format!(

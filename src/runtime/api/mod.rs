@@ -29,6 +29,7 @@ pub(crate) mod node;
 mod prometheus;
 pub(in crate::runtime) mod query;
 pub(crate) mod report;
+mod roster;
 #[cfg(feature = "serde")]
 mod serde;
 pub(in crate::runtime) mod subscription;
@@ -50,6 +51,7 @@ pub use name::cluster_name;
 pub use node::{Node, SetOptions};
 pub use query::Query;
 pub use report::Metrics;
+pub use roster::Roster;
 pub use subscription::Subscription;
 pub use topology::Topology;
 pub use value::Value;

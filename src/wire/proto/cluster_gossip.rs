@@ -36,3 +36,50 @@ pub struct Ban {
     #[prost(uint64, tag = "8")]
     pub left_ms: u64,
 }
+/// What one member publishes under `cluster:vote`. See docs/protocol/roster.md.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RosterVote {
+    /// The latest roll that the member knows; it has the member. Absent for a newcomer.
+    #[prost(message, optional, tag = "1")]
+    pub roll: ::core::option::Option<Roll>,
+    /// The roll whose successor the member wants to be in, without lives.
+    #[prost(message, optional, tag = "2")]
+    pub applies: ::core::option::Option<Roll>,
+    /// The member accepts no lower ballot for the successor of `roll`. Without lives.
+    #[prost(message, optional, tag = "3")]
+    pub promised: ::core::option::Option<Ballot>,
+    /// The last successor that the member has accepted.
+    #[prost(message, optional, tag = "4")]
+    pub accepted: ::core::option::Option<Ballot>,
+    /// True: the member takes no part any more.
+    #[prost(bool, tag = "5")]
+    pub excluded: bool,
+}
+/// The voters of a roster after one decision.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Roll {
+    /// Generation of the member that has founded the roster.
+    #[prost(uint64, tag = "1")]
+    pub generation: u64,
+    /// Nonce of that member.
+    #[prost(fixed64, tag = "2")]
+    pub founder: u64,
+    /// Number of decisions since the founding.
+    #[prost(uint64, tag = "3")]
+    pub epoch: u64,
+    /// Nonces of the voters, ordered by member id.
+    #[prost(fixed64, repeated, tag = "4")]
+    pub lives: ::prost::alloc::vec::Vec<u64>,
+}
+/// One attempt to decide the next roll. The higher (round, by) outbids the lower.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Ballot {
+    #[prost(uint64, tag = "1")]
+    pub round: u64,
+    /// Nonce of the voter that has begun it.
+    #[prost(fixed64, tag = "2")]
+    pub by: u64,
+    /// Nonces of the proposed voters, ordered by member id.
+    #[prost(fixed64, repeated, tag = "3")]
+    pub lives: ::prost::alloc::vec::Vec<u64>,
+}

@@ -11,4 +11,5 @@ mod leaving;
 mod names;
 pub(crate) mod nearby;
 mod proofs;
+mod roster;
 mod topology;

@@ -14,6 +14,7 @@ pub mod observers;
 pub mod observing;
 mod oracle;
 pub mod proofs;
+pub mod roster;
 mod seals;
 pub mod subscriber;
 #[cfg(test)]

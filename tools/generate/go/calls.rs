@@ -214,14 +214,18 @@ fn go_function(function: &Function, call: Call) -> String {
     let (mut types, mut values): (Vec<_>, Vec<_>) = call.results.into_iter().unzip();
     types.extend(call.object.map(|(_, in_go, _)| in_go.to_string()));
     let take = call.object.map_or("failure".into(), |row| format!("take{}", exported(row.0)));
-    values.push(format!("{take}(&result)"));
+    // Go returns the two results of a call only if they stand alone.
+    let is_apart = call.object.is_some() && !values.is_empty();
+    let taking =
+        if is_apart { format!("\tobject, err := {take}(&result)\n") } else { String::new() };
+    values.push(if is_apart { "object, err".into() } else { format!("{take}(&result)") });
     let results = match types.is_empty() {
         true => ") error {".to_string(),
         false => format!(") ({}, error) {{", types.join(", ")),
     };
     let passed: Vec<_> = call.passed.into_iter().map(|(value, _)| value).collect();
     format!(
-        "\n{}{}{}{}\treturn {}\n}}\n",
+        "\n{}{}{}{}{taking}\treturn {}\n}}\n",
         wrap(&function.doc, "// "),
         list(&format!("func {}(", function.name), &call.parameters, &results, "\t"),
         call.variables,

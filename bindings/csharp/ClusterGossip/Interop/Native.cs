@@ -59,6 +59,12 @@ namespace ClusterGossip.Interop
         internal const int WaitTopology = 4;
 
         /// <summary>
+        /// Value of `wait`: the roster has another version than `number`; see gossip_roster, whose
+        /// errors end the wait too. With 0: this node is admitted.
+        /// </summary>
+        internal const int WaitRoster = 5;
+
+        /// <summary>
         /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members,
         /// whose state is kept for departed_grace.
         /// </summary>
@@ -804,6 +810,14 @@ namespace ClusterGossip.Interop
         /// <summary>Frees a topology from gossip_topology_get.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern void gossip_topology_free(IntPtr topology);
+
+        /// <summary>
+        /// Reads the roster: the entries under the setting roster_key of the members that stay,
+        /// ordered by member id.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_roster(
+            ulong node, ulong* version, IntPtr* @out, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>
         /// Checks the arguments that name events or entries, as in gossip_subscribe, without a

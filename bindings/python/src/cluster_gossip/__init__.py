@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from .errors import BindError as BindError
     from .errors import BusyError as BusyError
     from .errors import ClosedError as ClosedError
+    from .errors import ExcludedError as ExcludedError
     from .errors import FailedError as FailedError
     from .errors import ForkedError as ForkedError
     from .errors import IdTakenError as IdTakenError

@@ -67,6 +67,8 @@ ERR_FAILED = -25
 ERR_INTERRUPTED = -26
 #: The node is an observer: it reads the state of the cluster, but cannot change it.
 ERR_OBSERVER = -27
+#: This node is not in the roster, and cannot return: stop the work that needs the roster.
+ERR_EXCLUDED = -28
 #: Version of this interface. While it stays the same, functions are added but never changed.
 ABI_VERSION = 1
 #: Flag of a setting: gossip_reconfigure can change it while the node is open.
@@ -89,6 +91,9 @@ WAIT_LEFT = 3
 #: Value of `wait`: the members differ from those of the topology with the version `number`, as in
 #: gossip_wait_topology.
 WAIT_TOPOLOGY = 4
+#: Value of `wait`: the roster has another version than `number`; see gossip_roster, whose errors
+#: end the wait too. With 0: this node is admitted.
+WAIT_ROSTER = 5
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
 GET_DEPARTED = 0x1

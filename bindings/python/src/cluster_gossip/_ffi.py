@@ -361,6 +361,12 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_topology_packed": (c_void_p, (c_void_p, POINTER(c_size_t))),
     # Frees a topology from gossip_topology_get.
     "gossip_topology_free": (None, (c_void_p,)),
+    # Reads the roster: the entries under the setting roster_key of the members that stay, ordered
+    # by member id.
+    "gossip_roster": (
+        c_int32,
+        (c_uint64, POINTER(c_uint64), POINTER(c_void_p), c_void_p, c_size_t),
+    ),
     # Checks the arguments that name events or entries, as in gossip_subscribe, without a node:
     # errbuf says which of them is wrong.
     "gossip_filter_check": (

@@ -174,6 +174,17 @@ class Settings(TypedDict, total=False):
     #: Time after which a node that is among its own seeds founds a cluster, if no other seed
     #: answers. Default: 10s. Allowed: 0ms..24h.
     bootstrap_timeout: Optional[Union[timedelta, float, str]]
+    #: Key of the entry with which a member applies for the roster: the list of the members that
+    #: stay after a partition. Default: none. Allowed: 0 to 255 bytes.
+    roster_key: Optional[str]
+    #: Who stays in the roster. Default: majority. Allowed: majority strict local.
+    roster_rule: Optional[str]
+    #: Time without a majority after which this node is excluded from the roster. Default: 10s.
+    #: Allowed: 0ms..24h.
+    roster_timeout: Optional[Union[timedelta, float, str]]
+    #: Time from the start after which a node that is not admitted to the roster is excluded.
+    #: Default: 30s. Allowed: 0ms..24h.
+    roster_join_timeout: Optional[Union[timedelta, float, str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -221,3 +232,5 @@ class LiveSettings(TypedDict, total=False):
     zone: str
     prometheus_flat: Union[bool, str]
     tcp_probes: Union[bool, str]
+    roster_timeout: Union[timedelta, float, str]
+    roster_join_timeout: Union[timedelta, float, str]

@@ -11,6 +11,7 @@ mod journals;
 pub(crate) mod raw;
 mod reloading;
 mod reports;
+mod roster;
 #[cfg(test)]
 mod tests;
 mod topology;

@@ -3,7 +3,7 @@
 use serde_core::ser::{Error as _, SerializeMap, SerializeStruct};
 use serde_core::{Serialize, Serializer};
 
-use crate::config::Profile;
+use crate::config::{Profile, RosterRule};
 use crate::engine::Accusation;
 use crate::error::{Error, ErrorKind};
 use crate::model::event::Level;
@@ -27,7 +27,7 @@ macro_rules! as_words {
     };
 }
 
-as_words!(Cause, ErrorKind, Level, MemberStatus, Merge, NodeState, Profile, SealMode);
+as_words!(Cause, ErrorKind, Level, MemberStatus, Merge, NodeState, Profile, RosterRule, SealMode);
 
 /// Serializes a struct with these fields.
 macro_rules! record {

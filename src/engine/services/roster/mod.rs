@@ -1,0 +1,370 @@
+//! The roster: the members with the entry `roster_key` that stay after a partition.
+//!
+//! Voters decide each change of their roll by a majority, so only one side of a partition can drop
+//! the other. A member that is dropped, or has no majority for long, is excluded: its host must
+//! stop its work. docs/protocol/roster.md has the rules, and why they hold.
+//!
+//! | file | job |
+//! | --- | --- |
+//! | this one | admission, exclusion, and which changes this node wants |
+//! | [`peers`] | votes of the others, and whether they answer |
+//! | [`decision`] | one decision of the voters |
+//! | [`list`] | what the host reads |
+//! | [`vote`] | the entry of a voter |
+//!
+//! May call membership and the store. No frames, because votes are entries.
+
+mod decision;
+mod list;
+mod peers;
+mod vote;
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use rand::seq::IteratorRandom;
+
+use crate::config::RosterRule;
+use crate::engine::context::Context;
+use crate::engine::effects::Effect;
+use crate::engine::membership::{inform, local};
+use crate::engine::timers::Timer;
+use crate::model::event::Level;
+use crate::model::keys::key;
+use crate::model::{LifeId, NodeState};
+use crate::store::entries::writer::SetRequest;
+use crate::time::Time;
+use crate::wire::value::{self, Plain};
+use decision::{Decision, Situation};
+use list::{List, entry_of};
+use peers::{Peers, takes_part};
+use vote::{Roll, Version, Vote};
+
+/// Time for which a change waits for further ones. All voters answer a ballot at once, and each
+/// look reads all votes.
+const COALESCE_TIME: Duration = Duration::from_millis(2);
+
+/// Interval of looks while this node waits for something. Much shorter than its timeouts, and short
+/// enough for a start not to feel it.
+const WAIT_INTERVAL: Duration = Duration::from_millis(50);
+
+/// This node's part in the roster.
+#[derive(Debug)]
+pub(crate) struct Roster {
+    started: Time,
+    /// What this node states. For an observer, `roll` is the one that it follows.
+    own: Vote,
+    /// Epoch of this node's first roll of its origin.
+    first_epoch: u64,
+    /// The roll for whose admission a newcomer waits.
+    awaited: Option<Roll>,
+    decision: Decision,
+    peers: Peers,
+    list: List,
+    /// The host has got its first list.
+    is_ready: bool,
+    /// When a silent member is contacted next.
+    next_contact: Time,
+}
+
+fn votes(cx: &Context) -> bool {
+    cx.members.role().writes() && cx.settings.roster_rule != RosterRule::Local
+}
+
+impl Roster {
+    /// Marks this node as a voter, before its host can write. `None` without `roster_key`.
+    pub(crate) fn new(cx: &mut Context) -> Option<Box<Roster>> {
+        if cx.settings.roster_key.is_empty() {
+            return None;
+        }
+        if votes(cx) {
+            let (type_url, value) = value::encode(Plain::Text(&cx.settings.roster_key));
+            let request = SetRequest::if_changed(type_url, &value);
+            let set = cx.store.set_reserved(cx.now, key::ROSTER, request);
+            debug_assert!(set.is_ok(), "a new member may write: {set:?}");
+        }
+        cx.timers.set(Timer::Roster, cx.now + COALESCE_TIME);
+        Some(Box::new(Roster {
+            started: cx.now,
+            own: Vote::default(),
+            first_epoch: 0,
+            awaited: None,
+            decision: Decision::default(),
+            peers: Peers::default(),
+            list: List::default(),
+            is_ready: false,
+            next_contact: cx.now,
+        }))
+    }
+
+    /// Plans a look if an effect may concern the roster.
+    pub(in crate::engine) fn on_effect(&self, cx: &mut Context, effect: &Effect) {
+        let has_news = |life| self.peers.has_news(cx, life) || self.list.has_news(cx, life);
+        let is_due = match effect {
+            Effect::StatusChanged(_) | Effect::BansChanged => true,
+            Effect::EntriesArrived(owner) => has_news(*owner),
+            Effect::LocalEntries => has_news(cx.me()),
+            _ => false,
+        };
+        if is_due {
+            cx.timers.hasten(Timer::Roster, cx.now + COALESCE_TIME);
+        }
+    }
+
+    /// Takes all steps that are possible now.
+    pub(crate) fn look(&mut self, cx: &mut Context) {
+        if self.own.is_excluded || !cx.is_staying() {
+            return;
+        }
+        self.peers.read(cx);
+        self.watch(cx);
+        let result = if votes(cx) { self.take_part(cx) } else { self.follow(cx) };
+        if let Err(why) = result {
+            self.own.is_excluded = true;
+            cx.log(Level::Warn, || why.clone());
+            cx.store.exclude(why);
+        } else if self.is_ready {
+            self.watch(cx);
+            let voters = self.own.roll.as_ref().map_or(&[][..], |roll| &roll.lives);
+            self.list.update(cx, &mut self.peers, voters);
+        }
+        if votes(cx) {
+            self.publish(cx);
+        }
+        self.contact_silent(cx);
+        if !self.is_ready || self.decision.is_open() || self.peers.silent().len() > 0 {
+            cx.timers.hasten(Timer::Roster, cx.now + WAIT_INTERVAL);
+        }
+    }
+
+    fn watch(&mut self, cx: &Context) {
+        let rolls = self.own.roll.iter().chain(&self.awaited);
+        let voters = rolls.flat_map(|roll| roll.lives.iter().copied());
+        self.peers.watch(cx, &voters.chain(self.list.lives()).collect::<BTreeSet<_>>());
+    }
+
+    fn is_late(&self, cx: &Context) -> bool {
+        let timeout = cx.settings.roster_join_timeout;
+        !timeout.is_zero() && cx.now.since(self.started) >= timeout
+    }
+
+    /// The steps of a node that does not vote. An observer believes the voters.
+    fn follow(&mut self, cx: &Context) -> Result<(), String> {
+        check_ban(cx)?;
+        let is_complete = !cx.members.role().writes() || entry_of(cx, cx.me()).is_some();
+        self.is_ready |= is_complete && (cx.store.is_synced() || self.is_late(cx));
+        let own = self.own.roll.as_ref().map(|roll| roll.version);
+        let is_news = |Version { origin, epoch }| {
+            own.is_none_or(|own| own.origin != origin || own.epoch < epoch)
+        };
+        let best = self.peers.best_roll(cx).filter(|roll| is_news(roll.version)).cloned();
+        if let Some(roll) = best.filter(|_| cx.settings.roster_rule != RosterRule::Local) {
+            self.adopt(cx, roll);
+        }
+        Ok(())
+    }
+
+    /// The steps of a voter, or of a newcomer. An error says why this node is excluded.
+    fn take_part(&mut self, cx: &Context) -> Result<(), String> {
+        check_ban(cx)?;
+        self.learn(cx)?;
+        self.apply(cx);
+        self.is_ready = self.own.roll.is_some();
+        if !self.is_ready {
+            return if self.is_late(cx) { Err(self.why_not_admitted(cx)) } else { Ok(()) };
+        }
+        self.check_majority(cx)?;
+        match self.decide(cx) {
+            Some(roll) if !roll.has(cx.me()) => return Err(DROPPED.to_owned()),
+            Some(roll) => self.adopt(cx, roll),
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Adopts a later roll that another voter has.
+    fn learn(&mut self, cx: &Context) -> Result<(), String> {
+        let Some(own) = &self.own.roll else { return Ok(()) };
+        let is_kin = |roll: &&Roll| roll.version.origin == own.version.origin;
+        let rolls = self.peers.votes(cx).filter_map(|(_, vote)| vote.roll.as_ref()).filter(is_kin);
+        let latest = rolls.max_by_key(|roll| roll.version.epoch);
+        if let Some(roll) = latest.filter(|roll| roll.version.epoch > own.version.epoch).cloned() {
+            if !roll.has(cx.me()) {
+                return Err(DROPPED.to_owned());
+            }
+            self.adopt(cx, roll);
+            return Ok(());
+        }
+        // Two sides have dropped each other, because a firewall made them look like ended
+        // processes.
+        let running = self.peers.all_votes().filter(|(_, vote)| !vote.is_excluded);
+        let mut rolls = running.filter_map(|(_, vote)| vote.roll.as_ref()).filter(is_kin);
+        let is_rival = |roll: &Roll| {
+            roll.version.epoch > self.first_epoch
+                && (roll.lives.len(), Reverse(&roll.lives)) > (own.lives.len(), Reverse(&own.lives))
+                && !roll.has(cx.me())
+        };
+        if rolls.any(is_rival) { Err(SPLIT.to_owned()) } else { Ok(()) }
+    }
+
+    /// Applies to the roster that this node should be in, enters it, or founds one.
+    fn apply(&mut self, cx: &Context) {
+        let own = self.own.roll.as_ref().map(|roll| roll.version.origin);
+        let is_earlier = |roll: &&Roll| own.is_none_or(|own| roll.version.origin < own);
+        let best = self.peers.best_roll(cx).filter(is_earlier).cloned();
+        if let Some(roll) = best.as_ref().filter(|roll| roll.has(cx.me())) {
+            return self.adopt(cx, roll.clone());
+        }
+        // A newcomer on the smaller side of a partition must not found a roster after that side has
+        // stopped. So it keeps waiting for a roll of which some voter may run.
+        let stopped = self.peers.all_votes().filter_map(|(_, vote)| vote.roll.clone());
+        let may_run = |roll: &Roll| roll.lives.iter().any(|life| !self.peers.has_ended(cx, *life));
+        let mut known = self.awaited.take().into_iter().chain(stopped);
+        self.awaited = best.or_else(|| own.is_none().then(|| known.find(may_run)).flatten());
+        drop(known);
+        let is_prepared = own.is_some() || cx.store.is_synced() && entry_of(cx, cx.me()).is_some();
+        self.own.applies = self.awaited.as_ref().filter(|_| is_prepared).map(|roll| roll.version);
+        if own.is_none() && is_prepared && self.awaited.is_none() && self.is_founder(cx) {
+            let origin = (cx.members.local().claim.life.generation, cx.me());
+            self.adopt(cx, Roll { version: Version { origin, epoch: 0 }, lives: vec![cx.me()] });
+        }
+    }
+
+    /// Whether this node is the oldest of the newcomers, and none of them knows of a roster.
+    fn is_founder(&self, cx: &Context) -> bool {
+        let own = cx.members.local().claim.life.rank();
+        let is_older = cx.members.others().any(|(life, member)| {
+            member.is_present()
+                && member.claim.life.rank() < own
+                && !self.peers.has_ended(cx, life)
+                && entry_of(cx, life).is_some()
+                && takes_part(cx, life)
+        });
+        !is_older && self.peers.votes(cx).all(|(_, vote)| vote.applies.is_none())
+    }
+
+    /// Makes a roll the present one. Voters of another origin stay listed, because they follow.
+    fn adopt(&mut self, cx: &Context, roll: Roll) {
+        match self.own.roll.take().filter(|own| own.version.origin == roll.version.origin) {
+            Some(former) => {
+                let dropped = former.lives.into_iter().filter(|life| !roll.has(*life));
+                dropped.for_each(|life| self.peers.drop_member(life));
+            }
+            None => (self.first_epoch, self.awaited) = (roll.version.epoch, None),
+        }
+        cx.log(Level::Info, || format!("the roster has {} voters", roll.lives.len()));
+        let applies = self.own.applies.filter(|_| self.awaited.is_some());
+        self.own = Vote { roll: Some(roll), applies, ..Vote::default() };
+        self.decision = Decision::default();
+    }
+
+    fn check_majority(&self, cx: &Context) -> Result<(), String> {
+        let voters = self.own.roll.as_ref().map_or(&[][..], |roll| &roll.lives);
+        let is_lost = |life: &LifeId| self.peers.is_out_of_reach(cx, *life);
+        if self.list.is_majority(cx, (&self.peers, voters), |life| !is_lost(&life)) {
+            return Ok(());
+        }
+        let all: BTreeSet<LifeId> = self.list.lives().chain(voters.iter().copied()).collect();
+        Err(format!(
+            "this node is excluded from the roster: it has had no majority for {:?} \
+             (roster_timeout), because {} of {} members are out of reach. Start it again",
+            cx.settings.roster_timeout,
+            self.peers.silent().filter(is_lost).count(),
+            all.len()
+        ))
+    }
+
+    /// Takes part in the decision on the next roll, and returns that once it is decided.
+    fn decide(&mut self, cx: &Context) -> Option<Roll> {
+        let (roll, peers) = (self.own.roll.clone()?, &self.peers);
+        let voters = || roll.lives.iter().copied();
+        let sorted = |is: &dyn Fn(LifeId) -> bool| {
+            voters().filter(|life| is(*life)).collect::<BTreeSet<_>>().into_iter().collect()
+        };
+        let is_alive = |life| peers.is_alive(cx, life);
+        let may_drop = self.list.is_majority(cx, (peers, &roll.lives), is_alive);
+        let is_going = |life| peers.has_ended(cx, life) || may_drop && peers.is_overdue(cx, life);
+        // The majority may consist of guests, which cannot answer.
+        let is_excused =
+            |life| peers.has_ended(cx, life) || self.list.has_guests() && is_going(life);
+        let is_whole = voters().all(|life| is_alive(life) || is_going(life));
+        let applies = |(life, vote): &(LifeId, &Vote)| {
+            is_whole && vote.applies == Some(roll.version) && is_alive(*life) && !roll.has(*life)
+        };
+        let has_roll = |(_, vote): &(LifeId, &Vote)| vote.roll.as_ref() == Some(&roll);
+        let at = Situation {
+            now: cx.now,
+            me: cx.me(),
+            voters: &roll.lives,
+            votes: peers.votes(cx).filter(has_roll).collect(),
+            excused: sorted(&is_excused),
+            going: sorted(&is_going),
+            coming: peers.votes(cx).filter(applies).map(|(life, _)| life).collect(),
+            alive: voters().filter(|life| is_alive(*life)).collect(),
+            patience: cx.settings.probe_timeout,
+        };
+        let id = |life: &LifeId| cx.members.claim(*life).map(|claim| &claim.life.id);
+        let lives = self.decision.advance(&mut self.own, &at, |lives| lives.sort_by_key(id))?;
+        let epoch = roll.version.epoch.saturating_add(1);
+        Some(Roll { version: Version { epoch, ..roll.version }, lives })
+    }
+
+    fn publish(&self, cx: &mut Context) {
+        let value = self.own.encode();
+        let published = cx.store.entry(key::VOTE, cx.me());
+        if published.as_ref().map_or(&[][..], |entry| entry.value()) == value {
+            return;
+        }
+        let request = SetRequest::if_changed(vote::TYPE_URL, &value);
+        match cx.store.set_reserved(cx.now, key::VOTE, request) {
+            Ok(_) => local::drain(cx),
+            Err(error) => cx.log(Level::Warn, || format!("the vote is not published: {error}")),
+        }
+        // Its own step may let this node take the next one.
+        cx.timers.hasten(Timer::Roster, cx.now + COALESCE_TIME);
+    }
+
+    /// Contacts one silent member. The detector does so too rarely for a partition that heals
+    /// shortly before `roster_timeout`.
+    fn contact_silent(&mut self, cx: &mut Context) {
+        if self.next_contact <= cx.now
+            && let Some(life) = self.peers.silent().choose(&mut cx.rng)
+        {
+            self.next_contact = cx.now + cx.settings.probe_timeout;
+            inform::notify_accused(cx, life, None);
+        }
+    }
+
+    fn why_not_admitted(&self, cx: &Context) -> String {
+        let cause = if entry_of(cx, cx.me()).is_none() {
+            format!("it has no entry {:?}; set one", cx.settings.roster_key)
+        } else if !cx.store.is_synced() {
+            "it is not synced with another member; check its seeds".to_owned()
+        } else if let Some(roll) = &self.awaited {
+            let missing = roll.lives.iter().filter(|life| !self.peers.is_alive(cx, **life)).count();
+            let all = roll.lives.len();
+            format!("all voters must answer, and {missing} of {all} are out of reach or have ended")
+        } else {
+            "another newcomer waits for a roster, or should have founded one".to_owned()
+        };
+        format!(
+            "this node is excluded from the roster: it was not admitted within {:?} \
+             (roster_join_timeout), because {cause}",
+            cx.settings.roster_join_timeout
+        )
+    }
+}
+
+const DROPPED: &str = "this node is excluded from the roster: the majority has dropped it, because \
+    it was out of reach. Start it again";
+
+const SPLIT: &str = "this node is excluded from the roster: two sides of a partition have dropped \
+    each other, and the other one stays. If a firewall rejects connections, set roster_rule=strict";
+
+fn check_ban(cx: &Context) -> Result<(), String> {
+    if cx.store.state() == NodeState::Banned {
+        return Err("this node is excluded from the roster: it is banned".to_owned());
+    }
+    Ok(())
+}

@@ -1,0 +1,322 @@
+//! The roster: who stays after a partition, a crash or a restart.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use cluster_gossip::RosterRule;
+use cluster_gossip::config::settings::Settings;
+use gossip_sim::checks::roster::{Host, Hosts, KEY};
+use gossip_sim::run::{MS, SECOND, must, seeds, seeds_in, variable};
+use gossip_sim::world::{Latency, Network, Start, World, pool};
+use rand::Rng;
+use rand::seq::IndexedRandom;
+
+struct Cluster {
+    seed: u64,
+    world: World,
+    hosts: Hosts,
+}
+
+impl Cluster {
+    /// Members that have started at once. Their ids are in the order of their numbers.
+    fn new(seed: u64, count: usize, rule: RosterRule) -> Cluster {
+        let mut world = World::new(seed, Network::default());
+        world.base.roster_rule = rule;
+        let mut cluster = Cluster { seed, world, hosts: Hosts::default() };
+        for node in 0..count {
+            cluster.join(&[0][..node.min(1)], |_| ());
+        }
+        cluster.run(3 * SECOND);
+        assert_eq!(cluster.members().len(), count, "seed {seed}");
+        cluster
+    }
+
+    fn start(&self, seeds: &[usize]) -> Start {
+        let seeds = seeds.iter().map(|node| self.world.nodes[*node].address.to_string()).collect();
+        Start { id: format!("m{:03}", self.world.nodes.len()), seeds, ..Start::default() }
+    }
+
+    /// Starts a process on the side of its first seed.
+    fn join(&mut self, seeds: &[usize], change: impl FnOnce(&mut Settings)) -> usize {
+        let side = seeds.first().map_or(0, |seed| self.world.cuts.side(*seed));
+        self.world.cuts.put(self.world.nodes.len(), side);
+        let start = self.start(seeds);
+        self.hosts.spawn(&mut self.world, start, change)
+    }
+
+    /// Kills a process, and starts another at its address at once.
+    fn restart(&mut self, node: usize, seeds: &[usize]) -> usize {
+        self.world.kill(node);
+        self.world.cuts.put(self.world.nodes.len(), self.world.cuts.side(node));
+        let start = Start { address: Some(self.world.nodes[node].address), ..self.start(seeds) };
+        self.hosts.spawn(&mut self.world, start, |_| ())
+    }
+
+    /// Starts a process that has the entry but no roster, as one of an older release.
+    fn guest(&mut self) -> usize {
+        let node = self.world.spawn(self.start(&[0]), |_| ());
+        self.world.set(node, KEY, b"", None);
+        node
+    }
+
+    fn run(&mut self, time: Duration) {
+        must(self.seed, self.hosts.run(&mut self.world, time));
+    }
+
+    fn members(&self) -> Vec<usize> {
+        must(self.seed, self.hosts.check_drops().and_then(|()| self.hosts.at_rest(&self.world)))
+    }
+
+    fn host(&self, node: usize) -> &Host {
+        &self.hosts.0[&node]
+    }
+
+    fn list(&self, node: usize) -> Vec<usize> {
+        self.host(node).list.iter().flatten().copied().collect()
+    }
+
+    fn assert_excluded(&self, node: usize, part: &str) {
+        let why = self.host(node).exclusion.as_ref().map_or("", |(_, why)| why);
+        assert!(why.contains(part), "seed {}: {node}: {why:?}", self.seed);
+    }
+}
+
+#[test]
+fn smaller_side_stops_before_the_larger_one_drops_it() {
+    let cases: [(usize, &[usize]); 5] =
+        [(2, &[1]), (3, &[0]), (4, &[1, 3]), (5, &[0, 1]), (12, &[0, 2, 4, 6, 8])];
+    for (seed, (count, smaller)) in seeds(3).into_iter().flat_map(|s| cases.map(|case| (s, case))) {
+        let mut cluster = Cluster::new(seed, count, RosterRule::Majority);
+        cluster.world.partition(smaller);
+        cluster.run(25 * SECOND);
+        let larger: Vec<usize> = (0..count).filter(|node| !smaller.contains(node)).collect();
+        assert_eq!(cluster.members(), larger, "seed {seed}");
+        for &node in smaller {
+            cluster.assert_excluded(node, "no majority");
+            let stopped = cluster.host(node).exclusion.as_ref().unwrap().0;
+            assert!(stopped < cluster.host(larger[0]).dropped[&node], "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn short_cut_or_pause_drops_nobody() {
+    for seed in seeds(4) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Majority);
+        cluster.world.partition(&[2]);
+        cluster.run(8 * SECOND);
+        cluster.world.heal();
+        cluster.run(5 * SECOND);
+        cluster.world.pause(0, 12 * SECOND);
+        cluster.run(25 * SECOND);
+        assert_eq!(cluster.members(), [0, 1, 2], "seed {seed}");
+    }
+}
+
+#[test]
+fn killed_processes_go_at_once_and_the_survivor_runs_on() {
+    for seed in seeds(4) {
+        let mut cluster = Cluster::new(seed, 4, RosterRule::Majority);
+        cluster.world.kill(0);
+        cluster.run(1500 * MS);
+        assert_eq!(cluster.members(), [1, 2, 3], "seed {seed}");
+        [1, 2].map(|node| cluster.world.kill(node));
+        cluster.run(20 * SECOND);
+        cluster.join(&[3], |_| ());
+        cluster.run(2 * SECOND);
+        assert_eq!(cluster.members(), [3, 4], "seed {seed}");
+    }
+}
+
+#[test]
+fn strict_rule_drops_a_killed_process_only_by_a_majority() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Strict);
+        cluster.world.kill(0);
+        cluster.run(10 * SECOND);
+        assert_eq!(cluster.list(1), [0, 1, 2], "seed {seed}");
+        cluster.run(10 * SECOND);
+        assert_eq!(cluster.members(), [1, 2], "seed {seed}");
+        cluster.world.kill(1);
+        cluster.run(20 * SECOND);
+        cluster.assert_excluded(2, "1 of 2 members are out of reach");
+    }
+}
+
+#[test]
+fn local_rule_lets_each_side_run_on() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Local);
+        cluster.world.partition(&[2]);
+        let alone = cluster.join(&[0], |_| ());
+        cluster.world.cuts.put(alone, 2);
+        cluster.run(31 * SECOND);
+        let lists = [0, 2, alone].map(|node| cluster.list(node));
+        assert_eq!(lists, [vec![0, 1], vec![2], vec![alone]], "seed {seed}");
+    }
+}
+
+#[test]
+fn newcomers_and_clients_of_the_smaller_side_drop_nobody() {
+    for seed in seeds(3) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Majority);
+        cluster.world.partition(&[2]);
+        let client = cluster.join(&[2, 0], |settings| settings.observer = true);
+        let lost = [(); 3].map(|()| cluster.join(&[2], |_| ()));
+        let admitted = cluster.join(&[0], |_| ());
+        cluster.run(35 * SECOND);
+        lost.iter().for_each(|node| cluster.assert_excluded(*node, "not admitted"));
+        cluster.world.heal();
+        cluster.run(20 * SECOND);
+        assert_eq!(cluster.members(), [0, 1, admitted], "seed {seed}");
+        assert!(cluster.host(client).dropped.keys().eq(&[2]), "seed {seed}");
+    }
+}
+
+#[test]
+fn restarted_process_is_never_listed_with_its_former_one() {
+    for seed in seeds(4) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Majority);
+        let next = cluster.restart(2, &[0]);
+        for _ in 0..200 {
+            cluster.run(20 * MS);
+            for list in [0, 1, next].map(|node| cluster.list(node)) {
+                assert!(!list.contains(&2) || !list.contains(&next), "seed {seed}");
+            }
+        }
+        assert_eq!(cluster.members(), [0, 1, next], "seed {seed}");
+    }
+}
+
+#[test]
+fn rosters_that_were_founded_apart_merge_without_a_drop() {
+    for seed in seeds(4) {
+        let mut cluster = Cluster::new(seed, 2, RosterRule::Majority);
+        let founder = cluster.join(&[], |_| ());
+        (0..2).for_each(|_| _ = cluster.join(&[founder], |_| ()));
+        cluster.run(6 * SECOND);
+        assert_eq!(cluster.list(founder), [2, 3, 4], "seed {seed}");
+        cluster.join(&[0, founder], |_| ());
+        cluster.run(40 * SECOND);
+        assert_eq!(cluster.members(), [0, 1, 2, 3, 4, 5], "seed {seed}");
+    }
+}
+
+#[test]
+fn member_learns_after_a_pause_or_a_ban_that_it_is_out() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 4, RosterRule::Majority);
+        cluster.world.pause(0, 30 * SECOND);
+        must(seed, cluster.world.call(1, |e, now| e.ban(now, "m003")).map_err(|e| e.to_string()));
+        cluster.run(35 * SECOND);
+        cluster.assert_excluded(0, "the majority has dropped it");
+        cluster.assert_excluded(3, "banned");
+        assert_eq!(cluster.members(), [1, 2], "seed {seed}");
+    }
+}
+
+#[test]
+fn guests_are_listed_and_count_for_the_majority() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 2, RosterRule::Majority);
+        let guests = [(); 3].map(|()| cluster.guest());
+        cluster.run(2 * SECOND);
+        assert_eq!(cluster.list(1), [0, 1, 2, 3, 4], "seed {seed}");
+        // The first voter would win the tie between the voters.
+        cluster.world.partition(&[0, guests[0]]);
+        cluster.run(25 * SECOND);
+        cluster.assert_excluded(0, "3 of 5");
+        cluster.world.heal();
+        cluster.run(15 * SECOND);
+        assert_eq!(cluster.list(1), [1, 3, 4], "seed {seed}");
+    }
+}
+
+#[test]
+fn node_without_a_roster_key_publishes_nothing_for_one() {
+    let mut cluster = Cluster::new(0, 1, RosterRule::Majority);
+    let guest = cluster.guest();
+    cluster.run(2 * SECOND);
+    let (world, keys) = (&cluster.world, ["cluster:roster", "cluster:vote"]);
+    for key in keys {
+        let entries = world.nodes[guest].store.get(world.now, None, key, false);
+        assert_eq!(entries.iter().map(|e| e.member()).collect::<BTreeSet<_>>(), ["m000"].into());
+    }
+}
+
+/// Draws one fault, or ends the cuts.
+fn disturb(cluster: &mut Cluster) {
+    let world = &mut cluster.world;
+    let running: Vec<usize> =
+        (0..world.nodes.len()).filter(|n| world.nodes[*n].running()).collect();
+    let members: Vec<usize> =
+        running.iter().copied().filter(|n| !world.nodes[*n].settings.observer).collect();
+    let Some(&node) = members.choose(&mut world.rng) else { return };
+    let side: Vec<usize> = running.iter().copied().filter(|_| world.rng.random_bool(0.3)).collect();
+    match world.rng.random_range(0..16) {
+        0..3 => world.partition(&side),
+        3 => running.iter().for_each(|to| side.iter().for_each(|n| world.cuts.one_way(*n, *to))),
+        4 => running.iter().for_each(|from| world.cuts.one_way(*from, node)),
+        5 => side.iter().for_each(|to| world.cuts.one_way(node, *to)),
+        6..8 => world.heal(),
+        8 => world.kill(node),
+        9 => world.lose_host(node),
+        10 => world.leave(node),
+        11 => {
+            let time = MS * world.rng.random_range(100..25_000);
+            world.pause(node, time);
+        }
+        12 => _ = cluster.restart(node, &members),
+        _ => (0..world.rng.random_range(1..4)).for_each(|_| _ = cluster.join(&[node], |_| ())),
+    }
+}
+
+/// Returns how many members run at the end, and how many were excluded.
+fn under_random_faults(seed: u64) -> Result<(usize, usize), String> {
+    let rule = if seed % 4 == 3 { RosterRule::Strict } else { RosterRule::Majority };
+    let mut cluster = Cluster::new(seed, 2 + (seed % 7) as usize, rule);
+    // A slow network lets faults fall into decisions.
+    let latency = Latency::exponential(MS, MS * cluster.world.rng.random_range(1..60));
+    cluster.world.net = Network { latency, loss: 0.03, ..Network::default() };
+    for _ in 0..10 {
+        disturb(&mut cluster);
+        let longest = *[300, 3_000, 20_000].choose(&mut cluster.world.rng).unwrap();
+        let time = MS * cluster.world.rng.random_range(0..longest);
+        cluster.hosts.run(&mut cluster.world, time)?;
+        cluster.hosts.check_drops()?;
+    }
+    cluster.world.heal();
+    cluster.hosts.run(&mut cluster.world, 75 * SECOND)?;
+    cluster.hosts.check_drops()?;
+    // Newcomers that have met only each other are a cluster of their own.
+    let members = cluster.world.members();
+    cluster.join(&members, |_| ());
+    cluster.hosts.run(&mut cluster.world, 45 * SECOND)?;
+    cluster.hosts.check_drops()?;
+    let excluded = cluster.hosts.0.values().filter(|host| host.exclusion.is_some()).count();
+    Ok((cluster.hosts.at_rest(&cluster.world)?.len() - 1, excluded))
+}
+
+fn random_faults(seeds: Range<u64>) {
+    let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
+    let seeds = seeds_in(seeds.start..end);
+    let outcome = pool::seeds(seeds.start, seeds.end - seeds.start, 8, None, under_random_faults);
+    outcome.failures.iter().for_each(|failure| println!("seed {}: {}", failure.seed, failure.why));
+    assert!(outcome.failures.is_empty(), "SIM_SEED repeats one of the seeds above");
+    let survived = outcome.done.iter().filter(|(_, (members, _))| *members > 0).count();
+    let excluded: usize = outcome.done.iter().map(|(_, (_, excluded))| excluded).sum();
+    println!("{} runs, {survived} with survivors, {excluded} exclusions", outcome.done.len());
+    assert!(outcome.done.len() == 1 || survived > 0 && excluded > 0);
+}
+
+#[test]
+fn no_two_members_drop_each_other_under_random_faults() {
+    random_faults(0..60);
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_two_members_drop_each_other_at_further_seeds() {
+    random_faults(60..3000);
+}

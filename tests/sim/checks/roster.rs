@@ -1,0 +1,131 @@
+//! Hosts that follow the roster as the providers for Proto.Actor do, and the checks of their lists.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use cluster_gossip::config::settings::Settings;
+use cluster_gossip::time::Time;
+
+use crate::run::MS;
+use crate::world::{Start, World};
+
+/// The value of `roster_key`.
+pub const KEY: &str = "member";
+
+/// What the host of one process has read. Processes are named by their node numbers.
+#[derive(Debug, Default)]
+pub struct Host {
+    /// `None` until the process is admitted.
+    pub list: Option<BTreeSet<usize>>,
+    /// The processes that have vanished from the list, and when.
+    pub dropped: BTreeMap<usize, Time>,
+    /// When and why the process was excluded.
+    pub exclusion: Option<(Time, String)>,
+}
+
+impl Host {
+    /// Notes the next list. A dropped process must not return.
+    fn read(&mut self, now: Time, list: BTreeSet<usize>) -> Result<(), String> {
+        if let Some(back) = list.iter().find(|node| self.dropped.contains_key(node)) {
+            return Err(format!("roster: the dropped process {back} has returned"));
+        }
+        let former = self.list.take().unwrap_or_default();
+        self.dropped.extend(former.difference(&list).map(|node| (*node, now)));
+        self.list = Some(list);
+        Ok(())
+    }
+}
+
+/// The hosts of all processes that have a roster.
+#[derive(Debug, Default)]
+pub struct Hosts(pub BTreeMap<usize, Host>);
+
+impl Hosts {
+    /// Starts a process that applies for the roster, or follows it if it is an observer.
+    pub fn spawn(
+        &mut self,
+        world: &mut World,
+        start: Start,
+        change: impl FnOnce(&mut Settings),
+    ) -> usize {
+        let node = world.spawn(start, |settings| {
+            settings.roster_key = KEY.to_owned();
+            change(settings);
+        });
+        world.set(node, KEY, b"", None);
+        self.0.insert(node, Host::default());
+        node
+    }
+
+    /// Runs the world. Hosts read their lists, and leave when they are excluded.
+    pub fn run(&mut self, world: &mut World, time: Duration) -> Result<(), String> {
+        let end = world.now + time;
+        while world.now < end {
+            world.run(20 * MS);
+            for (&node, host) in &mut self.0 {
+                if !world.nodes[node].running() || world.is_paused(node) || host.exclusion.is_some()
+                {
+                    continue;
+                }
+                match world.nodes[node].store.roster(world.now) {
+                    Ok((0, _)) => {}
+                    Ok((_, views)) => {
+                        let lives = views.iter().map(|view| view.entry.head().life.nonce);
+                        let number = |life| world.nodes.iter().position(|n| n.nonce == life);
+                        host.read(world.now, lives.filter_map(number).collect())?;
+                    }
+                    Err(error) => {
+                        host.exclusion = Some((world.now, error.message().to_owned()));
+                        world.leave(node);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that no two processes have dropped each other.
+    pub fn check_drops(&self) -> Result<(), String> {
+        for (a, host) in &self.0 {
+            let has_dropped = |b: &&usize| self.0.get(b).is_some_and(|b| b.dropped.contains_key(a));
+            if let Some(b) = host.dropped.keys().find(has_dropped) {
+                return Err(format!("roster: the processes {a} and {b} have dropped each other"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks, after all faults, that each running host lists exactly the running members. So nobody
+    /// that runs has dropped one of them. Returns these members.
+    pub fn at_rest(&self, world: &World) -> Result<Vec<usize>, String> {
+        let running = || self.0.iter().filter(|(node, _)| world.nodes[**node].running());
+        let members = running().map(|(node, _)| *node);
+        let members: BTreeSet<usize> =
+            members.filter(|node| !world.nodes[*node].settings.observer).collect();
+        // An observer without a server keeps its last list.
+        for (node, host) in running().filter(|_| !members.is_empty()) {
+            if host.list.as_ref() != Some(&members) {
+                return Err(format!("roster: {node} lists {:?}, but {members:?} run", host.list));
+            }
+        }
+        Ok(members.into_iter().collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mutual_drop_and_return_are_found() {
+        let (mut hosts, now) = (Hosts::default(), Time::from_micros(1));
+        for node in [0, 1] {
+            assert!(hosts.check_drops().is_ok());
+            let host = hosts.0.entry(node).or_default();
+            host.read(now, BTreeSet::from([0, 1])).unwrap();
+            host.read(now, BTreeSet::from([node])).unwrap();
+            assert!(host.read(now, BTreeSet::from([0, 1])).is_err());
+        }
+        assert!(hosts.check_drops().is_err());
+    }
+}
