@@ -81,7 +81,21 @@ hosting() {
     # Minimal APIs need C# 10.
     runtime=Microsoft.AspNetCore.App program "$out" ClusterGossip.Hosting.Tests "${parts[*]}" \
         "${asp[@]}" "-r:$out/$name.dll" -langversion:10.0 -nullable:annotations \
-        -main:ClusterGossip.Tests.Runner
+        -main:ClusterGossip.Tests.HostingMain
+    # The first program of the README, with the usings that `dotnet new web` implies.
+    local readme=bindings/csharp/$name/README.md first=$out/readme
+    if ! is_new "$first/Program.cs" "$readme"; then
+        mkdir -p "$first"
+        awk '/^```$/ && on { exit } on; /^```csharp/ { on = 1 }' "$readme" >"$first/Program.cs"
+        printf 'global using %s;\n' System{,.Collections.Generic,.IO,.Linq,.Threading{,.Tasks}} \
+            Microsoft.AspNetCore.{Builder,Hosting,Http,Routing} \
+            Microsoft.Extensions.{Configuration,DependencyInjection,Hosting,Logging} \
+            >"$first/Usings.cs"
+    fi
+    runtime=Microsoft.AspNetCore.App program "$out" Readme "$first" "${asp[@]}" \
+        "-r:$out/$name.dll" -langversion:10.0 -nullable:enable
+    runtime=Microsoft.AspNetCore.App program "$out" GetDocument.Insider "$tests-build-tool" \
+        "${net[@]}"
 }
 
 # The names of Proto.Actor and their tests, with Google.Protobuf from its sources

@@ -1,7 +1,9 @@
 using System;
+using System.Linq;
 using ClusterGossip;
 using ClusterGossip.Extensions.Hosting;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -13,7 +15,7 @@ namespace Microsoft.Extensions.DependencyInjection
     {
         /// <summary>
         /// Adds a <see cref="Node"/> that opens when the host starts, and leaves its cluster when
-        /// the host begins to stop.
+        /// all services have stopped. A second call with the same name only adds settings.
         /// </summary>
         /// <remarks>
         /// The host does not start if the settings are wrong. Log lines go to the host's loggers,
@@ -37,21 +39,24 @@ namespace Microsoft.Extensions.DependencyInjection
                 services.Configure(key, configure);
             }
             services.AddOptions();
-            services.AddKeyedSingleton(key, (provider, _) =>
-                ActivatorUtilities.CreateInstance<NodeService>(provider, key));
-            services.AddSingleton<IHostedService>(
-                provider => provider.GetRequiredKeyedService<NodeService>(key));
+            if (!services.Any(
+                each => each.ServiceType == typeof(NodeService) && key.Equals(each.ServiceKey)))
+            {
+                services.AddKeyedSingleton(key, (provider, _) => new NodeService(key, provider));
+                services.AddSingleton<IHostedService>(
+                    provider => provider.GetRequiredKeyedService<NodeService>(key));
+            }
             if (name == null)
             {
-                services.AddSingleton(
+                services.TryAddSingleton(
                     provider => provider.GetRequiredKeyedService<NodeService>(key).Node);
-                services.AddSingleton<INode>(provider => provider.GetRequiredService<Node>());
+                services.TryAddSingleton<INode>(provider => provider.GetRequiredService<Node>());
             }
             else
             {
-                services.AddKeyedSingleton(key, (provider, _) =>
+                services.TryAddKeyedSingleton<Node>(key, (provider, _) =>
                     provider.GetRequiredKeyedService<NodeService>(key).Node);
-                services.AddKeyedSingleton<INode>(key, (provider, _) =>
+                services.TryAddKeyedSingleton<INode>(key, (provider, _) =>
                     provider.GetRequiredKeyedService<Node>(key));
             }
             return services;
@@ -64,7 +69,8 @@ namespace Microsoft.Extensions.DependencyInjection
         /// <param name="section">
         /// The section. Its keys are names of settings: <c>probe_interval</c>,
         /// <c>ProbeInterval</c> or <c>probeInterval</c>. An unknown name is an error when the host
-        /// starts.
+        /// starts. It may also have the properties of <see cref="GossipHostOptions"/>. Live
+        /// settings follow its changes.
         /// </param>
         /// <param name="name">Name of the node, if the program has several.</param>
         /// <returns>The services.</returns>
@@ -72,13 +78,17 @@ namespace Microsoft.Extensions.DependencyInjection
             IConfiguration section, string? name = null)
         {
             ArgumentNullException.ThrowIfNull(section);
+            ArgumentNullException.ThrowIfNull(services);
+            services.AddSingleton<IConfigureOptions<GossipHostOptions>>(
+                new NodeSection(name ?? Options.Options.DefaultName, section));
             return services.AddClusterGossip(
                 settings => ConfigurationReader.Read(section, settings), name);
         }
 
         /// <summary>
         /// Adds two health checks: <c>cluster-gossip-live</c> fails if the node has failed, is
-        /// banned or has left, and <c>cluster-gossip-ready</c> also until its view is complete.
+        /// banned or has left, and <c>cluster-gossip-ready</c> also until its view is complete,
+        /// and while the host stops. Both ask the service <see cref="INode"/>.
         /// </summary>
         /// <param name="builder">The health checks.</param>
         /// <param name="name">Name of the node, if the program has several.</param>
@@ -93,8 +103,7 @@ namespace Microsoft.Extensions.DependencyInjection
             {
                 builder.Add(new HealthCheckRegistration(
                     "cluster-gossip-" + tag + suffix,
-                    provider => new NodeHealthCheck(
-                        provider.GetRequiredKeyedService<NodeService>(key).Node, tag == "ready"),
+                    provider => new NodeHealthCheck(provider, key, tag == "ready"),
                     null,
                     new[] { tag }));
             }

@@ -13,7 +13,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         /// <summary>
         /// Whether the node may open. If false, the host starts without it, and a request for the
-        /// node fails. Default: true, except under a tool that starts the program during a build.
+        /// node fails. Default: true.
         /// </summary>
         public bool Enabled { get; set; } = true;
 

@@ -1,24 +1,40 @@
+using System;
 using System.Threading;
 using System.Threading.Tasks;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 
 namespace ClusterGossip.Extensions.Hosting
 {
     /// <summary>Whether a node takes part in its cluster, and if wanted, knows its state.</summary>
     internal sealed class NodeHealthCheck : IHealthCheck
     {
-        private readonly Node node;
+        private readonly IServiceProvider services;
+        private readonly string name;
         private readonly bool synced;
 
-        internal NodeHealthCheck(Node node, bool synced)
+        internal NodeHealthCheck(IServiceProvider services, string name, bool synced)
         {
-            this.node = node;
+            this.services = services;
+            this.name = name;
             this.synced = synced;
         }
 
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
             CancellationToken cancellationToken = default)
         {
+            INode node;
+            try
+            {
+                node = NodeService.Find(services, name)
+                    ?? services.GetRequiredKeyedService<NodeService>(name).Node;
+            }
+            catch (InvalidOperationException)
+                when (services.GetKeyedService<NodeService>(name)?.IsEnabled == false)
+            {
+                return Task.FromResult(HealthCheckResult.Healthy("The node is turned off."));
+            }
             NodeState state = node.State;
             bool takesPart = state == NodeState.Starting || state == NodeState.Joined
                 || state == NodeState.Alone;
@@ -27,6 +43,12 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 takesPart = false;
                 text = "The node does not know the state of its cluster yet.";
+            }
+            if (takesPart && synced && services.GetService<IHostApplicationLifetime>()
+                ?.ApplicationStopping.IsCancellationRequested == true)
+            {
+                takesPart = false;
+                text = "The host stops.";
             }
             return Task.FromResult(takesPart
                 ? HealthCheckResult.Healthy(text)

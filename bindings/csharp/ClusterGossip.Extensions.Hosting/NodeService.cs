@@ -1,6 +1,9 @@
 using System;
+using System.Diagnostics.Metrics;
+using System.Reflection;
 using System.Threading;
 using System.Threading.Tasks;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -11,44 +14,56 @@ namespace ClusterGossip.Extensions.Hosting
     /// <summary>Opens a node with the host, and closes it with the host.</summary>
     internal sealed class NodeService : IHostedService, IDisposable
     {
-        private static readonly Action<ILogger, ChangeKind, string, Exception?> HandlerFailed =
-            LoggerMessage.Define<ChangeKind, string>(LogLevel.Error, new EventId(2),
-                "A handler has failed, at {Kind} of {Key}");
-
-        private static readonly Action<ILogger, string, Exception?> NotSynced =
-            LoggerMessage.Define<string>(LogLevel.Warning, new EventId(3),
-                "The host starts before the node knows the state of its cluster: {Reason}");
+        /// <summary>
+        /// Whether the tool that writes OpenAPI documents runs the program. It starts all hosted
+        /// services during a build.
+        /// </summary>
+        private static readonly bool IsBuild =
+            Assembly.GetEntryAssembly()?.GetName().Name == "GetDocument.Insider";
 
         private readonly string name;
-        private readonly IOptionsMonitor<NodeSettings> settings;
+        private readonly IServiceProvider services;
         private readonly GossipHostOptions options;
         private readonly IHostApplicationLifetime? lifetime;
-        private readonly ILoggerFactory loggers;
-        private readonly ILogger logger;
+        private readonly NodeLog log;
         private readonly Lazy<Node> node;
         private NodeMeter? meter;
+        private SettingsFollower? follower;
+        private CancellationToken shutdownTimeout;
+        private volatile bool isClosing;
 
-        public NodeService(string name, IOptionsMonitor<NodeSettings> settings,
-            IOptions<GossipHostOptions> options, ILoggerFactory? loggers = null,
-            IHostApplicationLifetime? lifetime = null)
+        internal NodeService(string name, IServiceProvider services)
         {
             this.name = name;
-            this.settings = settings;
-            this.options = options.Value;
-            this.loggers = loggers ?? NullLoggerFactory.Instance;
-            this.lifetime = lifetime;
-            logger = this.loggers.CreateLogger("ClusterGossip");
+            this.services = services;
+            options = NodeSection.OptionsOf(services, name);
+            log = new NodeLog(services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
             node = new Lazy<Node>(Open);
+            lifetime = services.GetService<IHostApplicationLifetime>();
+            // Only this comes after each step of each service, whatever their order. The host does
+            // not await it, so it has to block.
+            lifetime?.ApplicationStopped.Register(() => CloseAsync().GetAwaiter().GetResult());
         }
 
         /// <summary>The node. Opened on first use, at the latest when the host starts.</summary>
         internal Node Node => node.Value;
 
+        internal bool IsEnabled => options.Enabled;
+
+        /// <summary>The service <see cref="INode"/> of a name, which may be a fake.</summary>
+        internal static INode? Find(IServiceProvider services, string name) =>
+            (name.Length == 0 ? services.GetService<INode>() : null)
+                ?? services.GetKeyedService<INode>(name);
+
         public async Task StartAsync(CancellationToken cancellationToken)
         {
+            if (IsBuild || !IsEnabled || await IsReplacedAsync().ConfigureAwait(false))
+            {
+                log.NotOpened(name, IsBuild ? "a build runs the program"
+                    : IsEnabled ? "another service replaces it" : "Enabled is false");
+                return;
+            }
             Node opened = Node;
-            // Announce the departure first, while the other services still end their work.
-            lifetime?.ApplicationStopping.Register(() => _ = LeaveAsync(opened));
             if (options.SyncTimeout == TimeSpan.Zero)
             {
                 return;
@@ -60,25 +75,30 @@ namespace ClusterGossip.Extensions.Hosting
             }
             catch (GossipException error)
             {
-                NotSynced(logger, error.Message, null);
+                log.NotSynced(error.Message);
+            }
+            catch (OperationCanceledException)
+                when (lifetime?.ApplicationStopping.IsCancellationRequested == true)
+            {
+                // A signal during the wait is no failure of the start.
             }
         }
 
         public Task StopAsync(CancellationToken cancellationToken)
         {
-            meter?.Dispose();
-            return node.IsValueCreated
-                ? Node.CloseAsync().WaitAsync(cancellationToken)
-                : Task.CompletedTask;
+            shutdownTimeout = cancellationToken;
+            return lifetime == null ? CloseAsync() : Task.CompletedTask;
         }
 
         public void Dispose()
         {
-            meter?.Dispose();
-            if (node.IsValueCreated)
+            follower?.Dispose();
+            if (node.IsValueCreated && !isClosing)
             {
+                meter?.Freeze();
                 Node.Dispose();
             }
+            meter?.Dispose();
         }
 
         private static async Task LeaveAsync(Node node)
@@ -94,44 +114,76 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
-        private Node Open()
+        /// <summary>Whether INode exists without this node. A wrapper opens the node.</summary>
+        private async Task<bool> IsReplacedAsync()
         {
-            NodeSettings given = settings.Get(name);
-            Action<Change>? log = given.Log;
-            given.Log = change =>
+            AsyncServiceScope scope = services.CreateAsyncScope();
+            await using (scope.ConfigureAwait(false))
             {
-                log?.Invoke(change);
-                Write(change);
-            };
-            given.SetDefault("log_level", LowestEnabled());
-            Node opened = new Node(given);
-            opened.HandlerFailed += (_, failure) =>
-                HandlerFailed(logger, failure.Change.Kind, failure.Change.Key, failure.Exception);
-            meter = new NodeMeter(opened, name);
-            return opened;
+                return Find(scope.ServiceProvider, name) != null && !node.IsValueCreated;
+            }
         }
 
-        /// <summary>The most detailed level that the host's loggers want.</summary>
-        private GossipLogLevel LowestEnabled() =>
-            logger.IsEnabled(LogLevel.Trace) ? GossipLogLevel.Trace
-                : logger.IsEnabled(LogLevel.Debug) ? GossipLogLevel.Debug
-                : logger.IsEnabled(LogLevel.Information) ? GossipLogLevel.Info
-                : GossipLogLevel.Warn;
-
-        private void Write(Change change)
+        private async Task CloseAsync()
         {
-            LogLevel level = change.Kind == ChangeKind.Warning ? LogLevel.Warning
-                : change.Level switch
-                {
-                    GossipLogLevel.Error => LogLevel.Error,
-                    GossipLogLevel.Warn => LogLevel.Warning,
-                    GossipLogLevel.Info => LogLevel.Information,
-                    GossipLogLevel.Debug => LogLevel.Debug,
-                    _ => LogLevel.Trace,
-                };
-            string category = change.Target.Length == 0 ? string.Empty : "." + change.Target;
-            loggers.CreateLogger("ClusterGossip" + category)
-                .Log(level, new EventId(1), change.Text, null, (text, _) => text);
+            if (!node.IsValueCreated)
+            {
+                return;
+            }
+            isClosing = true;
+            follower?.Dispose();
+            // Announces the departure also if no time is left.
+            await LeaveAsync(Node).WaitAsync(shutdownTimeout)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            meter?.Freeze();
+            try
+            {
+                await Node.CloseAsync().WaitAsync(shutdownTimeout).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException)
+            {
+                log.StopTimedOut();
+            }
+        }
+
+        private Node Open()
+        {
+            if (IsBuild)
+            {
+                // A service needs a node, and an error would fail the build.
+                return new Node(
+                    new NodeSettings { Cluster = "build-" + Guid.NewGuid(), Bind = "127.0.0.1:0" });
+            }
+            if (!IsEnabled)
+            {
+                throw new InvalidOperationException(
+                    "A service needs the node" + (name.Length == 0 ? string.Empty : " " + name)
+                    + ", but GossipHostOptions.Enabled is false. Set it to true, or let the"
+                    + " service take INode and register a fake.");
+            }
+            NodeSettings given =
+                services.GetRequiredService<IOptionsMonitor<NodeSettings>>().Get(name);
+            NodeSettings settings = new NodeSettings(given) { Log = null };
+            // The host handles the signals. The node would close under the requests.
+            settings.LeaveOnTermination &= lifetime == null;
+            settings.SetDefault("log_level", log.LowestEnabled());
+            Node opened = new Node(settings);
+            try
+            {
+                log.Attach(opened, name, given.Log);
+                meter = new NodeMeter(opened, name, services.GetService<IMeterFactory>());
+                follower = new SettingsFollower(services, name, opened, given, log);
+            }
+            catch
+            {
+                opened.Dispose();
+                throw;
+            }
+            if (options.LeaveEarly)
+            {
+                lifetime?.ApplicationStopping.Register(() => _ = LeaveAsync(opened));
+            }
+            return opened;
         }
     }
 }

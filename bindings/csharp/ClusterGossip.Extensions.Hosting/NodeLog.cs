@@ -1,0 +1,128 @@
+using System;
+using System.Collections.Concurrent;
+using System.Linq;
+using Microsoft.Extensions.Logging;
+
+namespace ClusterGossip.Extensions.Hosting
+{
+    /// <summary>Writes the lines of a node, and those about it, to the host's loggers.</summary>
+    internal sealed class NodeLog
+    {
+        private const string Category = "ClusterGossip";
+
+        /// <summary>The parts of the library that log. Their order gives the event ids.</summary>
+        private static readonly string[] Parts = { "engine", "runtime", "store" };
+
+        private static readonly Action<ILogger, string, ChangeKind, string, Exception?> Failed =
+            LoggerMessage.Define<string, ChangeKind, string>(LogLevel.Error,
+                new EventId(2, "HandlerFailed"),
+                "{Node}: A handler has failed, at {Kind} of {Key}");
+
+        private static readonly Action<ILogger, string, string, Exception?> Unsynced = Define(
+            LogLevel.Warning, new EventId(3, nameof(NotSynced)),
+            "{Node}: The host starts before the node knows the state of its cluster: {Reason}");
+
+        private static readonly Action<ILogger, string, string, Exception?> Unopened = Define(
+            LogLevel.Information, new EventId(4, nameof(NotOpened)),
+            "{Node}: The host does not open the node, because {Reason}");
+
+        private static readonly Action<ILogger, string, Exception?> TimedOut =
+            LoggerMessage.Define<string>(LogLevel.Warning, new EventId(5, nameof(StopTimedOut)),
+                "{Node}: ShutdownTimeout has passed. The node has announced its departure, and the"
+                + " stop does not wait for acknowledgements or handlers");
+
+        private static readonly Action<ILogger, string, string, Exception?> Changed = Define(
+            LogLevel.Information, new EventId(6, nameof(SettingChanged)),
+            "{Node}: The setting {Setting} follows the changed configuration");
+
+        private static readonly Action<ILogger, string, string, Exception?> Restart = Define(
+            LogLevel.Warning, new EventId(7, nameof(RestartNeeded)),
+            "{Node}: The change of {Setting} counts only after a restart");
+
+        private static readonly Action<ILogger, string, string, Exception?> Refused = Define(
+            LogLevel.Warning, new EventId(8, nameof(ChangeRefused)),
+            "{Node}: A change of the configuration is refused: {Reason}");
+
+        private readonly ConcurrentDictionary<(string, ChangeKind, int), Action<string>> writers =
+            new ConcurrentDictionary<(string, ChangeKind, int), Action<string>>();
+        private readonly ILoggerFactory loggers;
+        private readonly ILogger logger;
+
+        internal NodeLog(ILoggerFactory loggers)
+        {
+            this.loggers = loggers;
+            logger = loggers.CreateLogger(Category);
+        }
+
+        /// <summary>The name that each line has.</summary>
+        internal string Node { get; set; } = string.Empty;
+
+        /// <summary>Passes on the lines of a node since its opening.</summary>
+        internal void Attach(Node node, string name, Action<Change>? also)
+        {
+            Node = name.Length == 0 ? node.Name : name;
+            node.HandlerFailed += (_, failure) =>
+                Failed(logger, Node, failure.Change.Kind, failure.Change.Key, failure.Exception);
+            node.Subscribe(new ChangeFilter { Kinds = ChangeKind.Log | ChangeKind.Warning }, line =>
+            {
+                writers.GetOrAdd((line.Target, line.Kind, line.Code), _ => Writer(line))(line.Text);
+                also?.Invoke(line);
+            });
+        }
+
+        /// <summary>The most detailed level that the host's loggers want of any part.</summary>
+        internal GossipLogLevel LowestEnabled()
+        {
+            bool Wants(LogLevel level) => Parts.Any(part => LoggerOf(part).IsEnabled(level));
+            return Wants(LogLevel.Trace) ? GossipLogLevel.Trace
+                : Wants(LogLevel.Debug) ? GossipLogLevel.Debug
+                : Wants(LogLevel.Information) ? GossipLogLevel.Info
+                : GossipLogLevel.Warn;
+        }
+
+        internal void NotSynced(string reason) => Unsynced(logger, Node, reason, null);
+
+        internal void NotOpened(string name, string reason) =>
+            Unopened(logger, name.Length == 0 ? Category : name, reason, null);
+
+        internal void StopTimedOut() => TimedOut(logger, Node, null);
+
+        internal void SettingChanged(string setting) => Changed(logger, Node, setting, null);
+
+        internal void RestartNeeded(string setting) => Restart(logger, Node, setting, null);
+
+        internal void ChangeRefused(string reason) => Refused(logger, Node, reason, null);
+
+        private static Action<ILogger, string, string, Exception?> Define(
+            LogLevel level, EventId id, string template) =>
+            LoggerMessage.Define<string, string>(level, id, template);
+
+        private ILogger LoggerOf(string part) =>
+            part.Length == 0 ? logger : loggers.CreateLogger(Category + "." + part);
+
+        /// <summary>Makes the writer of all lines of the same part, kind and code.</summary>
+        private Action<string> Writer(Change line)
+        {
+            ILogger part = LoggerOf(line.Target);
+            if (line.Kind == ChangeKind.Warning)
+            {
+                GossipStatus status = (GossipStatus)line.Code;
+                var warn = LoggerMessage.Define<string, string, GossipStatus>(LogLevel.Warning,
+                    new EventId(1000 + Math.Abs(line.Code), status.ToString()),
+                    "{Node}: {Text} ({Status})");
+                return text => warn(part, Node, text, status, null);
+            }
+            LogLevel level = line.Level switch
+            {
+                GossipLogLevel.Error => LogLevel.Error,
+                GossipLogLevel.Warn => LogLevel.Warning,
+                GossipLogLevel.Info => LogLevel.Information,
+                GossipLogLevel.Debug => LogLevel.Debug,
+                _ => LogLevel.Trace,
+            };
+            int id = 100 + (10 * (Array.IndexOf(Parts, line.Target) + 1)) + line.Code;
+            var write = Define(level, new EventId(id, line.Target + "." + level), "{Node}: {Text}");
+            return text => write(part, Node, text, null);
+        }
+    }
+}
