@@ -1,4 +1,5 @@
-// A web service whose instances share their load.
+// A web service whose instances share their load. On SIGTERM it answers the requests under way,
+// and then its node leaves.
 
 using ClusterGossip;
 using Microsoft.AspNetCore.Builder;

@@ -34,22 +34,16 @@ namespace Examples
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            try
+            // The token ends the loop. Then the node leaves, and the other workers take over.
+            while (true)
             {
-                while (true)
-                {
-                    Topology topology = node.Topology();
-                    string own = string.Join(' ',
-                        Enumerable.Range(0, Jobs).Where(job => Owner(job, topology) == node.Id));
-                    // A real worker starts its jobs here, with the token node.ValidityOf(topology).
-                    node.Set("jobs", own);
-                    Console.WriteLine("my jobs: " + own);
-                    await node.WaitTopologyAsync(topology, null, stoppingToken);
-                }
-            }
-            catch (GossipException error) when (error.Status == GossipStatus.Left)
-            {
-                // The host stops, and the other workers take over.
+                Topology topology = node.Topology();
+                string own = string.Join(' ',
+                    Enumerable.Range(0, Jobs).Where(job => Owner(job, topology) == node.Id));
+                // A real worker starts its jobs here, with the token node.ValidityOf(topology).
+                node.Set("jobs", own);
+                Console.WriteLine("my jobs: " + own);
+                await node.WaitTopologyAsync(topology, null, stoppingToken);
             }
         }
 
