@@ -15,7 +15,7 @@ namespace ClusterGossip
         /// Enumerates the changes one by one, for <c>await foreach</c>. Blocks no thread.
         /// </summary>
         /// <param name="cancellationToken">
-        /// Makes the wait fail with <see cref="OperationCanceledException"/>.
+        /// Makes the next step fail with <see cref="OperationCanceledException"/>.
         /// </param>
         /// <returns>The enumerator. The subscription ends when it is disposed of.</returns>
         public IAsyncEnumerator<Change> GetAsyncEnumerator(
@@ -46,7 +46,8 @@ namespace ClusterGossip
             public ValueTask<bool> MoveNextAsync()
             {
                 changes.Enter();
-                if (changes.IsEmpty)
+                if (changes.IsEmpty || cancellationToken.IsCancellationRequested
+                    || changes.token.IsCancellationRequested)
                 {
                     return new ValueTask<bool>(MoveNextLaterAsync());
                 }

@@ -14,7 +14,7 @@ namespace ClusterGossip
     /// <para>
     /// A loop over them, <c>await foreach</c> or <c>foreach</c>, waits for further changes without
     /// a time limit. It ends when another thread calls <see cref="Dispose"/>, or after the last
-    /// change when the node has left or is closed. Cancelling the token makes it throw
+    /// change when the node has left or is closed. Cancelling the token makes its next step throw
     /// <see cref="OperationCanceledException"/>, and a node that fails a
     /// <see cref="GossipException"/>. The subscription ends with the loop, also if you leave it.
     /// </para>
@@ -204,6 +204,7 @@ namespace ClusterGossip
                         .ConfigureAwait(false);
                 }
             }
+            WithholdIfCancelled(cancellationToken);
         }
 
         /// <summary>
@@ -228,6 +229,17 @@ namespace ClusterGossip
                     }
                     Interrupts.Check();
                 }
+            }
+            WithholdIfCancelled(default);
+        }
+
+        /// <summary>Throws if changes wait behind a cancelled token. They stay.</summary>
+        private void WithholdIfCancelled(CancellationToken cancellationToken)
+        {
+            if (!IsEmpty)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                token.ThrowIfCancellationRequested();
             }
         }
 
