@@ -10,6 +10,28 @@ namespace ClusterGossip
         private readonly StoredValue stored;
         private object? value;
 
+        /// <summary>Makes an entry of a living member, for a test.</summary>
+        /// <param name="member">Id of the owner.</param>
+        /// <param name="key">The key.</param>
+        /// <param name="value">
+        /// A value as for <see cref="Node.Append"/>. Register own types in
+        /// <see cref="MessageTypes"/>.
+        /// </param>
+        /// <param name="seq">The sequence number.</param>
+        /// <param name="age">The age.</param>
+        public Entry(string member, string key, object value, ulong seq = 1, TimeSpan age = default)
+        {
+            Member = member ?? throw new ArgumentNullException(nameof(member));
+            Key = key ?? throw new ArgumentNullException(nameof(key));
+            stored = NewValue.Of(value, MessageTypes.Shared).ToStored(MessageTypes.Shared);
+            Seq = seq;
+            Generation = 1;
+            Age = age;
+            MemberStatus = MemberStatus.Alive;
+        }
+
+        internal StoredValue Stored => stored;
+
         /// <summary>Id of the member that owns the entry.</summary>
         public string Member { get; }
 

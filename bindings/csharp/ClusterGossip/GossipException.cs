@@ -32,6 +32,26 @@ namespace ClusterGossip
         /// Whether the same call may succeed later without a change by the caller.
         /// </summary>
         public bool CanRetry => info.CanRetry;
+
+        /// <summary>
+        /// Makes the exception that a node throws for a status, for a fake. Loads the native
+        /// library, which describes the statuses.
+        /// </summary>
+        /// <param name="status">The status of an error.</param>
+        /// <param name="message">The message; null for the status's own text.</param>
+        /// <returns>
+        /// A <see cref="GossipException"/> of the status's class. For
+        /// <see cref="GossipStatus.Closed"/>, an <see cref="ObjectDisposedException"/>.
+        /// </returns>
+        public static Exception Create(GossipStatus status, string? message = null)
+        {
+            if (status == GossipStatus.Ok)
+            {
+                throw new ArgumentException("the status Ok is no error", nameof(status));
+            }
+            GossipLibrary.Load();
+            return Interop.Errors.Make(status, message);
+        }
     }
 
     /// <summary>The timeout passed first.</summary>

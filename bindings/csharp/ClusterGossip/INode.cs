@@ -5,8 +5,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace ClusterGossip
 {
     /// <summary>
-    /// The members and values of a <see cref="Node"/>, for code whose tests use a fake. To test
-    /// handlers of changes, open a node on <c>127.0.0.1:0</c>.
+    /// The members and values of a <see cref="Node"/>, for code whose tests use a fake. Its
+    /// subscriptions are in <see cref="IChangeSource"/>.
     /// </summary>
     [SuppressMessage("Naming", "CA1716", Justification = "Set is the name in all bindings.")]
     public interface INode
@@ -34,6 +34,13 @@ namespace ClusterGossip
 
         /// <inheritdoc cref="Node.Set(string, long, TimeSpan?, bool)"/>
         ulong Set(string key, long value, TimeSpan? ttl = null, bool ifChanged = false);
+
+#if NET
+        // It has a body, so that a fake need not have it. .NET Standard 2.0 allows none.
+        /// <inheritdoc cref="Node.Set(string, ulong, TimeSpan?, bool)"/>
+        ulong Set(string key, ulong value, TimeSpan? ttl = null, bool ifChanged = false) =>
+            Set(key, Interop.Numbers.Signed(value), ttl, ifChanged);
+#endif
 
         /// <inheritdoc cref="Node.Set(string, double, TimeSpan?, bool)"/>
         ulong Set(string key, double value, TimeSpan? ttl = null, bool ifChanged = false);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Concurrent;
+using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 #if NET
 using System.Text.Json;
@@ -48,22 +49,31 @@ namespace ClusterGossip
             {
                 throw new ArgumentNullException(nameof(decode));
             }
-            codecs[typeof(T)] = Codec.Of(typeUrl, encode, decode);
+            codecs[typeof(T)] = Codec.Of(typeUrl, encode, decode, false);
         }
 
 #if NET
-        /// <summary>Registers a type that travels as JSON.</summary>
+        /// <summary>
+        /// Registers a type that travels as JSON. It is also read from JSON values without a type
+        /// of their own, such as a dictionary of Python.
+        /// </summary>
         /// <typeparam name="T">The type.</typeparam>
         /// <param name="typeUrl">
-        /// The type URL, for example <c>type.example.org/shop.Order</c>.
+        /// The type URL, for example <c>type.example.org/shop.Order</c>. With
+        /// <c>application/json</c>, other languages read the values as their own maps and lists.
         /// </param>
         /// <param name="type">
         /// How to read and write the type, from a <see cref="JsonSerializerContext"/>.
         /// </param>
-        public void RegisterJson<T>(string typeUrl, JsonTypeInfo<T> type) =>
-            Register(typeUrl, value => JsonSerializer.SerializeToUtf8Bytes(value, type),
+        public void RegisterJson<T>(string typeUrl, JsonTypeInfo<T> type)
+        {
+            ArgumentNullException.ThrowIfNull(typeUrl);
+            ArgumentNullException.ThrowIfNull(type);
+            codecs[typeof(T)] = Codec.Of(typeUrl,
+                value => JsonSerializer.SerializeToUtf8Bytes(value, type),
                 bytes => JsonSerializer.Deserialize(bytes, type)
-                    ?? throw new JsonException("the value is null"));
+                    ?? throw new JsonException("the value is null"), true);
+        }
 #endif
 
         /// <summary>
@@ -77,7 +87,23 @@ namespace ClusterGossip
         public Message ToMessage<T>(T value)
         {
             Codec codec = Find(typeof(T)) ?? throw NotRegistered(typeof(T));
-            return new Message(codec.TypeUrl, ((Func<T, byte[]>)codec.Encode)(value));
+            return new Message(codec.TypeUrl, codec.Encode(value));
+        }
+
+        internal bool IsRegistered(Type type) => Find(type) != null;
+
+        /// <summary>
+        /// Encodes a value whose class or nearest base class is registered; null for any other.
+        /// </summary>
+        internal Message? Encode(object value, out bool isJson)
+        {
+            Codec? codec = null;
+            for (Type? type = value.GetType(); type != null && codec == null; type = type.BaseType)
+            {
+                codec = Find(type);
+            }
+            isJson = codec != null && codec.IsJson;
+            return codec == null ? null : new Message(codec.TypeUrl, codec.Encode(value));
         }
 
         /// <summary>
@@ -87,13 +113,14 @@ namespace ClusterGossip
         {
             return type == typeof(byte[]) || type == typeof(string) || type == typeof(bool)
                 || Interop.Numbers.IsNumber(type) || type == typeof(Message)
+                || type == typeof(Dictionary<string, object>) || type == typeof(List<object>)
                 || type == typeof(object) || Find(type) != null;
         }
 
         /// <summary>Throws if entries cannot be read as this type.</summary>
         internal void CheckCanRead(Type type)
         {
-            if (!CanRead(Nullable.GetUnderlyingType(type) ?? type))
+            if (!CanRead(Nullable.GetUnderlyingType(type) ?? type) && !IsRegistered(type))
             {
                 throw NotRegistered(type);
             }
@@ -109,11 +136,12 @@ namespace ClusterGossip
             [MaybeNullWhen(false)] out T value, out Exception? failure)
         {
             failure = null;
-            if (Find(typeof(T)) is Codec codec && codec.TypeName == Message.NameOf(typeUrl))
+            if (Find(typeof(T)) is Codec codec && (codec.TypeName == Message.NameOf(typeUrl)
+                || (codec.IsJson && typeUrl == Interop.NewValue.JsonType)))
             {
                 try
                 {
-                    value = ((Func<byte[], T>)codec.Decode)(bytes);
+                    value = (T)codec.Decode(bytes)!;
                     return true;
                 }
                 catch (Exception error)
@@ -126,26 +154,33 @@ namespace ClusterGossip
             return false;
         }
 
-        private Codec? Find(Type type) =>
-            codecs.TryGetValue(type, out Codec? codec) ? codec : fallback?.Find(type);
+        private Codec? Find(Type type) => FindExact(type)
+            ?? (Nullable.GetUnderlyingType(type) is Type inner ? FindExact(inner) : null);
+
+        private Codec? FindExact(Type type) =>
+            codecs.TryGetValue(type, out Codec? codec) ? codec : fallback?.FindExact(type);
 
         private sealed class Codec
         {
             internal readonly string TypeUrl;
             internal readonly string TypeName;
-            internal readonly Delegate Encode;
-            internal readonly Delegate Decode;
+            internal readonly Func<object?, byte[]> Encode;
+            internal readonly Func<byte[], object?> Decode;
+            internal readonly bool IsJson;
 
-            private Codec(string typeUrl, Delegate encode, Delegate decode)
+            private Codec(string typeUrl, Func<object?, byte[]> encode,
+                Func<byte[], object?> decode, bool isJson)
             {
                 TypeUrl = typeUrl;
                 TypeName = Message.NameOf(typeUrl);
                 Encode = encode;
                 Decode = decode;
+                IsJson = isJson;
             }
 
             internal static Codec Of<T>(string typeUrl, Func<T, byte[]> encode,
-                Func<byte[], T> decode) => new Codec(typeUrl, encode, decode);
+                Func<byte[], T> decode, bool isJson) =>
+                new Codec(typeUrl, value => encode((T)value!), bytes => decode(bytes), isJson);
         }
     }
 }

@@ -9,7 +9,7 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <content>Handlers and enumerations of changes.</content>
-    public sealed partial class Node
+    public sealed partial class Node : IChangeSource
     {
         /// <summary>The group of the handlers that get no thread of their own.</summary>
         internal readonly object OverflowGroup = new object();
@@ -178,7 +178,7 @@ namespace ClusterGossip
         /// no effect.
         /// </param>
         /// <param name="cancellationToken">
-        /// Makes waits for changes fail with <see cref="OperationCanceledException"/>.
+        /// Makes each later read fail with <see cref="OperationCanceledException"/>.
         /// </param>
         /// <returns>The changes. Dispose of them after use.</returns>
         /// <exception cref="GossipException">The filter is not valid.</exception>

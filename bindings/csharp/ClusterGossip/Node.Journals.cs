@@ -1,7 +1,5 @@
 using System;
-using System.Collections;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Threading;
 using ClusterGossip.Interop;
 
@@ -18,8 +16,8 @@ namespace ClusterGossip
         /// 1 to 240 bytes of UTF-8 that do not begin with <c>cluster:</c>.
         /// </param>
         /// <param name="value">
-        /// A <c>byte[]</c>, <c>string</c>, <c>bool</c>, integer, floating-point number,
-        /// <see cref="Message"/>, or a dictionary or list as in <see cref="SetJson"/>.
+        /// A <c>byte[]</c>, <c>string</c>, <c>bool</c>, number, <see cref="Message"/>, a dictionary
+        /// or list as in <see cref="SetJson"/>, or else a value of a registered type.
         /// </param>
         /// <param name="keep">
         /// Number of entries that members keep, up to 65,536; 0 stands for 1,000. Each of them
@@ -33,22 +31,22 @@ namespace ClusterGossip
         {
             NotNull(value);
             Count("keep", keep);
+            // First, because an encoder of the program may use this thread's buffers.
+            NewValue made = NewValue.Of(value, Codecs);
             Scratch scratch = Scratch.Current;
             int keyLength;
             byte[] keyBytes = scratch.Key(key, out keyLength);
             UIntPtr size = (UIntPtr)(uint)keyLength, kept = (UIntPtr)(uint)keep;
             UIntPtr errorSize = (UIntPtr)(uint)scratch.Error.Length;
-            Message? message = value as Message;
-            byte[]? typeUrl =
-                message == null ? null : Utf8.Terminated("the type URL", message.TypeUrl);
-            ValueKind kind = ValueKind.Message;
-            byte[] content = message == null ? Plain(value, out kind) : message.Value;
+            byte[]? typeUrl = Utf8.Terminated("the type URL", made.TypeUrl);
+            ValueKind kind = made.Kind;
+            byte[] content = made.Content;
             UIntPtr length = (UIntPtr)(uint)content.Length;
             ulong position;
             int status;
             fixed (byte* k = keyBytes, t = typeUrl, v = content, e = scratch.Error)
             {
-                status = message == null
+                status = typeUrl == null
                     ? Native.gossip_append_plain(handle.Id, k, size, (int)kind, v, length, kept,
                         &position, e, errorSize)
                     : Native.gossip_append(handle.Id, k, size, t, v, length, kept, &position, e,
@@ -148,53 +146,6 @@ namespace ClusterGossip
             if (count < 0)
             {
                 throw new ArgumentOutOfRangeException(name, count, "a number of entries");
-            }
-        }
-
-        /// <summary>Encodes a plain value as the library takes it.</summary>
-        private static byte[] Plain(object value, out ValueKind kind)
-        {
-            byte[]? bytes = value as byte[];
-            if (bytes != null)
-            {
-                kind = ValueKind.Bytes;
-                return bytes;
-            }
-            bool isJson = Json.IsObject(value) || value is IList;
-            string? text = isJson ? Json.Write(value) : value as string;
-            if (text != null)
-            {
-                kind = isJson ? ValueKind.Json : ValueKind.Text;
-                int length;
-                byte[] encoded = Scratch.Current.Text(text, out length);
-                Array.Resize(ref encoded, length);
-                return encoded;
-            }
-            switch (Type.GetTypeCode(value.GetType()))
-            {
-                case TypeCode.Boolean:
-                    kind = ValueKind.Bool;
-                    return new byte[] { (bool)value ? (byte)1 : (byte)0 };
-                case TypeCode.Single:
-                case TypeCode.Double:
-                    kind = ValueKind.Double;
-                    return BitConverter.GetBytes(
-                        Convert.ToDouble(value, CultureInfo.InvariantCulture));
-                case TypeCode.SByte:
-                case TypeCode.Byte:
-                case TypeCode.Int16:
-                case TypeCode.UInt16:
-                case TypeCode.Int32:
-                case TypeCode.UInt32:
-                case TypeCode.Int64:
-                case TypeCode.UInt64:
-                    kind = ValueKind.Int;
-                    return BitConverter.GetBytes(
-                        Convert.ToInt64(value, CultureInfo.InvariantCulture));
-                default:
-                    throw new ArgumentException(
-                        "a value of type " + value.GetType().Name + " cannot be stored",
-                        nameof(value));
             }
         }
     }

@@ -145,7 +145,7 @@ namespace ClusterGossip
         /// As for <see cref="Set(string, byte[], TimeSpan?, bool)"/>.
         /// </exception>
         public ulong Set(string key, ulong value, TimeSpan? ttl = null, bool ifChanged = false) =>
-            Set(key, checked((long)value), ttl, ifChanged);
+            Set(key, Numbers.Signed(value), ttl, ifChanged);
 
         /// <summary>
         /// Sets one of this node's entries to a floating-point number. Never waits for the network.
@@ -213,7 +213,8 @@ namespace ClusterGossip
         /// 1 to 255 bytes of UTF-8 that do not begin with <c>cluster:</c>.
         /// </param>
         /// <param name="value">
-        /// A dictionary or list of strings, booleans, numbers, null, dictionaries and lists.
+        /// A dictionary or list of strings, booleans, numbers, null, dictionaries and lists. Or a
+        /// value of a type from <c>RegisterJson</c>.
         /// </param>
         /// <param name="ttl">Time to live, after which the entry is deleted; null: never.</param>
         /// <param name="ifChanged">
@@ -227,11 +228,10 @@ namespace ClusterGossip
         public unsafe ulong SetJson(string key, object value, TimeSpan? ttl = null,
             bool ifChanged = false)
         {
-            int length;
-            byte[] text = Scratch.Current.Text(Json.Write(value), out length);
+            byte[] text = NewValue.JsonOf(value, Codecs);
             fixed (byte* v = text)
             {
-                return SetPlain(key, ValueKind.Json, v, length, ttl, ifChanged);
+                return SetPlain(key, ValueKind.Json, v, text.Length, ttl, ifChanged);
             }
         }
 
@@ -376,17 +376,17 @@ namespace ClusterGossip
         }
 
         /// <summary>Sets an entry to a value of any type that <see cref="Append"/> takes.</summary>
-        private unsafe ulong SetAny(string key, object value)
+        private unsafe ulong SetAny(string key, object value, TimeSpan? ttl = null,
+            bool ifChanged = false)
         {
-            NotNull(value);
-            if (value is Message message)
+            NewValue made = NewValue.Of(value, Codecs);
+            if (made.TypeUrl != null)
             {
-                return Set(key, message);
+                return Set(key, new Message(made.TypeUrl, made.Content), ttl, ifChanged);
             }
-            byte[] content = Plain(value, out ValueKind kind);
-            fixed (byte* v = content)
+            fixed (byte* v = made.Content)
             {
-                return SetPlain(key, kind, v, content.Length, null, false);
+                return SetPlain(key, made.Kind, v, made.Content.Length, ttl, ifChanged);
             }
         }
 

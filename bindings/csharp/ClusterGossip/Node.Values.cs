@@ -15,8 +15,9 @@ namespace ClusterGossip
         public MessageCodecs Codecs { get; } = new MessageCodecs(MessageTypes.Shared);
 
         /// <summary>
-        /// Sets one of this node's entries to a value of a type that is registered in
-        /// <see cref="Codecs"/> or <see cref="MessageTypes"/>. Never waits for the network.
+        /// Sets one of this node's entries to a value of any type that <see cref="GetValues{T}"/>
+        /// reads: a plain one, or one that is registered in <see cref="Codecs"/> or
+        /// <see cref="MessageTypes"/>. Never waits for the network.
         /// </summary>
         /// <typeparam name="T">The type.</typeparam>
         /// <param name="key">
@@ -36,7 +37,12 @@ namespace ClusterGossip
         public ulong SetValue<T>(string key, T value, TimeSpan? ttl = null, bool ifChanged = false)
         {
             NotNull(value);
-            return Set(key, Codecs.ToMessage(value), ttl, ifChanged);
+            if (Codecs.IsRegistered(typeof(T)))
+            {
+                return Set(key, Codecs.ToMessage(value), ttl, ifChanged);
+            }
+            Codecs.CheckCanRead(typeof(T));
+            return SetAny(key, value!, ttl, ifChanged);
         }
 
         /// <summary>Refuses a character, which would become a number. Use a string.</summary>

@@ -1,4 +1,5 @@
 using System;
+using System.Threading;
 using System.Threading.Tasks;
 
 namespace ClusterGossip
@@ -27,6 +28,12 @@ namespace ClusterGossip
         public abstract bool IsActive { get; }
 
         internal Node Node { get; }
+
+        /// <summary>Makes a subscription for a fake <see cref="IChangeSource"/>.</summary>
+        /// <param name="unsubscribe">Is called once, when the subscription is ended.</param>
+        /// <returns>The subscription.</returns>
+        public static Subscription Create(Action unsubscribe) =>
+            new Fake(unsubscribe ?? throw new ArgumentNullException(nameof(unsubscribe)));
 
         /// <summary>
         /// Ends the subscription and waits for a running handler. A second call does nothing.
@@ -58,5 +65,28 @@ namespace ClusterGossip
 
         /// <summary>Ends the subscription after its node was closed.</summary>
         internal abstract void End(bool wait);
+
+        private sealed class Fake : Subscription
+        {
+            private Action? unsubscribe;
+
+            internal Fake(Action unsubscribe)
+                : base(null!, 0) => this.unsubscribe = unsubscribe;
+
+            public override bool IsActive => Volatile.Read(ref unsubscribe) != null;
+
+#if NET
+            public override ValueTask DisposeAsync()
+            {
+                End(true);
+                return default;
+            }
+#endif
+
+            public override void Unsubscribe(bool wait) => End(wait);
+
+            internal override void End(bool wait) =>
+                Interlocked.Exchange(ref unsubscribe, null)?.Invoke();
+        }
     }
 }

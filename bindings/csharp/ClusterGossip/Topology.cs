@@ -12,6 +12,24 @@ namespace ClusterGossip
         private readonly List<GossipMember> left = new List<GossipMember>();
         private readonly List<GossipMember> banned = new List<GossipMember>();
 
+        /// <summary>Makes a topology for a test. Loads the native library for the hash.</summary>
+        /// <param name="members">The present members.</param>
+        /// <param name="joined">Those of them that have come; null for none.</param>
+        /// <param name="left">The members that are no longer present; null for none.</param>
+        /// <param name="version">The version.</param>
+        public Topology(IEnumerable<GossipMember> members, IEnumerable<GossipMember>? joined = null,
+            IEnumerable<GossipMember>? left = null, ulong version = 1)
+        {
+            this.members.AddRange(members ?? throw new ArgumentNullException(nameof(members)));
+            this.members.Sort((one, other) => string.CompareOrdinal(one.Id, other.Id));
+            this.joined.AddRange(joined ?? Array.Empty<GossipMember>());
+            this.left.AddRange(left ?? Array.Empty<GossipMember>());
+            Version = version;
+            GossipLibrary.Load();
+            Hash = HashOf(this.members.ConvertAll(member => member.Id))
+                .ToString("x16", System.Globalization.CultureInfo.InvariantCulture);
+        }
+
         internal Topology(ulong version, string hash)
         {
             Version = version;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Threading.Tasks;
+using ClusterGossip.Interop;
 
 namespace ClusterGossip.Compat
 {
@@ -71,11 +72,15 @@ namespace ClusterGossip.Compat
         /// </typeparam>
         /// <param name="key">The key: one of <see cref="GossipKeys"/> or one of your own.</param>
         /// <returns>
-        /// A completed task with values by member id. Values of another type are left out.
+        /// A completed task with values by member id. Values of another type are left out. Under
+        /// <see cref="GossipKeys.Heartbeat"/>, a member without statistics has an empty heartbeat.
         /// </returns>
         /// <exception cref="NotSupportedException">The type is not registered.</exception>
-        public Task<IReadOnlyDictionary<string, T>> GetState<T>(string key) =>
-            Task.FromResult(node.GetValues<T>(key));
+        public Task<IReadOnlyDictionary<string, T>> GetState<T>(string key)
+        {
+            IReadOnlyDictionary<string, T> found = node.GetValues<T>(key);
+            return Task.FromResult(key == GossipKeys.Heartbeat ? WithAllMembers(found) : found);
+        }
 
         /// <summary>Sets one of this node's entries to a message.</summary>
         /// <param name="key">A key that is not reserved.</param>
@@ -85,15 +90,35 @@ namespace ClusterGossip.Compat
         /// </exception>
         public void SetKey(string key, Message value) => node.Set(key, value);
 
-        /// <summary>Sets one of this node's entries to a value of a registered type.</summary>
-        /// <typeparam name="T">A type that is registered in <see cref="MessageTypes"/>.</typeparam>
+        /// <summary>Sets one of this node's entries to a value.</summary>
+        /// <typeparam name="T">The type, as for <see cref="GetState{T}"/>.</typeparam>
         /// <param name="key">A key that is not reserved.</param>
         /// <param name="value">The value.</param>
         /// <exception cref="NotSupportedException">The type is not registered.</exception>
         /// <exception cref="GossipException">
         /// As for <see cref="Node.Set(string, Message, TimeSpan?, bool)"/>.
         /// </exception>
-        public void SetKey<T>(string key, T value) => node.Set(key, node.Codecs.ToMessage(value));
+        public void SetKey<T>(string key, T value) => node.SetValue(key, value);
+
+        /// <summary>Adds members that send no heartbeat, because Proto.Actor lists all.</summary>
+        private Dictionary<string, T> WithAllMembers<T>(IReadOnlyDictionary<string, T> found)
+        {
+            Dictionary<string, T> all = new Dictionary<string, T>(StringComparer.Ordinal);
+            StoredValue empty = NewValue.Of(new MemberHeartbeat(), MessageTypes.Shared)
+                .ToStored(node.Codecs);
+            foreach (GossipMember member in node.Members())
+            {
+                if (found.ContainsKey(member.Id))
+                {
+                    all[member.Id] = found[member.Id];
+                }
+                else if (empty.TryAs(empty.ToObject(), out T value))
+                {
+                    all[member.Id] = value;
+                }
+            }
+            return all;
+        }
     }
 
     /// <summary>Reserved keys, which only the library writes.</summary>

@@ -1,4 +1,5 @@
 using System;
+using System.Globalization;
 
 namespace ClusterGossip.Interop
 {
@@ -36,7 +37,7 @@ namespace ClusterGossip.Interop
             {
                 if (!(number >= -LongEnd && number < LongEnd && Math.Floor(number) == number))
                 {
-                    return null;
+                    return type == typeof(decimal) ? ToDecimal(number) : null;
                 }
                 value = (long)number;
             }
@@ -50,6 +51,39 @@ namespace ClusterGossip.Interop
                 return null;
             }
         }
+
+        /// <summary>Converts to the library's only integer type.</summary>
+        internal static long Signed(ulong value) => value <= long.MaxValue
+            ? (long)value
+            : throw new OverflowException("the number " + value
+                + " does not fit into a signed 64-bit integer: store it as a string");
+
+        /// <summary>The <c>long</c> or <c>double</c> that is read back as this number.</summary>
+        internal static object Stored(decimal value)
+        {
+            if (value == decimal.Truncate(value) && value >= long.MinValue
+                && value <= long.MaxValue)
+            {
+                return (long)value;
+            }
+            double number = ToDouble(value);
+            return value.Equals(To(typeof(decimal), number))
+                ? number
+                : throw new ArgumentException("the number "
+                    + value.ToString(CultureInfo.InvariantCulture) + " has more digits than a "
+                    + "double: round it to 15 digits, or store it as a string", nameof(value));
+        }
+
+        // Both go by the digits, because the casts between the two types round.
+        private static double ToDouble(decimal value) =>
+            double.Parse(value.ToString(CultureInfo.InvariantCulture),
+                CultureInfo.InvariantCulture);
+
+        private static decimal? ToDecimal(double number) =>
+            decimal.TryParse(number.ToString("R", CultureInfo.InvariantCulture), NumberStyles.Float,
+                CultureInfo.InvariantCulture, out decimal found) && ToDouble(found) == number
+                ? found
+                : (decimal?)null;
 
         private static object? ToFloat(Type type, object value)
         {

@@ -367,8 +367,9 @@ internal static class Peer
         Gossip gossip = new ActorSystem(node).Cluster().Gossip;
         MemberHeartbeat heartbeat;
         long value;
-        if (!gossip.GetState<MemberHeartbeat>(GossipKeys.Heartbeat).Result.TryGetValue(member,
-            out heartbeat))
+        if (node.Get(member, GossipKeys.Heartbeat) == null
+            || !gossip.GetState<MemberHeartbeat>(GossipKeys.Heartbeat).Result.TryGetValue(member,
+                out heartbeat))
         {
             return "no_heartbeat";
         }

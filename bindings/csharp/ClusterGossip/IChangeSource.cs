@@ -1,0 +1,23 @@
+using System;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace ClusterGossip
+{
+    /// <summary>
+    /// The subscriptions of a <see cref="Node"/>, for code whose tests use a fake. The fake returns
+    /// <see cref="Subscription.Create"/>, and calls the handler with a <see cref="Change"/> that
+    /// the test has made.
+    /// </summary>
+    public interface IChangeSource
+    {
+        /// <inheritdoc cref="Node.Subscribe(ChangeFilter, Action{Change})"/>
+        Subscription Subscribe(ChangeFilter filter, Action<Change> handler);
+
+        /// <inheritdoc cref="Node.Subscribe(ChangeFilter, Func{Change, Task})"/>
+        Subscription Subscribe(ChangeFilter filter, Func<Change, Task> handler);
+
+        /// <inheritdoc cref="Node.Subscribe(ChangeFilter, Func{Change, CancellationToken, Task})"/>
+        Subscription Subscribe(ChangeFilter filter, Func<Change, CancellationToken, Task> handler);
+    }
+}
