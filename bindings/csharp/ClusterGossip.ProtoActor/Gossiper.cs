@@ -152,12 +152,28 @@ namespace Proto.Cluster.Gossip
         {
             try
             {
-                return node.Get(key);
+                IReadOnlyDictionary<string, Entry> found = node.Get(key);
+                return key == GossipKeys.Heartbeat ? WithAllMembers(found) : found;
             }
             catch (ObjectDisposedException)
             {
                 return ImmutableDictionary<string, Entry>.Empty;
             }
+        }
+
+        /// <summary>Adds members that send no heartbeat, because Proto.Actor lists all.</summary>
+        private Dictionary<string, Entry> WithAllMembers(IReadOnlyDictionary<string, Entry> found)
+        {
+            Message empty = new Message("type.googleapis.com/cluster.MemberHeartbeat",
+                new MemberHeartbeat { ActorStatistics = new ActorStatistics() }.ToByteArray());
+            Dictionary<string, Entry> all = new Dictionary<string, Entry>(StringComparer.Ordinal);
+            foreach (GossipMember member in node.Members())
+            {
+                all[member.Id] = found.TryGetValue(member.Id, out Entry? entry)
+                    ? entry
+                    : new Entry(member.Id, GossipKeys.Heartbeat, empty, 0);
+            }
+            return all;
         }
 
         /// <summary>
@@ -206,7 +222,8 @@ namespace Proto.Cluster.Gossip
 
         /// <summary>
         /// The statistics of a member, as <see cref="MemberHeartbeat"/>. Written only when one of
-        /// them changes, so its age is no sign of life.
+        /// them changes, so its age is no sign of life. A member without statistics is listed with
+        /// an empty heartbeat and the sequence number 0.
         /// </summary>
         public const string Heartbeat = "cluster:heartbeat";
 

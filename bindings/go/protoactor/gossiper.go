@@ -33,9 +33,19 @@ func NewGossiper(node *clustergossip.Node) *Gossiper {
 	return &Gossiper{node: node}
 }
 
+// The library's key for what Proto.Actor has under cluster.HeartbeatKey.
+const heartbeatKey = "cluster:heartbeat"
+
 // GetState returns the values of all present members under a key, by member id.
+//
+// Under cluster.HeartbeatKey and "cluster:heartbeat" it lists every present member, as Proto.Actor
+// does. A member without a value has a cluster.MemberHeartbeat with its statistics, or else an
+// empty one with the sequence number 0.
 func (g *Gossiper) GetState(key string) (map[string]*cluster.GossipKeyValue, error) {
 	entries, err := g.node.Get(key)
+	if err == nil && (key == cluster.HeartbeatKey || key == heartbeatKey) {
+		err = g.addHeartbeats(entries)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +58,33 @@ func (g *Gossiper) GetState(key string) (map[string]*cluster.GossipKeyValue, err
 		}
 	}
 	return state, nil
+}
+
+// addHeartbeats adds a heartbeat for each present member that has no entry.
+func (g *Gossiper) addHeartbeats(entries map[string]clustergossip.Entry) error {
+	members, err := g.node.Members()
+	if err != nil {
+		return err
+	}
+	published, err := g.node.Get(heartbeatKey)
+	if err != nil {
+		return err
+	}
+	empty, err := anypb.New(&cluster.MemberHeartbeat{ActorStatistics: &cluster.ActorStatistics{}})
+	if err != nil {
+		return err
+	}
+	for _, member := range members {
+		if _, found := entries[member.ID]; found {
+			continue
+		}
+		entry, found := published[member.ID]
+		if !found {
+			entry = clustergossip.Entry{TypeURL: empty.TypeUrl, Raw: empty.Value}
+		}
+		entries[member.ID] = entry
+	}
+	return nil
 }
 
 func anyOf(entry clustergossip.Entry) *anypb.Any {
