@@ -256,7 +256,8 @@ func (s *Subscription) Close() error {
 // Changes returns a channel that delivers the node's changes from this call on, in their order. The
 // channel is closed when the context is done, or after the last change when the node has left, has
 // failed or is closed. ctx.Err and [Node.Err] then say why. [Subscription.All] delivers the reason
-// together with the changes.
+// together with the changes. It also stops at once, whereas the channel still has up to 64 changes
+// in its buffer when the context is done.
 //
 // A slow receiver loses no latest value and delays no other. Changes of one key are conflated (see
 // Change.Conflated), except for up to 128 that have already left the queue. To stop reading before
