@@ -2,7 +2,6 @@ using System;
 using System.Collections;
 using System.Collections.Generic;
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Linq;
 using System.Net;
@@ -25,6 +24,10 @@ namespace ClusterGossip
     /// off, a number, a <see cref="TimeSpan"/>, a <see cref="GossipLogLevel"/> or an
     /// <see cref="System.Net.IPEndPoint"/>. It can also be a sequence of those (<c>a,b</c>) or a
     /// dictionary (<c>name=value,name=value</c>). Null leaves the default.
+    /// </para>
+    /// <para>
+    /// A property shows what was set by name, in the property's type. Reading it throws a
+    /// <see cref="GossipSettingException"/> if the library refuses that value.
     /// </para>
     /// <para>
     /// Only one thread at a time may use an instance.
@@ -169,10 +172,6 @@ namespace ClusterGossip
             throw new ArgumentException(Label(name) + ": "
                 + (value == null ? "null" : "a " + value.GetType()) + " cannot be written as text");
         }
-
-        /// <summary>The value of a property; null if it was set by name to another type.</summary>
-        [return: MaybeNull]
-        private T Typed<T>(string name) => this[name] is T value ? value : default!;
 
         private static string? Scalar(object? value)
         {

@@ -110,8 +110,8 @@ namespace ClusterGossip.Tests
                 ["leave_timeout"] = "2s",
             };
             Check.Equal(TimeSpan.FromMilliseconds(70), settings.GossipInterval.Value);
-            Check.True(settings.LeaveTimeout == null && settings.Cluster == null,
-                "no value of this type");
+            Check.Equal(TimeSpan.FromSeconds(2), settings.LeaveTimeout);
+            Check.True(settings.Cluster == null, "what was not set is null");
             Node node = Open(settings);
             Check.Equal("till-7", node.Name);
             Check.Equal("web", node.Self.Tags["role"]);
