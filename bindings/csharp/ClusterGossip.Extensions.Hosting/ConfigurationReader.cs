@@ -2,81 +2,166 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
+using System.Threading;
 using Microsoft.Extensions.Configuration;
+using Part = ClusterGossip.Extensions.Hosting.LayeredValue.Part;
 
 namespace ClusterGossip.Extensions.Hosting
 {
     /// <summary>Reads settings from a section of the configuration.</summary>
     internal static class ConfigurationReader
     {
+        private static readonly Dictionary<string, Action<GossipHostOptions, LayeredValue>> Host =
+            new Dictionary<string, Action<GossipHostOptions, LayeredValue>>
+            {
+                ["SYNCTIMEOUT"] = (options, given) => options.SyncTimeout = Duration(given),
+                ["ENABLED"] = (options, given) => options.Enabled = Switch(given),
+                ["LEAVEEARLY"] = (options, given) => options.LeaveEarly = Switch(given),
+            };
+
         internal static void Read(IConfiguration section, NodeSettings settings)
         {
             Dictionary<string, Setting> known =
                 GossipLibrary.Settings.ToDictionary(setting => Plain(setting.Name));
-            foreach (IConfigurationSection each in section.GetChildren())
+            foreach (var spellings in Names(section).Where(each => !Host.ContainsKey(each.Key)))
             {
-                if (Plain(each.Key) == "SYNCTIMEOUT" || Plain(each.Key) == "ENABLED"
-                    || Plain(each.Key) == "LEAVEEARLY")
+                if (known.TryGetValue(spellings.Key, out Setting? setting))
                 {
-                    continue;
+                    bool isTags = setting.Name == "tags";
+                    LayeredValue given = new LayeredValue(spellings.ToArray(), isTags);
+                    settings[setting.Name] = isTags ? Tags(given) : Value(given, setting);
                 }
-                // The library refuses an unknown name, and proposes a similar one.
-                known.TryGetValue(Plain(each.Key), out Setting? setting);
-                settings[setting?.Name ?? each.Key] = Value(each, setting);
+                else if (spellings.FirstOrDefault(each => each.Exists()) is { } unknown)
+                {
+                    // The library refuses an unknown name, and proposes a similar one.
+                    settings[unknown.Key] = unknown.Value ?? string.Empty;
+                }
             }
         }
 
         internal static void Read(IConfiguration section, GossipHostOptions options)
         {
-            foreach (IConfigurationSection each in section.GetChildren())
+            foreach (var spellings in Names(section).Where(each => Host.ContainsKey(each.Key)))
             {
-                switch (string.IsNullOrEmpty(each.Value) ? null : Plain(each.Key))
+                LayeredValue given = new LayeredValue(spellings.ToArray(), false);
+                if (given.Items.Length != 0)
                 {
-                    case "SYNCTIMEOUT":
-                        options.SyncTimeout =
-                            TimeSpan.Parse(each.Value!, CultureInfo.InvariantCulture);
-                        break;
-                    case "ENABLED":
-                        options.Enabled = bool.Parse(each.Value!);
-                        break;
-                    case "LEAVEEARLY":
-                        options.LeaveEarly = bool.Parse(each.Value!);
-                        break;
+                    throw Misplaced(given, given.Items[0], "one value");
+                }
+                if (!string.IsNullOrEmpty(given.Text))
+                {
+                    Host[spellings.Key](options, given);
                 }
             }
         }
 
+        private static ILookup<string, IConfigurationSection> Names(IConfiguration section) =>
+            section.GetChildren().ToLookup(each => Plain(each.Key));
+
         /// <summary>Both <c>probe_interval</c> and <c>ProbeInterval</c> give the same.</summary>
         private static string Plain(string name) =>
-            name.Replace("_", string.Empty, StringComparison.Ordinal).ToUpperInvariant();
+            string.Concat(name.Split('_', '-')).ToUpperInvariant();
 
-        private static object? Value(IConfigurationSection section, Setting? setting)
+        private static object? Value(LayeredValue given, Setting setting)
         {
-            IConfigurationSection[] children = section.GetChildren().ToArray();
-            if (children.Length == 0)
+            Part[] items = given.Items;
+            if (items.FirstOrDefault(item => !item.IsNumbered) is Part named)
             {
-                return Scalar(section.Value, setting);
+                throw Misplaced(
+                    given, named, setting.Type == "list" ? "a text or an array" : "one value");
             }
-            // A list has the keys 0, 1, and so on.
-            return children.All(child => int.TryParse(child.Key, out _))
-                ? (object)children.Select(child => child.Value).ToArray()
-                : children.ToDictionary(child => child.Key, child => child.Value);
+            return items.Length == 0 ? Scalar(given.Text, setting) : Filled(items);
         }
 
-        private static object? Scalar(string? text, Setting? setting)
+        /// <summary>An empty item is the only way in which a later layer removes one.</summary>
+        private static string[] Filled(IEnumerable<Part> items) =>
+            items.Select(item => item.Value!).Where(text => !string.IsNullOrWhiteSpace(text))
+                .ToArray();
+
+        private static object? Tags(LayeredValue given)
         {
-            if (setting?.Type == "choice" && bool.TryParse(text, out bool on))
+            // An array and an object look alike here, and a tag's name may be a number.
+            Part[] items = given.Items;
+            Part? first = items.FirstOrDefault(item => item.Name == "0");
+            bool hasArray = items.Length != 0 && items.All(item => item.IsNumbered)
+                ? first != null || items.All(IsPair)
+                : first != null && IsPair(first);
+            object? whole =
+                hasArray ? Filled(items.Where(item => item.IsNumbered)) : (object?)given.Text;
+            Part[] named = items.Where(item => !hasArray || !item.IsNumbered).ToArray();
+            if (named.Length == 0)
+            {
+                return whole;
+            }
+            IDictionary<string, string> tags =
+                new NodeSettings { ["tags"] = whole ?? string.Empty }.Tags!;
+            foreach (Part tag in named)
+            {
+                tags[tag.Name] = tag.Value ?? string.Empty;
+            }
+            return tags;
+        }
+
+        private static bool IsPair(Part item) => item.Value?.Contains('=') == true;
+
+        private static object? Scalar(string? text, Setting setting)
+        {
+            if (string.IsNullOrEmpty(text))
+            {
+                // .NET 8 reads a null of JSON as an empty text. The library refuses an empty seal,
+                // because a variable that nobody has filled must not open the cluster.
+                return setting.Type == "text" || setting.Type == "list" || setting.Name == "seal"
+                    ? text
+                    : null;
+            }
+            if (setting.Type == "choice" && bool.TryParse(text, out bool on))
             {
                 return on;
             }
-            if (setting?.Type == "duration" && text != null && text.Contains(':')
-                && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan time))
+            if (setting.Type == "duration" && Clock(text) is TimeSpan time)
             {
                 return time;
             }
-            // Only a word: the library hides a misplaced key only if it is unchanged.
-            bool isWord = setting?.Type == "choice" && text != null && text.All(char.IsLetter);
-            return isWord ? text!.ToLowerInvariant() : text;
+            // The only level of .NET that the library has no word for.
+            return setting.Name == "log_level" && Plain(text) == "CRITICAL" ? "error" : text;
         }
+
+        /// <summary>Needs a colon, because .NET would read a bare number as days.</summary>
+        private static TimeSpan? Clock(string text) =>
+            text.Contains(':')
+                && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out TimeSpan time)
+                ? time
+                : (TimeSpan?)null;
+
+        // The options borrow a setting of their type, so that they take the same forms.
+        private static TimeSpan Duration(LayeredValue given) =>
+            Clock(given.Text!) is TimeSpan time
+                && (time >= TimeSpan.Zero || time == Timeout.InfiniteTimeSpan)
+                ? time
+                : Parsed(given, "a duration of 0 to 24h, as 10s or 00:00:10", text =>
+                    new NodeSettings { ["bootstrap_timeout"] = text }.BootstrapTimeout!.Value);
+
+        private static bool Switch(LayeredValue given) =>
+            bool.TryParse(given.Text, out bool on)
+                ? on
+                : Parsed(given, "true or false", text =>
+                    new NodeSettings { ["observer"] = text }.Observer!.Value);
+
+        private static T Parsed<T>(LayeredValue given, string form, Func<string, T> parse)
+        {
+            try
+            {
+                return parse(given.Text!);
+            }
+            catch (GossipSettingException)
+            {
+                throw new InvalidOperationException(
+                    $"{given.Path} is '{LayeredValue.Shown(given.Text!)}'; write {form}");
+            }
+        }
+
+        private static Exception Misplaced(LayeredValue given, Part item, string form) =>
+            new InvalidOperationException(
+                $"{LayeredValue.Shown(item.Path)} is no setting; give {given.Path} {form}");
     }
 }
