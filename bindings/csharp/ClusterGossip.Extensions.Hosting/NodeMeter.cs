@@ -7,8 +7,8 @@ using System.Linq;
 namespace ClusterGossip.Extensions.Hosting
 {
     /// <summary>
-    /// The counters and gauges of a node as instruments, with the names and labels of
-    /// <see cref="Node.MetricsText()"/>. .NET has no observable histograms.
+    /// The series of a node as instruments, with the names and labels of
+    /// <see cref="Node.MetricsText()"/>.
     /// </summary>
     internal sealed class NodeMeter : IDisposable
     {
@@ -19,8 +19,12 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly Node node;
         private readonly string nodeName;
         private readonly object reading = new object();
-        private ILookup<string, MetricSample> samples;
         private readonly bool ownsMeter;
+        private readonly HashSet<string> published = new HashSet<string>();
+
+        // The instruments that the present collection has measured.
+        private readonly HashSet<string> measured = new HashSet<string>();
+        private ILookup<string, MetricSample> samples;
         private long read;
         private bool frozen;
 
@@ -32,21 +36,14 @@ namespace ClusterGossip.Extensions.Hosting
             meter = factory?.Create("ClusterGossip", GossipLibrary.Version)
                 ?? new Meter("ClusterGossip", GossipLibrary.Version);
             samples = node.MetricSamples().ToLookup(sample => sample.Name);
-            read = Stopwatch.GetTimestamp();
-            foreach (MetricSample first in samples.Select(family => family.First()))
+            // An exporter may collect as soon as the first instrument exists.
+            lock (reading)
             {
-                string name = first.Name;
-                if (first.Type == "gauge")
-                {
-                    meter.CreateObservableGauge(name, () => Measure(name), null, first.Help);
-                }
-                else if (first.Type == "counter")
-                {
-                    meter.CreateObservableCounter(name, () => Measure(name), null, first.Help);
-                }
+                Publish();
             }
         }
 
+        /// <summary>A factory's meter serves all nodes, and ends with the factory.</summary>
         public void Dispose()
         {
             if (ownsMeter)
@@ -60,23 +57,62 @@ namespace ClusterGossip.Extensions.Hosting
         {
             lock (reading)
             {
-                if (!frozen && !node.IsDisposed)
-                {
-                    samples = node.MetricSamples().ToLookup(sample => sample.Name);
-                }
+                Read();
                 frozen = true;
             }
+        }
+
+        /// <summary>Adds an instrument for each name that has none.</summary>
+        private void Publish()
+        {
+            foreach (MetricSample first in samples.Select(family => family.First())
+                .Where(each => published.Add(each.Name)))
+            {
+                string name = first.Name, unit = MetricUnits.Of(first);
+                if (first.Type == "counter")
+                {
+                    meter.CreateObservableCounter(name, () => Measure(name), unit, first.Help);
+                }
+                else
+                {
+                    // .NET has no observable histogram, so each of its series is a gauge. As a
+                    // counter, an exporter would append _total to the name that queries use.
+                    meter.CreateObservableGauge(name, () => Measure(name), unit, first.Help);
+                }
+            }
+        }
+
+        private void Read()
+        {
+            try
+            {
+                samples = frozen ? samples : node.MetricSamples().ToLookup(sample => sample.Name);
+            }
+            catch (Exception error) when (error is ObjectDisposedException
+                || error is GossipException)
+            {
+                // The program has closed the node itself. The last reading stays.
+            }
+            // The live setting prometheus_flat changes the names.
+            Publish();
+            read = Stopwatch.GetTimestamp();
         }
 
         private IEnumerable<Measurement<double>> Measure(string name)
         {
             lock (reading)
             {
-                if (Stopwatch.GetElapsedTime(read) > Collection && !frozen && !node.IsDisposed)
+                // An instrument that comes again begins the next collection.
+                bool isNext = measured.Contains(name);
+                if (isNext)
                 {
-                    samples = node.MetricSamples().ToLookup(sample => sample.Name);
-                    read = Stopwatch.GetTimestamp();
+                    measured.Clear();
                 }
+                if (isNext || Stopwatch.GetElapsedTime(read) > Collection)
+                {
+                    Read();
+                }
+                measured.Add(name);
                 return samples[name].Select(
                     sample => new Measurement<double>(sample.Value, Tags(sample)));
             }
