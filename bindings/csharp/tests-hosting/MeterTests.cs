@@ -92,19 +92,18 @@ namespace ClusterGossip.Tests
         {
             using IHost host = Started(), other = Started();
             using Exporter exporter = new Exporter(host);
-            Dictionary<string, double> before = exporter.Collect();
-            host.Services.GetRequiredService<Node>().Set("load", 1);
-            other.Services.GetRequiredService<Node>().Set("other", new byte[5000]);
-            Dictionary<string, double> after = exporter.Collect();
-            double grown = after[Prefix + "state_bytes"] - before[Prefix + "state_bytes"];
-            Check.True(grown is > 0 and < 5000, "the next collection has only the own write");
+            Write(other.Services.GetRequiredService<Node>(), 50000);
+            exporter.Collect();
+            Write(host.Services.GetRequiredService<Node>(), 5000);
+            double bytes = exporter.Collect()[Prefix + "state_bytes"];
+            Check.True(bytes is >= 5000 and < 50000, bytes + " bytes are those of the own write");
         }
 
         public void NamedNodeAddsItsLabel()
         {
             using IHost host = Started(second: true);
             using Exporter exporter = new Exporter(host);
-            host.Services.GetRequiredKeyedService<Node>("second").Set("big", new byte[5000]);
+            Write(host.Services.GetRequiredKeyedService<Node>("second"), 5000);
             Dictionary<string, double> series = exporter.Collect();
             Check.True(series[Prefix + "state_bytes[node, second]"] >= 5000, "it has the value");
             Check.True(series[Prefix + "state_bytes"] < 5000, "the first node has not");
@@ -115,7 +114,7 @@ namespace ClusterGossip.Tests
             using IHost host = Started();
             using Exporter exporter = new Exporter(host);
             int count = exporter.Collect().Count;
-            host.Services.GetRequiredService<Node>().Set("last", new byte[5000]);
+            Write(host.Services.GetRequiredService<Node>(), 5000);
             await host.StopAsync();
             Dictionary<string, double> last = exporter.Collect();
             Check.Equal(count, last.Count);
@@ -147,6 +146,13 @@ namespace ClusterGossip.Tests
             int count = exporter.Collect().Count;
             host.Services.GetRequiredService<Node>().Dispose();
             Check.Equal(count, exporter.Collect().Count);
+        }
+
+        /// <summary>Waits, because the node's metrics count a write after Set returns.</summary>
+        private static void Write(Node node, int bytes)
+        {
+            node.Set("value", new byte[bytes]);
+            Until("the node counts the write", () => node.Metrics()["state_bytes"] >= bytes);
         }
 
         private HostApplicationBuilder Builder()
