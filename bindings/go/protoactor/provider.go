@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,26 +18,26 @@ import (
 const (
 	// Key of the entry that has a member's announcement. Tags are too small for many kinds.
 	memberKey = "protoactor:member"
-	// Maximum time that a start waits for the other members. The first member may have no peer.
-	syncTimeout = 10 * time.Second
 	// Interval between checks whether the actor system has stopped, for which it has no event.
 	stopInterval = 200 * time.Millisecond
 )
 
-// announcement has the address and the kinds of a member's actors. C# writes the same JSON.
-type announcement struct {
-	Host  string   `json:"host"`
-	Port  int32    `json:"port"`
-	Kinds []string `json:"kinds"`
-}
+var errSystemStopped = errors.New("protoactor: the actor system has stopped")
 
 // Provider keeps the member list of a Proto.Actor cluster, without a server. Pass it to
 // cluster.Configure. It serves one actor system, once.
+//
+// The provider stops the cluster if this member must not run on, for example on the smaller side of
+// a partition; see [Provider.Done].
 type Provider struct {
 	// Behind an opaque pointer, because fmt would print the keys in an unexported field.
 	options atomic.Pointer[clustergossip.Options]
 	node    atomic.Pointer[clustergossip.Node]
 	stopped atomic.Bool
+	reason  atomic.Pointer[error]
+	// Made at its first use, because the zero Provider is valid.
+	done     chan struct{}
+	makeDone sync.Once
 }
 
 var _ cluster.ClusterProvider = (*Provider)(nil)
@@ -43,7 +45,8 @@ var _ cluster.ClusterProvider = (*Provider)(nil)
 // NewProvider returns a provider that opens a node with these options when the cluster starts.
 // Bind and Seeds are addresses of nodes, not those of Proto.Actor's remote.
 //
-// The provider sets ID and Observer. Cluster defaults to the name of the Proto.Actor cluster.
+// The provider sets ID, Observer and RosterKey. Cluster defaults to the name of the Proto.Actor
+// cluster.
 func NewProvider(options clustergossip.Options) *Provider {
 	p := &Provider{}
 	p.options.Store(&options)
@@ -56,8 +59,9 @@ func (p *Provider) Node() *clustergossip.Node {
 	return p.node.Load()
 }
 
-// StartMember joins the cluster. It waits up to 10 s for the other members, so that a newcomer
-// does not activate their actors. It fails like [clustergossip.Open].
+// StartMember joins the cluster. It waits until the other members admit this one, so that a
+// newcomer does not activate their actors. It fails like [clustergossip.Open], and with
+// [clustergossip.ErrExcluded] if it is not admitted within the setting roster_join_timeout.
 func (p *Provider) StartMember(c *cluster.Cluster) error {
 	return p.start(c, false)
 }
@@ -80,9 +84,27 @@ func (p *Provider) Shutdown(graceful bool) error {
 	}
 }
 
+// Done returns a channel that is closed when the provider's node has ended: after a failed
+// admission, after a shutdown, or after the provider has stopped the cluster and its actors.
+// [Provider.Err] then has the reason.
+func (p *Provider) Done() <-chan struct{} {
+	p.makeDone.Do(func() { p.done = make(chan struct{}) })
+	return p.done
+}
+
+// Err returns why the admission failed, or why the provider stops the cluster: for example
+// [clustergossip.ErrExcluded] or [clustergossip.ErrBanned]. It is nil while the member runs, and if
+// the program itself has ended the cluster.
+func (p *Provider) Err() error {
+	if reason := p.reason.Load(); reason != nil {
+		return *reason
+	}
+	return nil
+}
+
 func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 	options := *cmp.Or(p.options.Load(), &clustergossip.Options{})
-	options.ID, options.Observer = c.ActorSystem.ID, isClient
+	options.ID, options.Observer, options.RosterKey = c.ActorSystem.ID, isClient, memberKey
 	options.Cluster = cmp.Or(options.Cluster, c.Config.Name)
 	if p.Node() != nil || p.stopped.Load() {
 		return errors.New("protoactor: a provider starts only once")
@@ -92,41 +114,27 @@ func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 		return err
 	}
 	p.node.Store(node)
-	if err := p.join(c, isClient); err != nil {
+	list := &memberList{cluster: c}
+	if err := p.join(list, isClient); err != nil {
+		p.reason.Store(&err)
+		defer p.end()
 		return errors.Join(err, p.Shutdown(true))
 	}
+	go p.follow(list)
 	return nil
 }
 
-func (p *Provider) join(c *cluster.Cluster, isClient bool) error {
+func (p *Provider) join(list *memberList, isClient bool) error {
 	node := p.Node()
-	if err := node.LogTo(context.Background(), c.Logger()); err != nil {
+	if err := node.LogTo(context.Background(), list.cluster.Logger()); err != nil {
 		return err
 	}
 	if !isClient {
-		if err := announce(node, c); err != nil {
+		if err := announce(node, list.cluster); err != nil {
 			return fmt.Errorf("protoactor: cannot announce the member: %w", err)
 		}
 	}
-	// Not KindTopology, because it comes only after a second without changes.
-	changes, err := node.Subscribe(clustergossip.Filter{
-		Kinds: clustergossip.KindMembers | clustergossip.KindEntryChanged, Key: memberKey})
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), syncTimeout)
-	defer cancel()
-	if err := node.WaitSynced(ctx); errors.Is(err, context.DeadlineExceeded) {
-		c.Logger().Warn("Starting before all members are known", "error", err)
-	} else if err != nil {
-		return err
-	}
-	members, err := p.update(c, nil)
-	if err != nil {
-		return err
-	}
-	go p.follow(c, changes, members)
-	return nil
+	return p.update(list)
 }
 
 func announce(node *clustergossip.Node, c *cluster.Cluster) error {
@@ -143,63 +151,45 @@ func announce(node *clustergossip.Node, c *cluster.Cluster) error {
 }
 
 // follow updates the member list until the provider, the node or the actor system ends.
-func (p *Provider) follow(
-	c *cluster.Cluster, changes *clustergossip.Subscription, members cluster.Members) {
-	defer changes.Close()
-	for !c.ActorSystem.IsStopped() {
-		ctx, cancel := context.WithTimeout(context.Background(), stopInterval)
-		_, err := changes.Take(ctx)
-		cancel()
-		if err == nil {
-			members, err = p.update(c, members)
-		}
-		if p.stopped.Load() {
-			return
-		}
-		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
-			c.Logger().Error("Leaving, because the member list cannot be updated", "error", err)
-			break
-		}
+func (p *Provider) follow(list *memberList) {
+	defer p.end()
+	logger := list.cluster.Logger()
+	var err error
+	for err == nil {
+		err = p.update(list)
+	}
+	if c := list.cluster; !p.stopped.Load() && !c.ActorSystem.IsStopped() {
+		p.reason.Store(&err)
+		logger.Error("Stopping the cluster", "error", err)
+		stopCluster(c, func() { p.leave(logger) })
 	}
 	// Cluster.Shutdown(false) does not call its provider, so the member would stay in all lists.
+	p.leave(logger)
+}
+
+func (p *Provider) leave(logger *slog.Logger) {
 	if err := p.Shutdown(true); err != nil {
-		c.Logger().Error("Cannot close the node", "error", err)
+		logger.Error("Cannot close the node", "error", err)
 	}
 }
 
-// update passes the present members to Proto.Actor and returns them. A former member stays while
-// its node is present, whatever happens to its entry, because Proto.Actor blocks a missing member.
-func (p *Provider) update(c *cluster.Cluster, former cluster.Members) (cluster.Members, error) {
-	topology, err := p.Node().Topology()
-	if err != nil {
-		return nil, err
-	}
-	entries, err := p.Node().Get(memberKey)
-	if err != nil {
-		return nil, err
-	}
-	known := cluster.MembersToMap(former)
-	var members cluster.Members
-	for _, present := range topology.Members {
-		if member := known[present.ID]; member != nil {
-			members = append(members, member)
-		} else if member := announced(entries[present.ID]); member != nil {
-			members = append(members, member)
+func (p *Provider) end() {
+	p.Done()
+	close(p.done)
+}
+
+// update waits for the next roster, and passes it to Proto.Actor.
+func (p *Provider) update(list *memberList) error {
+	for !list.cluster.ActorSystem.IsStopped() {
+		ctx, cancel := context.WithTimeout(context.Background(), stopInterval)
+		roster, err := p.Node().NextRoster(ctx, list.version)
+		cancel()
+		if err == nil {
+			list.update(roster)
+		}
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return err
 		}
 	}
-	// A node that leaves is missing from its own topology.
-	if !p.stopped.Load() {
-		c.MemberList.UpdateClusterTopology(members)
-	}
-	return members, nil
-}
-
-// announced returns the member that an entry announces; nil for nodes without actors.
-func announced(entry clustergossip.Entry) *cluster.Member {
-	var found announcement
-	value, isJSON := entry.Value.(clustergossip.JSON)
-	if !isJSON || value.Into(&found) != nil || found.Host == "" {
-		return nil
-	}
-	return &cluster.Member{Id: entry.Member, Host: found.Host, Port: found.Port, Kinds: found.Kinds}
+	return errSystemStopped
 }

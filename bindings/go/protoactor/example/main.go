@@ -10,6 +10,7 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"os/signal"
 	"strings"
@@ -57,12 +58,20 @@ func main() {
 	config := cluster.Configure("shop", provider, disthash.New(),
 		remote.Configure("127.0.0.1", 0), cluster.WithKinds(cluster.NewKind("counter", props)))
 	config.GossipInterval = *interval
+	// Only the provider decides who is out.
+	config.HeartbeatExpiration = math.MaxInt64
 	shop := cluster.New(system, config)
 	shop.StartMember()
 	defer shop.Shutdown(true)
 	fmt.Println("seed", provider.Node().Address())
 	go visit(ctx, shop)
-	<-ctx.Done()
+	select {
+	case <-ctx.Done():
+	case <-provider.Done():
+		// A stopped member cannot return. A supervisor starts a new process.
+		fmt.Fprintln(os.Stderr, "stopped:", provider.Err())
+		os.Exit(1)
+	}
 }
 
 func visit(ctx context.Context, shop *cluster.Cluster) {
