@@ -4,12 +4,14 @@ using System.Linq;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Logging;
 using Proto.Cluster;
+using Proto.Diagnostics;
 
 namespace ClusterGossip.ProtoActor.Provider
 {
     /// <summary>
     /// Keeps the member list of a Proto.Actor cluster, without a server. Pass it to
-    /// <c>ClusterConfig.Setup</c>. It serves one actor system, once.
+    /// <c>ClusterConfig.Setup</c>. It serves one actor system, once. It stops the cluster if this
+    /// member must not run on, for example on the smaller side of a partition.
     /// </summary>
     public sealed class GossipProvider : IClusterProvider
     {
@@ -17,18 +19,17 @@ namespace ClusterGossip.ProtoActor.Provider
         // JSON. Tags are too small for many kinds.
         private const string MemberKey = "protoactor:member";
 
-        // Maximum time that a start waits for the other members. The first member may have no peer.
-        private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
-
         private readonly NodeSettings settings;
-        private Dictionary<string, Member> members = new Dictionary<string, Member>();
         private volatile bool stopped;
+        private volatile bool stopsCluster;
+        private volatile Exception? stopReason;
 
         /// <summary>Makes a provider that opens a node when the cluster starts.</summary>
         /// <param name="settings">
         /// Settings of the node; they are copied. <c>Bind</c> and <c>Seeds</c> are addresses of
-        /// nodes, not those of Proto.Remote. The provider sets <c>Id</c> and <c>Observer</c>.
-        /// <c>Cluster</c> and <c>Log</c> default to the cluster name and the log of Proto.Actor.
+        /// nodes, not those of Proto.Remote. The provider sets <c>Id</c>, <c>Observer</c> and
+        /// <c>RosterKey</c>. <c>Cluster</c> and <c>Log</c> default to the cluster name and the log
+        /// of Proto.Actor.
         /// </param>
         public GossipProvider(NodeSettings settings)
         {
@@ -44,12 +45,21 @@ namespace ClusterGossip.ProtoActor.Provider
         public Node? Node { get; private set; }
 
         /// <summary>
-        /// Joins the cluster. Waits up to 10 s for the other members, so that a newcomer does not
-        /// activate their actors.
+        /// Why the admission failed, or why the provider stops the cluster: usually a
+        /// <see cref="GossipException"/> with <see cref="GossipStatus.Excluded"/>. Null while the
+        /// member runs, and if the program or Proto.Actor has ended the cluster.
+        /// </summary>
+        public Exception? StopReason => stopReason;
+
+        /// <summary>
+        /// Joins the cluster. Waits until the other members admit this one, so that a newcomer does
+        /// not activate their actors.
         /// </summary>
         /// <param name="cluster">The cluster.</param>
         /// <returns>A task that ends when the member list is set.</returns>
-        /// <exception cref="GossipException">The node cannot open or join.</exception>
+        /// <exception cref="GossipException">
+        /// The node cannot open, or is not admitted within the setting <c>roster_join_timeout</c>.
+        /// </exception>
         public Task StartMemberAsync(Cluster cluster) => StartAsync(cluster, false);
 
         /// <summary>Follows the members as an observer, which no member lists.</summary>
@@ -63,10 +73,44 @@ namespace ClusterGossip.ProtoActor.Provider
         /// <returns>A task that ends when the node is closed.</returns>
         public Task ShutdownAsync(bool graceful)
         {
+            // Proto.Actor stops the actors after this call. If the provider stops the cluster, the
+            // node leaves after that, so that no other member activates an actor that still runs.
+            if (stopsCluster)
+            {
+                return Task.CompletedTask;
+            }
             stopped = true;
             return Node == null ? Task.CompletedTask
                 : graceful ? Node.CloseAsync()
                 : Task.Run(Node.Kill);
+        }
+
+        /// <summary>Describes the node, for the diagnostics of Proto.Actor.</summary>
+        /// <returns>Its address and members while it is open, and the reason of a stop.</returns>
+        public Task<DiagnosticsEntry[]> GetDiagnostics()
+        {
+            var entries = new List<DiagnosticsEntry>();
+            void Add(string name, object data) =>
+                entries.Add(new DiagnosticsEntry(nameof(GossipProvider), name, data));
+            try
+            {
+                if (Node != null && !stopped)
+                {
+                    Add("Address", Node.Address);
+                    Add("Nodes", Node.Members()
+                        .Select(each => $"{each.Id} at {each.Address}: {each.Status}").ToArray());
+                }
+            }
+            catch (Exception error) when (error is GossipException
+                || error is ObjectDisposedException)
+            {
+                Add("Error", error.Message);
+            }
+            if (stopReason != null)
+            {
+                Add("Stop reason", stopReason.Message);
+            }
+            return Task.FromResult(entries.ToArray());
         }
 
         private async Task StartAsync(Cluster cluster, bool isClient)
@@ -78,6 +122,7 @@ namespace ClusterGossip.ProtoActor.Provider
             }
             settings.Id = cluster.System.Id;
             settings.Observer = isClient;
+            settings.RosterKey = MemberKey;
             settings.SetDefault("cluster", cluster.Config.ClusterName);
             Node node = Node = new Node(settings);
             try
@@ -86,51 +131,34 @@ namespace ClusterGossip.ProtoActor.Provider
                 {
                     node.SetJson(MemberKey, Announcement(cluster.MemberList.Self));
                 }
-                await WaitSyncedAsync(node).ConfigureAwait(false);
-                Update(node, cluster);
-                _ = Task.Run(() => FollowAsync(node, cluster));
+                var list = new ActorMembers(cluster);
+                await list.UpdateAsync(node).ConfigureAwait(false);
+                _ = Task.Run(() => FollowAsync(node, cluster, list));
             }
-            catch
+            catch (Exception error)
             {
+                stopReason = error;
                 await ShutdownAsync(true).ConfigureAwait(false);
                 throw;
             }
         }
 
-        private static async Task WaitSyncedAsync(Node node)
-        {
-            try
-            {
-                await node.WaitSyncedAsync(SyncTimeout).ConfigureAwait(false);
-            }
-            catch (GossipTimeoutException error)
-            {
-                Log(LogLevel.Warning, "Starting before all members are known", error);
-            }
-        }
-
         /// <summary>Updates the member list until the node or the actor system ends.</summary>
-        private async Task FollowAsync(Node node, Cluster cluster)
+        private async Task FollowAsync(Node node, Cluster cluster, ActorMembers list)
         {
             try
             {
-                // Not ChangeKind.Topology, because it comes only after a second without changes.
-                using Changes changes = node.Changes(new ChangeFilter
+                while (!stopped)
                 {
-                    Kinds = ChangeKind.Members | ChangeKind.EntryChanged,
-                    Key = MemberKey,
-                });
-                while (!changes.Ended)
-                {
-                    Update(node, cluster);
-                    await changes.TakeAsync(cluster.System.Shutdown).ConfigureAwait(false);
+                    await list.UpdateAsync(node).ConfigureAwait(false);
                 }
             }
             catch (Exception error)
             {
-                if (!stopped && !cluster.System.Shutdown.IsCancellationRequested)
+                if (!stopped && !cluster.MemberList.Stopping
+                    && !cluster.System.Shutdown.IsCancellationRequested)
                 {
-                    Log(LogLevel.Error, "Leaving: the member list cannot be updated", error);
+                    await StopClusterAsync(cluster, error).ConfigureAwait(false);
                 }
             }
             // An actor system can end without its cluster. The member would stay in all lists.
@@ -140,21 +168,23 @@ namespace ClusterGossip.ProtoActor.Provider
             }
         }
 
-        /// <summary>
-        /// Passes the present members to Proto.Actor. A former member stays while its node is
-        /// present, whatever happens to its entry, because Proto.Actor blocks a missing member.
-        /// </summary>
-        private void Update(Node node, Cluster cluster)
+        private async Task StopClusterAsync(Cluster cluster, Exception reason)
         {
-            // Of two members with one address, Proto.Actor keeps the object that was made later.
-            members = node.Topology().Members
-                .Select(present => members.GetValueOrDefault(present.Id)
-                    ?? Announced(node.Get(present.Id, MemberKey)))
-                .OfType<Member>().ToDictionary(member => member.Id);
-            // A node that leaves is missing from its own topology.
-            if (!stopped)
+            stopReason = reason;
+            stopsCluster = true;
+            Log(LogLevel.Critical, "Stopping the cluster: " + reason.Message, reason);
+            try
             {
-                cluster.MemberList.UpdateClusterTopology(members.Values);
+                await cluster.ShutdownAsync(reason: reason.Message).ConfigureAwait(false);
+            }
+            catch (Exception error)
+            {
+                Log(LogLevel.Error, "The cluster has not stopped in order", error);
+                await cluster.System.ShutdownAsync(reason.Message).ConfigureAwait(false);
+            }
+            finally
+            {
+                stopsCluster = false;
             }
         }
 
@@ -165,21 +195,6 @@ namespace ClusterGossip.ProtoActor.Provider
                 ["port"] = self.Port,
                 ["kinds"] = self.Kinds.ToList(),
             };
-
-        /// <summary>The member that an entry announces; null for nodes without actors.</summary>
-        private static Member? Announced(Entry? entry) =>
-            entry?.Value is Dictionary<string, object?> fields
-                && fields.GetValueOrDefault("host") is string host
-                && fields.GetValueOrDefault("port") is long port
-                && fields.GetValueOrDefault("kinds") is List<object?> kinds
-            ? new Member
-            {
-                Id = entry.Member,
-                Host = host,
-                Port = (int)port,
-                Kinds = { kinds.OfType<string>() },
-            }
-            : null;
 
         private static void Log(Change change)
         {

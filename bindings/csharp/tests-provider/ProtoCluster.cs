@@ -22,12 +22,30 @@ namespace Proto
         public string Id { get; } = System.Guid.NewGuid().ToString("N");
 
         public CancellationToken Shutdown => Stopper.Token;
+
+        internal string StoppedReason { get; private set; }
+
+        public Task ShutdownAsync(string reason = "")
+        {
+            StoppedReason = reason;
+            return Stopper.CancelAsync();
+        }
+    }
+}
+
+namespace Proto.Diagnostics
+{
+    public sealed record DiagnosticsEntry(string Module, string Message, object Data);
+
+    public interface IDiagnosticsProvider
+    {
+        Task<DiagnosticsEntry[]> GetDiagnostics() => Task.FromResult(new DiagnosticsEntry[0]);
     }
 }
 
 namespace Proto.Cluster
 {
-    public interface IClusterProvider
+    public interface IClusterProvider : Diagnostics.IDiagnosticsProvider
     {
         Task StartMemberAsync(Cluster cluster);
 
@@ -43,6 +61,15 @@ namespace Proto.Cluster
         public ClusterConfig Config { get; } = new ClusterConfig();
 
         public MemberList MemberList { get; } = new MemberList();
+
+        internal IClusterProvider Provider { get; set; }
+
+        public async Task ShutdownAsync(bool graceful = true, string reason = "")
+        {
+            MemberList.Stopping = true;
+            await Provider.ShutdownAsync(graceful);
+            await System.ShutdownAsync(reason);
+        }
     }
 
     public sealed class ClusterConfig
@@ -63,6 +90,8 @@ namespace Proto.Cluster
 
         public int Port { get; set; }
 
+        public string Address => Host + ":" + Port;
+
         public RepeatedField Kinds { get; } = new RepeatedField();
     }
 
@@ -73,12 +102,20 @@ namespace Proto.Cluster
 
         public Member Self { get; } = new Member { Host = "actors.example", Port = 8090 };
 
+        public bool Stopping { get; internal set; }
+
+        /// <summary>True after one update has both removed and added a member.</summary>
+        internal bool HasRaced { get; private set; }
+
         public Member[] GetAllMembers() => active;
 
         /// <summary>As in Proto.Actor, a member that was missing once is blocked.</summary>
         public void UpdateClusterTopology(IReadOnlyCollection<Member> members)
         {
-            blocked.UnionWith(active.Select(old => old.Id).Except(members.Select(now => now.Id)));
+            var before = active.Select(old => old.Id).ToHashSet();
+            var after = members.Select(now => now.Id).ToHashSet();
+            HasRaced |= before.Except(after).Any() && after.Except(before).Any();
+            blocked.UnionWith(before.Except(after));
             active = members.Where(member => !blocked.Contains(member.Id)).ToArray();
         }
     }

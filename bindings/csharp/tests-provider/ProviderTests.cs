@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip.ProtoActor.Provider;
 using Proto.Cluster;
@@ -29,7 +30,7 @@ namespace ClusterGossip.Tests
             await client.Provider.StartClientAsync(client.Cluster);
             client.Lists(member.Id);
             Proto.Cluster.Member found = client.Cluster.MemberList.GetAllMembers()[0];
-            Check.Equal(("actors.example", 8090), (found.Host, found.Port));
+            Check.Equal(member.Cluster.MemberList.Self.Address, found.Address);
             Check.Equal(Kinds, found.Kinds);
             Check.Equal(1, member.Provider.Node.Members().Count);
         }
@@ -66,6 +67,68 @@ namespace ClusterGossip.Tests
                 actors.Provider.StartMemberAsync(actors.Cluster));
         }
 
+        public async Task BannedMemberStopsItsCluster()
+        {
+            using Actors first = await Start(null);
+            using Actors second = await Start(first);
+            first.Provider.Node.Ban(second.Id);
+            string reason = second.Stops();
+            Check.Equal(GossipStatus.Banned, ((GossipException)second.Provider.StopReason).Status);
+            Check.Equal(reason, (await Diagnostics(second))["Stop reason"]);
+            first.Lists(first.Id);
+            // It would block the member that runs on.
+            second.Lists(first.Id, second.Id);
+        }
+
+        public async Task EndedNodeStopsItsCluster()
+        {
+            using Actors actors = await Start(null);
+            actors.Provider.Node.Kill();
+            actors.Stops();
+        }
+
+        public async Task ShutdownByTheProgramHasNoReason()
+        {
+            using Actors actors = await Start(null);
+            Check.Equal(actors.Provider.Node.Address, (await Diagnostics(actors))["Address"]);
+            await actors.Cluster.ShutdownAsync();
+            Check.Equal(0, (await Diagnostics(actors)).Count);
+        }
+
+        public async Task MemberWithoutAdmissionDoesNotStart()
+        {
+            using Actors actors = new Actors(ClusterName, null);
+            // A seed of another cluster admits nobody.
+            GossipProvider provider = new GossipProvider(new NodeSettings
+            {
+                Bind = "127.0.0.1:0",
+                Cluster = "other",
+                Seeds = new[] { Open().Address },
+                RosterJoinTimeout = TimeSpan.FromMilliseconds(300),
+            });
+            await Check.ThrowsAsync<GossipException>(provider.StartMemberAsync(actors.Cluster));
+            Check.Equal(GossipStatus.Excluded, ((GossipException)provider.StopReason).Status);
+            actors.Lists();
+        }
+
+        public async Task LaterMemberTakesOverAnAddress()
+        {
+            using Actors first = await Start(null);
+            using Actors former = await Start(first);
+            first.Lists(first.Id, former.Id);
+            using Actors later = new Actors(ClusterName, first);
+            later.Cluster.MemberList.Self.Port = former.Cluster.MemberList.Self.Port;
+            await later.Provider.StartMemberAsync(later.Cluster);
+            later.Lists(first.Id, later.Id);
+            first.Lists(first.Id, later.Id);
+            former.Lists(first.Id, former.Id);
+            Check.Equal(false, first.Cluster.MemberList.HasRaced);
+        }
+
+        private static async Task<Dictionary<string, object>> Diagnostics(Actors actors) =>
+            (await actors.Cluster.Provider.GetDiagnostics())
+                .ToDictionary(entry => entry.Message, entry => entry.Data);
+
         private async Task Departs(Func<Actors, Task> end, MemberStatus status)
         {
             using Actors first = await Start(null);
@@ -86,6 +149,8 @@ namespace ClusterGossip.Tests
 
         private sealed class Actors : IDisposable
         {
+            private static int lastPort = 8090;
+
             internal readonly Cluster Cluster = new Cluster();
             internal readonly GossipProvider Provider;
 
@@ -93,13 +158,21 @@ namespace ClusterGossip.Tests
             {
                 Cluster.Config.ClusterName = name;
                 Cluster.MemberList.Self.Kinds.Add(Kinds);
-                Provider = new GossipProvider(new NodeSettings
+                Cluster.MemberList.Self.Port = Interlocked.Increment(ref lastPort);
+                Cluster.Provider = Provider = new GossipProvider(new NodeSettings
                     { Bind = "127.0.0.1:0", ["seeds"] = seed?.Provider.Node.Address });
             }
 
             internal string Id => Cluster.System.Id;
 
             public void Dispose() => Provider.ShutdownAsync(false).Wait();
+
+            internal string Stops()
+            {
+                Until("the cluster stops", () => Cluster.System.Shutdown.IsCancellationRequested);
+                Check.Equal(Provider.StopReason.Message, Cluster.System.StoppedReason);
+                return Cluster.System.StoppedReason;
+            }
 
             internal void Lists(params string[] ids) =>
                 Until("the members are " + string.Join(" ", ids), () => ids.ToHashSet()
