@@ -2,7 +2,7 @@
 # Tests the packages of the C# binding with the .NET SDK: test-dotnet.sh [PART-OF-A-TEST...]
 #
 # - builds and packs the projects;
-# - runs the tests on each installed runtime;
+# - runs the tests on each installed runtime, and the provider under partitions;
 # - uses the package in an empty project: plain, as one trimmed file, ahead of time.
 #
 # What needs packages of NuGet is skipped where the SDK has to do without it. The last line has the
@@ -42,10 +42,22 @@ if [[ $offline ]]; then
     pack+=("-p:RestoreSources=$work/others")
     pack+=("-p:AfterMicrosoftNETSdkTargets=$root/packaging/references.targets")
     skip "the provider with real actors" "Proto.Cluster is a package of NuGet"
+    skip "the provider under partitions" "Proto.Cluster is a package of NuGet"
 else
     projects+=(ClusterGossip.ProtoActor.Provider)
     check "the provider with real actors" \
         timeout 600 "$root/tools/dotnet.sh" run --project "$root/examples/dotnet/Actors"
+    python=$root/build/venv/bin/python
+    why_not=$(cd "$root/tests/hosts" && "$python" -c 'from netns import lab; print(lab.why_not())')
+    if [[ $why_not ]]; then
+        skip "the provider under partitions" "$why_not"
+    else
+        check "the member for partitions builds" \
+            dotnet build "$here/tests-provider-member" --output "$work/member" -clp:NoSummary
+        check "the provider under partitions" \
+            env ACTORS_MEMBER="'$root/tools/dotnet.sh' '$work/member/Member.dll'" \
+            "$python" -m pytest -q -p no:cacheprovider "$root/tests/hosts/test_actors.py"
+    fi
 fi
 for project in "${projects[@]}"; do
     check "pack $project" dotnet pack "$here/$project" "${pack[@]}"

@@ -1,0 +1,46 @@
+"""The providers with the real Proto.Actor, in network namespaces (netns/README.md).
+
+The members are Go programs. ACTORS_MEMBER names the command of another member program.
+"""
+
+import concurrent.futures
+import os
+import shlex
+import subprocess
+
+import pytest
+from driver import ROOT
+from netns import actors, lab
+
+# Scenarios at the same time. More would starve each other on two cores.
+PARALLEL = 4
+
+
+def member_program():
+    if command := os.environ.get("ACTORS_MEMBER"):
+        return shlex.split(command)
+    program = lab.BUILD / "actors_member"
+    build = ["build", "-C", "bindings/go/protoactor", "-o", program, "./internal/member"]
+    subprocess.run([ROOT / "bindings/go/repo-go", *build], cwd=ROOT, check=True)
+    return [str(program)]
+
+
+@pytest.fixture(scope="module")
+def acted(request):
+    """The selected scenarios, as futures."""
+    if reason := lab.why_not():
+        pytest.skip(reason)
+    lab.sweep()
+    program = member_program()
+    selected = [
+        item.callspec.params["scenario"]
+        for item in request.session.items
+        if "acted" in item.fixturenames
+    ]
+    with concurrent.futures.ThreadPoolExecutor(PARALLEL) as pool:
+        return {scenario: pool.submit(scenario, program) for scenario in selected}
+
+
+@pytest.mark.parametrize("scenario", actors.ALL, ids=lambda scenario: scenario.__name__)
+def test_scenario(acted, scenario):
+    print("\n".join(acted[scenario].result().figures))
