@@ -121,7 +121,7 @@ fn killed_processes_go_at_once_and_the_survivor_runs_on() {
         cluster.world.kill(0);
         cluster.run(1500 * MS);
         assert_eq!(cluster.members(), [1, 2, 3], "seed {seed}");
-        [1, 2].map(|node| cluster.world.kill(node));
+        [1, 2].into_iter().for_each(|node| cluster.world.kill(node));
         cluster.run(20 * SECOND);
         cluster.join(&[3], |_| ());
         cluster.run(2 * SECOND);
@@ -206,13 +206,13 @@ fn rosters_that_were_founded_apart_merge_without_a_drop() {
 #[test]
 fn member_learns_after_a_pause_or_a_ban_that_it_is_out() {
     for seed in seeds(2) {
-        let mut cluster = Cluster::new(seed, 4, RosterRule::Majority);
+        let mut cluster = Cluster::new(seed, 5, RosterRule::Majority);
         cluster.world.pause(0, 30 * SECOND);
         must(seed, cluster.world.call(1, |e, now| e.ban(now, "m003")).map_err(|e| e.to_string()));
         cluster.run(35 * SECOND);
         cluster.assert_excluded(0, "the majority has dropped it");
         cluster.assert_excluded(3, "banned");
-        assert_eq!(cluster.members(), [1, 2], "seed {seed}");
+        assert_eq!(cluster.members(), [1, 2, 4], "seed {seed}");
     }
 }
 

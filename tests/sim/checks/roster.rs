@@ -95,8 +95,8 @@ impl Hosts {
         Ok(())
     }
 
-    /// Checks, after all faults, that each running host lists exactly the running members. So nobody
-    /// that runs has dropped one of them. Returns these members.
+    /// Checks, after all faults, that each running host lists exactly the running members. So
+    /// nobody that runs has dropped one of them. Returns these members.
     pub fn at_rest(&self, world: &World) -> Result<Vec<usize>, String> {
         let running = || self.0.iter().filter(|(node, _)| world.nodes[**node].running());
         let members = running().map(|(node, _)| *node);
