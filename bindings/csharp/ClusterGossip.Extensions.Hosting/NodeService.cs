@@ -136,11 +136,7 @@ namespace ClusterGossip.Extensions.Hosting
             await LeaveAsync(Node).WaitAsync(shutdownTimeout)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             meter?.Freeze();
-            try
-            {
-                await Node.CloseAsync().WaitAsync(shutdownTimeout).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException)
+            if (!await Node.TryCloseAsync(shutdownTimeout).ConfigureAwait(false))
             {
                 log.StopTimedOut();
             }

@@ -31,6 +31,7 @@ namespace ClusterGossip
         private readonly ManualResetEvent closed = new ManualResetEvent(false);
         private int closing;
         private int closer;
+        private volatile bool isGivenUp;
 
         /// <summary>
         /// Opens a node with the default settings: a cluster of one until others join.
@@ -328,6 +329,28 @@ namespace ClusterGossip
             return Task.Run(() => End(true, inHandler));
         }
 
+        /// <summary>Like <see cref="CloseAsync"/>, with a wait that can be given up.</summary>
+        /// <param name="cancellationToken">
+        /// Ends the wait. The node goes on to close, and <see cref="Dispose"/> no longer waits for
+        /// that or for a handler.
+        /// </param>
+        /// <returns>True if the node is closed, false if the token came first.</returns>
+        public async Task<bool> TryCloseAsync(CancellationToken cancellationToken)
+        {
+            Task close = CloseAsync();
+            using CancellationTokenSource wait =
+                CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            Task first = await Task.WhenAny(close, Task.Delay(Timeout.Infinite, wait.Token))
+                .ConfigureAwait(false);
+            if (first != close)
+            {
+                isGivenUp = true;
+                return false;
+            }
+            await close.ConfigureAwait(false);
+            return true;
+        }
+
         /// <summary>
         /// Closes the node without leaving. To other members it has crashed. Useful in tests.
         /// </summary>
@@ -430,11 +453,11 @@ namespace ClusterGossip
                 Volatile.Write(ref closer, Environment.CurrentManagedThreadId);
                 Close(leave);
             }
-            else if (Volatile.Read(ref closer) != Environment.CurrentManagedThreadId)
+            else if (!isGivenUp && Volatile.Read(ref closer) != Environment.CurrentManagedThreadId)
             {
                 closed.WaitOne();
             }
-            if (!inHandler)
+            if (!inHandler && !isGivenUp)
             {
                 Dispatcher.AwaitHandlers(this);
             }

@@ -36,6 +36,17 @@ namespace ClusterGossip.Tests
             await Check.ThrowsAsync<HttpRequestException>(request);
         }
 
+        public async Task BlockedHandlerDoesNotKeepTheProcessFromEnding()
+        {
+            using WebProcess service = Service("--Host:ShutdownTimeout=00:00:00.2");
+            await Http.GetStringAsync(service.Url + "/block");
+            service.Await("the handler blocks");
+            observer.WaitForMembers(2, Patience);
+            service.Terminate();
+            AwaitDeparture(service);
+            Check.Contains("ShutdownTimeout has passed", service.Output);
+        }
+
         public async Task BuildJoinsNoCluster()
         {
             using WebProcess build = new WebProcess("GetDocument.Insider", Arguments("built")
