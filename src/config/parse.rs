@@ -211,9 +211,10 @@ pub(super) fn tags(text: &str) -> Parsed<Tags> {
             return Err(format!("has the item {}; tags are name=value,name=value", shown(item)));
         };
         let (name, value) = (name.trim_end(), value.trim_start());
-        if name.is_empty() || name.len() > TAG_PART_MAX || !name.chars().all(is_in_tag_name) {
+        let is_valid = name.chars().all(|c| is_in_tag_name(c) || c == ':');
+        if name.is_empty() || name.len() > TAG_PART_MAX || !is_valid {
             return Err(format!(
-                "has the tag name {}; names are 1 to {TAG_PART_MAX} of A-Z a-z 0-9 _ . - /",
+                "has the tag name {}; names are 1 to {TAG_PART_MAX} of A-Z a-z 0-9 _ . - / :",
                 shown(name)
             ));
         }
@@ -401,6 +402,7 @@ mod tests {
         for text in ["zone", "=x", "a b=x", "é=x", "a=1,a=2", "a=1,,b=2", "a=x\ny"] {
             assert!(tags(text).is_err(), "{text}");
         }
+        assert_eq!(tags("app:role=db").unwrap()["app:role"], "db");
         assert_eq!(tags("topology.kubernetes.io/zone=a").unwrap().len(), 1);
         assert!(tags(&format!("{}=x", "n".repeat(255))).is_ok());
         assert!(tags(&format!("{}=x", "n".repeat(256))).is_err());

@@ -86,7 +86,7 @@ settings! {
         45 name: String = "", Text(|text| parse::name(text, NAME_MAX)) in "0 to 64 bytes", Live;
 
         /// Tags that all members see, as name=value,name=value: a role, a rack, a port. A name is 1
-        /// to 255 of A-Z a-z 0-9 _ . - / and a value is up to 255 bytes without comma or control
+        /// to 255 of A-Z a-z 0-9 _ . - / : and a value is up to 255 bytes without comma or control
         /// character. Empty: no tags. Each update of this member carries them, so large tags cost
         /// traffic; data that changes often belongs in the state.
         2 tags: Tags = "", TagList in "600 bytes in all", Live;

@@ -115,7 +115,7 @@ namespace ClusterGossip.Tests
 
         public void TagKeepsTheColonInItsName()
         {
-            Check.Equal("db", Read("'Tags': { 'app:role': 'db' }").Tags["app:role"]);
+            Check.Equal("app:role=db", Tags("'Tags': { 'app:role': 'db' }"));
         }
 
         public void LevelsOfDotnetAreUnderstood()
