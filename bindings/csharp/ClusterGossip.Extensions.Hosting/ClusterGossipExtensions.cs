@@ -51,6 +51,9 @@ namespace Microsoft.Extensions.DependencyInjection
                 services.TryAddSingleton(
                     provider => provider.GetRequiredKeyedService<NodeService>(key).Node);
                 services.TryAddSingleton<INode>(provider => provider.GetRequiredService<Node>());
+                services.TryAddSingleton(provider =>
+                    provider.GetRequiredService<INode>() as IChangeSource
+                        ?? provider.GetRequiredService<Node>());
             }
             else
             {
@@ -58,6 +61,9 @@ namespace Microsoft.Extensions.DependencyInjection
                     provider.GetRequiredKeyedService<NodeService>(key).Node);
                 services.TryAddKeyedSingleton<INode>(key, (provider, _) =>
                     provider.GetRequiredKeyedService<Node>(key));
+                services.TryAddKeyedSingleton<IChangeSource>(key, (provider, _) =>
+                    provider.GetRequiredKeyedService<INode>(key) as IChangeSource
+                        ?? provider.GetRequiredKeyedService<Node>(key));
             }
             return services;
         }
