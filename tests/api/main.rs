@@ -15,6 +15,7 @@ mod notify;
 #[cfg(target_os = "linux")]
 mod process;
 mod released;
+mod roster;
 mod sealed;
 mod serde;
 mod settings;

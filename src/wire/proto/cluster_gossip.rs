@@ -67,7 +67,7 @@ pub struct Roll {
     /// Number of decisions since the founding.
     #[prost(uint64, tag = "3")]
     pub epoch: u64,
-    /// Nonces of the voters, ordered by member id.
+    /// Nonces of the voters, in the order of their admission.
     #[prost(fixed64, repeated, tag = "4")]
     pub lives: ::prost::alloc::vec::Vec<u64>,
 }
@@ -79,7 +79,7 @@ pub struct Ballot {
     /// Nonce of the voter that has begun it.
     #[prost(fixed64, tag = "2")]
     pub by: u64,
-    /// Nonces of the proposed voters, ordered by member id.
+    /// Nonces of the proposed voters, in the order of their admission.
     #[prost(fixed64, repeated, tag = "3")]
     pub lives: ::prost::alloc::vec::Vec<u64>,
 }

@@ -145,9 +145,11 @@ class Cluster:
 
 def partition(name, program, size, cut_off, **directions):
     with Lab(name, size + 1) as lab:
-        cluster = Cluster(lab, program, size)
-        # At exactly half, the half with the lowest id stays.
-        members = sorted(cluster.members, key=lambda member: member.id)
+        # At exactly half, the half with the oldest member stays. So those to be cut off come later.
+        cluster = Cluster(lab, program, size - cut_off)
+        later = [cluster.start(host) for host in lab.hosts[size - cut_off : size]]
+        members = cluster.members + later
+        cluster.serves(members)
         stays, stops = members[:-cut_off], members[-cut_off:]
         cluster.cut([member.host for member in stops], **directions)
         cluster.splits(stays, stops)

@@ -19,7 +19,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// Members that have started at once. Their ids are in the order of their numbers.
+    /// Members that have started at once. The first one is the oldest voter.
     fn new(seed: u64, count: usize, rule: RosterRule) -> Cluster {
         let mut world = World::new(seed, Network::default());
         world.base.roster_rule = rule;
@@ -133,14 +133,14 @@ fn killed_processes_go_at_once_and_the_survivor_runs_on() {
 fn strict_rule_drops_a_killed_process_only_by_a_majority() {
     for seed in seeds(2) {
         let mut cluster = Cluster::new(seed, 3, RosterRule::Strict);
-        cluster.world.kill(0);
+        cluster.world.kill(2);
         cluster.run(10 * SECOND);
         assert_eq!(cluster.list(1), [0, 1, 2], "seed {seed}");
         cluster.run(10 * SECOND);
-        assert_eq!(cluster.members(), [1, 2], "seed {seed}");
-        cluster.world.kill(1);
+        assert_eq!(cluster.members(), [0, 1], "seed {seed}");
+        cluster.world.kill(0);
         cluster.run(20 * SECOND);
-        cluster.assert_excluded(2, "1 of 2 members are out of reach");
+        cluster.assert_excluded(1, "1 of 2 members are out of reach");
     }
 }
 

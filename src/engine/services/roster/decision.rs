@@ -76,13 +76,7 @@ impl Decision {
     }
 
     /// Takes all steps that are possible. Returns the voters of the next roll once it is decided.
-    /// `order` sorts voters by their ids.
-    pub(super) fn advance(
-        &mut self,
-        own: &mut Vote,
-        at: &Situation<'_>,
-        order: impl Fn(&mut Vec<LifeId>),
-    ) -> Option<Vec<LifeId>> {
+    pub(super) fn advance(&mut self, own: &mut Vote, at: &Situation<'_>) -> Option<Vec<LifeId>> {
         let promised = own.promised;
         answer(own, at);
         // An accepted roll may be decided. It must not lie there and take effect much later.
@@ -94,7 +88,7 @@ impl Decision {
             own.promised = Some(Ballot { round, by: at.me });
             self.applicants.clone_from(&at.coming);
         }
-        self.propose(own, at, order);
+        self.propose(own, at);
         let (ballot, lives) = own.accepted.as_ref()?;
         let has_accepted = |vote: &Vote| vote.accepted.as_ref().is_some_and(|(b, _)| b == ballot);
         at.is_quorum(|life| at.states(life, has_accepted)).then(|| lives.clone())
@@ -121,7 +115,7 @@ impl Decision {
     }
 
     /// Proposes a roll if enough voters have promised to follow this voter's ballot.
-    fn propose(&self, own: &mut Vote, at: &Situation<'_>, order: impl Fn(&mut Vec<LifeId>)) {
+    fn propose(&self, own: &mut Vote, at: &Situation<'_>) {
         let Some(ballot) = own.promised.filter(|ballot| ballot.by == at.me) else { return };
         let has_promised = |life| at.states(life, |vote| vote.promised == Some(ballot));
         let is_proposed = own.accepted.as_ref().is_some_and(|(accepted, _)| *accepted == ballot);
@@ -137,8 +131,8 @@ impl Decision {
         let mut lives = at.voters.to_vec();
         lives.retain(|life| at.going.binary_search(life).is_err());
         if lives.iter().all(|life| has_promised(*life)) {
-            lives.extend(self.admitted(at));
-            order(&mut lives);
+            // The former voters stay a quorum, in case the newcomers are cut off at this moment.
+            lives.extend(self.admitted(at).take(lives.len()));
         }
         if lives != at.voters {
             own.accepted = Some((ballot, lives));
@@ -175,6 +169,23 @@ mod tests {
         }
     }
 
+    #[test]
+    fn former_voters_stay_a_quorum_after_an_admission() {
+        let at = Situation {
+            now: Time::from_micros(1),
+            me: LifeId(9),
+            voters: &[LifeId(9)],
+            votes: Vec::new(),
+            excused: Vec::new(),
+            going: Vec::new(),
+            coming: vec![LifeId(1), LifeId(2)],
+            alive: vec![LifeId(9)],
+            patience: Duration::from_secs(1),
+        };
+        let lives = Decision::default().advance(&mut Vote::default(), &at).unwrap();
+        assert!(lives.len() > 1 && is_quorum(&lives, |_| false, |life| life == at.me));
+    }
+
     /// Each voter wants to drop its neighbor, outbids at once, and reads late votes.
     #[test]
     fn rival_voters_decide_the_same_roll() {
@@ -202,7 +213,7 @@ mod tests {
                     alive: voters.clone(),
                     patience: Duration::from_micros(rng.random_range(0..20)),
                 };
-                if let Some(lives) = states[me].advance(&mut own[me], &at, |_| ()) {
+                if let Some(lives) = states[me].advance(&mut own[me], &at) {
                     assert_eq!(&lives, first.get_or_insert_with(|| lives.clone()), "seed {seed}");
                 }
             }

@@ -16,7 +16,7 @@ use crate::store::entries::entry::Entry;
 #[derive(Debug, Default)]
 pub(super) struct List {
     entries: BTreeMap<LifeId, Entry>,
-    /// Those that have never been in a roll.
+    /// Those that count for the majority without a vote.
     guests: BTreeSet<LifeId>,
     /// The host has this list.
     is_shown: bool,
@@ -49,18 +49,18 @@ impl List {
         (peers, voters): (&Peers, &[LifeId]),
         is_with: impl Fn(LifeId) -> bool,
     ) -> bool {
-        let mut all = voters.to_vec();
-        if self.has_guests() {
-            all.extend(self.guests.iter().filter(|guest| !voters.contains(guest)));
-            // Unknown voters come last.
-            all.sort_by_key(|life| self.entries.get(life).map(|e| &e.head().life.id).ok_or(()));
-        }
+        let guests = self.guests.iter().filter(|guest| !voters.contains(guest));
+        let all: Vec<LifeId> = voters.iter().chain(guests).copied().collect();
         cx.settings.roster_rule == RosterRule::Local
             || is_quorum(&all, |life| peers.has_ended(cx, life), is_with)
     }
 
     /// Follows the roll and the guests, and shows changes to the host.
     pub(super) fn update(&mut self, cx: &Context, peers: &mut Peers, voters: &[LifeId]) {
+        if cx.members.role().writes() {
+            // The voters of this node's former roster count until they have followed it.
+            self.guests.extend(self.entries.keys().filter(|life| !voters.contains(life)));
+        }
         let may_drop = self.is_majority(cx, (peers, voters), |life| peers.is_alive(cx, life));
         for life in self.lives() {
             if may_drop && peers.is_overdue(cx, life) && !voters.contains(&life) {

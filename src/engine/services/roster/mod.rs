@@ -304,8 +304,7 @@ impl Roster {
             alive: voters().filter(|life| is_alive(*life)).collect(),
             patience: cx.settings.probe_timeout,
         };
-        let id = |life: &LifeId| cx.members.claim(*life).map(|claim| &claim.life.id);
-        let lives = self.decision.advance(&mut self.own, &at, |lives| lives.sort_by_key(id))?;
+        let lives = self.decision.advance(&mut self.own, &at)?;
         let epoch = roll.version.epoch.saturating_add(1);
         Some(Roll { version: Version { epoch, ..roll.version }, lives })
     }

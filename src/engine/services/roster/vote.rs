@@ -22,7 +22,7 @@ pub(super) struct Version {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Roll {
     pub version: Version,
-    /// Ordered by member id. The first one decides a tie.
+    /// In the order of their admission. The first one decides a tie.
     pub lives: Vec<LifeId>,
 }
 
