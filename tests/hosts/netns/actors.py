@@ -279,9 +279,10 @@ def strict_rule_with_rejects(program):
 def survivor_of_two(program):
     with Lab("actors_killed", 3) as lab:
         # So long that only the refused port can end the wait.
-        cluster = Cluster(lab, program, 3, roster_timeout="5m")
-        # The member with the highest id survives, because it would lose a tie.
-        for victim in sorted(cluster.members, key=lambda member: member.id)[:2]:
+        cluster = Cluster(lab, program, 2, roster_timeout="5m")
+        # The youngest member survives, because it would lose a tie.
+        cluster.serves([*cluster.members, cluster.start(lab.hosts[2])])
+        for victim in cluster.members:
             cluster.kill(victim)
             since = time.monotonic()
             cluster.list_each_other(cluster.alive)
