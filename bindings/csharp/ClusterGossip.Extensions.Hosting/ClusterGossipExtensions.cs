@@ -51,9 +51,7 @@ namespace Microsoft.Extensions.DependencyInjection
                 services.TryAddSingleton(
                     provider => provider.GetRequiredKeyedService<NodeService>(key).Node);
                 services.TryAddSingleton<INode>(provider => provider.GetRequiredService<Node>());
-                services.TryAddSingleton(provider =>
-                    provider.GetRequiredService<INode>() as IChangeSource
-                        ?? provider.GetRequiredService<Node>());
+                services.TryAddSingleton(provider => Changes(provider.GetRequiredService<INode>()));
             }
             else
             {
@@ -62,8 +60,7 @@ namespace Microsoft.Extensions.DependencyInjection
                 services.TryAddKeyedSingleton<INode>(key, (provider, _) =>
                     provider.GetRequiredKeyedService<Node>(key));
                 services.TryAddKeyedSingleton<IChangeSource>(key, (provider, _) =>
-                    provider.GetRequiredKeyedService<INode>(key) as IChangeSource
-                        ?? provider.GetRequiredKeyedService<Node>(key));
+                    Changes(provider.GetRequiredKeyedService<INode>(key)));
             }
             return services;
         }
@@ -115,5 +112,10 @@ namespace Microsoft.Extensions.DependencyInjection
             }
             return builder;
         }
+
+        /// <summary>A test with a fake node must not get the real one, which would join.</summary>
+        private static IChangeSource Changes(INode node) => node as IChangeSource
+            ?? throw new InvalidOperationException(
+                node.GetType().Name + " replaces INode; register an IChangeSource too.");
     }
 }

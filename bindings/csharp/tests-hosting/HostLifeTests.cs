@@ -95,6 +95,8 @@ namespace ClusterGossip.Tests
                     builder => builder.Services.AddScoped(_ => fake));
                 await host.StartAsync();
                 Check.Equal(HealthStatus.Unhealthy, await Health(host, "live"));
+                Check.Contains("register an IChangeSource", Check.Throws<InvalidOperationException>(
+                    () => host.Services.GetService<IChangeSource>()).Message);
                 await host.StopAsync();
             }
             AwaitLine("NotOpened", "another service replaces it");
