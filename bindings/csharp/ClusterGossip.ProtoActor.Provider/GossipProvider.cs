@@ -19,7 +19,13 @@ namespace ClusterGossip.ProtoActor.Provider
         // JSON. Tags are too small for many kinds.
         private const string MemberKey = "protoactor:member";
 
+        // Maximum time for the actors to stop. One may hang in a call across the partition. With
+        // the default roster_timeout, the majority takes over the actors after this time anyway.
+        private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+
         private readonly NodeSettings settings;
+        private readonly TaskCompletionSource completion =
+            new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         private volatile bool stopped;
         private volatile bool stopsCluster;
         private volatile Exception? stopReason;
@@ -50,6 +56,13 @@ namespace ClusterGossip.ProtoActor.Provider
         /// member runs, and if the program or Proto.Actor has ended the cluster.
         /// </summary>
         public Exception? StopReason => stopReason;
+
+        /// <summary>
+        /// Ends when a node that the provider has opened ends: after a failed admission, after a
+        /// shutdown, or after the provider has stopped the cluster. It never fails; see
+        /// <see cref="StopReason"/>.
+        /// </summary>
+        public Task Completion => completion.Task;
 
         /// <summary>
         /// Joins the cluster. Waits until the other members admit this one, so that a newcomer does
@@ -133,12 +146,14 @@ namespace ClusterGossip.ProtoActor.Provider
                 }
                 var list = new ActorMembers(cluster);
                 await list.UpdateAsync(node).ConfigureAwait(false);
-                _ = Task.Run(() => FollowAsync(node, cluster, list));
+                _ = Task.Run(() => FollowAsync(node, cluster, list))
+                    .ContinueWith(_ => completion.TrySetResult(), TaskScheduler.Default);
             }
             catch (Exception error)
             {
                 stopReason = error;
                 await ShutdownAsync(true).ConfigureAwait(false);
+                completion.TrySetResult();
                 throw;
             }
         }
@@ -175,7 +190,8 @@ namespace ClusterGossip.ProtoActor.Provider
             Log(LogLevel.Critical, "Stopping the cluster: " + reason.Message, reason);
             try
             {
-                await cluster.ShutdownAsync(reason: reason.Message).ConfigureAwait(false);
+                await cluster.ShutdownAsync(reason: reason.Message).WaitAsync(StopTimeout)
+                    .ConfigureAwait(false);
             }
             catch (Exception error)
             {

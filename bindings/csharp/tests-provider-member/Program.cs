@@ -63,7 +63,10 @@ namespace ProviderMember
             stopped = cluster.System.Shutdown.IsCancellationRequested,
             reason = provider.StopReason?.Message ?? "",
             members = cluster.MemberList?.GetMembers().ToArray() ?? Array.Empty<string>(),
-            active = Active.Values,
+            // A system that has stopped passes no message to its actors, not even Stopped.
+            active = cluster.System.Shutdown.IsCancellationRequested
+                ? Array.Empty<string>()
+                : Active.Values.ToArray(),
         };
 
         private static Task Receive(IContext context)

@@ -73,6 +73,7 @@ namespace ClusterGossip.Tests
             using Actors second = await Start(first);
             first.Provider.Node.Ban(second.Id);
             string reason = second.Stops();
+            await InTime(second.Provider.Completion);
             Check.Equal(GossipStatus.Banned, ((GossipException)second.Provider.StopReason).Status);
             Check.Equal(reason, (await Diagnostics(second))["Stop reason"]);
             first.Lists(first.Id);

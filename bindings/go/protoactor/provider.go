@@ -84,9 +84,9 @@ func (p *Provider) Shutdown(graceful bool) error {
 	}
 }
 
-// Done returns a channel that is closed when the provider's node has ended: after a failed
-// admission, after a shutdown, or after the provider has stopped the cluster and its actors.
-// [Provider.Err] then has the reason.
+// Done returns a channel that is closed when a node that the provider has opened ends: after a
+// failed admission, after a shutdown, or after the provider has stopped the cluster and its actors.
+// [Provider.Err] then has the reason. It stays open if the node could not be opened.
 func (p *Provider) Done() <-chan struct{} {
 	p.makeDone.Do(func() { p.done = make(chan struct{}) })
 	return p.done
