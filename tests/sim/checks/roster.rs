@@ -21,6 +21,8 @@ pub struct Host {
     pub dropped: BTreeMap<usize, Time>,
     /// When and why the process was excluded.
     pub exclusion: Option<(Time, String)>,
+    /// When the process ended, or began to leave.
+    ended: Option<Time>,
 }
 
 impl Host {
@@ -63,8 +65,10 @@ impl Hosts {
         while world.now < end {
             world.run(20 * MS);
             for (&node, host) in &mut self.0 {
-                if !world.nodes[node].running() || world.is_paused(node) || host.exclusion.is_some()
-                {
+                if !world.nodes[node].running() || world.nodes[node].leaving {
+                    host.ended.get_or_insert(world.now);
+                }
+                if host.ended.is_some() || world.is_paused(node) {
                     continue;
                 }
                 match world.nodes[node].store.roster(world.now) {
@@ -76,6 +80,7 @@ impl Hosts {
                     }
                     Err(error) => {
                         host.exclusion = Some((world.now, error.message().to_owned()));
+                        host.ended = Some(world.now);
                         world.leave(node);
                     }
                 }
@@ -84,12 +89,19 @@ impl Hosts {
         Ok(())
     }
 
-    /// Checks that no two processes have dropped each other.
+    /// Checks that no process has dropped another that had dropped it and still took part.
     pub fn check_drops(&self) -> Result<(), String> {
         for (a, host) in &self.0 {
-            let has_dropped = |b: &&usize| self.0.get(b).is_some_and(|b| b.dropped.contains_key(a));
-            if let Some(b) = host.dropped.keys().find(has_dropped) {
-                return Err(format!("roster: the processes {a} and {b} have dropped each other"));
+            for (b, first) in &host.dropped {
+                let second = self.0.get(b).and_then(|other| other.dropped.get(a));
+                if let Some(second) = second.filter(|second| first <= second)
+                    && host.ended.is_none_or(|ended| *second < ended)
+                {
+                    return Err(format!(
+                        "roster: {a} has dropped {b} at {first:?}, and {b} has dropped {a} at \
+                         {second:?}"
+                    ));
+                }
             }
         }
         Ok(())
@@ -127,5 +139,9 @@ mod tests {
             assert!(host.read(now, BTreeSet::from([0, 1])).is_err());
         }
         assert!(hosts.check_drops().is_err());
+        hosts.0.values_mut().for_each(|host| host.ended = Some(now + MS));
+        assert!(hosts.check_drops().is_err(), "both ran at that time");
+        hosts.0.values_mut().for_each(|host| host.ended = Some(now));
+        assert!(hosts.check_drops().is_ok());
     }
 }
