@@ -189,16 +189,17 @@ namespace ClusterGossip.Tests
             }
         }
 
-        private sealed class ExportStarter : IHostedService
+        private sealed class ExportStarter : BackgroundService
         {
             private readonly IServiceProvider services;
 
             public ExportStarter(IServiceProvider services) => this.services = services;
 
-            public Task StartAsync(CancellationToken cancellationToken) =>
+            public override Task StartAsync(CancellationToken cancellationToken) =>
                 Task.FromResult(services.GetRequiredService<LastExport>());
 
-            public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+            protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+                Task.CompletedTask;
         }
 
         /// <summary>Listens to the meters that the factory of one host has made.</summary>
