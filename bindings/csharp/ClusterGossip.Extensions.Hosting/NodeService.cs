@@ -21,6 +21,9 @@ namespace ClusterGossip.Extensions.Hosting
         private static readonly bool IsBuild =
             Assembly.GetEntryAssembly()?.GetName().Name == "GetDocument.Insider";
 
+        /// <summary>Longer than Kestrel's start, and shorter than a supervisor waits.</summary>
+        private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(8);
+
         private readonly string name;
         private readonly IServiceProvider services;
         private readonly GossipHostOptions options;
@@ -57,30 +60,25 @@ namespace ClusterGossip.Extensions.Hosting
 
         public async Task StartAsync(CancellationToken cancellationToken)
         {
-            if (IsBuild || !IsEnabled || await IsReplacedAsync().ConfigureAwait(false))
-            {
-                log.NotOpened(name, IsBuild ? "a build runs the program"
-                    : IsEnabled ? "another service replaces it" : "Enabled is false");
-                return;
-            }
-            Node opened = Node;
-            if (options.SyncTimeout == TimeSpan.Zero)
+            CancellationToken stopping = lifetime?.ApplicationStopping ?? default;
+            if (stopping.IsCancellationRequested)
             {
                 return;
             }
+            using CancellationTokenSource wait =
+                CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            CancellationTokenRegistration signal = stopping.Register(() => FinishStart(wait));
             try
             {
-                await opened.WaitSyncedAsync(options.SyncTimeout, cancellationToken)
-                    .ConfigureAwait(false);
+                await JoinAsync(wait.Token).ConfigureAwait(false);
             }
-            catch (GossipException error)
-            {
-                log.NotSynced(error.Message);
-            }
-            catch (OperationCanceledException)
-                when (lifetime?.ApplicationStopping.IsCancellationRequested == true)
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
                 // A signal during the wait is no failure of the start.
+            }
+            finally
+            {
+                signal.Unregister();
             }
         }
 
@@ -112,6 +110,48 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 // The node has left, failed or was closed before.
             }
+        }
+
+        private async Task JoinAsync(CancellationToken cancellationToken)
+        {
+            if (IsBuild || !IsEnabled || await IsReplacedAsync().ConfigureAwait(false))
+            {
+                log.NotOpened(name, IsBuild ? "a build runs the program"
+                    : IsEnabled ? "another service replaces it" : "Enabled is false");
+                return;
+            }
+            Node opened = Node;
+            if (options.SyncTimeout == TimeSpan.Zero)
+            {
+                return;
+            }
+            try
+            {
+                await opened.WaitSyncedAsync(options.SyncTimeout, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (GossipException error)
+            {
+                log.NotSynced(error.Message);
+            }
+        }
+
+        /// <summary>
+        /// Ends the wait of the start, and holds the stop back until the other services have
+        /// started. Kestrel would abort the process if its start were cancelled. The latest
+        /// callback of a token runs first, so the host has not cancelled the start yet.
+        /// </summary>
+        private void FinishStart(CancellationTokenSource wait)
+        {
+            try
+            {
+                _ = wait.CancelAsync();
+            }
+            catch (ObjectDisposedException)
+            {
+                // The wait has ended at this moment.
+            }
+            lifetime!.ApplicationStarted.WaitHandle.WaitOne(StartGrace);
         }
 
         /// <summary>Whether INode exists without this node. A wrapper opens the node.</summary>

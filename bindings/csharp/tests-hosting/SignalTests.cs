@@ -47,6 +47,16 @@ namespace ClusterGossip.Tests
             Check.Contains("ShutdownTimeout has passed", service.Output);
         }
 
+        public void SignalDuringTheWaitOfTheStartIsNoFailure()
+        {
+            // The seed is of another cluster, so the service is never synced.
+            using WebProcess service = new WebProcess("Readme", Arguments("web")
+                .Append("--Gossip:Cluster=other").Append("--Gossip:SyncTimeout=5m"));
+            service.Await("advertised as");
+            service.Terminate();
+            service.AwaitSuccess();
+        }
+
         public async Task BuildJoinsNoCluster()
         {
             using WebProcess build = new WebProcess("GetDocument.Insider", Arguments("built")
