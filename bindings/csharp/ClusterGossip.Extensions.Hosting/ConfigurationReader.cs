@@ -80,29 +80,40 @@ namespace ClusterGossip.Extensions.Hosting
 
         private static object? Tags(LayeredValue given)
         {
-            // An array and an object look alike here, and a tag's name may be a number.
-            Part[] items = given.Items;
-            Part? first = items.FirstOrDefault(item => item.Name == "0");
-            bool hasArray = items.Length != 0 && items.All(item => item.IsNumbered)
-                ? first != null || items.All(IsPair)
-                : first != null && IsPair(first);
-            object? whole =
-                hasArray ? Filled(items.Where(item => item.IsNumbered)) : (object?)given.Text;
-            Part[] named = items.Where(item => !hasArray || !item.IsNumbered).ToArray();
-            if (named.Length == 0)
+            if (given.Items.Length == 0)
             {
-                return whole;
+                return given.Text;
             }
-            IDictionary<string, string> tags =
-                new NodeSettings { ["tags"] = whole ?? string.Empty }.Tags!;
-            foreach (Part tag in named)
+            IDictionary<string, string> tags = ParsedTags(given.Text ?? string.Empty);
+            foreach (var layer in given.Items.GroupBy(item => item.Layer).OrderBy(each => each.Key))
             {
-                tags[tag.Name] = tag.Value ?? string.Empty;
+                bool hasArray = HasArray(layer.ToArray());
+                // An empty item that replaces one of an array is no tag.
+                var listed = layer.ToLookup(item => item.IsNumbered
+                    && (hasArray || (item.ReplacesPair && string.IsNullOrEmpty(item.Value))));
+                foreach ((string name, string value) in ParsedTags(Filled(listed[true])))
+                {
+                    tags[name] = value;
+                }
+                foreach (Part tag in listed[false])
+                {
+                    tags[tag.Name] = tag.Value ?? string.Empty;
+                }
             }
             return tags;
         }
 
-        private static bool IsPair(Part item) => item.Value?.Contains('=') == true;
+        private static IDictionary<string, string> ParsedTags(object whole) =>
+            new NodeSettings { ["tags"] = whole }.Tags!;
+
+        /// <summary>An array and an object look alike, and a tag's name may be a number.</summary>
+        private static bool HasArray(Part[] layer)
+        {
+            Part[] numbered = layer.Where(item => item.IsNumbered).ToArray();
+            Part? first = numbered.FirstOrDefault(item => item.Name == "0");
+            return numbered.All(item => item.IsPair)
+                || (first != null && (first.IsPair || numbered.Length == layer.Length));
+        }
 
         private static object? Scalar(string? text, Setting setting)
         {

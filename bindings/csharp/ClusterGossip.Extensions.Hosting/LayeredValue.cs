@@ -27,6 +27,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         private readonly Part[] merged;
         private readonly bool isObject;
+        private int layers;
 
         /// <summary>Lays the layers over each other.</summary>
         /// <param name="spellings">The sections whose keys name the setting; at least one.</param>
@@ -88,6 +89,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         private void Apply(Part[] parts, string? layer)
         {
+            layers++;
             foreach (Part part in parts)
             {
                 if (parts.FirstOrDefault(other => Contradict(part, other)) is Part rival)
@@ -98,6 +100,9 @@ namespace ClusterGossip.Extensions.Hosting
                 }
                 if (part.Name.Length != 0)
                 {
+                    Part? former = items.GetValueOrDefault(part.Name);
+                    part.Layer = layers;
+                    part.ReplacesPair = former != null && (former.IsPair || former.ReplacesPair);
                     items[part.Name] = part;
                 }
                 else if (part.Value != null || !isObject)
@@ -121,7 +126,15 @@ namespace ClusterGossip.Extensions.Hosting
 
             internal string? Value { get; }
 
+            /// <summary>Number of its layer; later ones have higher numbers.</summary>
+            internal int Layer { get; set; }
+
+            /// <summary>Whether an earlier layer has <c>name=value</c> under this key.</summary>
+            internal bool ReplacesPair { get; set; }
+
             internal bool IsNumbered => Name.All(char.IsAsciiDigit);
+
+            internal bool IsPair => Value?.Contains('=') == true;
         }
     }
 }

@@ -113,6 +113,15 @@ namespace ClusterGossip.Tests
             Check.Contains("name=value", Refusal("'Tags': ['web']"));
         }
 
+        public void LaterLayerOfTagsWinsInEachForm()
+        {
+            Check.Equal("a=2", Tags("'Tags': { 'a': 1 }", "'Tags': ['a=2']"));
+            Check.Equal("a=2", Tags("'Tags': 'a=1'", "--Tags:0=a=2"));
+            Check.Equal("b=2,c=3", Tags("'Tags': ['a=1', 'b=2']", "'Tags': { '0': '', 'c': 3 }"));
+            Check.Equal("8080=http,a=1", Tags("'Tags': ['a=1']", "Tags__8080=http"));
+            Check.Equal("", Tags("'Tags': { 'a': 1 }", "'Tags': ''"));
+        }
+
         public void TagKeepsTheColonInItsName()
         {
             Check.Equal("app:role=db", Tags("'Tags': { 'app:role': 'db' }"));
