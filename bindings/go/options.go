@@ -183,4 +183,7 @@ type Options struct {
 	// Time from the start after which a node that is not admitted to the roster is excluded.
 	// Default: 30s. Allowed: 0ms..24h.
 	RosterJoinTimeout *time.Duration `gossip:"roster_join_timeout"`
+	// Number of newcomers, this node included, that must see each other before one of them founds a
+	// roster. Default: 1. Allowed: 1..1000000.
+	RosterFounders int `gossip:"roster_founders"`
 }

@@ -397,6 +397,12 @@ settings! {
         /// Admission waits until silent members are dropped, so this should be more than twice
         /// roster_timeout. 0: no limit.
         62 roster_join_timeout: Duration = "30s", Time in "0ms..24h", Live;
+
+        /// Number of newcomers, this node included, that must see each other before one of them
+        /// founds a roster. Set it to more than half of the most members that run at once: members
+        /// that start during a partition then found no second roster. A running roster admits
+        /// newcomers whatever its size.
+        63 roster_founders: usize = "1", Integer in "1..1000000", Live;
     }
 
     "The process" {

@@ -291,6 +291,11 @@ public:
     result<void> try_roster_join_timeout(std::chrono::milliseconds value) {
         return put("roster_join_timeout", setting_text(value));
     }
+    /// Number of newcomers, this node included, that must see each other before one of them founds
+    /// a roster. Default: 1. Allowed: 1..1000000.
+    result<void> try_roster_founders(std::uint64_t value) {
+        return put("roster_founders", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -393,6 +398,7 @@ public:
     C &roster_join_timeout(std::chrono::milliseconds value) {
         return checked(try_roster_join_timeout(value));
     }
+    C &roster_founders(std::uint64_t value) { return checked(try_roster_founders(value)); }
 #endif
 
 private:

@@ -612,5 +612,15 @@ namespace ClusterGossip
             get => Typed<TimeSpan?>("roster_join_timeout");
             set => this["roster_join_timeout"] = value;
         }
+
+        /// <summary>
+        /// Number of newcomers, this node included, that must see each other before one of them
+        /// founds a roster. Default: 1. Allowed: 1..1000000.
+        /// </summary>
+        public int? RosterFounders
+        {
+            get => Typed<int?>("roster_founders");
+            set => this["roster_founders"] = value;
+        }
     }
 }

@@ -204,6 +204,97 @@ fn rosters_that_were_founded_apart_merge_without_a_drop() {
 }
 
 #[test]
+fn too_few_founders_found_no_second_roster() {
+    for seed in seeds(3) {
+        let mut cluster = Cluster::new(seed, 0, RosterRule::Majority);
+        cluster.world.base.roster_founders = 3;
+        cluster.join(&[], |_| ());
+        cluster.join(&[0], |_| ());
+        cluster.run(5 * SECOND);
+        assert!(cluster.list(0).is_empty(), "seed {seed}");
+        (0..3).for_each(|_| _ = cluster.join(&[0], |_| ()));
+        cluster.run(3 * SECOND);
+        assert_eq!(cluster.members(), [0, 1, 2, 3, 4], "seed {seed}");
+        cluster.world.partition(&[3, 4]);
+        let first = cluster.restart(3, &[]);
+        let second = cluster.restart(4, &[first]);
+        cluster.run(35 * SECOND);
+        assert!([first, second].iter().all(|n| cluster.host(*n).list.is_none()), "seed {seed}");
+        cluster.assert_excluded(first, "of the 3 newcomers");
+        assert_eq!(cluster.members(), [0, 1, 2], "seed {seed}");
+    }
+}
+
+#[test]
+fn voters_of_a_former_roster_count_until_they_have_followed() {
+    for seed in seeds(4) {
+        let mut cluster = Cluster::new(seed, 1, RosterRule::Majority);
+        let founder = cluster.join(&[], |_| ());
+        (0..2).for_each(|_| _ = cluster.join(&[founder], |_| ()));
+        cluster.run(6 * SECOND);
+        // Only the founder of the second roster reaches the first one. A roll of these two is a
+        // minority of the four that the founder lists.
+        cluster.world.partition(&[2, 3]);
+        let bridge = Start { id: "bridge".to_owned(), ..cluster.start(&[0, founder]) };
+        cluster.world.spawn(bridge, |_| ());
+        cluster.run(5 * SECOND);
+        assert_eq!(cluster.list(0), [0, 1], "seed {seed}");
+        assert_eq!(cluster.list(founder), [0, 1, 2, 3], "seed {seed}");
+        cluster.world.lose_host(0);
+        cluster.run(25 * SECOND);
+        cluster.assert_excluded(founder, "of 4 members");
+        assert_eq!(cluster.members(), [2, 3], "seed {seed}");
+    }
+}
+
+#[test]
+fn rejecting_firewall_splits_a_roster_unless_it_is_strict() {
+    for (seed, rule) in seeds(2)
+        .into_iter()
+        .flat_map(|seed| [RosterRule::Majority, RosterRule::Strict].map(|rule| (seed, rule)))
+    {
+        let mut cluster = Cluster::new(seed, 3, rule);
+        cluster.world.cuts.rejects = true;
+        cluster.world.partition(&[0]);
+        cluster.run(25 * SECOND);
+        assert_eq!(cluster.list(1), [1, 2], "seed {seed}");
+        if rule == RosterRule::Strict {
+            cluster.assert_excluded(0, "no majority");
+            continue;
+        }
+        assert_eq!(cluster.list(0), [0], "seed {seed}");
+        assert!(cluster.host(0).exclusion.is_none(), "seed {seed}");
+        cluster.world.heal();
+        cluster.run(60 * SECOND);
+        cluster.assert_excluded(0, "set roster_rule=strict");
+        assert_eq!(must(seed, cluster.hosts.at_rest(&cluster.world)), [1, 2], "seed {seed}");
+    }
+}
+
+#[test]
+fn member_that_deletes_its_entry_is_dropped() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Majority);
+        cluster.world.delete(0, KEY);
+        cluster.run(2 * SECOND);
+        cluster.assert_excluded(0, "was deleted");
+        cluster.join(&[1], |_| ());
+        cluster.run(2 * SECOND);
+        assert_eq!(cluster.members(), [1, 2, 3], "seed {seed}");
+    }
+}
+
+#[test]
+fn exclusion_counts_the_members_that_have_ended() {
+    let mut cluster = Cluster::new(0, 3, RosterRule::Majority);
+    cluster.world.lose_host(2);
+    cluster.run(3 * SECOND);
+    cluster.world.leave(1);
+    cluster.run(20 * SECOND);
+    cluster.assert_excluded(0, "1 of 3 members are out of reach and 1 more ended");
+}
+
+#[test]
 fn member_learns_after_a_pause_or_a_ban_that_it_is_out() {
     for seed in seeds(2) {
         let mut cluster = Cluster::new(seed, 5, RosterRule::Majority);

@@ -497,6 +497,7 @@ impl World {
                     Reached::Refused
                 }
             }
+            Some(n) if self.cuts.rejects && !self.cuts.passes(node, n) => Reached::Refused,
             _ => Reached::Silent,
         };
         if let Some(proxy) = self.nodes[node].proxy {

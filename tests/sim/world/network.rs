@@ -139,6 +139,8 @@ pub struct Cuts {
     /// Side of the partition by node number. Nodes beyond the end are on side 0.
     sides: Vec<u8>,
     one_way: BTreeSet<(usize, usize)>,
+    /// A firewall makes the cuts. It refuses connections instead of dropping their packets.
+    pub rejects: bool,
 }
 
 impl Cuts {

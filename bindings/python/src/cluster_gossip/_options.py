@@ -185,6 +185,9 @@ class Settings(TypedDict, total=False):
     #: Time from the start after which a node that is not admitted to the roster is excluded.
     #: Default: 30s. Allowed: 0ms..24h.
     roster_join_timeout: Optional[Union[timedelta, float, str]]
+    #: Number of newcomers, this node included, that must see each other before one of them founds a
+    #: roster. Default: 1. Allowed: 1..1000000.
+    roster_founders: Optional[int]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -234,3 +237,4 @@ class LiveSettings(TypedDict, total=False):
     tcp_probes: Union[bool, str]
     roster_timeout: Union[timedelta, float, str]
     roster_join_timeout: Union[timedelta, float, str]
+    roster_founders: int

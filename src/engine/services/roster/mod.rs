@@ -32,7 +32,7 @@ use crate::engine::membership::{inform, local};
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
 use crate::model::keys::key;
-use crate::model::{LifeId, NodeState};
+use crate::model::{Life, LifeId, NodeState};
 use crate::store::entries::writer::SetRequest;
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
@@ -119,7 +119,9 @@ impl Roster {
         }
         self.peers.read(cx);
         self.watch(cx);
-        let result = if votes(cx) { self.take_part(cx) } else { self.follow(cx) };
+        let result = self
+            .check_entry(cx)
+            .and_then(|()| if votes(cx) { self.take_part(cx) } else { self.follow(cx) });
         if let Err(why) = result {
             self.own.is_excluded = true;
             cx.log(Level::Warn, || why.clone());
@@ -142,6 +144,18 @@ impl Roster {
         let rolls = self.own.roll.iter().chain(&self.awaited);
         let voters = rolls.flat_map(|roll| roll.lives.iter().copied());
         self.peers.watch(cx, &voters.chain(self.list.lives()).collect::<BTreeSet<_>>());
+    }
+
+    /// Later members could not list a node without its entry, while the others still would.
+    fn check_entry(&self, cx: &Context) -> Result<(), String> {
+        if self.is_ready && cx.members.role().writes() && entry_of(cx, cx.me()).is_none() {
+            return Err(format!(
+                "this node is excluded from the roster: its entry {:?} was deleted or has \
+                 expired. Start it again",
+                cx.settings.roster_key
+            ));
+        }
+        Ok(())
     }
 
     fn is_late(&self, cx: &Context) -> bool {
@@ -231,17 +245,28 @@ impl Roster {
         }
     }
 
-    /// Whether this node is the oldest of the newcomers, and none of them knows of a roster.
+    /// The other members that may found a roster.
+    fn newcomers<'a>(&'a self, cx: &'a Context) -> impl Iterator<Item = (LifeId, &'a Life)> + 'a {
+        let present = cx.members.others().filter(|(life, member)| {
+            member.is_present()
+                && !self.peers.has_ended(cx, *life)
+                && entry_of(cx, *life).is_some()
+                && takes_part(cx, *life)
+        });
+        present.map(|(life, member)| (life, &*member.claim.life))
+    }
+
+    /// Number of the newcomers that answer, with this node.
+    fn founders(&self, cx: &Context) -> usize {
+        1 + self.newcomers(cx).filter(|(life, _)| self.peers.is_alive(cx, *life)).count()
+    }
+
+    /// Whether this node is the oldest of enough newcomers, and none of them knows of a roster.
     fn is_founder(&self, cx: &Context) -> bool {
         let own = cx.members.local().claim.life.rank();
-        let is_older = cx.members.others().any(|(life, member)| {
-            member.is_present()
-                && member.claim.life.rank() < own
-                && !self.peers.has_ended(cx, life)
-                && entry_of(cx, life).is_some()
-                && takes_part(cx, life)
-        });
-        !is_older && self.peers.votes(cx).all(|(_, vote)| vote.applies.is_none())
+        self.founders(cx) >= cx.settings.roster_founders
+            && self.newcomers(cx).all(|(_, other)| own < other.rank())
+            && self.peers.votes(cx).all(|(_, vote)| vote.applies.is_none())
     }
 
     /// Makes a roll the present one. Voters of another origin stay listed, because they follow.
@@ -266,9 +291,13 @@ impl Roster {
             return Ok(());
         }
         let all: BTreeSet<LifeId> = self.list.lives().chain(voters.iter().copied()).collect();
+        let ended = match all.iter().filter(|life| self.peers.has_ended(cx, **life)).count() {
+            0 => String::new(),
+            count => format!(" and {count} more ended before a majority could drop them"),
+        };
         Err(format!(
             "this node is excluded from the roster: it has had no majority for {:?} \
-             (roster_timeout), because {} of {} members are out of reach. Start it again",
+             (roster_timeout), because {} of {} members are out of reach{ended}. Start it again",
             cx.settings.roster_timeout,
             self.peers.silent().filter(is_lost).count(),
             all.len()
@@ -344,6 +373,13 @@ impl Roster {
             let missing = roll.lives.iter().filter(|life| !self.peers.is_alive(cx, **life)).count();
             let all = roll.lives.len();
             format!("all voters must answer, and {missing} of {all} are out of reach or have ended")
+        } else if self.founders(cx) < cx.settings.roster_founders {
+            format!(
+                "it has met no roster, and only {} of the {} newcomers that may found one \
+                 (roster_founders)",
+                self.founders(cx),
+                cx.settings.roster_founders
+            )
         } else {
             "another newcomer waits for a roster, or should have founded one".to_owned()
         };
