@@ -13,7 +13,6 @@ import re
 import shlex
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -22,7 +21,7 @@ import urllib.parse
 import pytest
 
 from driver import INCLUDE, LIMIT_SECONDS, LINK, RELEASE, ROOT
-from terminals import Desk
+from terminals import Desk, free_ports
 
 import cluster_gossip
 
@@ -318,11 +317,6 @@ def test_page_of_events_has_each_kind_by_the_rule_of_each_language():
         assert f"\n    {camel}" in text("src/runtime/api/event.rs")
 
 
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
-
-
 def answer(port):
     """The status with which a program answers the probe, or None if it does not listen yet."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=LIMIT_SECONDS)
@@ -346,7 +340,8 @@ def until_answer(port, status):
 def test_program_is_ready_when_it_knows_the_cluster(language, file, code, tmp_path):
     keys = tmp_path / "keys"
     keys.write_text(cluster_gossip.new_key())
-    seed, port = free_port(), free_port()
+    seed = free_ports()
+    port = seed + 1
     for shown, used in {
         "shop-gossip:4711": f"127.0.0.1:{seed}",
         '":4711"': '"127.0.0.1:0"',
