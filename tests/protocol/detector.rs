@@ -19,6 +19,23 @@ fn false_deaths(world: &World) -> u64 {
 }
 
 #[test]
+fn late_connection_to_a_suspect_gives_the_warning_of_blocked_udp() {
+    for seed in seeds(3) {
+        let mut world = at_rest(seed, Network::default(), 5);
+        let queues = [0, 1, 2, 3].map(|node| listen(&world, node, kind::WARNING));
+        (world.nodes[4].udp_blocked, world.nodes[4].tcp_blocked) = (true, true);
+        let is_suspect = |world: &World| {
+            world.nodes[0].store.members.status(world.nodes[4].nonce) == MemberStatus::Suspect
+        };
+        assert!(world.run_until(5 * SECOND, MS, is_suspect), "seed {seed}");
+        world.nodes[4].tcp_blocked = false;
+        world.run(10 * SECOND);
+        let mut texts = queues.iter().flat_map(|queue| taken(&world, queue)).filter_map(|e| e.text);
+        assert!(texts.any(|text| text.contains("answers no UDP packet")), "seed {seed}");
+    }
+}
+
+#[test]
 fn running_member_under_loss_is_not_declared_dead() {
     for loss in [0.05, 0.2] {
         for seed in seeds(2) {

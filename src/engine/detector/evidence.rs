@@ -15,7 +15,7 @@ use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::{Action, Reached};
 use crate::error::Status;
-use crate::model::{Cause, LifeId, MemberStatus};
+use crate::model::{Cause, Contact, LifeId, MemberStatus};
 
 /// Finds out why a member does not answer, by the means that the settings allow.
 pub(super) fn inquire(cx: &mut Context, to: Target, timeout: Duration) {
@@ -139,14 +139,10 @@ impl Detector {
         }
     }
 
-    /// Warns the host about a new suspect, if the cause may need a remedy.
-    pub(super) fn warn_of_suspect(
-        &self,
-        cx: &mut Context,
-        to: SocketAddr,
-        cause: Cause,
-        name: &str,
-    ) {
+    /// Warns the host about a suspect, if the cause may need a remedy.
+    pub(super) fn warn_of_suspect(&self, cx: &mut Context, suspect: &Contact, cause: Cause) {
+        let to = suspect.address;
+        let name = format!("member {} at {to}", suspect.label());
         let is_hidden = self.is_behind_proxy(cx, to);
         if cause == Cause::Stalled {
             let sign =

@@ -188,7 +188,7 @@ impl Detector {
         let name = || format!("member {} at {}", contact.label(), contact.address);
         cx.counters.suspicions += 1;
         cx.log(Level::Info, || format!("{} is suspect: {}", name(), cause.text()));
-        self.warn_of_suspect(cx, contact.address, cause, &name());
+        self.warn_of_suspect(cx, &contact, cause);
         self.suspicions.start(cx, target, true);
         update::report(cx, target, kind::MEMBER_SUSPECTED);
         cx.effects.push(Effect::Announce(target));
@@ -200,6 +200,10 @@ impl Detector {
     /// Notes a stronger reason for a suspicion of this node, and announces it.
     fn raise_cause(&mut self, cx: &mut Context, target: LifeId, cause: Cause) {
         merge::raise_cause(cx, target, cause);
+        // A slow connection shows the cause only after the suspicion has begun.
+        if let Some(contact) = cx.members.claim(target).map(|claim| claim.contact.clone()) {
+            self.warn_of_suspect(cx, &contact, cause);
+        }
         self.suspicions.on_status_changed(cx, target);
         cx.effects.push(Effect::Announce(target));
     }
