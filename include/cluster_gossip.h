@@ -120,6 +120,8 @@
 #define GOSSIP_ERR_OBSERVER -27
 // This node is not in the roster, and cannot return: stop the work that needs the roster.
 #define GOSSIP_ERR_EXCLUDED -28
+// The node is not synced yet, or knows fewer owners than owners_min; try again later.
+#define GOSSIP_ERR_NOT_READY -29
 
 #ifdef __cplusplus
 extern "C" {
@@ -387,6 +389,9 @@ gossip_status gossip_key_new(gossip_bytes **out);
 // Value of `wait`: the roster has another version than `number`; see gossip_roster, whose errors
 // end the wait too. With 0: this node is admitted.
 #define GOSSIP_WAIT_ROSTER 5
+// Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of
+// the wait ends the term too.
+#define GOSSIP_WAIT_TERM_END 6
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 // Waits for a look-up only if the setting `bind` has a host name.
@@ -621,6 +626,9 @@ gossip_status gossip_statistics_read(const void *heartbeat,
 // Flag of gossip_get: the key is a prefix. An empty prefix stands for all keys except reserved
 // ones, which begin with "cluster:" and need a prefix that begins so.
 #define GOSSIP_GET_PREFIX 0x2u
+// Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no member
+// and no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
+#define GOSSIP_GET_SHARED 0x4u
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
 #define GOSSIP_SET_IF_CHANGED 0x1u
@@ -1123,6 +1131,10 @@ gossip_status gossip_roster(gossip_node node,
 // owner. Implies GOSSIP_SUB_INITIAL, GOSSIP_EVENT_ENTRY_CHANGED and GOSSIP_EVENT_ENTRY_DELETED.
 // The code of these events is GOSSIP_VIEW_*.
 #define GOSSIP_SUB_VIEW 0x8u
+// Flag of a subscription: the entries are the shared values; see gossip_share. A key has one row,
+// whoever writes it. Takes no member and no GOSSIP_SUB_NO_SELF. Of the other kinds of event, only
+// those of the node come.
+#define GOSSIP_SUB_SHARED 0x10u
 // Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
 #define GOSSIP_VIEW_ADDED 1
 // Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry replaces the one of the same member id
@@ -1368,6 +1380,15 @@ gossip_status gossip_queue_free(gossip_queue queue);
 //
 // Only for subscriptions of gossip_watch_subscribe.
 #define GOSSIP_EVENT_ASKED 0x2000000u
+// The owners of some keys may have changed.
+//
+// Only for subscriptions of gossip_owners_subscribe and gossip_owners_queue.
+#define GOSSIP_EVENT_OWNERS 0x4000000u
+// This node has begun or ceased to lead; the text says why.
+//
+// Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_LEADER_*. If you read late, you
+// get only the last one, so compare the term of gossip_leads.
+#define GOSSIP_EVENT_LEADER 0x8000000u
 // Everything that existed when the subscription began has been reported.
 //
 // Comes unrequested after GOSSIP_SUB_INITIAL.
@@ -1389,7 +1410,7 @@ gossip_status gossip_queue_free(gossip_queue queue);
 // Mask: all events of the node itself.
 #define GOSSIP_EVENTS_NODE 0xf0000u
 // Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a result.
-#define GOSSIP_EVENTS_WAIT 0x1050000u
+#define GOSSIP_EVENTS_WAIT 0x9050000u
 // Mask: entries, members and node, without warnings and log lines.
 #define GOSSIP_EVENTS_ALL 0xfffffu
 // Level of a log line: a failure that the host should know of.
@@ -1605,10 +1626,10 @@ gossip_status gossip_watch_answer(gossip_watch watch,
 
 // Subscribes a callback to the events of a watch. The other arguments are as in gossip_subscribe.
 //
-// kinds: GOSSIP_EVENT_CONSENSUS, GOSSIP_EVENT_HELD and GOSSIP_EVENT_ASKED; also
-// GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. GOSSIP_EVENTS_WAIT has
-// all that a wait needs. Only changes from now on are reported: read the present state after this
-// call. GOSSIP_ERR_INVALID_ARGUMENT.
+// kinds: GOSSIP_EVENT_CONSENSUS, GOSSIP_EVENT_HELD, GOSSIP_EVENT_ASKED and GOSSIP_EVENT_LEADER;
+// also GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. GOSSIP_EVENTS_WAIT
+// has all that a wait needs. Only changes from now on are reported: read the present state after
+// this call. GOSSIP_ERR_INVALID_ARGUMENT.
 gossip_status gossip_watch_subscribe(gossip_watch watch,
                                      uint32_t kinds,
                                      gossip_event_fn fn,
@@ -1640,6 +1661,165 @@ gossip_status gossip_wait_held(gossip_node node,
                                int32_t timeout_ms,
                                char *errbuf,
                                size_t errbuf_len);
+
+
+/* ---- owners: which members a key belongs to ---- */
+
+// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further
+// owner while another one has fewer, and a member left.
+#define GOSSIP_OWNERS_ZONES 0x1u
+
+// Reads the owners of a key, the first one first. Nodes that see the same members get the same
+// answer, in each language and version. docs/owners.md has the rules.
+//
+// - key: any bytes; with GOSSIP_NUL as length, a text that ends at its NUL.
+// - count: the number of owners, at least 1. There are fewer if there are fewer members.
+// - tag: only members with this tag own keys, as "role=web"; NULL for all.
+// - flags: 0 or GOSSIP_OWNERS_ZONES.
+//
+// Free *out with gossip_members_free. GOSSIP_ERR_NOT_READY (the node is not synced, or knows fewer
+// owners than owners_min), GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_ID_TAKEN; gossip_owners_check
+// has the details.
+gossip_status gossip_owners(gossip_node node,
+                            const void *key,
+                            size_t key_len,
+                            size_t count,
+                            const char *tag,
+                            uint32_t flags,
+                            gossip_members **out);
+
+// Reads this node's place among the owners of a key, from 1; 0 if it is none of them. Arguments
+// and errors as in gossip_owners. Allocates only at the first call after a change of the members.
+gossip_status gossip_owns(gossip_node node,
+                          const void *key,
+                          size_t key_len,
+                          size_t count,
+                          const char *tag,
+                          uint32_t flags,
+                          size_t *place);
+
+// Fails as gossip_owners would with these arguments, and errbuf says why.
+gossip_status gossip_owners_check(gossip_node node,
+                                  size_t count,
+                                  const char *tag,
+                                  uint32_t flags,
+                                  char *errbuf,
+                                  size_t errbuf_len);
+
+// Subscribes a callback to GOSSIP_EVENT_OWNERS. It comes when any answer for the members with
+// `tag` may have changed: by members, their tags, weights and zones, or by readiness. The first
+// one comes as soon as the node is synced. The other arguments are as in gossip_subscribe.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT.
+gossip_status gossip_owners_subscribe(gossip_node node,
+                                      const char *tag,
+                                      gossip_event_fn fn,
+                                      void *user,
+                                      gossip_drop_fn drop,
+                                      gossip_sub *out);
+
+// Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`. The queue holds
+// only the latest one.
+gossip_status gossip_owners_queue(gossip_node node,
+                                  const char *tag,
+                                  gossip_queue queue,
+                                  uint64_t event_tag,
+                                  gossip_sub *out);
+
+
+/* ---- leaders: one member does a job ---- */
+
+// Code of GOSSIP_EVENT_LEADER: this node leads.
+#define GOSSIP_LEADER_BEGUN 1
+// Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
+#define GOSSIP_LEADER_ENDED 2
+
+// Stands as a candidate under a name of 1 to 242 bytes. docs/leader.md has the guarantees.
+//
+// - quorum: the number of candidates that must grant a lease, this one included. There are never
+//   two leaders while fewer than twice as many run. 0: no vote; each side of a partition has one.
+// - lease_ms: 500 to 60000; 0 for 3000. With a quorum, a new candidate waits that long.
+//
+// gossip_watch_wait waits until this node leads, and gossip_leads then has the term.
+// GOSSIP_EVENT_LEADER and GOSSIP_WAIT_TERM_END report its end; the node stays a candidate.
+// gossip_watch_free and gossip_leave resign at once, so stop the work first.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT (also if the node stands under this name already), GOSSIP_ERR_LIMIT
+// (more than 64 names), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.
+// GOSSIP_ERR_BAD_SETTING: another candidate has another quorum or lease. If the node is not synced
+// yet, gossip_watch_wait gives that error.
+gossip_status gossip_watch_leader(gossip_node node,
+                                  const char *name,
+                                  size_t name_len,
+                                  size_t quorum,
+                                  int32_t lease_ms,
+                                  gossip_watch *out,
+                                  char *errbuf,
+                                  size_t errbuf_len);
+
+// Reads the term in which this node leads, and the milliseconds for which it surely does. Both are
+// 0 if it does not, also after its node was closed. Reads the clock, so it is right after a pause.
+//
+// Terms grow from one leader to the next. Give the term to your database, so that it can refuse
+// the writes of a former leader. GOSSIP_ERR_INVALID_ARGUMENT: the watch is of another kind.
+gossip_status gossip_leads(gossip_watch watch, uint64_t *term, int64_t *left_ms);
+
+// Reads the present member with the highest term under a name, as a list of none or one. Any node
+// or observer may ask. It is a hint: only the leader knows whether its lease still runs. Free *out
+// with gossip_members_free.
+//
+// GOSSIP_ERR_NOT_READY (the node is not synced), GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_ID_TAKEN.
+gossip_status gossip_leader(gossip_node node,
+                            const char *name,
+                            size_t name_len,
+                            gossip_members **out);
+
+
+/* ---- shared values: they belong to the cluster, and stay when their writer is gone ---- */
+
+// Writes a shared value; the arguments are those of gossip_set_with. Any member may replace it,
+// and the last writer wins. docs/shared.md has the rules.
+//
+// The key has 1 to 246 bytes, and is of another space than those of gossip_set. Read with
+// GOSSIP_GET_SHARED and GOSSIP_SUB_SHARED: the member of such an entry is its writer, and its
+// sequence number the stamp that orders the writes. *seq (may be NULL) is for gossip_wait_held.
+//
+// A failure changes nothing: the errors of gossip_set, GOSSIP_ERR_NOT_READY (the node is not
+// synced), GOSSIP_ERR_LIMIT (max_shared_size).
+gossip_status gossip_share(gossip_node node,
+                           const char *key,
+                           size_t key_len,
+                           const char *type_url,
+                           const void *value,
+                           size_t value_len,
+                           int64_t ttl_ms,
+                           uint32_t flags,
+                           uint64_t *seq,
+                           char *errbuf,
+                           size_t errbuf_len);
+
+// Like gossip_share, for a plain value; the arguments are those of gossip_set_plain.
+gossip_status gossip_share_plain(gossip_node node,
+                                 const char *key,
+                                 size_t key_len,
+                                 int32_t value_kind,
+                                 const void *value,
+                                 size_t value_len,
+                                 int64_t ttl_ms,
+                                 uint32_t flags,
+                                 uint64_t *seq,
+                                 char *errbuf,
+                                 size_t errbuf_len);
+
+// Deletes a shared value, whoever has written it. *seq (may be NULL) is for gossip_wait_held.
+//
+// GOSSIP_ERR_NOT_FOUND (there is no such value), and the errors of gossip_share.
+gossip_status gossip_unshare(gossip_node node,
+                             const char *key,
+                             size_t key_len,
+                             uint64_t *seq,
+                             char *errbuf,
+                             size_t errbuf_len);
 
 
 /* ---- tables: rows of texts and a number ---- */

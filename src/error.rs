@@ -103,6 +103,8 @@ statuses! {
         c"The node is an observer: it reads the state of the cluster, but cannot change it.";
     Excluded = -28, c"GOSSIP_ERR_EXCLUDED", false,
         c"This node is not in the roster, and cannot return: stop the work that needs the roster.";
+    NotReady = -29, c"GOSSIP_ERR_NOT_READY", true,
+        c"The node is not synced yet, or knows fewer owners than owners_min; try again later.";
 }
 
 impl Status {

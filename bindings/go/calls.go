@@ -176,6 +176,26 @@ package clustergossip
 // #cgo nocallback shim_watch_free
 // #cgo noescape shim_wait_held
 // #cgo nocallback shim_wait_held
+// #cgo noescape shim_owners
+// #cgo nocallback shim_owners
+// #cgo noescape shim_owns
+// #cgo nocallback shim_owns
+// #cgo noescape shim_owners_check
+// #cgo nocallback shim_owners_check
+// #cgo noescape shim_owners_queue
+// #cgo nocallback shim_owners_queue
+// #cgo noescape shim_watch_leader
+// #cgo nocallback shim_watch_leader
+// #cgo noescape shim_leads
+// #cgo nocallback shim_leads
+// #cgo noescape shim_leader
+// #cgo nocallback shim_leader
+// #cgo noescape shim_share
+// #cgo nocallback shim_share
+// #cgo noescape shim_share_plain
+// #cgo nocallback shim_share_plain
+// #cgo noescape shim_unshare
+// #cgo nocallback shim_unshare
 // #include "shim.h"
 import "C"
 
@@ -808,4 +828,82 @@ func gossip_wait_held(node nodeID, seq uint64, holders int32, members []byte,
 	result := C.shim_wait_held(node.c(), C.uint64_t(seq), C.int32_t(holders), byteChars(members),
 		C.size_t(len(members)), C.int32_t(timeoutMS))
 	return failure(&result)
+}
+
+// Reads the owners of a key, the first one first.
+func gossip_owners(node nodeID, key []byte, count int, tag string, flags uint32) ([]Member, error) {
+	result := C.shim_owners(node.c(), byteChars(key), C.size_t(len(key)), C.size_t(count),
+		chars(tag), C.size_t(len(tag)), C.uint32_t(flags))
+	return takeMembers(&result)
+}
+
+// Reads this node's place among the owners of a key, from 1; 0 if it is none of them.
+func gossip_owns(node nodeID, key []byte, count int, tag string, flags uint32) (int, error) {
+	var place C.size_t
+	result := C.shim_owns(node.c(), byteChars(key), C.size_t(len(key)), C.size_t(count),
+		chars(tag), C.size_t(len(tag)), C.uint32_t(flags), &place)
+	return int(place), failure(&result)
+}
+
+// Fails as gossip_owners would with these arguments, and errbuf says why.
+func gossip_owners_check(node nodeID, count int, tag string, flags uint32) error {
+	result := C.shim_owners_check(node.c(), C.size_t(count), chars(tag), C.size_t(len(tag)),
+		C.uint32_t(flags))
+	return failure(&result)
+}
+
+// Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`.
+func gossip_owners_queue(node nodeID, tag string, queue queueID, eventTag uint64) (subID, error) {
+	var out C.gossip_sub
+	result := C.shim_owners_queue(node.c(), chars(tag), C.size_t(len(tag)), queue.c(),
+		C.uint64_t(eventTag), &out)
+	return subID(out.id), failure(&result)
+}
+
+// Stands as a candidate under a name of 1 to 242 bytes.
+func gossip_watch_leader(node nodeID, name string, quorum int, leaseMS int32) (watchID, error) {
+	var out C.gossip_watch
+	result := C.shim_watch_leader(node.c(), chars(name), C.size_t(len(name)), C.size_t(quorum),
+		C.int32_t(leaseMS), &out)
+	return watchID(out.id), failure(&result)
+}
+
+// Reads the term in which this node leads, and the milliseconds for which it surely does.
+func gossip_leads(watch watchID) (uint64, int64, error) {
+	var term C.uint64_t
+	var leftMS C.int64_t
+	result := C.shim_leads(watch.c(), &term, &leftMS)
+	return uint64(term), int64(leftMS), failure(&result)
+}
+
+// Reads the present member with the highest term under a name, as a list of none or one.
+func gossip_leader(node nodeID, name string) ([]Member, error) {
+	result := C.shim_leader(node.c(), chars(name), C.size_t(len(name)))
+	return takeMembers(&result)
+}
+
+// Writes a shared value; the arguments are those of gossip_set_with.
+func gossip_share(node nodeID, key string, typeURL string, value []byte,
+	ttlMS int64, flags uint32) (uint64, error) {
+	var seq C.uint64_t
+	result := C.shim_share(node.c(), chars(key), C.size_t(len(key)), chars(typeURL),
+		C.size_t(len(typeURL)), byteChars(value), C.size_t(len(value)), C.int64_t(ttlMS),
+		C.uint32_t(flags), &seq)
+	return uint64(seq), failure(&result)
+}
+
+// Like gossip_share, for a plain value; the arguments are those of gossip_set_plain.
+func gossip_share_plain(node nodeID, key string, valueKind int32, value []byte,
+	ttlMS int64, flags uint32) (uint64, error) {
+	var seq C.uint64_t
+	result := C.shim_share_plain(node.c(), chars(key), C.size_t(len(key)), C.int32_t(valueKind),
+		byteChars(value), C.size_t(len(value)), C.int64_t(ttlMS), C.uint32_t(flags), &seq)
+	return uint64(seq), failure(&result)
+}
+
+// Deletes a shared value, whoever has written it.
+func gossip_unshare(node nodeID, key string) (uint64, error) {
+	var seq C.uint64_t
+	result := C.shim_unshare(node.c(), chars(key), C.size_t(len(key)), &seq)
+	return uint64(seq), failure(&result)
 }

@@ -46,6 +46,10 @@ const waitTopology = C.GOSSIP_WAIT_TOPOLOGY
 // end the wait too. With 0: this node is admitted.
 const waitRoster = C.GOSSIP_WAIT_ROSTER
 
+// Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of the
+// wait ends the term too.
+const waitTermEnd = C.GOSSIP_WAIT_TERM_END
+
 // Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 // is kept for departed_grace.
 const getDeparted = C.GOSSIP_GET_DEPARTED
@@ -53,6 +57,10 @@ const getDeparted = C.GOSSIP_GET_DEPARTED
 // Flag of gossip_get: the key is a prefix. An empty prefix stands for all keys except reserved
 // ones, which begin with "cluster:" and need a prefix that begins so.
 const getPrefix = C.GOSSIP_GET_PREFIX
+
+// Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no member and
+// no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
+const getShared = C.GOSSIP_GET_SHARED
 
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
@@ -96,11 +104,19 @@ const subPrefix = C.GOSSIP_SUB_PREFIX
 // Flag of a subscription: a view, whose events of entries add up to what gossip_get returns.
 const subView = C.GOSSIP_SUB_VIEW
 
+// Flag of a subscription: the entries are the shared values; see gossip_share. A key has one row,
+// whoever writes it. Takes no member and no GOSSIP_SUB_NO_SELF. Of the other kinds of event, only
+// those of the node come.
+const subShared = C.GOSSIP_SUB_SHARED
+
 // The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 const kindHeld = C.GOSSIP_EVENT_HELD
 
 // Your program must compute parts of entries for a watch: see gossip_watch_asked.
 const kindAsked = C.GOSSIP_EVENT_ASKED
+
+// This node has begun or ceased to lead; the text says why.
+const kindLeader = C.GOSSIP_EVENT_LEADER
 
 // Another queue is ready: see gossip_queue_notify.
 const kindReady = C.GOSSIP_EVENT_READY
@@ -137,3 +153,13 @@ const watchNext = C.GOSSIP_WATCH_NEXT
 // Flag for gossip_watch_wait: does not explain a timeout, which takes long in a large cluster. For
 // all calls of a loop but the last.
 const watchBrief = C.GOSSIP_WATCH_BRIEF
+
+// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further owner
+// while another one has fewer, and a member left.
+const ownersZones = C.GOSSIP_OWNERS_ZONES
+
+// Code of GOSSIP_EVENT_LEADER: this node leads.
+const leaderBegun = C.GOSSIP_LEADER_BEGUN
+
+// Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
+const leaderEnded = C.GOSSIP_LEADER_ENDED

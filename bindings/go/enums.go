@@ -67,6 +67,8 @@ const (
 	ErrObserver Status = C.GOSSIP_ERR_OBSERVER
 	// This node is not in the roster, and cannot return: stop the work that needs the roster.
 	ErrExcluded Status = C.GOSSIP_ERR_EXCLUDED
+	// The node is not synced yet, or knows fewer owners than owners_min; try again later.
+	ErrNotReady Status = C.GOSSIP_ERR_NOT_READY
 )
 
 var statusNames = map[Status]string{
@@ -99,6 +101,7 @@ var statusNames = map[Status]string{
 	ErrInterrupted:     "GOSSIP_ERR_INTERRUPTED",
 	ErrObserver:        "GOSSIP_ERR_OBSERVER",
 	ErrExcluded:        "GOSSIP_ERR_EXCLUDED",
+	ErrNotReady:        "GOSSIP_ERR_NOT_READY",
 }
 
 // MarshalText returns the name; a number for a value without one.
@@ -322,6 +325,8 @@ const (
 	KindAppended Kind = C.GOSSIP_EVENT_APPENDED
 	// The merged value of a key has changed; see [Node.MergedChanges].
 	KindMerged Kind = C.GOSSIP_EVENT_MERGED
+	// The owners of some keys may have changed.
+	KindOwners Kind = C.GOSSIP_EVENT_OWNERS
 	// Everything that existed when the subscription began has been reported.
 	KindInitialDone Kind = C.GOSSIP_EVENT_INITIAL_DONE
 	// The last change of a subscription: its node has left, has failed or was closed, or its watch
@@ -359,6 +364,7 @@ var kindNames = map[Kind]string{
 	KindLog:             "Log",
 	KindAppended:        "Appended",
 	KindMerged:          "Merged",
+	KindOwners:          "Owners",
 	KindInitialDone:     "InitialDone",
 	kindClosed:          "Closed",
 }

@@ -186,4 +186,12 @@ type Options struct {
 	// Number of newcomers, this node included, that must see each other before one of them founds a
 	// roster. Default: 1. Allowed: 1..1000000.
 	RosterFounders int `gossip:"roster_founders"`
+	// This member's share of the keys that have owners. Default: 1. Allowed: 0..100.
+	Weight *int `gossip:"weight"`
+	// Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
+	// Default: 1. Allowed: 0..1000000.
+	OwnersMin *int `gossip:"owners_min"`
+	// Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for each.
+	// Default: 16MiB. Allowed: 1KiB..1GiB.
+	MaxSharedSize int `gossip:"max_shared_size"`
 }

@@ -1012,4 +1012,134 @@ static inline shim_result shim_wait_held(gossip_node node, uint64_t seq, int32_t
     return result;
 }
 
+static inline shim_result shim_owners(gossip_node node, const char *key, size_t key_len,
+    size_t count, const char *tag, size_t tag_len, uint32_t flags)
+{
+    shim_result result = {0};
+    shim_text tag_copy;
+    shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
+    gossip_members *object = NULL;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_owners(node, key, key_len, count, tag_copy.text, flags, &object);
+    shim_text_free(&tag_copy);
+    result.object = object;
+    if (object) result.data = gossip_members_packed(object, &result.len);
+    return result;
+}
+
+static inline shim_result shim_owns(gossip_node node, const char *key, size_t key_len,
+    size_t count, const char *tag, size_t tag_len, uint32_t flags, size_t *place)
+{
+    shim_result result = {0};
+    shim_text tag_copy;
+    shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_owns(node, key, key_len, count, tag_copy.text, flags, place);
+    shim_text_free(&tag_copy);
+    return result;
+}
+
+static inline shim_result shim_owners_check(gossip_node node, size_t count, const char *tag,
+    size_t tag_len, uint32_t flags)
+{
+    shim_result result = {0};
+    shim_text tag_copy;
+    shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_owners_check(node, count, tag_copy.text, flags, errbuf,
+            sizeof errbuf);
+    shim_text_free(&tag_copy);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
+static inline shim_result shim_owners_queue(gossip_node node, const char *tag, size_t tag_len,
+    gossip_queue queue, uint64_t event_tag, gossip_sub *out)
+{
+    shim_result result = {0};
+    shim_text tag_copy;
+    shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_owners_queue(node, tag_copy.text, queue, event_tag, out);
+    shim_text_free(&tag_copy);
+    return result;
+}
+
+static inline shim_result shim_watch_leader(gossip_node node, const char *name, size_t name_len,
+    size_t quorum, int32_t lease_ms, gossip_watch *out)
+{
+    shim_result result = {0};
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_watch_leader(node, name, name_len, quorum, lease_ms, out, errbuf,
+            sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
+static inline shim_result shim_leads(gossip_watch watch, uint64_t *term, int64_t *left_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_leads(watch, term, left_ms);
+    return result;
+}
+
+static inline shim_result shim_leader(gossip_node node, const char *name, size_t name_len)
+{
+    shim_result result = {0};
+    gossip_members *object = NULL;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_leader(node, name, name_len, &object);
+    result.object = object;
+    if (object) result.data = gossip_members_packed(object, &result.len);
+    return result;
+}
+
+static inline shim_result shim_share(gossip_node node, const char *key, size_t key_len,
+    const char *type_url, size_t type_url_len, const char *value, size_t value_len, int64_t ttl_ms,
+    uint32_t flags, uint64_t *seq)
+{
+    shim_result result = {0};
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_share(node, key, key_len, type_url_copy.text, value, value_len,
+            ttl_ms, flags, seq, errbuf, sizeof errbuf);
+    shim_text_free(&type_url_copy);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
+static inline shim_result shim_share_plain(gossip_node node, const char *key, size_t key_len,
+    int32_t value_kind, const char *value, size_t value_len, int64_t ttl_ms, uint32_t flags,
+    uint64_t *seq)
+{
+    shim_result result = {0};
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_share_plain(node, key, key_len, value_kind, value, value_len,
+            ttl_ms, flags, seq, errbuf, sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
+static inline shim_result shim_unshare(gossip_node node, const char *key, size_t key_len,
+    uint64_t *seq)
+{
+    shim_result result = {0};
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_unshare(node, key, key_len, seq, errbuf, sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
 #endif

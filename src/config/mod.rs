@@ -306,7 +306,8 @@ fn check_record(settings: &Settings) -> Result<()> {
     }
     let tags = parse::tags_size(&settings.published_tags());
     if tags > TAGS_MAX {
-        let text = format!("zone and tags make {tags} bytes; at most {TAGS_MAX} are allowed");
+        let text =
+            format!("zone, weight and tags make {tags} bytes; at most {TAGS_MAX} are allowed");
         return Err(Error::new(Status::BadSetting, text));
     }
     let needed = settings.smallest_packet();

@@ -3,7 +3,11 @@
 use super::address::HostPort;
 use super::ports::Ports;
 pub use super::table::Settings;
-use crate::model::{NAME_MAX, Sealing, Tags, ZONE_TAG};
+use crate::model::{NAME_MAX, Sealing, Tags, WEIGHT_TAG, ZONE_TAG};
+
+/// Minimum time for which a departed life is remembered, as a multiple of `suspicion_stalled`. A
+/// member that was cut off can revive the others until it has noticed that they are gone.
+const RECORD_STALLED_MIN: u32 = 4;
 
 /// Upper limit of a `max_state_size` that the node chooses, in bytes. It holds four members with
 /// the default `max_state_size_per_member`. More would let peers take much of a large host unasked.
@@ -36,7 +40,15 @@ impl Settings {
         if !self.zone.is_empty() {
             tags.insert(ZONE_TAG.into(), self.zone.clone());
         }
+        if self.weight != 1 {
+            tags.insert(WEIGHT_TAG.into(), self.weight.to_string());
+        }
         tags
+    }
+
+    /// Time for which a departed life, a lifted ban and a deleted shared value are remembered.
+    pub fn record_time(&self) -> std::time::Duration {
+        self.departed_record.max(self.suspicion_stalled * RECORD_STALLED_MIN)
     }
 
     /// What the node's record states about sealing.

@@ -372,6 +372,23 @@ settings! {
         28 topology_members: usize = "50", Integer in "0..1000000", Live;
     }
 
+    "Owners and shared values" {
+        /// This member's share of the keys that have owners. 0: it owns none, because it is not
+        /// ready yet, drains, or is only a tool. Members publish another weight than 1 as the tag
+        /// cluster.weight, which replaces a tag of that name.
+        64 weight: usize = "1", Integer in "0..100", Live;
+
+        /// Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
+        /// Higher: the first member of a start, or one that is cut off, does not take all keys. 0:
+        /// a key may have no owner.
+        65 owners_min: usize = "1", Integer in "0..1000000", Live;
+
+        /// Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for
+        /// each. Deleted keys count for departed_record. A write beyond it fails with
+        /// GOSSIP_ERR_LIMIT. Set it to the same value at all members.
+        66 max_shared_size: usize = "16MiB", Size in "1KiB..1GiB", Live;
+    }
+
     "The roster" {
         /// Key of the entry with which a member applies for the roster: the list of the members
         /// that stay after a partition. The providers for Proto.Actor set it. Empty: this node has

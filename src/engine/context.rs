@@ -29,7 +29,7 @@ use crate::engine::timers::Timers;
 use crate::engine::tuning::Tuning;
 use crate::error::Status;
 use crate::model::event::Level;
-use crate::model::{Cause, LifeId, NodeState};
+use crate::model::{Cause, Clocks, LifeId, NodeState};
 use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Statement, kind};
@@ -49,6 +49,8 @@ pub(super) struct Context {
     /// Arrival time of the first byte of the current packet, from which the ages of its entries
     /// count.
     pub began: Time,
+    /// The other clocks, as read after the input had arrived. Current only at a candidate.
+    pub clocks: Clocks,
     /// Settings in force.
     pub settings: Arc<Settings>,
     /// Thresholds of the mechanisms for large or busy clusters.

@@ -19,7 +19,7 @@
 //! | --- | --- |
 //! | [`input`] | packets, timers and commands, passed to their rooms |
 //! | [`report`] | reports on request |
-//! | [`services`] | joining, leaving, observers, bans, heartbeat, topology, deliveries, roster |
+//! | [`services`] | joining, leaving, observers, bans, deliveries, roster, leaders, shared values |
 //! | [`detector`] | who is alive |
 //! | [`rumor`] | speed: fresh entries and claims, down a tree |
 //! | [`sync`] | certainty: comparison and transfer |
@@ -109,6 +109,7 @@ use services::joining::join::Joining;
 use services::joining::witnesses::Witnesses;
 use services::key_proofs;
 use services::latest::Latest;
+use services::leases::Leases;
 use services::leave::Leaving;
 use services::nearby::beacons::Beacons;
 use services::nearby::hints::Hints;
@@ -117,6 +118,7 @@ use services::observer::observing::Observing;
 use services::path_faults::PathFaults;
 use services::renaming;
 use services::roster::Roster;
+use services::shared::Carrier;
 use services::topology::Topology;
 pub use sync::largest_read;
 use sync::own_numbers::OwnNumbers;
@@ -148,6 +150,8 @@ pub struct Engine {
     heartbeat: Heartbeat,
     topology: Topology,
     roster: Option<Box<Roster>>,
+    leases: Leases,
+    carrier: Carrier,
     path_faults: PathFaults,
     deliveries: Deliveries,
     latest: Latest,
@@ -186,6 +190,7 @@ impl Engine {
         let mut cx = Context {
             now,
             began: now,
+            clocks: Default::default(),
             members: Members::new(identity.nonce, cluster, store.contacts.clone()),
             membership: Default::default(),
             addresses: Default::default(),
@@ -239,6 +244,8 @@ impl Engine {
             heartbeat: Heartbeat::new(&mut cx),
             topology: Topology::default(),
             roster: Roster::new(&mut cx),
+            leases: Leases::default(),
+            carrier: Carrier::default(),
             path_faults: PathFaults::default(),
             deliveries: Deliveries::default(),
             latest: Latest::default(),
@@ -287,6 +294,10 @@ impl Engine {
         if self.cx.store.has_questioned_lives() {
             self.latest.on_questions(&mut self.cx, &mut self.sync);
         }
+        if let Some(news) = self.cx.store.news.take() {
+            self.leases.on_news(&mut self.cx, news);
+            self.carrier.on_news(&mut self.cx, news);
+        }
         self.rumors.schedule(&mut self.cx);
         let expiry = self.cx.members.expiries.first().map_or(Time::NEVER, |(at, _)| *at);
         self.cx.timers.set(Timer::Expiry, expiry);
@@ -315,6 +326,7 @@ impl Engine {
                     self.deliveries.on_members_changed(cx);
                     if self.isolation.ends(cx) {
                         self.bans.forget_own(cx);
+                        self.carrier.doubt(cx, cx.now.back(cx.settings.record_time()));
                     }
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),

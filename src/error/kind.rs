@@ -65,6 +65,8 @@ pub enum ErrorKind {
     Internal,
     /// The node is not in the roster, and cannot return.
     Excluded,
+    /// The node is not synced yet, or knows fewer owners than `owners_min`. Try again later.
+    NotReady,
 }
 
 impl ErrorKind {
@@ -106,6 +108,7 @@ impl ErrorKind {
             Status::WrongType => ErrorKind::WrongType,
             Status::Observer => ErrorKind::Observer,
             Status::Excluded => ErrorKind::Excluded,
+            Status::NotReady => ErrorKind::NotReady,
             Status::NoResources => ErrorKind::NoResources,
             Status::Failed => ErrorKind::Failed,
             // Only the C ABI has handles and queues that fail with these.

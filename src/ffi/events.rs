@@ -95,6 +95,15 @@ pub const GOSSIP_EVENT_HELD: u32 = 0x1000000u32;
 ///
 /// Only for subscriptions of gossip_watch_subscribe.
 pub const GOSSIP_EVENT_ASKED: u32 = 0x2000000u32;
+/// The owners of some keys may have changed.
+///
+/// Only for subscriptions of gossip_owners_subscribe and gossip_owners_queue.
+pub const GOSSIP_EVENT_OWNERS: u32 = 0x4000000u32;
+/// This node has begun or ceased to lead; the text says why.
+///
+/// Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_LEADER_*. If you read late, you
+/// get only the last one, so compare the term of gossip_leads.
+pub const GOSSIP_EVENT_LEADER: u32 = 0x8000000u32;
 /// Everything that existed when the subscription began has been reported.
 ///
 /// Comes unrequested after GOSSIP_SUB_INITIAL.
@@ -116,7 +125,7 @@ pub const GOSSIP_EVENTS_MEMBERS: u32 = 0x3ff0u32;
 /// Mask: all events of the node itself.
 pub const GOSSIP_EVENTS_NODE: u32 = 0xf0000u32;
 /// Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a result.
-pub const GOSSIP_EVENTS_WAIT: u32 = 0x1050000u32;
+pub const GOSSIP_EVENTS_WAIT: u32 = 0x9050000u32;
 /// Mask: entries, members and node, without warnings and log lines.
 pub const GOSSIP_EVENTS_ALL: u32 = 0xfffffu32;
 

@@ -11,6 +11,7 @@
 //! | [`status`], [`setting`] | statuses and settings, for bindings |
 //! | [`config`], [`node`], [`queue`], [`sub`], [`watch`] | objects with ids |
 //! | [`cluster`], [`state`], [`journal`], [`merge`], [`roster`] | calls of a node: bans, entries |
+//! | [`owners`], [`leader`], [`shared`] | who does a job, and values that stay |
 //! | [`entries`], [`members`], [`topology`], [`events`] | results, and their accessors |
 //! | [`table`], [`bytes`] | more of them |
 //! | `objects` | the objects that ids name |
@@ -24,13 +25,16 @@ pub mod config;
 pub mod entries;
 pub mod events;
 pub mod journal;
+pub mod leader;
 pub mod members;
 pub mod merge;
 pub mod node;
 mod objects;
+pub mod owners;
 pub mod queue;
 pub mod roster;
 pub mod setting;
+pub mod shared;
 pub mod state;
 pub mod status;
 pub mod sub;

@@ -55,6 +55,9 @@ pub const GOSSIP_WAIT_TOPOLOGY: i32 = 4;
 /// Value of `wait`: the roster has another version than `number`; see gossip_roster, whose errors
 /// end the wait too. With 0: this node is admitted.
 pub const GOSSIP_WAIT_ROSTER: i32 = 5;
+/// Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of
+/// the wait ends the term too.
+pub const GOSSIP_WAIT_TERM_END: i32 = 6;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.
 pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
@@ -65,6 +68,7 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
         GOSSIP_WAIT_LEFT => Ok(Goal::Left),
         GOSSIP_WAIT_TOPOLOGY => Ok(Goal::Topology(number)),
         GOSSIP_WAIT_ROSTER => Ok(Goal::Roster(number)),
+        GOSSIP_WAIT_TERM_END => Ok(Goal::TermEnd(number)),
         _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),
     }
 }

@@ -26,6 +26,9 @@ pub const GOSSIP_GET_DEPARTED: u32 = 1u32;
 /// Flag of gossip_get: the key is a prefix. An empty prefix stands for all keys except reserved
 /// ones, which begin with "cluster:" and need a prefix that begins so.
 pub const GOSSIP_GET_PREFIX: u32 = 2u32;
+/// Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no member
+/// and no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
+pub const GOSSIP_GET_SHARED: u32 = 4u32;
 /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 /// and value, and neither has a time to live.
 pub const GOSSIP_SET_IF_CHANGED: u32 = 1u32;
@@ -212,6 +215,11 @@ pub unsafe extern "C" fn gossip_set_double(
     }
 }
 
+pub(super) fn set_options(ttl_ms: i64, flags: u32) -> Result<SetOptions> {
+    let flags = self::flags(flags, GOSSIP_SET_IF_CHANGED)?;
+    Ok(SetOptions { ttl: ttl(ttl_ms)?, if_changed: flags & GOSSIP_SET_IF_CHANGED != 0 })
+}
+
 pub(super) fn plain(kind: i32, value: &[u8]) -> Result<Plain<'_>> {
     let number = || {
         <[u8; 8]>::try_from(value).map_err(|_| {
@@ -283,9 +291,7 @@ unsafe fn set(
     let node = handle::get::<NodeObject>(node.id)?;
     // SAFETY: as promised by the caller.
     let key = unsafe { self::key(key, key_len, false) }?;
-    let flags = self::flags(flags, GOSSIP_SET_IF_CHANGED)?;
-    let options = SetOptions { ttl: ttl(ttl_ms)?, if_changed: flags & GOSSIP_SET_IF_CHANGED != 0 };
-    let number = node.node.set_encoded(key, type_url, value, options)?;
+    let number = node.node.set_encoded(key, type_url, value, set_options(ttl_ms, flags)?)?;
     if !seq.is_null() {
         // SAFETY: as promised by the caller.
         unsafe { seq.write(number) };
@@ -369,13 +375,19 @@ pub unsafe extern "C" fn gossip_get(
         unsafe {
             let place = self::out(out)?;
             let node = handle::get::<NodeObject>(node.id)?;
-            let flags = self::flags(flags, GOSSIP_GET_DEPARTED | GOSSIP_GET_PREFIX)?;
+            let flags =
+                self::flags(flags, GOSSIP_GET_DEPARTED | GOSSIP_GET_PREFIX | GOSSIP_GET_SHARED)?;
             let prefix = flags & GOSSIP_GET_PREFIX != 0;
             let member = self::member(member)?;
             let key = self::key(key, key_len, prefix)?;
             let departed = flags & GOSSIP_GET_DEPARTED != 0;
             let (store, now) = (node.node.current_store(departed)?, clock::now());
+            let shared = flags & GOSSIP_GET_SHARED != 0;
             let found = match member {
+                _ if shared && (departed || member.is_some()) => {
+                    return Err(invalid("shared values belong to no member"));
+                }
+                _ if shared => EntryViews::Many(store.get_shared(now, key, prefix)?),
                 Some(member) if !prefix => store.get_of(now, member, key, departed).into(),
                 _ if prefix => EntryViews::Many(store.get_prefix(now, member, key, departed)),
                 _ => EntryViews::Many(store.get(now, member, key, departed)),

@@ -65,6 +65,8 @@ pub const GOSSIP_ERR_INTERRUPTED: gossip_status = -26;
 pub const GOSSIP_ERR_OBSERVER: gossip_status = -27;
 /// This node is not in the roster, and cannot return: stop the work that needs the roster.
 pub const GOSSIP_ERR_EXCLUDED: gossip_status = -28;
+/// The node is not synced yet, or knows fewer owners than owners_min; try again later.
+pub const GOSSIP_ERR_NOT_READY: gossip_status = -29;
 
 /// Number of statuses. Bindings read all of them to make their own errors.
 #[unsafe(no_mangle)]

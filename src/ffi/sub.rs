@@ -35,6 +35,10 @@ pub const GOSSIP_SUB_PREFIX: u32 = 4u32;
 /// owner. Implies GOSSIP_SUB_INITIAL, GOSSIP_EVENT_ENTRY_CHANGED and GOSSIP_EVENT_ENTRY_DELETED.
 /// The code of these events is GOSSIP_VIEW_*.
 pub const GOSSIP_SUB_VIEW: u32 = 8u32;
+/// Flag of a subscription: the entries are the shared values; see gossip_share. A key has one row,
+/// whoever writes it. Takes no member and no GOSSIP_SUB_NO_SELF. Of the other kinds of event, only
+/// those of the node come.
+pub const GOSSIP_SUB_SHARED: u32 = 16u32;
 
 /// Code of GOSSIP_EVENT_ENTRY_CHANGED in a view: the entry is new, or its owner is back.
 pub const GOSSIP_VIEW_ADDED: i32 = 1;
@@ -102,14 +106,14 @@ unsafe fn filter(
         return Err(invalid("no kind of event is requested"));
     }
     let known = GOSSIP_SUB_INITIAL | GOSSIP_SUB_NO_SELF | GOSSIP_SUB_PREFIX | GOSSIP_SUB_VIEW;
-    let flags = self::flags(flags, known)?;
+    let flags = self::flags(flags, known | GOSSIP_SUB_SHARED)?;
     let prefix = flags & GOSSIP_SUB_PREFIX != 0;
     // SAFETY: as promised by the caller.
     let (member, key) = unsafe {
         let key = if key.is_null() { None } else { Some(self::key(key, key_len, prefix)?) };
         (self::member(member)?, key)
     };
-    Ok(Filter {
+    let filter = Filter {
         kinds,
         member: member.map(str::to_owned),
         key: key.map(str::to_owned),
@@ -117,10 +121,10 @@ unsafe fn filter(
         initial: flags & GOSSIP_SUB_INITIAL != 0,
         no_self: flags & GOSSIP_SUB_NO_SELF != 0,
         view: flags & GOSSIP_SUB_VIEW != 0,
-        positions: Default::default(),
-        merge: None,
-        watch: None,
-    })
+        shared: flags & GOSSIP_SUB_SHARED != 0,
+        ..Filter::default()
+    };
+    filter.check().map(|()| filter)
 }
 
 /// Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf

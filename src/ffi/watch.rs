@@ -64,7 +64,10 @@ unsafe fn key_part(key: *const c_char, key_len: usize, field: *const c_char) -> 
 }
 
 /// Adds the object of a watch that `make` starts with the watch's id.
-fn add(node: gossip_node, make: impl FnOnce(&NodeObject, u64) -> Result<Watch>) -> Result<u64> {
+pub(super) fn add(
+    node: gossip_node,
+    make: impl FnOnce(&NodeObject, u64) -> Result<Watch>,
+) -> Result<u64> {
     let object = handle::get::<NodeObject>(node.id)?;
     let id = handle::reserve::<WatchObject>()?;
     match make(&object, id) {
@@ -356,7 +359,7 @@ pub unsafe extern "C" fn gossip_watch_answer(
 fn filter(watch: gossip_watch, kinds: u32) -> Result<Filter> {
     match kinds & !(kind::WATCH | kind::NODE_STATE) {
         0 if kinds != 0 => Ok(watch::events(watch.id, kinds)),
-        _ => Err(invalid("a watch has the events CONSENSUS, HELD, ASKED and NODE_STATE")),
+        _ => Err(invalid("a watch has the events CONSENSUS, HELD, ASKED, LEADER and NODE_STATE")),
     }
 }
 
@@ -378,10 +381,10 @@ fn begin(node: u64, watch: gossip_watch) {
 
 /// Subscribes a callback to the events of a watch. The other arguments are as in gossip_subscribe.
 ///
-/// kinds: GOSSIP_EVENT_CONSENSUS, GOSSIP_EVENT_HELD and GOSSIP_EVENT_ASKED; also
-/// GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. GOSSIP_EVENTS_WAIT has
-/// all that a wait needs. Only changes from now on are reported: read the present state after this
-/// call. GOSSIP_ERR_INVALID_ARGUMENT.
+/// kinds: GOSSIP_EVENT_CONSENSUS, GOSSIP_EVENT_HELD, GOSSIP_EVENT_ASKED and GOSSIP_EVENT_LEADER;
+/// also GOSSIP_EVENT_NODE_STATE, because a watch ends early if its node leaves. GOSSIP_EVENTS_WAIT
+/// has all that a wait needs. Only changes from now on are reported: read the present state after
+/// this call. GOSSIP_ERR_INVALID_ARGUMENT.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_watch_subscribe(
     watch: gossip_watch,

@@ -12,6 +12,12 @@ pub type Tags = BTreeMap<String, String>;
 /// Name of the tag that has the zone of a member.
 pub const ZONE_TAG: &str = "zone";
 
+/// Name of the tag that has the weight of a member, unless that is 1.
+pub const WEIGHT_TAG: &str = "cluster.weight";
+
+/// The highest weight. Each unit of it costs time in each question for owners.
+const WEIGHT_MAX: u8 = 100;
+
 /// Maximum size of a member's name in bytes.
 pub const NAME_MAX: usize = 64;
 
@@ -37,6 +43,12 @@ pub struct Contact {
 }
 
 impl Contact {
+    /// Its share of the keys that have owners; 1 if its tag states none.
+    pub fn weight(&self) -> u8 {
+        let stated = self.tags.get(WEIGHT_TAG).and_then(|text| text.parse().ok());
+        stated.filter(|weight| *weight <= WEIGHT_MAX).unwrap_or(1)
+    }
+
     /// The member for people, as in `db1/4242 (5f3a9c01)`: its name and the short form of its id.
     pub fn label(&self) -> String {
         let id = self.life.id.short();

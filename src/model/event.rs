@@ -26,6 +26,8 @@ pub mod kind {
     pub const MERGED: u32 = 0x80_0000;
     pub const HELD: u32 = 0x100_0000;
     pub const ASKED: u32 = 0x200_0000;
+    pub const OWNERS: u32 = 0x400_0000;
+    pub const LEADER: u32 = 0x800_0000;
     pub const INITIAL_DONE: u32 = 0x1000_0000;
     pub const CLOSED: u32 = 0x2000_0000;
     pub const READY: u32 = 0x4000_0000;
@@ -40,7 +42,7 @@ pub mod kind {
     /// All kinds that a filter may name. `INITIAL_DONE` and `CLOSED` are always delivered.
     pub const VALID: u32 = ENTRIES | MEMBERS | NODE | WARNING | LOG | APPENDED;
     /// Kinds that only subscriptions to a watch get.
-    pub const WATCH: u32 = CONSENSUS | HELD | ASKED;
+    pub const WATCH: u32 = CONSENSUS | HELD | ASKED | LEADER;
 }
 
 /// Codes of `CONSENSUS` events.
@@ -49,6 +51,13 @@ pub mod agreement {
     pub const REACHED: i32 = 1;
     pub const CHANGED: i32 = 2;
     pub const LOST: i32 = 3;
+}
+
+/// Codes of `LEADER` events.
+pub mod leadership {
+    #![allow(missing_docs)] // as above
+    pub const BEGUN: i32 = 1;
+    pub const ENDED: i32 = 2;
 }
 
 /// Codes of the events of entries in a view.

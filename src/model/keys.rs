@@ -23,9 +23,12 @@ pub mod key {
     pub const ROSTER: &str = "cluster:roster";
     /// What the member states about that roster, as `cluster_gossip.RosterVote`.
     pub const VOTE: &str = "cluster:vote";
+    /// Present once the member has held a shared value, so that it may inherit them.
+    pub const SHARES: &str = "cluster:shares";
 
     /// All reserved keys.
-    pub const ALL: [&str; 8] = [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE];
+    pub const ALL: [&str; 9] =
+        [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES];
 }
 
 /// Maximum size in bytes of a value under a reserved key. Fits a message whatever `max_value_size`
@@ -60,6 +63,47 @@ pub fn check_journal(key: &str) -> Result<()> {
         return Err(Error::new(Status::InvalidKey, message));
     }
     Ok(())
+}
+
+/// The prefix of the keys that carry shared values.
+pub const SHARED_PREFIX: &str = "cluster:=";
+
+/// The prefix of the keys of candidates.
+pub const LEAD_PREFIX: &str = "cluster:lead/";
+
+/// The key of the entry that carries a shared value.
+pub fn shared_key(key: &str) -> String {
+    [SHARED_PREFIX, key].concat()
+}
+
+/// The key of the candidates under a name.
+pub fn lead_key(name: &str) -> String {
+    [LEAD_PREFIX, name].concat()
+}
+
+/// Checks the key of a shared value: it leaves room for the prefix, and is not reserved.
+pub fn check_shared(key: &str) -> Result<()> {
+    let (length, max) = (key.len(), KEY_MAX - SHARED_PREFIX.len());
+    if length > max {
+        let message = format!("the key has {length} bytes; that of a shared value has up to {max}");
+        return Err(Error::new(Status::InvalidKey, message));
+    }
+    check_user_key(key)
+}
+
+/// Checks the name of an election: it leaves room for the prefix.
+pub fn check_election(name: &str) -> Result<()> {
+    let (length, max) = (name.len(), KEY_MAX - LEAD_PREFIX.len());
+    if !(1..=max).contains(&length) {
+        let message = format!("the name has {length} bytes; that of a leader has 1 to {max}");
+        return Err(Error::new(Status::InvalidArgument, message));
+    }
+    Ok(())
+}
+
+/// Whether this key carries a shared value or a candidacy. These have limits of their own.
+pub fn is_of_service(key: &str) -> bool {
+    key.starts_with(SHARED_PREFIX) || key.starts_with(LEAD_PREFIX)
 }
 
 /// Whether the library writes this key. Such keys do not count against the host's limits.

@@ -3,7 +3,8 @@
 //! A new kind of wait is a variant of [`Goal`] with its line in [`Goal::look`]. Whatever changes
 //! its result must call [`Store::check_goals`].
 //!
-//! Locks: the table of watches; under it those of the node's state, the members and the roster.
+//! Locks: the table of watches; under it those of the node's state, the members, the roster and
+//! the terms.
 
 use std::sync::{Arc, OnceLock};
 
@@ -26,6 +27,8 @@ pub(crate) enum Goal {
     Topology(u64),
     /// The roster has another version than this one.
     Roster(u64),
+    /// The node does not lead in this term.
+    TermEnd(u64),
 }
 
 impl Goal {
@@ -36,6 +39,7 @@ impl Goal {
             Goal::Members(count) => store.members.present() >= count,
             Goal::Synced => store.is_synced(),
             Goal::Topology(version) => store.members.version() != version,
+            Goal::TermEnd(term) => !store.has_term(term),
             Goal::Roster(version) => match store.roster_version() {
                 Ok(present) => present != version,
                 Err(error) => return Some(Err(error)),

@@ -5,24 +5,28 @@
 //! which alone applies entries of other members, and by the runtime and the C ABI. Knows no packets
 //! or peers, and has no timer.
 //!
-//! Locks are taken in this order: the writer's (own entries), a consensus check's, a shard's (one
-//! look-up or one write), the subscription table's, a queue's, the members'. Changes are offered to
-//! subscriptions under the lock that orders the writes of their owner, so that each (member, key)
-//! is reported in order.
+//! Locks are taken in this order: the shared values', the writer's (own entries), a consensus
+//! check's, a shard's (one look-up or one write), the subscription table's, a queue's, the
+//! members'. Changes are offered to subscriptions under the lock that orders the writes of their
+//! owner, so that each (member, key) is reported in order.
 
 pub mod consensus;
 pub mod entries;
 pub mod events;
 pub mod export;
 pub(crate) mod goal;
+pub mod leaders;
 pub mod members;
 pub mod merge;
+pub(crate) mod news;
+mod owners;
 mod roster;
+pub mod shared;
 pub mod statistics;
 
 pub use entries::writer::SetRequest;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -38,7 +42,9 @@ use crate::store::events::lines::Line;
 use crate::store::events::queue::Note;
 use crate::store::events::{hub, queue};
 use crate::store::members::contacts;
+use crate::store::members::owners::is_eligible;
 use crate::store::merge::{Merge, Merged};
+use crate::store::news::News;
 use crate::time::Time;
 
 /// Number of initial entries that are checked under one hold of the members' lock, which bounds how
@@ -75,6 +81,11 @@ pub struct Store {
     /// The watches for goals that have no result yet, by their ids.
     goals: Mutex<BTreeMap<u64, Arc<goal::GoalWatch>>>,
     roster: Mutex<roster::Shown>,
+    /// The terms in which this node leads.
+    terms: Mutex<BTreeSet<u64>>,
+    shared: shared::Shared,
+    /// Changes that the engine's services have not seen yet.
+    pub(crate) news: news::Inbox,
     shards: shards::Shards,
     types: interner::Interner,
     writer: Mutex<writer::Writer>,
@@ -113,6 +124,9 @@ impl Store {
             checks: consensus::Checks::default(),
             goals: Mutex::default(),
             roster: Mutex::default(),
+            terms: Mutex::default(),
+            shared: shared::Shared::default(),
+            news: news::Inbox::default(),
             members,
             contacts,
             shards: shards::Shards::default(),
@@ -166,7 +180,11 @@ impl Store {
     /// Puts new settings in force.
     pub fn set_settings(&self, settings: Arc<Settings>) {
         self.hub.set_log_level(settings.log_level);
-        *self.settings.write() = settings;
+        let min = settings.owners_min;
+        let former = std::mem::replace(&mut *self.settings.write(), settings);
+        if former.owners_min != min && self.is_synced() {
+            self.hub.owners(|_| true);
+        }
     }
 
     /// The visible entries under `key`, of one member or of all present ones, ordered by member id.
@@ -272,6 +290,13 @@ impl Store {
         tag: u64,
     ) -> Result<(), hub::SubscribeError> {
         let (key, is_prefix) = (filter.key.clone(), filter.prefix);
+        if filter.shared {
+            let index = self.shared.index.read();
+            return self.hub.subscribe(filter, queue, sub, tag, &mut |offer| {
+                let all = index.find(key.as_deref().unwrap_or(""), is_prefix || key.is_none());
+                offer(&all.filter(|entry| !entry.head().deleted).cloned().collect::<Vec<_>>());
+            });
+        }
         self.hub.subscribe(filter, queue, sub, tag, &mut |offer| {
             let mut found = Vec::new();
             let add = |entry: &Entry| found.extend(entry.is_visible(now).then(|| entry.clone()));
@@ -361,6 +386,7 @@ impl Store {
             self.has_failed.store(state == NodeState::Failed, Ordering::Relaxed);
         }
         self.hub.node_state(state as i32, why);
+        self.news.add(News::VIEW);
         self.check_state();
         self.check_goals();
     }
@@ -375,17 +401,22 @@ impl Store {
     pub fn set_synced(&self) {
         if self.hub.set_synced(true) {
             self.hub.synced();
-            self.check_state();
-            self.check_goals();
+            self.on_synced_changed();
         }
     }
 
     /// Notes that the node's view is no longer complete.
     pub fn set_unsynced(&self) {
         if !self.is_frozen() && self.hub.set_synced(false) {
-            self.check_state();
-            self.check_goals();
+            self.on_synced_changed();
         }
+    }
+
+    fn on_synced_changed(&self) {
+        self.news.add(News::VIEW);
+        self.hub.owners(|_| true);
+        self.check_state();
+        self.check_goals();
     }
 
     /// Whether enough members acknowledged the departure; `None` until leaving has ended.
@@ -427,7 +458,18 @@ impl Store {
         if entry.key_bytes().starts_with(keys::JOURNAL_PREFIX.as_bytes()) {
             self.hub.journals().put(entry, old.as_ref());
         }
+        self.note_for_services(entry);
         old
+    }
+
+    /// Lets the engine look at an entry that has come or gone, if a service of it owns the key.
+    fn note_for_services(&self, entry: &Entry) {
+        let key = entry.key_bytes();
+        if key.starts_with(keys::SHARED_PREFIX.as_bytes()) {
+            self.note_shared(&entry.key()[keys::SHARED_PREFIX.len()..]);
+        } else if key.starts_with(keys::LEAD_PREFIX.as_bytes()) {
+            self.news.add(News::CANDIDATES);
+        }
     }
 
     /// Shows readers the journals of a life up to the sequence number `to`, because all its entries
@@ -451,6 +493,9 @@ impl Store {
         }
         if self.members.orphans.contains(entry.head().life.nonce) {
             return old;
+        }
+        if entry.key_bytes().starts_with(keys::SHARED_PREFIX.as_bytes()) {
+            self.take_in(now, entry);
         }
         if entry.is_visible(now) || old.as_ref().is_some_and(|old| old.is_visible(now)) {
             self.notify_written(entry, old.as_ref(), now);
@@ -502,6 +547,7 @@ impl Store {
         if taken.is_some() && entry.key_bytes().starts_with(keys::JOURNAL_PREFIX.as_bytes()) {
             self.hub.journals().forget(entry);
         }
+        self.note_for_services(entry);
         taken.inspect(|entry| self.hub.entry_forgotten(entry)).is_some()
     }
 
@@ -525,7 +571,12 @@ impl Store {
     ) {
         if !self.is_frozen() {
             let lives = removed.iter().copied().chain(shown.iter().map(|(_, claim)| claim.nonce));
-            self.check_members(lives, now, || self.members.change(removed, shown));
+            let mut moved = Vec::new();
+            self.check_members(lives, now, || moved = self.members.change(removed, shown));
+            self.news.add(News::VIEW);
+            if !moved.is_empty() && self.is_synced() {
+                self.hub.owners(|tag| moved.iter().any(|m| is_eligible(m.status, &m.contact, tag)));
+            }
         }
     }
 

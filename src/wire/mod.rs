@@ -14,4 +14,5 @@ pub mod proto;
 mod records;
 pub mod sealed;
 pub mod segment;
+pub mod shared;
 pub mod value;

@@ -79,8 +79,13 @@ pub const VIEW_CHANGE: Enum = Enum {
 };
 
 /// Events that only the bindings themselves get: for waits, and to compute parts of values.
-const INTERNAL: [&str; 4] =
-    ["GOSSIP_EVENT_HELD", "GOSSIP_EVENT_ASKED", "GOSSIP_EVENT_READY", "GOSSIP_EVENTS_WAIT"];
+const INTERNAL: [&str; 5] = [
+    "GOSSIP_EVENT_HELD",
+    "GOSSIP_EVENT_LEADER",
+    "GOSSIP_EVENT_ASKED",
+    "GOSSIP_EVENT_READY",
+    "GOSSIP_EVENTS_WAIT",
+];
 
 /// All enumerations.
 pub const ALL: [&Enum; 9] = [

@@ -9,9 +9,10 @@ use std::path::Path;
 use cbindgen::{Builder, Config, ItemType};
 
 /// The files of `src/ffi` in the header's order. Statuses and types come before them.
-pub const SECTIONS: [&str; 17] = [
+pub const SECTIONS: [&str; 20] = [
     "setting", "config", "node", "cluster", "state", "entries", "journal", "merge", "members",
-    "topology", "roster", "sub", "queue", "events", "watch", "table", "bytes",
+    "topology", "roster", "sub", "queue", "events", "watch", "owners", "leader", "shared", "table",
+    "bytes",
 ];
 
 /// Major, minor and patch version of the library, which is another package than this program.

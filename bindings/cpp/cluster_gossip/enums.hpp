@@ -130,6 +130,8 @@ enum class event_kind : std::uint32_t {
     appended = GOSSIP_EVENT_APPENDED,
     /// The merged value of a key has changed; see gossip_merge_queue.
     merged = GOSSIP_EVENT_MERGED,
+    /// The owners of some keys may have changed.
+    owners = GOSSIP_EVENT_OWNERS,
     /// Everything that existed when the subscription began has been reported.
     initial_done = GOSSIP_EVENT_INITIAL_DONE,
     /// The last event of a subscription: its node has left, has failed or was closed, or its watch

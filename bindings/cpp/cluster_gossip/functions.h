@@ -161,6 +161,17 @@
     X(gossip_watch_subscribe_queue) \
     X(gossip_watch_free) \
     X(gossip_wait_held) \
+    X(gossip_owners) \
+    X(gossip_owns) \
+    X(gossip_owners_check) \
+    X(gossip_owners_subscribe) \
+    X(gossip_owners_queue) \
+    X(gossip_watch_leader) \
+    X(gossip_leads) \
+    X(gossip_leader) \
+    X(gossip_share) \
+    X(gossip_share_plain) \
+    X(gossip_unshare) \
     X(gossip_table_len) \
     X(gossip_table_text) \
     X(gossip_table_number) \

@@ -296,6 +296,18 @@ public:
     result<void> try_roster_founders(std::uint64_t value) {
         return put("roster_founders", setting_text(value));
     }
+    /// This member's share of the keys that have owners. Default: 1. Allowed: 0..100.
+    result<void> try_weight(std::uint64_t value) { return put("weight", setting_text(value)); }
+    /// Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
+    /// Default: 1. Allowed: 0..1000000.
+    result<void> try_owners_min(std::uint64_t value) {
+        return put("owners_min", setting_text(value));
+    }
+    /// Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for each.
+    /// Default: 16MiB. Allowed: 1KiB..1GiB.
+    result<void> try_max_shared_size(std::uint64_t value) {
+        return put("max_shared_size", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -399,6 +411,9 @@ public:
         return checked(try_roster_join_timeout(value));
     }
     C &roster_founders(std::uint64_t value) { return checked(try_roster_founders(value)); }
+    C &weight(std::uint64_t value) { return checked(try_weight(value)); }
+    C &owners_min(std::uint64_t value) { return checked(try_owners_min(value)); }
+    C &max_shared_size(std::uint64_t value) { return checked(try_max_shared_size(value)); }
 #endif
 
 private:

@@ -109,6 +109,11 @@ namespace ClusterGossip
         /// This node is not in the roster, and cannot return: stop the work that needs the roster.
         /// </summary>
         Excluded = -28,
+
+        /// <summary>
+        /// The node is not synced yet, or knows fewer owners than owners_min; try again later.
+        /// </summary>
+        NotReady = -29,
     }
 
     /// <summary>The state of a node in its cluster.</summary>
@@ -352,6 +357,9 @@ namespace ClusterGossip
 
         /// <summary>The merged value of a key has changed; see gossip_merge_queue.</summary>
         Merged = 0x800000,
+
+        /// <summary>The owners of some keys may have changed.</summary>
+        Owners = 0x4000000,
 
         /// <summary>
         /// Everything that existed when the subscription began has been reported.

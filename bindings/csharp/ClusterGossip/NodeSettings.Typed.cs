@@ -622,5 +622,34 @@ namespace ClusterGossip
             get => Typed<int?>("roster_founders");
             set => this["roster_founders"] = value;
         }
+
+        /// <summary>
+        /// This member's share of the keys that have owners. Default: 1. Allowed: 0..100.
+        /// </summary>
+        public int? Weight
+        {
+            get => Typed<int?>("weight");
+            set => this["weight"] = value;
+        }
+
+        /// <summary>
+        /// Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
+        /// Default: 1. Allowed: 0..1000000.
+        /// </summary>
+        public int? OwnersMin
+        {
+            get => Typed<int?>("owners_min");
+            set => this["owners_min"] = value;
+        }
+
+        /// <summary>
+        /// Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for
+        /// each. Default: 16MiB. Allowed: 1KiB..1GiB.
+        /// </summary>
+        public long? MaxSharedSize
+        {
+            get => Typed<long?>("max_shared_size");
+            set => this["max_shared_size"] = value;
+        }
     }
 }

@@ -66,6 +66,7 @@ impl Engine {
         let expired = self.heartbeat.check_others(cx);
         self.bans.ban_expired(cx, &expired);
         self.isolation.look(cx);
+        self.leases.on_timeout(cx);
         self.path_faults.look(cx, &mut self.detector);
     }
 

@@ -68,6 +68,8 @@ impl Engine {
             housekeeping::expire(&mut self.cx);
             self.remembering.write(&mut self.cx);
             self.bans.flush(&mut self.cx);
+            self.leases.on_leave(&mut self.cx);
+            self.carrier.on_leave(&mut self.cx);
             self.rumors.on_leave(&mut self.cx);
             leave::publish(&mut self.cx);
             local::drain(&mut self.cx);

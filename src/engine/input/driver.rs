@@ -112,6 +112,8 @@ impl Engine {
             Timer::Heartbeat => self.heartbeat.on_timeout(cx),
             Timer::Bans => self.bans.on_timeout(cx),
             Timer::Roster => self.roster.iter_mut().for_each(|roster| roster.look(cx)),
+            Timer::Leases => self.leases.on_timeout(cx),
+            Timer::Shared => self.carrier.on_timeout(cx, self.deliveries.lowest_awaited()),
             Timer::Content => {
                 self.sync.on_content_timeout(cx);
                 if cx.is_active() {
@@ -307,9 +309,10 @@ impl Engine {
             cx.members.iter_mut().for_each(|member| member.peer.forget_local(me));
             self.deliveries.forget_proofs();
         }
-        if pause >= removal::record_time(&cx.settings) {
+        if pause >= cx.settings.record_time() {
             let addresses = removal::forget_everybody(cx);
             self.bans.forget_own(cx);
+            self.carrier.doubt(cx, cx.now);
             self.joining.rejoin(cx, addresses);
         }
         self.settle();

@@ -10,6 +10,7 @@
 mod chores;
 pub(in crate::engine) mod commands;
 pub(in crate::engine) mod driver;
+mod elections;
 pub(in crate::engine) mod nearby;
 pub(in crate::engine) mod observer;
 pub(in crate::engine) mod receive;

@@ -25,7 +25,7 @@ pub(in crate::engine) fn needs_timer(role: Role, timer: Timer) -> bool {
     use Timer::*;
     role == Role::Member
         || matches!(timer, Expiry | Gap | Repair | Backlog | Topology | Bans | Housekeeping)
-        || matches!(timer, Seeds | Hints | Beacon | Observe | Roster)
+        || matches!(timer, Seeds | Hints | Beacon | Observe | Roster | Shared)
 }
 
 /// Whether an effect concerns a role. Most of them lead to tasks of members.

@@ -355,6 +355,8 @@ impl Engine {
             Frame::Withholding => self.deliveries.on_withholding(cx, life),
             Frame::ReadableQuery(from) => proof::answer(cx, life, from),
             Frame::Readable(readable) => self.deliveries.on_readable(cx, life, &readable),
+            Frame::Lease(lease) => self.leases.on_lease(cx, life, &lease),
+            Frame::LeaseAnswer(answer) => self.leases.on_answer(cx, life, &answer),
             Frame::Compressed(_)
             | Frame::Padding(_)
             | Frame::Observe(_)

@@ -4,9 +4,7 @@
 //! the member is removed, and only its claim is remembered for `departed_record`.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use crate::config::settings::Settings;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::departed::DepartedRole;
@@ -21,15 +19,6 @@ use crate::time::Time;
 /// Number of departed lives that are remembered besides two for each member at the peak. It lets a
 /// small cluster remember many restarts with random ids, for some hundred kB.
 const DEPARTED_SPARE: usize = 1024;
-
-/// Minimum time for which a departed life is remembered, as a multiple of `suspicion_stalled`. A
-/// member that was cut off can revive the others until it has noticed that they are gone.
-const RECORD_STALLED_MIN: u32 = 4;
-
-/// Time for which a departed life is remembered.
-pub(crate) fn record_time(settings: &Settings) -> Duration {
-    settings.departed_record.max(settings.suspicion_stalled * RECORD_STALLED_MIN)
-}
 
 /// The latest life of an id whose state is here.
 pub(crate) fn latest_life(cx: &Context, id: &str) -> Option<LifeId> {
@@ -137,7 +126,7 @@ pub(crate) fn remember(cx: &mut Context, claim: Claim, known: u64, role: Departe
 
 /// Warns if a departed member is forgotten in less than half of its time.
 fn warn_evicted(cx: &mut Context, claim: &Claim, max: usize) {
-    let (age, time) = (cx.now.since(claim.since), record_time(&cx.settings));
+    let (age, time) = (cx.now.since(claim.since), cx.settings.record_time());
     if age >= time / 2 {
         return;
     }
@@ -162,7 +151,7 @@ pub(crate) fn forget(cx: &mut Context, life: LifeId) {
 
 /// Removes members whose grace period is over, and forgets lives that departed long ago.
 pub(crate) fn prune(cx: &mut Context) {
-    let (now, grace, record) = (cx.now, cx.settings.departed_grace, record_time(&cx.settings));
+    let (now, grace, record) = (cx.now, cx.settings.departed_grace, cx.settings.record_time());
     if cx.members.first_departure + grace <= now {
         end_grace(cx, |m| m.claim.since + grace <= now);
         let gone = cx.members.others().filter(|(_, m)| !m.is_present());

@@ -7,7 +7,6 @@
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::engine::membership::removal::record_time;
 use crate::error::Status;
 use crate::model::event::Level;
 use crate::time::Time;
@@ -83,7 +82,7 @@ impl Isolation {
             return false;
         }
         let ended = *self.ended.get_or_insert(cx.now);
-        if ended.since(self.since) < record_time(&cx.settings) || ended + MERGE_TIME < cx.now {
+        if ended.since(self.since) < cx.settings.record_time() || ended + MERGE_TIME < cx.now {
             return false;
         }
         // A member that has started later does not show that there was another side.

@@ -1,6 +1,6 @@
 //! Services on top of the other rooms: joining, leaving, bans, the heartbeat, the topology,
 //! deliveries, the latest lives for readers of journals, copies of this node, proofs of keys, the
-//! roster, and housekeeping.
+//! roster, leaders, shared values, and housekeeping.
 //!
 //! Each service owns its state and its timers, and may call every room below. Services do not call
 //! each other, except that observing uses the handshake and the seeds of joining. Frames:
@@ -15,10 +15,12 @@ pub(in crate::engine) mod isolation;
 pub(in crate::engine) mod joining;
 pub(in crate::engine) mod key_proofs;
 pub(in crate::engine) mod latest;
+pub(in crate::engine) mod leases;
 pub(in crate::engine) mod leave;
 pub(in crate::engine) mod nearby;
 pub(in crate::engine) mod observer;
 pub(in crate::engine) mod path_faults;
 pub(in crate::engine) mod renaming;
 pub(in crate::engine) mod roster;
+pub(in crate::engine) mod shared;
 pub(in crate::engine) mod topology;

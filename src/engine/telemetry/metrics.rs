@@ -127,6 +127,10 @@ counters! {
         deaths: "Members declared dead by this node",
         members_lost: "Members that have died or restarted without leaving, whoever has found it",
         members_banned: "Bans that have hidden a member here",
+        terms_begun: "Terms in which this node has begun to lead",
+        terms_lost: "Terms that have ended without a resignation",
+        shared_inherited: "Shared values that this node has published again: their carrier was gone",
+        shared_dropped: "Shared values dropped: malformed, or far beyond max_shared_size",
         members_revived: "Dead members that returned together after a partition",
         records_unproven: "Records dropped: their member has not answered at the address that they \
             state",

@@ -91,6 +91,8 @@ pub enum Event {
         /// The members, and how they differ from those of the last event.
         topology: Topology,
     },
+    /// The owners of some keys may have changed; see [`Filter::owners`](crate::Filter::owners).
+    Owners,
     /// All members agree on a value, and did not before. The entry has the value. Only from
     /// [`Consensus::changes`](crate::Consensus::changes), like the next two.
     ConsensusReached(Entry),
@@ -147,6 +149,7 @@ impl Event {
             kind::MEMBER_REMOVED => Event::MemberRemoved(member()?),
             kind::NODE_STATE => Event::NodeState { state: node_state(raw.code)?, reason: text() },
             kind::SYNCED => Event::Synced,
+            kind::OWNERS => Event::Owners,
             kind::TOPOLOGY => {
                 let topology = Topology::new(raw.topology.clone()?, raw.taken_at);
                 let (members, hash) = (topology.members().len(), topology.hash());
@@ -193,6 +196,7 @@ impl Event {
             Event::MemberRemoved(_) => "member_removed",
             Event::NodeState { .. } => "node_state",
             Event::Synced => "synced",
+            Event::Owners => "owners",
             Event::Topology { .. } => "topology",
             Event::ConsensusReached(_) => "consensus_reached",
             Event::ConsensusChanged(_) => "consensus_changed",

@@ -5,6 +5,7 @@ use std::fmt;
 use std::ops::{BitOr, BitOrAssign};
 
 use crate::model::event::kind;
+use crate::runtime::api::owners::OwnerOptions;
 use crate::store::events::hub;
 use crate::store::merge::Merge;
 
@@ -119,6 +120,8 @@ pub struct Rest {
     positions: BTreeMap<String, u64>,
     merge: Option<Merge>,
     view: bool,
+    shared: bool,
+    owners: bool,
 }
 
 impl Filter {
@@ -158,6 +161,21 @@ impl Filter {
         let mut filter = Filter::new(EventKinds(kind::MERGED)).key(key).initial();
         filter.rest.merge = Some(merge);
         filter
+    }
+
+    /// Receives the changes of shared values, whoever writes them. [`Filter::key()`],
+    /// [`Filter::prefix()`], [`Filter::initial()`] and [`Filter::view()`] apply.
+    pub fn shared() -> Filter {
+        let mut filter = Filter::entries();
+        filter.rest.shared = true;
+        filter
+    }
+
+    /// Receives [`Event::Owners`](crate::Event::Owners) when the owners of any key may have
+    /// changed, and once at the start if the node is synced. Only the tag of `options` counts.
+    pub fn owners(options: &OwnerOptions) -> Filter {
+        let rest = Rest { owners: true, ..Rest::default() };
+        Filter { what: kind::OWNERS, key: options.tag.clone(), rest, ..Filter::default() }
     }
 
     /// Continues a member's journals behind the entry at `position`: the
@@ -215,9 +233,22 @@ impl Filter {
 
     pub(in crate::runtime) fn into_raw(self) -> hub::Filter {
         let Filter { what: kinds, member, key, prefix, initial, no_self, rest } = self;
-        let Rest { positions, merge, view } = rest;
+        let Rest { positions, merge, view, shared, owners } = rest;
         let watch = None;
-        hub::Filter { kinds, member, key, prefix, initial, no_self, view, positions, merge, watch }
+        hub::Filter {
+            kinds,
+            member,
+            key,
+            prefix,
+            initial,
+            no_self,
+            view,
+            positions,
+            merge,
+            watch,
+            shared,
+            owners,
+        }
     }
 }
 

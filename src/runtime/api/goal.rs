@@ -27,6 +27,7 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
             format!("this node is not admitted to the roster{after}; {}", seeds(shared)?)
         }
         Goal::Roster(_) => format!("the roster is the same{after}"),
+        Goal::TermEnd(term) => format!("this node still leads in term {term}{after}"),
         Goal::Synced => {
             let present = shared.store.members.present();
             format!(

@@ -30,6 +30,7 @@ pub struct View {
     node: Node,
     key: String,
     is_prefix: bool,
+    is_shared: bool,
 }
 
 /// A change of a [`View`]. For one member and key they come as added, changed, removed.
@@ -60,12 +61,18 @@ impl ViewChange {
 impl Node {
     /// The live table of the entries under `key`.
     pub fn view(&self, key: &str) -> View {
-        View { node: self.clone(), key: key.to_owned(), is_prefix: false }
+        View { node: self.clone(), key: key.to_owned(), is_prefix: false, is_shared: false }
     }
 
     /// The live table of the entries under all keys that begin with `prefix`.
     pub fn view_prefix(&self, prefix: &str) -> View {
         View { is_prefix: true, ..self.view(prefix) }
+    }
+
+    /// The live table of the shared values whose keys begin with `prefix`. Its rows are keys,
+    /// whoever has written them.
+    pub fn view_shared(&self, prefix: &str) -> View {
+        View { is_shared: true, ..self.view_prefix(prefix) }
     }
 }
 
@@ -74,19 +81,26 @@ impl View {
         if self.is_prefix { Query::prefix(&self.key) } else { Query::key(&self.key) }
     }
 
-    /// All entries at this moment, ordered by member id and key.
+    /// All entries at this moment, ordered by member id and key; shared values by key.
     ///
     /// # Errors
     /// As [`Node::get`].
     pub fn entries(&self) -> Result<Vec<Entry>> {
+        if self.is_shared {
+            return self.node.get_shared_prefix(&self.key);
+        }
         self.node.get(self.query())
     }
 
-    /// The entry of a member; in the view of a prefix, its one with the lowest key.
+    /// The entry of a member; in the view of a prefix, its one with the lowest key. In a view of
+    /// shared values, pass the whole key in place of a member.
     ///
     /// # Errors
     /// As [`Node::get`].
     pub fn get(&self, member: &str) -> Result<Option<Entry>> {
+        if self.is_shared {
+            return Ok(self.node.get_shared(member)?.filter(|_| member.starts_with(&self.key)));
+        }
         Ok(self.node.get(self.query().member(member))?.into_iter().next())
     }
 
@@ -99,8 +113,8 @@ impl View {
         &self,
         mut callback: impl FnMut(ViewChange) + Send + 'static,
     ) -> Result<Subscription> {
-        let filter = Filter::new(EventKinds::ENTRY_CHANGED).key(&self.key).view();
-        let filter = Filter { prefix: self.is_prefix, ..filter };
+        let all = if self.is_shared { Filter::shared() } else { EventKinds::ENTRY_CHANGED.into() };
+        let filter = Filter { prefix: self.is_prefix, ..all.key(&self.key).view() };
         self.node
             .on_raw(filter, move |raw| ViewChange::new(raw).into_iter().for_each(&mut callback))
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::engine::Outcome;
 use crate::error::{Error, Result, Status, shown};
-use crate::model::Holders;
 use crate::model::keys::key;
+use crate::model::{Holders, LeaderOptions};
 use crate::runtime::api::goal;
 use crate::runtime::api::node::Node;
 use crate::runtime::host::clock;
@@ -16,6 +16,7 @@ use crate::store::consensus::{Check, KeyPart, Part, Voters};
 use crate::store::entries::entry::EntryView;
 use crate::store::events::hub::Filter;
 use crate::store::goal::{Goal, GoalWatch};
+use crate::store::leaders::Seat;
 use crate::wire::fields::FieldPath;
 
 /// A condition that a node watches. Must be ended with [`Node::end_watch`].
@@ -34,10 +35,12 @@ enum Condition {
     Held(Outcome),
     /// The node itself reaches a goal.
     Goal(Arc<GoalWatch>),
+    /// The node leads.
+    Leader(Arc<Seat>),
 }
 
 /// A condition that holds. For a consensus, the number of the agreement, which is passed to
-/// [`Watch::note_read`] once the host has the entry with the agreed value.
+/// [`Watch::note_read`] once the host has the entry with the agreed value. For a leader, the term.
 pub(crate) type Reached = (u64, Option<EntryView>);
 
 impl Watch {
@@ -108,6 +111,32 @@ impl Node {
         Ok(Watch { id, condition: Condition::Held(outcome) })
     }
 
+    /// Stands as a candidate, and watches until this node leads.
+    pub(crate) fn watch_leader(
+        &self,
+        id: u64,
+        name: &str,
+        options: LeaderOptions,
+    ) -> Result<Watch> {
+        let seat = Arc::new(Seat::new(id, name));
+        self.open_shared()?.with_engine(|engine, now| {
+            engine.stand((now, clock::clocks()), seat.clone(), options)
+        })??;
+        Ok(Watch { id, condition: Condition::Leader(seat) })
+    }
+
+    /// The term in which this node leads, and the time that is left of its lease.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: the watch is for something else.
+    pub(crate) fn leads(&self, watch: &Watch) -> Result<Option<(u64, Duration)>> {
+        let Condition::Leader(seat) = &watch.condition else {
+            return Err(Error::new(Status::InvalidArgument, "this watch is not for a leader"));
+        };
+        let is_running = self.store().is_ok_and(|store| store.why_over().is_none());
+        Ok(is_running.then(|| seat.leads(clock::steady).ok()?).flatten())
+    }
+
     /// Watches until the node reaches a goal.
     #[cfg(feature = "capi")]
     pub(crate) fn watch_goal(&self, id: u64, goal: Goal) -> Result<Watch> {
@@ -132,6 +161,10 @@ impl Node {
             }
             Condition::Held(_) => {}
             Condition::Goal(goal) => store.end_goal(id, goal, ended()),
+            Condition::Leader(seat) => {
+                // Fails if the node has failed meanwhile. Its lease then runs out.
+                let _ = self.shared().with_engine(|engine, now| engine.resign(now, seat, &ended()));
+            }
         }
         store.end_watch(id);
     }
@@ -156,6 +189,10 @@ impl Node {
                 None => store.why_over().map(Err),
             },
             Condition::Goal(goal) => Some(goal.look(store)?.map(|()| (0, None))),
+            Condition::Leader(seat) => match seat.leads(clock::steady) {
+                Err(error) => Some(Err(error)),
+                Ok(lead) => store.why_over().map(Err).or(lead.map(|(term, _)| Ok((term, None)))),
+            },
         }
     }
 
@@ -239,6 +276,10 @@ impl Node {
                     .unwrap_or_else(|| "the members hold the entry since a moment ago".to_owned())
             }
             Condition::Goal(watch) => goal::missing(self.open_shared()?, watch.goal, waited)?,
+            Condition::Leader(seat) => {
+                let why = self.shared().with_engine(|e, _| e.explain_candidacy(&seat.name))?;
+                format!("this node does not lead {}: {why}", shown(&seat.name))
+            }
         };
         Err(Error::new(Status::Timeout, text))
     }

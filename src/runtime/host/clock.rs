@@ -12,6 +12,7 @@ use rand::TryRngCore;
 use rand::rngs::OsRng;
 
 use crate::error::{Error, Result, Status};
+use crate::model::Clocks;
 use crate::runtime::host::fork::PerProcess;
 use crate::time::Time;
 
@@ -48,24 +49,43 @@ const CLOCKS: [libc::clockid_t; 2] = [libc::CLOCK_MONOTONIC, libc::CLOCK_BOOTTIM
 #[cfg(target_os = "macos")]
 const CLOCKS: [libc::clockid_t; 2] = [libc::CLOCK_UPTIME_RAW, libc::CLOCK_MONOTONIC_RAW];
 
-/// Total time that the host has been asleep, while the clock of [`now`] stood still.
+/// Reads a clock of the operating system.
 #[cfg(any(target_os = "linux", target_os = "macos"))]
 #[allow(unsafe_code)]
+fn read(clock: libc::clockid_t) -> Option<Duration> {
+    // SAFETY: zero is valid for a struct of numbers. Some platforms have padding fields in it.
+    let mut time: libc::timespec = unsafe { std::mem::zeroed() };
+    // SAFETY: the call writes one `timespec`, and `time` is one.
+    let failed = unsafe { libc::clock_gettime(clock, &mut time) } != 0;
+    let nanos = Duration::from_nanos(u64::try_from(time.tv_nsec).unwrap_or(0));
+    (!failed).then(|| Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or(0)) + nanos)
+}
+
+/// Total time that the host has been asleep, while the clock of [`now`] stood still.
+#[cfg(any(target_os = "linux", target_os = "macos"))]
 pub(crate) fn asleep() -> Duration {
-    let read = |clock| {
-        // SAFETY: zero is valid for a struct of numbers. Some platforms have padding fields in it.
-        let mut time: libc::timespec = unsafe { std::mem::zeroed() };
-        // SAFETY: the call writes one `timespec`, and `time` is one.
-        let failed = unsafe { libc::clock_gettime(clock, &mut time) } != 0;
-        let nanos = Duration::from_nanos(u64::try_from(time.tv_nsec).unwrap_or(0));
-        if failed {
-            Duration::ZERO
-        } else {
-            Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or(0)) + nanos
-        }
-    };
-    let [awake, total] = CLOCKS.map(read);
+    let [awake, total] = CLOCKS.map(|clock| read(clock).unwrap_or_default());
     total.saturating_sub(awake)
+}
+
+/// The time on a clock that goes on while the host sleeps. It has another origin than [`now`].
+pub(crate) fn steady() -> Time {
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    if let Some(total) = read(CLOCKS[1]) {
+        return Time::from_micros(ORIGIN_MICROS) + total;
+    }
+    now()
+}
+
+/// The wall clock, in microseconds since 1970 in UTC; 0 if it is earlier.
+pub(crate) fn wall_us() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// Reads the clocks that leases need.
+pub(crate) fn clocks() -> Clocks {
+    Clocks { steady: steady(), wall_us: wall_us() }
 }
 
 /// Always zero. On Windows the clock of [`now`] goes on during sleep, so late timers show it.

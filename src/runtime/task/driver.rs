@@ -217,6 +217,7 @@ impl Driver {
                 Ok((n, from)) => {
                     stats.udp_received_packets.one();
                     stats.udp_received_bytes.add(n);
+                    core.note_clocks();
                     core.engine.handle_datagram(now, from, &buffer[..n]);
                     more |= core.drain(store, now, DRAIN);
                 }

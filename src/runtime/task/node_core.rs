@@ -64,11 +64,19 @@ impl Core {
     /// Notifies the engine if the host was asleep. Comes before all other work, because packets
     /// need a new salt then.
     pub(crate) fn note_sleep(&mut self, now: Time) {
+        self.note_clocks();
         let asleep = clock::asleep();
         if asleep > self.asleep + SLEEP {
             self.engine.handle_sleep(now, asleep - self.asleep);
         }
         self.asleep = asleep;
+    }
+
+    /// Reads the clocks of leases anew, if the node is a candidate.
+    pub(crate) fn note_clocks(&mut self) {
+        if self.engine.reads_clocks() {
+            self.engine.set_clocks(clock::clocks());
+        }
     }
 
     /// Carries out the engine's outputs, and reports immediate failures to it. Returns whether
@@ -93,6 +101,7 @@ impl Core {
     pub(crate) fn handle(&mut self, store: &Store, now: Time, input: Input) -> bool {
         match input {
             Input::Stream { from, began, bytes, share } => {
+                self.note_clocks();
                 let is_large = self.engine.handle_stream(now, began, from, &bytes);
                 drop(share);
                 return is_large;

@@ -12,7 +12,7 @@ use crate::error::{Error, Result, Status, shown};
 use crate::lock::MutexGuard;
 use crate::model::keys::{
     JOURNAL_PREFIX, RESERVED_PREFIX, RESERVED_VALUE, TYPE_URL_MAX, check_key, check_user_key,
-    is_reserved, key,
+    is_of_service, is_reserved, key,
 };
 use crate::model::{LifeId, LifeRef};
 use crate::store::Store;
@@ -112,7 +112,7 @@ impl<'a> SetRequest<'a> {
 impl SetRequest<'_> {
     /// Whether the write would change nothing: same type and value, and no time to live before or
     /// after.
-    fn is_equal(&self, entry: &Entry) -> bool {
+    pub(in crate::store) fn is_equal(&self, entry: &Entry) -> bool {
         let eternal = self.ttl.is_none() && entry.head().expires == Time::NEVER;
         eternal && entry.type_url() == self.type_url && entry.value() == self.value
     }
@@ -133,12 +133,12 @@ struct Version<'a> {
     deleted: bool,
 }
 
-/// Checks the parts of a request that need no lock. `max_value_size` is `None` for reserved keys.
-fn check_request(key: &str, request: &SetRequest<'_>, max_value_size: Option<usize>) -> Result<()> {
-    let (max, limit) = match max_value_size {
-        Some(max) => (max, "max_value_size"),
-        None => (RESERVED_VALUE, "the limit of a reserved key"),
-    };
+/// Checks the parts of a request that need no lock. `max` is the largest value, `limit` its name.
+pub(in crate::store) fn check_request(
+    key: &str,
+    request: &SetRequest<'_>,
+    (max, limit): (usize, &str),
+) -> Result<()> {
     let (value, type_url) = (request.value, request.type_url);
     if value.len() > max {
         let message =
@@ -194,13 +194,15 @@ impl Store {
     /// Writes an own entry, after its key was checked.
     pub(in crate::store) fn write(&self, now: Time, key: &str, write: Write<'_>) -> Result<u64> {
         let settings = self.settings();
-        let reserved = is_reserved(key);
+        let is_of_service = is_of_service(key);
+        let reserved = is_of_service || is_reserved(key);
         if let Write::Set(request) = write {
-            check_request(
-                key,
-                &request,
-                if reserved { None } else { Some(settings.max_value_size) },
-            )?;
+            let limit = match (is_of_service, reserved) {
+                (true, _) => (usize::MAX, "the limit of its service"),
+                (false, true) => (RESERVED_VALUE, "the limit of a reserved key"),
+                (false, false) => (settings.max_value_size, "max_value_size"),
+            };
+            check_request(key, &request, limit)?;
             // An entry is made from a copy of the value.
             allocation::check(2 * request.value.len())?;
         }
@@ -299,7 +301,9 @@ impl Store {
         let mut writer = self.writer.lock();
         let key = expired.key();
         if self.shards.get(key, writer.life.nonce).is_some_and(|e| e.same(expired)) {
-            writer.usage = writer.usage.replace(Some(expired), None);
+            if !is_of_service(key) {
+                writer.usage = writer.usage.replace(Some(expired), None);
+            }
             let tombstone =
                 Version { type_url: "", value: &[], expires: Time::NEVER, deleted: true };
             self.commit(writer, now, key, tombstone, Some(expired));
@@ -372,6 +376,16 @@ impl Store {
             .filter_map(|key| self.shards.get(key, nonce))
             .filter(|e| !e.head().deleted);
         found.fold((0, 0), |(keys, bytes), entry| (keys + 1, bytes + entry.size()))
+    }
+
+    /// This node's life.
+    pub(in crate::store) fn own_life(&self) -> LifeRef {
+        self.writer.lock().life.clone()
+    }
+
+    /// Fails if the writes of hosts are refused.
+    pub(crate) fn check_writable(&self) -> Result<()> {
+        self.writer.lock().refused.map_or(Ok(()), |status| Err(status.into()))
     }
 
     /// Refuses writes with `status` from now on; `None` allows them again.

@@ -181,12 +181,30 @@ impl Hub {
         let mut hash = None;
         for sub in table.iter() {
             if sub.filter.kinds & (kind::ENTRIES | kind::MEMBERS) != 0
+                && !sub.filter.shared
                 && sub.wants_member(view.life.id.as_str(), &registry.own_id)
             {
                 let hash = *hash.get_or_insert_with(|| registry.hash_member(view));
                 sub.queue.offer_member(sub.ticket, kind, view, hash);
             }
         }
+    }
+
+    /// Offers the version of a shared value that replaces the value `former`.
+    pub(in crate::store) fn shared(&self, version: &Entry, former: Option<&Entry>) {
+        let (registry, key) = (&self.registry, version.key_bytes());
+        registry.table.read().each_of_key("", key, |sub| {
+            if sub.filter.shared && sub.filter.kinds & CHANGES != 0 && sub.wants_key(key) {
+                let hash = registry.hash(LifeId::NONE, key);
+                sub.queue.offer_shared(sub.ticket, (version, former), hash);
+            }
+        });
+    }
+
+    /// Offers `OWNERS` to the subscriptions whose tag `is_concerned`.
+    pub(in crate::store) fn owners(&self, is_concerned: impl Fn(Option<&str>) -> bool) {
+        let note = || Note { kind: kind::OWNERS, ..Note::default() };
+        self.registry.note(note, kind::OWNERS, |sub| is_concerned(sub.filter.key.as_deref()));
     }
 
     /// Offers a new state of the node; `text` says why it changed.
@@ -329,14 +347,7 @@ impl Hub {
         initial: &mut dyn FnMut(Offer<'_>),
     ) -> Result<(), SubscribeError> {
         let registry = &self.registry;
-        filter.kinds &=
-            if filter.watch.is_some() { kind::WATCH | kind::NODE_STATE } else { kind::VALID };
-        if filter.merge.is_some() {
-            filter.kinds = CHANGES | kind::MEMBERS;
-        }
-        if filter.view {
-            (filter.kinds, filter.initial) = (filter.kinds | CHANGES, true);
-        }
+        filter.normalize();
         let subscriber = Subscriber {
             tag,
             node: registry.node,
@@ -344,6 +355,7 @@ impl Hub {
             kinds: filter.kinds,
             initial: filter.initial,
             view: filter.view,
+            shared: filter.shared,
             members: registry.members.clone(),
             journals: registry.journals.clone(),
             ages: registry.ages.clone(),
@@ -377,6 +389,10 @@ impl Hub {
             backlog.take(filter.kinds, |note| queue.offer_note(ticket, note));
             ticket
         };
+        // A host can begin with the owners that it reads at this event.
+        if filter.owners && self.is_synced() {
+            queue.offer_note(ticket, &Note { kind: kind::OWNERS, ..Note::default() });
+        }
         if !filter.initial {
             return Ok(());
         }
@@ -394,7 +410,12 @@ impl Hub {
         let (queue, ticket) = (&this.queue, this.ticket);
         let abort = Abort { hub: self, sub: this.id };
         let mut is_there = true;
-        if this.filter.kinds & kind::ENTRY_CHANGED != 0 {
+        if this.filter.shared {
+            let hash = |entry: &Entry| registry.hash(LifeId::NONE, entry.key_bytes());
+            initial(&mut |all| {
+                all.iter().for_each(|e| queue.offer_shared(ticket, (e, None), hash(e)))
+            });
+        } else if this.filter.kinds & kind::ENTRY_CHANGED != 0 {
             initial(&mut |entries| {
                 if !is_there {
                     return; // ended meanwhile

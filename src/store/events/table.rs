@@ -8,12 +8,14 @@ use std::collections::btree_map::Entry as Slot;
 use std::sync::Arc;
 
 use crate::collections::hash::{HashMap, HashSet};
+use crate::error::{Error, Result, Status};
 use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::model::keys::is_visible_to;
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Appended;
 use crate::store::events::queue::{End, Queue, Ticket};
+use crate::store::members::owners::check_tag;
 use crate::store::merge::Merge;
 
 /// Kinds that a change of an entry may cause.
@@ -44,6 +46,42 @@ pub struct Filter {
     pub merge: Option<Merge>,
     /// Only the events of the watch with this number: a consensus check or a delivery.
     pub watch: Option<u64>,
+    /// The entries are the shared values, not those of members.
+    pub shared: bool,
+    /// Report when owners may have changed, and no other event. `key` is the tag of the members.
+    pub owners: bool,
+}
+
+impl Filter {
+    /// Checks that its parts fit each other.
+    ///
+    /// # Errors
+    /// `InvalidArgument`.
+    pub fn check(&self) -> Result<()> {
+        if self.shared && (self.member.is_some() || self.no_self) {
+            let text = "shared values belong to no member; filter them by key or prefix";
+            return Err(Error::new(Status::InvalidArgument, text));
+        }
+        self.key.as_deref().filter(|_| self.owners).map_or(Ok(()), check_tag)
+    }
+
+    /// Leaves the kinds that this sort of subscription can get, and adds what it implies.
+    pub(super) fn normalize(&mut self) {
+        self.kinds &= match self {
+            Filter { watch: Some(_), .. } => kind::WATCH | kind::NODE_STATE,
+            Filter { shared: true, .. } => CHANGES | kind::NODE,
+            _ => kind::VALID,
+        };
+        if self.merge.is_some() {
+            self.kinds = CHANGES | kind::MEMBERS;
+        }
+        if self.owners {
+            self.kinds = kind::OWNERS;
+        }
+        if self.view {
+            (self.kinds, self.initial) = (self.kinds | CHANGES, true);
+        }
+    }
 }
 
 pub(super) struct Sub {
@@ -73,6 +111,7 @@ impl Sub {
     pub(super) fn wants_entry(&self, entry: &Entry, own_id: &str) -> bool {
         let key = entry.key_bytes();
         self.filter.kinds & CHANGES != 0
+            && !self.filter.shared
             && self.wants_key(key)
             && is_visible_to(key, self.filter.key.as_ref().map(|k| k.as_bytes()))
             && self.wants_member(entry.head().life.id.as_str(), own_id)

@@ -6,6 +6,7 @@
 
 pub mod contacts;
 pub mod orphans;
+pub mod owners;
 pub mod topology;
 
 use std::net::SocketAddr;
@@ -71,6 +72,8 @@ struct Table {
     present: usize,
     /// Grows with each change of the set of present members.
     version: u64,
+    /// The owners for each tag that hosts have asked for since the last change.
+    rankings: Vec<owners::Ranking>,
 }
 
 impl Table {
@@ -89,7 +92,16 @@ impl Table {
         }
     }
 
-    fn put(&mut self, view: &MemberView, row: ClaimRef) {
+    /// Notes the rows of a life before and after a change, unless they are the same to owners.
+    fn note_move(&mut self, rows: [Option<&ClaimRef>; 2], moved: &mut Vec<ClaimRef>) {
+        let rows = rows.map(|row| row.filter(|r| owners::is_eligible(r.status, &r.contact, None)));
+        if rows[0].map(|row| &row.contact) != rows[1].map(|row| &row.contact) {
+            self.rankings.clear();
+            moved.extend(rows.into_iter().flatten().cloned());
+        }
+    }
+
+    fn put(&mut self, view: &MemberView, row: ClaimRef, moved: &mut Vec<ClaimRef>) {
         let (nonce, is_present) = (row.nonce, row.status.is_present());
         if view.is_self {
             self.own = nonce;
@@ -99,7 +111,8 @@ impl Table {
             None => self.rtts_us.remove(&nonce),
         };
         _ = if view.banned { self.banned.insert(nonce) } else { self.banned.remove(&nonce) };
-        let replaced = self.rows.insert(row);
+        let replaced = self.rows.insert(row.clone());
+        self.note_move([replaced.as_ref(), Some(&row)], moved);
         let was_present = replaced.as_ref().is_some_and(|row| row.status.is_present());
         self.present = self.present + usize::from(is_present) - usize::from(was_present);
         self.version += u64::from(is_present != was_present);
@@ -110,8 +123,9 @@ impl Table {
         }
     }
 
-    fn remove(&mut self, nonce: LifeId) -> Option<MemberView> {
+    fn remove(&mut self, nonce: LifeId, moved: &mut Vec<ClaimRef>) -> Option<MemberView> {
         let row = self.rows.remove(nonce)?;
+        self.note_move([Some(&row), None], moved);
         let view = self.view(&row);
         self.rtts_us.remove(&nonce);
         self.banned.remove(&nonce);
@@ -128,23 +142,25 @@ fn row_of(view: &MemberView) -> ClaimRef {
 impl Members {
     /// Adds or replaces a life.
     pub fn put(&self, view: MemberView) {
-        self.table.write().put(&view, row_of(&view));
+        self.table.write().put(&view, row_of(&view), &mut Vec::new());
     }
 
     /// Removes lives, and adds or replaces others, in one step for all readers. Keeps the claim
-    /// that each view shows instead of a copy.
-    pub fn change(&self, removed: &[LifeId], shown: &[(MemberView, ClaimRef)]) {
-        let mut table = self.table.write();
-        removed.iter().for_each(|life| drop(table.remove(*life)));
+    /// that each view shows instead of a copy. Returns the rows that owners have lost or gained.
+    pub fn change(&self, removed: &[LifeId], shown: &[(MemberView, ClaimRef)]) -> Vec<ClaimRef> {
+        let (mut table, mut moved) = (self.table.write(), Vec::new());
+        removed.iter().for_each(|life| drop(table.remove(*life, &mut moved)));
         for (view, claim) in shown {
             // A ban changes the status that hosts see.
-            table.put(view, if view.status == claim.status { claim.clone() } else { row_of(view) });
+            let row = if view.status == claim.status { claim.clone() } else { row_of(view) };
+            table.put(view, row, &mut moved);
         }
+        moved
     }
 
     /// Removes a life.
     pub fn remove(&self, nonce: LifeId) -> Option<MemberView> {
-        self.table.write().remove(nonce)
+        self.table.write().remove(nonce, &mut Vec::new())
     }
 
     /// Sets the round-trip time to a member, in µs.

@@ -7,6 +7,7 @@
 mod content;
 mod copy;
 mod join;
+mod lease;
 mod part;
 mod probe;
 mod readable;
@@ -21,6 +22,7 @@ mod vouch;
 pub use content::{Buckets, ContentQuery, ContentRow, ContentRows};
 pub use copy::{CopyStep, Salt};
 pub use join::{Challenge, Join, Observe};
+pub use lease::{Lease, LeaseAnswer, LeaseStep, LeaseVerdict};
 pub use part::{PART_HEAD, Part};
 pub use probe::{Accusation, Ping, PingReq};
 pub use readable::Readable;
@@ -108,6 +110,8 @@ frames! {
     40 READABLE "readable" "Answers a `READABLE_QUERY`.",
     43 SALT "salt" "A packet of the receiver counts as a replay. States its latest salt.",
     44 COPY "copy" "Settles which of two processes with one life stays.",
+    45 LEASE "lease" "A candidate requests a lease, renews it, or gives it back.",
+    46 LEASE_ANSWER "lease_answer" "Answers a `LEASE`.",
 }
 
 /// A decoded frame.
@@ -199,6 +203,10 @@ pub enum Frame<'a> {
     Salt(Salt),
     /// See [`kind::COPY`].
     Copy(CopyStep),
+    /// See [`kind::LEASE`].
+    Lease(Lease),
+    /// See [`kind::LEASE_ANSWER`].
+    LeaseAnswer(LeaseAnswer),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -257,6 +265,8 @@ impl<'a> Frame<'a> {
             kind::READABLE => Frame::Readable(Readable::read(r)?),
             kind::SALT => Frame::Salt(Salt::read(r)?),
             kind::COPY => Frame::Copy(CopyStep::read(r)?),
+            kind::LEASE => Frame::Lease(Lease::read(r)?),
+            kind::LEASE_ANSWER => Frame::LeaseAnswer(LeaseAnswer::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -306,6 +316,8 @@ impl<'a> Frame<'a> {
             Frame::Readable(_) => kind::READABLE,
             Frame::Salt(_) => kind::SALT,
             Frame::Copy(_) => kind::COPY,
+            Frame::Lease(_) => kind::LEASE,
+            Frame::LeaseAnswer(_) => kind::LEASE_ANSWER,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -371,6 +383,8 @@ impl<'a> Frame<'a> {
             Frame::Readable(readable) => readable.put(&mut out),
             Frame::Salt(salt) => salt.put(&mut out),
             Frame::Copy(step) => step.put(&mut out),
+            Frame::Lease(lease) => lease.put(&mut out),
+            Frame::LeaseAnswer(answer) => answer.put(&mut out),
             Frame::Withholding => out.push(0), // flags of later versions
             Frame::Unknown(_) => {}
         }

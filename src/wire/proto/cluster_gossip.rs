@@ -83,3 +83,16 @@ pub struct Ballot {
     #[prost(fixed64, repeated, tag = "3")]
     pub lives: ::prost::alloc::vec::Vec<u64>,
 }
+/// The value under cluster:lead/NAME: the member is a candidate under that name.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Candidacy {
+    /// Number of candidates that must grant a lease. 0: there is no vote.
+    #[prost(uint32, tag = "1")]
+    pub quorum: u32,
+    /// The lease in milliseconds.
+    #[prost(uint32, tag = "2")]
+    pub lease_ms: u32,
+    /// The term in which the member leads. 0: it does not.
+    #[prost(uint64, tag = "3")]
+    pub term: u64,
+}

@@ -65,6 +65,12 @@ namespace ClusterGossip.Interop
         internal const int WaitRoster = 5;
 
         /// <summary>
+        /// Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An
+        /// error of the wait ends the term too.
+        /// </summary>
+        internal const int WaitTermEnd = 6;
+
+        /// <summary>
         /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members,
         /// whose state is kept for departed_grace.
         /// </summary>
@@ -75,6 +81,12 @@ namespace ClusterGossip.Interop
         /// reserved ones, which begin with "cluster:" and need a prefix that begins so.
         /// </summary>
         internal const uint GetPrefix = 0x2;
+
+        /// <summary>
+        /// Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no
+        /// member and no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
+        /// </summary>
+        internal const uint GetShared = 0x4;
 
         /// <summary>
         /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has
@@ -104,6 +116,13 @@ namespace ClusterGossip.Interop
         internal const uint SubView = 0x8;
 
         /// <summary>
+        /// Flag of a subscription: the entries are the shared values; see gossip_share. A key has
+        /// one row, whoever writes it. Takes no member and no GOSSIP_SUB_NO_SELF. Of the other
+        /// kinds of event, only those of the node come.
+        /// </summary>
+        internal const uint SubShared = 0x10;
+
+        /// <summary>
         /// The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
         /// </summary>
         internal const uint EventHeld = 0x1000000;
@@ -113,6 +132,9 @@ namespace ClusterGossip.Interop
         /// </summary>
         internal const uint EventAsked = 0x2000000;
 
+        /// <summary>This node has begun or ceased to lead; the text says why.</summary>
+        internal const uint EventLeader = 0x8000000;
+
         /// <summary>Another queue is ready: see gossip_queue_notify.</summary>
         internal const uint EventReady = 0x40000000;
 
@@ -120,7 +142,7 @@ namespace ClusterGossip.Interop
         /// Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a
         /// result.
         /// </summary>
-        internal const uint EventsWait = 0x1050000;
+        internal const uint EventsWait = 0x9050000;
 
         /// <summary>
         /// Value of `holders` in gossip_watch_held: all members that are present when the wait
@@ -146,6 +168,21 @@ namespace ClusterGossip.Interop
         /// cluster. For all calls of a loop but the last.
         /// </summary>
         internal const int WatchBrief = 2;
+
+        /// <summary>
+        /// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a
+        /// further owner while another one has fewer, and a member left.
+        /// </summary>
+        internal const uint OwnersZones = 0x1;
+
+        /// <summary>Code of GOSSIP_EVENT_LEADER: this node leads.</summary>
+        internal const int LeaderBegun = 1;
+
+        /// <summary>
+        /// Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any
+        /// more.
+        /// </summary>
+        internal const int LeaderEnded = 2;
     }
 
     /// <summary>
@@ -1046,6 +1083,77 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_wait_held(
             ulong node, ulong seq, int holders, byte* members, UIntPtr membersLen, int timeoutMs,
             byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Reads the owners of a key, the first one first.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_owners(
+            ulong node, byte* key, UIntPtr keyLen, UIntPtr count, byte* tag, uint flags, IntPtr*
+            @out);
+
+        /// <summary>
+        /// Reads this node's place among the owners of a key, from 1; 0 if it is none of them.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_owns(
+            ulong node, byte* key, UIntPtr keyLen, UIntPtr count, byte* tag, uint flags, UIntPtr*
+            place);
+
+        /// <summary>
+        /// Fails as gossip_owners would with these arguments, and errbuf says why.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_owners_check(
+            ulong node, UIntPtr count, byte* tag, uint flags, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Subscribes a callback to GOSSIP_EVENT_OWNERS.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_owners_subscribe(
+            ulong node, byte* tag, IntPtr fn, byte* user, IntPtr drop, ulong* @out);
+
+        /// <summary>
+        /// Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_owners_queue(
+            ulong node, byte* tag, ulong queue, ulong eventTag, ulong* @out);
+
+        /// <summary>Stands as a candidate under a name of 1 to 242 bytes.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_leader(
+            ulong node, byte* name, UIntPtr nameLen, UIntPtr quorum, int leaseMs, ulong* @out, byte*
+            errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Reads the term in which this node leads, and the milliseconds for which it surely does.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_leads(ulong watch, ulong* term, long* leftMs);
+
+        /// <summary>
+        /// Reads the present member with the highest term under a name, as a list of none or one.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_leader(
+            ulong node, byte* name, UIntPtr nameLen, IntPtr* @out);
+
+        /// <summary>Writes a shared value; the arguments are those of gossip_set_with.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_share(
+            ulong node, byte* key, UIntPtr keyLen, byte* typeUrl, byte* value, UIntPtr valueLen,
+            long ttlMs, uint flags, ulong* seq, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Like gossip_share, for a plain value; the arguments are those of gossip_set_plain.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_share_plain(
+            ulong node, byte* key, UIntPtr keyLen, int valueKind, byte* value, UIntPtr valueLen,
+            long ttlMs, uint flags, ulong* seq, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Deletes a shared value, whoever has written it.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_unshare(
+            ulong node, byte* key, UIntPtr keyLen, ulong* seq, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>Returns the number of rows; 0 for NULL.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

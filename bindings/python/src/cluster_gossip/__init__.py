@@ -52,6 +52,7 @@ if TYPE_CHECKING:
     from .errors import NoResourcesError as NoResourcesError
     from .errors import NotFoundError as NotFoundError
     from .errors import NotLiveError as NotLiveError
+    from .errors import NotReadyError as NotReadyError
     from .errors import NotSupportedError as NotSupportedError
     from .errors import ObserverError as ObserverError
     from .errors import PanicError as PanicError

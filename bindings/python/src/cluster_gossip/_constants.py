@@ -69,6 +69,8 @@ ERR_INTERRUPTED = -26
 ERR_OBSERVER = -27
 #: This node is not in the roster, and cannot return: stop the work that needs the roster.
 ERR_EXCLUDED = -28
+#: The node is not synced yet, or knows fewer owners than owners_min; try again later.
+ERR_NOT_READY = -29
 #: Version of this interface. While it stays the same, functions are added but never changed.
 ABI_VERSION = 1
 #: Flag of a setting: gossip_reconfigure can change it while the node is open.
@@ -94,12 +96,18 @@ WAIT_TOPOLOGY = 4
 #: Value of `wait`: the roster has another version than `number`; see gossip_roster, whose errors
 #: end the wait too. With 0: this node is admitted.
 WAIT_ROSTER = 5
+#: Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of the
+#: wait ends the term too.
+WAIT_TERM_END = 6
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
 GET_DEPARTED = 0x1
 #: Flag of gossip_get: the key is a prefix. An empty prefix stands for all keys except reserved
 #: ones, which begin with "cluster:" and need a prefix that begins so.
 GET_PREFIX = 0x2
+#: Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no member and
+#: no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
+GET_SHARED = 0x4
 #: Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 #: and value, and neither has a time to live.
 SET_IF_CHANGED = 0x1
@@ -129,14 +137,20 @@ SUB_NO_SELF = 0x2
 SUB_PREFIX = 0x4
 #: Flag of a subscription: a view, whose events of entries add up to what gossip_get returns.
 SUB_VIEW = 0x8
+#: Flag of a subscription: the entries are the shared values; see gossip_share. A key has one row,
+#: whoever writes it. Takes no member and no GOSSIP_SUB_NO_SELF. Of the other kinds of event, only
+#: those of the node come.
+SUB_SHARED = 0x10
 #: The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.
 EVENT_ASKED = 0x2000000
+#: This node has begun or ceased to lead; the text says why.
+EVENT_LEADER = 0x8000000
 #: Another queue is ready: see gossip_queue_notify.
 EVENT_READY = 0x40000000
 #: Mask for gossip_watch_subscribe: the events after which gossip_watch_wait may have a result.
-EVENTS_WAIT = 0x1050000
+EVENTS_WAIT = 0x9050000
 #: Level of a log line: a failure that the host should know of.
 LOG_ERROR = 1
 #: Level of a log line: a problem that the node can work with.
@@ -158,6 +172,13 @@ WATCH_NEXT = 1
 #: Flag for gossip_watch_wait: does not explain a timeout, which takes long in a large cluster. For
 #: all calls of a loop but the last.
 WATCH_BRIEF = 2
+#: Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further owner
+#: while another one has fewer, and a member left.
+OWNERS_ZONES = 0x1
+#: Code of GOSSIP_EVENT_LEADER: this node leads.
+LEADER_BEGUN = 1
+#: Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
+LEADER_ENDED = 2
 
 
 class NodeState(OpenEnum):
@@ -266,6 +287,8 @@ class Kind(IntFlag):
     APPENDED = 0x400000
     #: The merged value of a key has changed; see gossip_merge_queue.
     MERGED = 0x800000
+    #: The owners of some keys may have changed.
+    OWNERS = 0x4000000
     #: Everything that existed when the subscription began has been reported.
     INITIAL_DONE = 0x10000000
     #: The last event of a subscription: its node has left, has failed or was closed, or its watch

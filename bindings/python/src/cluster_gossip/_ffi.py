@@ -532,6 +532,73 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         c_int32,
         (c_uint64, c_uint64, c_int32, c_void_p, c_size_t, c_int32, c_void_p, c_size_t),
     ),
+    # Reads the owners of a key, the first one first.
+    "gossip_owners": (
+        c_int32,
+        (c_uint64, c_void_p, c_size_t, c_size_t, c_char_p, c_uint32, POINTER(c_void_p)),
+    ),
+    # Reads this node's place among the owners of a key, from 1; 0 if it is none of them.
+    "gossip_owns": (
+        c_int32,
+        (c_uint64, c_void_p, c_size_t, c_size_t, c_char_p, c_uint32, POINTER(c_size_t)),
+    ),
+    # Fails as gossip_owners would with these arguments, and errbuf says why.
+    "gossip_owners_check": (c_int32, (c_uint64, c_size_t, c_char_p, c_uint32, c_void_p, c_size_t)),
+    # Subscribes a callback to GOSSIP_EVENT_OWNERS.
+    "gossip_owners_subscribe": (
+        c_int32,
+        (c_uint64, c_char_p, c_void_p, c_void_p, c_void_p, POINTER(c_uint64)),
+    ),
+    # Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`.
+    "gossip_owners_queue": (c_int32, (c_uint64, c_char_p, c_uint64, c_uint64, POINTER(c_uint64))),
+    # Stands as a candidate under a name of 1 to 242 bytes.
+    "gossip_watch_leader": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, c_size_t, c_int32, POINTER(c_uint64), c_void_p, c_size_t),
+    ),
+    # Reads the term in which this node leads, and the milliseconds for which it surely does.
+    "gossip_leads": (c_int32, (c_uint64, POINTER(c_uint64), POINTER(c_int64))),
+    # Reads the present member with the highest term under a name, as a list of none or one.
+    "gossip_leader": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
+    # Writes a shared value; the arguments are those of gossip_set_with.
+    "gossip_share": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_char_p,
+            c_void_p,
+            c_size_t,
+            c_int64,
+            c_uint32,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Like gossip_share, for a plain value; the arguments are those of gossip_set_plain.
+    "gossip_share_plain": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_int32,
+            c_void_p,
+            c_size_t,
+            c_int64,
+            c_uint32,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Deletes a shared value, whoever has written it.
+    "gossip_unshare": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
+    ),
     # Returns the number of rows; 0 for NULL.
     "gossip_table_len": (c_size_t, (c_void_p,)),
     # Returns a text of a row, or NULL past the end.

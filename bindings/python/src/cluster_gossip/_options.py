@@ -188,6 +188,14 @@ class Settings(TypedDict, total=False):
     #: Number of newcomers, this node included, that must see each other before one of them founds a
     #: roster. Default: 1. Allowed: 1..1000000.
     roster_founders: Optional[int]
+    #: This member's share of the keys that have owners. Default: 1. Allowed: 0..100.
+    weight: Optional[int]
+    #: Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
+    #: Default: 1. Allowed: 0..1000000.
+    owners_min: Optional[int]
+    #: Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for each.
+    #: Default: 16MiB. Allowed: 1KiB..1GiB.
+    max_shared_size: Optional[Union[int, str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -238,3 +246,6 @@ class LiveSettings(TypedDict, total=False):
     roster_timeout: Union[timedelta, float, str]
     roster_join_timeout: Union[timedelta, float, str]
     roster_founders: int
+    weight: int
+    owners_min: int
+    max_shared_size: Union[int, str]

@@ -22,7 +22,7 @@ use std::time::Duration;
 use crate::collections::hash::{HashMap, HashSet};
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::engine::membership::removal::{latest_life, record_time};
+use crate::engine::membership::removal::latest_life;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::Level;
@@ -276,7 +276,7 @@ impl Bans {
             }
         }
         // A member may return with an old ban for as long as departed members are remembered.
-        let kept = record_time(&cx.settings).max(cx.settings.tombstone_grace);
+        let kept = cx.settings.record_time().max(cx.settings.tombstone_grace);
         let mut own = self.own.registers().clone();
         own.retain(|place, register| {
             if place.1 == HEARTBEAT {

@@ -123,6 +123,11 @@ impl Deliveries {
         self.schedule(cx);
     }
 
+    /// The lowest sequence number that a host waits for.
+    pub(crate) fn lowest_awaited(&self) -> Option<u64> {
+        self.open.iter().map(|delivery| delivery.seq).min()
+    }
+
     /// Notes that a peer has stated what it holds of this node.
     pub(crate) fn on_stated(&mut self, cx: &mut Context, peer: LifeId) {
         let Some(held) = proof::held_by(cx, peer) else { return };

@@ -8,10 +8,12 @@ mod ending;
 mod entries;
 mod events;
 mod journals;
+mod owners;
 pub(crate) mod raw;
 mod reloading;
 mod reports;
 mod roster;
+mod shared;
 #[cfg(test)]
 mod tests;
 mod topology;

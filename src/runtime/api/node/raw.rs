@@ -22,6 +22,7 @@ impl Node {
         subscription: u64,
         tag: u64,
     ) -> Result<()> {
+        filter.check()?;
         self.await_positions_of(&filter);
         self.store()?.subscribe(clock::now(), filter, queue, subscription, tag).map_err(|e| {
             let what = match e {
@@ -40,7 +41,7 @@ impl Node {
         callback: Callback,
     ) -> result::Result<(), (Error, Callback)> {
         self.await_positions_of(&filter);
-        match self.open_shared() {
+        match filter.check().and_then(|()| self.open_shared()) {
             Ok(shared) => shared.dispatcher.subscribe(filter, subscription, callback),
             Err(e) => Err((e, callback)),
         }

@@ -174,13 +174,8 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
             let status = MemberStatus::Left;
             event.entry = Some(EntryView { entry, status, read_at: now, gap: false });
         }
-        MarkKind::Row(named) => {
-            if let Some((kind, code, entry)) = pending.take_row(&named, now) {
-                let status = MemberStatus::Left;
-                (event.kind, event.code) = (kind, code);
-                event.entry = Some(EntryView { entry, status, read_at: now, gap: false });
-            }
-        }
+        MarkKind::Row(named) => put_row(&mut event, pending.take_row(&named, now)),
+        MarkKind::Shared(mark) => put_row(&mut event, pending.take_shared(*mark)),
         MarkKind::Member(member) => {
             event.kind = member.kind;
             event.member = Some(member.view);
@@ -220,6 +215,15 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
         MarkKind::Appended(_) | MarkKind::Ready(_) | MarkKind::Free(_) => {}
     }
     event
+}
+
+/// Gives an event its kind, code and entry, if it has any.
+fn put_row(event: &mut Event, row: Option<(u32, i32, Entry)>) {
+    if let Some((kind, code, entry)) = row {
+        let (status, read_at) = (MemberStatus::Left, event.taken_at);
+        (event.kind, event.code) = (kind, code);
+        event.entry = Some(EntryView { entry, status, read_at, gap: false });
+    }
 }
 
 /// An expired entry as a host sees it: deleted, without a value.

@@ -28,6 +28,8 @@ pub(super) enum MarkKind {
     Entry(Entry, u8),
     /// A row of a view that differs from what the host has; the entry names it.
     Row(Entry),
+    /// The newest version of a shared value.
+    Shared(Box<SharedMark>),
     /// The newest view of a member.
     Member(Box<MemberMark>),
     /// A journal with entries that were not delivered yet.
@@ -62,6 +64,13 @@ pub(super) mod flag {
     pub(crate) const UNTOLD: u8 = 8;
     /// The key is untold, and the store has forgotten it.
     pub(crate) const BYGONE: u8 = 16;
+}
+
+/// A shared key that has changed.
+pub(super) struct SharedMark {
+    /// The value that the host has.
+    pub known: Option<Entry>,
+    pub latest: Entry,
 }
 
 /// The newest view of a member, with the kind of event that it will become.
@@ -138,8 +147,10 @@ pub(in crate::store) struct Note {
 }
 
 /// Kinds of which a new event replaces the waiting one, because only the latest counts.
-pub(super) const LATEST: [u32; 5] =
-    [kind::NODE_STATE, kind::TOPOLOGY, kind::CONSENSUS, kind::HELD, kind::ASKED];
+pub(super) const LATEST: [u32; 7] = {
+    use kind::*;
+    [NODE_STATE, TOPOLOGY, CONSENSUS, HELD, ASKED, OWNERS, LEADER]
+};
 
 /// One waiting event of one subscription.
 pub(super) struct Mark {

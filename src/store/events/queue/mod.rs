@@ -345,6 +345,11 @@ impl Queue {
         self.offer(ticket, |pending, lists| pending.entry(lists, entry, hash, change, now));
     }
 
+    /// Offers the version of a shared value, with the value that it replaces.
+    pub(super) fn offer_shared(&self, ticket: Ticket, change: (&Entry, Option<&Entry>), hash: u32) {
+        self.offer(ticket, |pending, lists| pending.shared(lists, change, hash));
+    }
+
     /// Offers new entries of a journal.
     pub(super) fn offer_appended(&self, ticket: Ticket, appended: &Appended) {
         self.offer(ticket, |pending, lists| pending.appended(lists, appended));

@@ -10,11 +10,13 @@
 //! `entries.rs` and `members.rs` merge changes, `initial.rs` lists what exists. `delivered.rs`
 //! prevents repeats, `bygone.rs` bounds the marks of keys that are gone, and `view.rs` has the
 //! rules of views. `withheld.rs` keeps the initial entries of absent members back.
+//! `shared.rs` has the changes of shared values.
 
 pub(super) mod bygone;
 mod entries;
 mod initial;
 mod members;
+mod shared;
 mod view;
 mod withheld;
 
@@ -128,6 +130,8 @@ pub(in crate::store::events) struct Subscriber {
     pub initial: bool,
     /// The events of entries add up to what `get` returns.
     pub view: bool,
+    /// The entries are the shared values.
+    pub shared: bool,
     /// The table that statuses are read from.
     pub members: Arc<Members>,
     /// The journals that appended entries are read from.
@@ -200,7 +204,7 @@ impl Pending {
     pub(super) fn new(ticket: Ticket, subscriber: Subscriber, max_lines: usize) -> Pending {
         let initial = subscriber.initial;
         let merged = subscriber.merge.map(|merge| Box::new(MergedView::new(merge)));
-        let view = subscriber.view.then(Box::default);
+        let view = (subscriber.view && !subscriber.shared).then(Box::default);
         Pending {
             ticket,
             subscriber,
@@ -293,7 +297,7 @@ impl Pending {
             self.bygone -= usize::from(flags & flag::BYGONE != 0);
         }
         match &taken.0 {
-            MarkKind::Entry(..) | MarkKind::Member(_) => {
+            MarkKind::Entry(..) | MarkKind::Member(_) | MarkKind::Shared(_) => {
                 if let Ok(place) = self.index.find_entry(widen(hash), |p| p.at == at) {
                     place.remove();
                 }

@@ -1,0 +1,81 @@
+//! The candidates under one name as this node sees them, and the order of their turns.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::error::{Status, shown};
+use crate::model::{Contact, LeaderOptions, LifeId, MemberStatus};
+use crate::store::leaders::Candidate;
+use crate::store::members::owners::score;
+
+/// Time between the turns of two candidates. Longer than a round trip within a region, so that
+/// mostly one of them asks; short enough for a silent one to cost little.
+pub(super) const TURN: Duration = Duration::from_millis(50);
+
+/// The present candidates besides this node.
+pub(super) struct Field<'a> {
+    name: &'a str,
+    pub others: Vec<Candidate>,
+}
+
+impl<'a> Field<'a> {
+    pub(super) fn read(cx: &Context, name: &'a str) -> Field<'a> {
+        let mut others = cx.store.candidates(cx.now, name);
+        others.retain(|other| other.life() != cx.me());
+        Field { name, others }
+    }
+
+    /// Whether a member comes before this node among the owners of the name. Those without weight
+    /// come last.
+    pub(super) fn precedes(&self, cx: &Context, other: &Contact) -> bool {
+        let standing = |contact: &Contact| {
+            let id = &contact.life.id;
+            (score(self.name.as_bytes(), id.as_str(), contact.weight()), Reverse(id.clone()))
+        };
+        standing(other) > standing(&cx.members.local().claim.contact)
+    }
+
+    /// Time for which this node lets others try first. `last` has had its turn, and comes last.
+    pub(super) fn delay(&self, cx: &Context, last: Option<LifeId>) -> Duration {
+        let is_before = |other: &&Candidate| {
+            other.member.status == MemberStatus::Alive
+                && Some(other.life()) != last
+                && (last == Some(cx.me()) || self.precedes(cx, &other.member))
+        };
+        TURN * self.others.iter().filter(is_before).count() as u32
+    }
+
+    /// Names a candidate with other options, in words.
+    pub(super) fn conflict(&self, own: LeaderOptions) -> Option<String> {
+        let other = self.others.iter().find(|other| other.options != own)?;
+        let words =
+            |of: LeaderOptions| format!("the quorum {} and a lease of {:?}", of.quorum, of.lease);
+        Some(format!(
+            "member {} stands under {} with {}, and this node with {}; give all candidates the \
+             same, or use a new name",
+            other.member.label(),
+            shown(self.name),
+            words(other.options),
+            words(own)
+        ))
+    }
+
+    /// Warns of candidates that break the conditions of a lease.
+    pub(super) fn warn(&self, cx: &mut Context, own: LeaderOptions) {
+        let is_alive = |other: &&Candidate| other.member.status == MemberStatus::Alive;
+        let (count, quorum) = (1 + self.others.iter().filter(is_alive).count(), own.quorum);
+        if let Some(conflict) = self.conflict(own) {
+            cx.warn("candidates", Status::BadSetting, || format!("nobody is elected: {conflict}"));
+        } else if quorum > 0 && count >= 2 * quorum {
+            cx.warn("candidates", Status::BadSetting, || {
+                format!(
+                    "{count} candidates stand under {} with the quorum {quorum}, so a partition can \
+                     give two leaders; they need a quorum of {}",
+                    shown(self.name),
+                    count / 2 + 1
+                )
+            });
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! Shared values: keeps one present member as the carrier of each winning version.
+//!
+//! The store knows the winners. This service publishes one again if its carrier is gone, and
+//! deletes this node's copy if another one is better. docs/protocol/shared.md has the rules.
+//!
+//! No frames, because versions are entries. Uses the timer `Shared`. May call membership and the
+//! store.
+
+mod agenda;
+mod heirs;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::membership::local;
+use crate::engine::timers::Timer;
+use crate::error::Status;
+use crate::model::event::Level;
+use crate::model::{LifeId, MemberStatus, NodeState};
+use crate::store::entries::entry::Entry;
+use crate::store::news::News;
+use crate::store::shared::index::{carried_rank, rank};
+use crate::time::Time;
+use agenda::Agenda;
+use heirs::{Heirs, precedence};
+
+/// Time for which a copy stays after its write, even if it is outdated. A host has that long to
+/// begin its wait for a proof of delivery, which the deletion of the copy would satisfy too.
+const LINGER: Duration = Duration::from_secs(5);
+
+/// Time for which a node that was cut off for very long waits for the other side to show itself.
+const DOUBT_TIME: Duration = Duration::from_secs(60);
+
+/// Maximum number of keys in one look, so that packets and timers do not wait for long.
+const KEYS_MAX: usize = 2048;
+
+/// This node was cut off for so long that others may have deleted and forgotten its values.
+#[derive(Debug)]
+struct Doubt {
+    /// Versions that have arrived since then are newer than any forgotten deletion.
+    before: Time,
+    until: Time,
+    /// Members that were cut off as well.
+    fellows: BTreeSet<LifeId>,
+}
+
+/// This node as a carrier.
+#[derive(Debug, Default)]
+pub(crate) struct Carrier {
+    agenda: Agenda,
+    /// Keys whose winner no present member carries, and since when.
+    orphans: BTreeMap<Box<str>, Time>,
+    /// The members with copies, and whether each was present at the last look.
+    carriers: BTreeMap<LifeId, bool>,
+    /// Keys with copies of banned members, which count when the ban is lifted.
+    withheld: BTreeSet<Box<str>>,
+    /// This node could publish at the last look.
+    could_write: bool,
+    doubt: Option<Doubt>,
+}
+
+/// What the keys of one look have in common.
+struct Look {
+    /// The lowest sequence number whose delivery a host waits for.
+    awaited: Option<u64>,
+    /// Read at the first orphan.
+    heirs: Option<Heirs>,
+    /// This node leaves, so it cannot wait for its turn.
+    is_last: bool,
+}
+
+fn can_write(cx: &Context) -> bool {
+    cx.members.role().writes()
+        && cx.store.is_synced()
+        && cx.is_staying()
+        && cx.store.state() != NodeState::Banned
+}
+
+impl Carrier {
+    /// Plans a look if the news may concern shared values.
+    pub(crate) fn on_news(&mut self, cx: &mut Context, news: News) {
+        let is_present = |life: &LifeId| cx.store.members.status(*life).is_present();
+        let has_changed = news.has(News::VIEW)
+            && (self.could_write != can_write(cx)
+                || self.carriers.iter().any(|(life, was)| is_present(life) != *was));
+        if has_changed {
+            self.review_all(cx);
+        }
+        if news.has(News::SHARED) || self.agenda.next() <= cx.now {
+            cx.timers.hasten(Timer::Shared, cx.now);
+        }
+    }
+
+    fn review_all(&mut self, cx: &Context) {
+        self.could_write = can_write(cx);
+        self.carriers.clear();
+        for key in cx.store.shared_keys().into_iter().chain(std::mem::take(&mut self.withheld)) {
+            self.agenda.hasten(&key, cx.now);
+        }
+    }
+
+    /// Looks at the keys that are due. `awaited`: the lowest sequence number whose delivery a host
+    /// waits for.
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context, awaited: Option<u64>) {
+        self.look(cx, &mut Look { awaited, heirs: None, is_last: false }, KEYS_MAX);
+    }
+
+    /// Publishes the winners that nobody carries, because this node may be the last that has them.
+    pub(crate) fn on_leave(&mut self, cx: &mut Context) {
+        self.orphans.keys().for_each(|key| self.agenda.hasten(key, cx.now));
+        self.look(cx, &mut Look { awaited: Some(0), heirs: None, is_last: true }, usize::MAX);
+    }
+
+    /// Stops carrying old values before they reach the other side, which may have deleted them.
+    pub(crate) fn doubt(&mut self, cx: &mut Context, before: Time) {
+        if cx.store.shared_size().0 > 0 {
+            let (until, fellows) = (cx.now + DOUBT_TIME, BTreeSet::new());
+            self.doubt = Some(Doubt { before, until, fellows });
+            self.review_all(cx);
+            self.look(cx, &mut Look { awaited: None, heirs: None, is_last: false }, usize::MAX);
+            local::drain(cx);
+        }
+    }
+
+    fn look(&mut self, cx: &mut Context, look: &mut Look, most: usize) {
+        let expiry = cx.store.expire_shared(cx.now);
+        let changes = cx.store.take_shared_changes();
+        changes.keys.iter().for_each(|key| self.agenda.hasten(key, cx.now));
+        cx.counters.shared_dropped += changes.malformed + changes.refused;
+        if changes.refused > 0 {
+            let max = cx.settings.max_shared_size;
+            cx.warn("shared", Status::Limit, || {
+                format!(
+                    "shared values are not stored here, because they far exceed max_shared_size, \
+                     {max} bytes; give all members the same limit"
+                )
+            });
+        }
+        let decision = self.settle_doubt(cx);
+        if cx.members.role().writes() && cx.store.shared_size().0 > 0 {
+            heirs::announce(cx, self.doubt.is_some());
+        }
+        for _ in 0..most {
+            let Some(key) = self.agenda.pop(cx.now) else { break };
+            self.look_at(cx, look, &key);
+        }
+        cx.timers.set(Timer::Shared, expiry.min(decision).min(self.agenda.next().max(cx.now)));
+    }
+
+    /// Ends the doubt when its time is over: drops the doubted values if a member is present that
+    /// was not cut off. Otherwise all sides would drop theirs. Returns the time of the next call.
+    fn settle_doubt(&mut self, cx: &mut Context) -> Time {
+        let Some(doubt) = &mut self.doubt else { return Time::NEVER };
+        let present = cx.members.others().filter(|(_, member)| member.is_present());
+        let present: Vec<LifeId> = present.map(|(life, _)| life).collect();
+        doubt.fellows.extend(present.iter().filter(|life| heirs::doubts(cx, **life)));
+        if cx.now < doubt.until {
+            return doubt.until.min(cx.now + LINGER);
+        }
+        if present.iter().any(|life| !doubt.fellows.contains(life)) {
+            let keys = cx.store.shared_keys();
+            let versions = keys.iter().filter_map(|key| cx.store.shared_version(key));
+            let doubted: Vec<Entry> = versions.filter(|one| self.is_doubted(cx, one)).collect();
+            doubted.iter().for_each(|version| cx.store.forget_shared(cx.now, version));
+            cx.log(Level::Warn, || {
+                format!("{} old shared keys that the other members lack are dropped", doubted.len())
+            });
+        }
+        self.doubt = None;
+        self.review_all(cx);
+        Time::NEVER
+    }
+
+    /// Whether a version is old, and no other present member has any version of its key.
+    fn is_doubted(&self, cx: &Context, version: &Entry) -> bool {
+        let is_of_other = |copy: &Entry| {
+            let life = copy.head().life.nonce;
+            life != cx.me() && cx.store.members.status(life).is_present()
+        };
+        self.doubt.as_ref().is_some_and(|doubt| version.head().received <= doubt.before)
+            && !cx.store.shared_copies(version.key()).iter().any(is_of_other)
+    }
+
+    /// The copies of a key that present members have.
+    fn present_copies(&mut self, cx: &Context, key: &str) -> Vec<Entry> {
+        let mut copies = cx.store.shared_copies(key);
+        copies.retain(|copy| {
+            let life = copy.head().life.nonce;
+            let status = cx.store.members.status(life);
+            self.carriers.entry(life).or_insert(status.is_present());
+            if status == MemberStatus::Banned {
+                self.withheld.insert(key.into());
+            }
+            status.is_present()
+        });
+        copies
+    }
+
+    fn look_at(&mut self, cx: &mut Context, look: &mut Look, key: &str) {
+        let (now, me) = (cx.now, cx.me());
+        let copies = self.present_copies(cx, key);
+        let is_own = |copy: &&Entry| copy.head().life.nonce == me;
+        // Those of a member whose ban is lifted have not counted yet.
+        for copy in copies.iter().filter(|c| !is_own(c) && carried_rank(c, now).is_some()) {
+            cx.store.take_in(now, copy);
+        }
+        let winner = cx.store.shared_version(key).filter(|winner| !self.is_doubted(cx, winner));
+        let (own, orphaned) = (copies.iter().find(is_own), self.orphans.remove(key));
+        let Some(winner) = winner else {
+            return own.into_iter().for_each(|own| _ = cx.store.put_down(now, own));
+        };
+        if !can_write(cx) {
+            return;
+        }
+        let standing = |copy: &&Entry| {
+            let life = &copy.head().life;
+            (carried_rank(copy, now), precedence(key, &life.id, life.nonce))
+        };
+        let best = copies.iter().max_by_key(standing);
+        if best.and_then(|best| carried_rank(best, now)) < Some(rank(&winner)) {
+            return self.inherit(cx, look, key, orphaned.unwrap_or(now));
+        }
+        let Some(own) = own.filter(|_| !best.is_some_and(|best| is_own(&best))) else { return };
+        // An outdated copy must be gone long before the deletion that replaces it is forgotten.
+        let is_awaited = look.awaited.is_some_and(|seq| seq <= own.seq())
+            && now < winner.head().received + cx.settings.record_time() / 2;
+        let due = if is_awaited { now } else { own.head().received } + LINGER;
+        if now < due {
+            self.agenda.hasten(key, due);
+        } else {
+            // Fails only if this node has left or failed, and then nobody counts its copies.
+            let _ = cx.store.put_down(now, own);
+        }
+    }
+
+    /// Carries a winner that nobody has carried `since` then, if it is this node's turn.
+    fn inherit(&mut self, cx: &mut Context, look: &mut Look, key: &str, since: Time) {
+        let due = since + look.heirs.get_or_insert_with(|| Heirs::read(cx)).wait(cx, key);
+        if cx.now < due && !look.is_last {
+            self.orphans.insert(key.into(), since);
+            return self.agenda.hasten(key, due);
+        }
+        match cx.store.carry(cx.now, key) {
+            Ok(()) => cx.counters.shared_inherited += 1,
+            Err(error) => cx.log(Level::Warn, || format!("a shared value is not carried: {error}")),
+        }
+    }
+}

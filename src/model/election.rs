@@ -1,0 +1,58 @@
+//! The terms of an election, and the clocks that its leases need.
+
+use std::time::Duration;
+
+use crate::time::Time;
+
+/// How the candidates under one name elect their leader. All of them must have the same options.
+///
+/// ```
+/// # use cluster_gossip::LeaderOptions;
+/// # use std::time::Duration;
+/// // For up to three candidates.
+/// let options = LeaderOptions::new().quorum(2).lease(Duration::from_secs(5));
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+#[must_use]
+pub struct LeaderOptions {
+    /// See [`LeaderOptions::quorum()`].
+    pub quorum: usize,
+    /// See [`LeaderOptions::lease()`].
+    pub lease: Duration,
+}
+
+impl Default for LeaderOptions {
+    fn default() -> LeaderOptions {
+        LeaderOptions { quorum: 0, lease: Duration::from_secs(3) }
+    }
+}
+
+impl LeaderOptions {
+    /// No quorum, so that each side of a partition has a leader. A lease of 3 s.
+    pub fn new() -> LeaderOptions {
+        LeaderOptions::default()
+    }
+
+    /// Number of candidates that must grant a lease, the leader included. There are never two
+    /// leaders while fewer than twice as many candidates run. 0: no vote.
+    pub fn quorum(mut self, quorum: usize) -> LeaderOptions {
+        self.quorum = quorum;
+        self
+    }
+
+    /// Time after which a silent leader is replaced: 500 ms to 60 s, in whole milliseconds.
+    pub fn lease(mut self, lease: Duration) -> LeaderOptions {
+        self.lease = lease;
+        self
+    }
+}
+
+/// Readings of the clocks besides the monotonic one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Clocks {
+    /// A clock that only goes forward, also while the host sleeps. Leases count by it.
+    pub steady: Time,
+    /// The wall clock, in microseconds since 1970.
+    pub wall_us: u64,
+}

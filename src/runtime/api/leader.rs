@@ -1,0 +1,166 @@
+//! Elections in the Rust API.
+
+use std::future::{Future, poll_fn};
+use std::pin::pin;
+use std::task::Poll;
+use std::time::Duration;
+
+use crate::error::{Result, Status};
+use crate::model::LeaderOptions;
+use crate::runtime::api::member::Member;
+use crate::runtime::api::node::{Node, next_subscription};
+use crate::runtime::api::turn::in_turn;
+use crate::runtime::api::watch::Watch;
+use crate::runtime::host::clock;
+use crate::store::goal::Goal;
+use crate::store::leaders::{self, leader_of};
+
+/// This node as a candidate under one name. Dropping it resigns at once, so stop the work first.
+///
+/// ```
+/// # use cluster_gossip::{Config, LeaderOptions, Node};
+/// # let node = Node::open(&Config::new().bind("127.0.0.1:0"))?;
+/// let candidate = node.candidate("cron", LeaderOptions::new())?;
+/// let lead = candidate.lead(None)?;
+/// if lead.is_held() {
+///     println!("working in term {}", lead.term());
+/// }
+/// # Ok::<(), cluster_gossip::Error>(())
+/// ```
+#[derive(Debug)]
+#[must_use]
+pub struct Candidate {
+    node: Node,
+    watch: Watch,
+}
+
+/// One term in which this node leads. It ends with the lease, or when its [`Candidate`] is dropped.
+#[derive(Clone, Copy, Debug)]
+#[must_use]
+pub struct Lead<'a> {
+    candidate: &'a Candidate,
+    term: u64,
+}
+
+/// The candidates under one name, as a node saw them at one time.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Election {
+    /// The name.
+    pub name: String,
+    /// The present candidate with the highest term, and that term.
+    pub leader: Option<(Member, u64)>,
+    /// The present candidates with their options, ordered by member id.
+    pub candidates: Vec<(Member, LeaderOptions)>,
+}
+
+/// Leaders.
+impl Node {
+    /// Stands as a candidate under a name of 1 to 242 bytes. `docs/leader.md` has the guarantees.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: the name or the options, or this node stands under the name already.
+    /// `BadSetting`: another candidate has other options. `Limit`: more than 64 names. `Observer`,
+    /// `Left`, `Banned`, and those of [`Node::get`].
+    pub fn candidate(&self, name: &str, options: LeaderOptions) -> Result<Candidate> {
+        let watch = self.watch_leader(next_subscription(), name, options)?;
+        Ok(Candidate { node: self.clone(), watch })
+    }
+
+    /// The present member with the highest term under a name. It is a hint: only the leader itself
+    /// knows whether its lease still runs.
+    ///
+    /// # Errors
+    /// `NotReady`: the node is not synced. `InvalidArgument`: the name. Those of [`Node::get`].
+    pub fn leader(&self, name: &str) -> Result<Option<Member>> {
+        let now = clock::now();
+        Ok(self.current_store(false)?.leader(now, name)?.map(|view| Member::new(view, now)))
+    }
+
+    /// All names under which present members stand, in order.
+    ///
+    /// # Errors
+    /// Those of [`Node::leader`].
+    pub fn elections(&self) -> Result<Vec<Election>> {
+        let now = clock::now();
+        let member = |one: &leaders::Candidate| Member::new(one.member.clone(), now);
+        let election = |(name, all): (String, Vec<leaders::Candidate>)| Election {
+            name,
+            leader: leader_of(&all).map(|leader| (member(leader), leader.term)),
+            candidates: all.iter().map(|one| (member(one), one.options)).collect(),
+        };
+        Ok(self.current_store(false)?.elections(now)?.into_iter().map(election).collect())
+    }
+}
+
+impl Candidate {
+    /// Waits until this node leads. `timeout` `None` waits without limit. After a lease is lost the
+    /// node stays a candidate, so call it again.
+    ///
+    /// # Errors
+    /// `Timeout`: the message says who leads, or what is missing. `BadSetting`: the node has found
+    /// a candidate with other options when it was synced. `Left`, `Banned`, `Failed`, `Closed`.
+    pub fn lead(&self, timeout: Option<Duration>) -> Result<Lead<'_>> {
+        let (term, _) = self.node.wait_watch_explained(&self.watch, false, timeout)?;
+        Ok(Lead { candidate: self, term })
+    }
+
+    /// [`Candidate::lead`] without blocking the thread.
+    ///
+    /// # Errors
+    /// Those of [`Candidate::lead`] but `Timeout`.
+    pub async fn lead_async(&self) -> Result<Lead<'_>> {
+        let (term, _) = in_turn(self.node.wait_watch_async(&self.watch, false)).await?;
+        Ok(Lead { candidate: self, term })
+    }
+}
+
+impl Drop for Candidate {
+    fn drop(&mut self) {
+        self.node.end_watch(&self.watch);
+    }
+}
+
+impl Lead<'_> {
+    /// Grows from one leader to the next. Give it to your database, so that it can refuse the
+    /// writes of a former leader.
+    pub fn term(&self) -> u64 {
+        self.term
+    }
+
+    /// Time for which this node surely leads; zero if the term has ended. Reads the clock, so it is
+    /// right after a pause.
+    pub fn left(&self) -> Duration {
+        let held = self.candidate.node.leads(&self.candidate.watch).ok().flatten();
+        held.filter(|(term, _)| *term == self.term).map_or(Duration::ZERO, |(_, left)| left)
+    }
+
+    /// Whether the term still runs.
+    pub fn is_held(&self) -> bool {
+        !self.left().is_zero()
+    }
+
+    /// Waits until the term has ended. Returns false if `timeout` has passed first.
+    pub fn wait_end(&self, timeout: Option<Duration>) -> bool {
+        let waited = self.candidate.node.wait_for(Goal::TermEnd(self.term), timeout);
+        !waited.is_err_and(|error| error.status() == Status::Timeout) || !self.is_held()
+    }
+
+    /// Completes when the term has ended.
+    pub async fn ended(&self) {
+        // An error ends the term too.
+        let _ = self.candidate.node.wait_async(Goal::TermEnd(self.term)).await;
+    }
+
+    /// Runs `work` while the term lasts. Returns `None`, and drops `work`, if the term ends first.
+    pub async fn run<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+        let (mut work, mut ended) = (pin!(work), pin!(self.ended()));
+        poll_fn(|context| {
+            if ended.as_mut().poll(context).is_ready() || !self.is_held() {
+                return Poll::Ready(None);
+            }
+            work.as_mut().poll(context).map(Some)
+        })
+        .await
+    }
+}

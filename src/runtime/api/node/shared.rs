@@ -1,0 +1,86 @@
+//! Shared values: written, deleted and read at a node.
+
+use super::{Node, SetOptions};
+use crate::error::{Error, Result};
+use crate::runtime::api::entry::Entry;
+use crate::runtime::api::value::{Value, check_encoded};
+use crate::runtime::host::clock;
+use crate::store::SetRequest;
+
+/// Shared values.
+impl Node {
+    /// Writes a value that belongs to the cluster: any member may replace it, the last writer wins,
+    /// and it stays when its writer is gone. Returns a sequence number for [`Node::wait_held`].
+    ///
+    /// `key` has 1 to 246 bytes. Shared keys are another space than those of [`Node::set`].
+    ///
+    /// ```
+    /// # use cluster_gossip::{Config, Node};
+    /// # let node = Node::open(&Config::new().bind("127.0.0.1:0"))?;
+    /// node.share("flags/checkout", true)?;
+    /// let flag = node.get_shared("flags/checkout")?;
+    /// assert_eq!(flag.and_then(|entry| entry.value()), Some(true.into()));
+    /// # Ok::<(), cluster_gossip::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Those of [`Node::set`]. `NotReady`: the node is not synced. `Limit`: see
+    /// [`max_shared_size`](crate::Config::max_shared_size).
+    pub fn share(&self, key: &str, value: impl TryInto<Value, Error: Into<Error>>) -> Result<u64> {
+        self.share_with(key, value, SetOptions::default())
+    }
+
+    /// [`Node::share`] with a time to live, or only if the value has changed.
+    ///
+    /// # Errors
+    /// Those of [`Node::share`].
+    pub fn share_with(
+        &self,
+        key: &str,
+        value: impl TryInto<Value, Error: Into<Error>>,
+        options: SetOptions,
+    ) -> Result<u64> {
+        let value = Value::checked(value)?;
+        value.encoded(|type_url, bytes| self.share_encoded(key, type_url, bytes, options))
+    }
+
+    pub(crate) fn share_encoded(
+        &self,
+        key: &str,
+        type_url: &str,
+        value: &[u8],
+        options: SetOptions,
+    ) -> Result<u64> {
+        check_encoded(type_url, value)?;
+        let request =
+            SetRequest { type_url, value, ttl: options.ttl, if_changed: options.if_changed };
+        self.store()?.share(clock::now(), clock::wall_us(), key, request)
+    }
+
+    /// Deletes a shared value, whoever has written it. Returns a sequence number as
+    /// [`Node::share`] does.
+    ///
+    /// # Errors
+    /// `NotFound`, and those of [`Node::share`].
+    pub fn unshare(&self, key: &str) -> Result<u64> {
+        self.store()?.unshare(clock::now(), clock::wall_us(), key)
+    }
+
+    /// The shared value under `key`. The entry's member is the writer, and its sequence number the
+    /// stamp that orders the writes.
+    ///
+    /// # Errors
+    /// `NotReady`: the node is not synced. Those of [`Node::get`].
+    pub fn get_shared(&self, key: &str) -> Result<Option<Entry>> {
+        Ok(self.current_store(false)?.get_shared(clock::now(), key, false)?.pop().map(Entry::new))
+    }
+
+    /// The shared values whose keys begin with `prefix`, ordered by key.
+    ///
+    /// # Errors
+    /// Those of [`Node::get_shared`].
+    pub fn get_shared_prefix(&self, prefix: &str) -> Result<Vec<Entry>> {
+        let found = self.current_store(false)?.get_shared(clock::now(), prefix, true)?;
+        Ok(found.into_iter().map(Entry::new).collect())
+    }
+}

@@ -1,0 +1,53 @@
+//! Waiting changes of shared values.
+//!
+//! Each key has one mark, whoever writes it. The store offers the versions of a key in order, and
+//! under the lock under which it lists the initial ones. So nothing here is late or repeated.
+
+use crate::model::event::{kind, view_change};
+use crate::store::entries::entry::Entry;
+use crate::store::events::queue::mark::{MarkKind, SharedMark};
+use crate::store::events::queue::subscription::{Lists, Pending};
+
+impl Pending {
+    /// Offers the version that replaces the value `former`.
+    pub(in crate::store::events::queue) fn shared(
+        &mut self,
+        lists: &mut Lists<'_>,
+        (latest, former): (&Entry, Option<&Entry>),
+        hash: u32,
+    ) {
+        if self.ended.is_some() && !self.is_initializing() {
+            return;
+        }
+        let is_it = |what: &MarkKind| matches!(what, MarkKind::Shared(mark) if mark.latest.key_bytes() == latest.key_bytes());
+        let Some(at) = self.find(lists.slab, hash, is_it) else {
+            let mark = SharedMark { known: former.cloned(), latest: latest.clone() };
+            self.push_indexed(lists, hash, 1, MarkKind::Shared(Box::new(mark)));
+            return;
+        };
+        let mark = lists.slab.get_mut(at);
+        mark.count += 1;
+        let MarkKind::Shared(waiting) = &mut mark.what else { return };
+        waiting.latest = latest.clone();
+        // What comes and goes unread leaves nothing behind.
+        if waiting.known.is_none() && latest.head().deleted {
+            self.remove(lists, at);
+        }
+    }
+
+    /// Kind, code and entry of the event that a mark becomes; `None` if it is not wanted.
+    pub(in crate::store::events::queue) fn take_shared(
+        &self,
+        SharedMark { known, latest }: SharedMark,
+    ) -> Option<(u32, i32, Entry)> {
+        let is_set = !latest.head().deleted;
+        let kind = if is_set { kind::ENTRY_CHANGED } else { kind::ENTRY_DELETED };
+        let (code, entry) = match known {
+            _ if !self.subscriber.view => (0, latest),
+            None => (view_change::ADDED, latest),
+            Some(_) if is_set => (view_change::CHANGED, latest),
+            Some(known) => (view_change::REMOVED, known),
+        };
+        self.wants_entry(is_set).then_some((kind, code, entry))
+    }
+}

@@ -1,0 +1,160 @@
+//! What the engine does with shared values: takes in the entries of carriers, ends versions, and
+//! makes this node a carrier or no carrier.
+
+use crate::error::Result;
+use crate::model::keys::{SHARED_PREFIX, shared_key};
+use crate::model::{Life, LifeRef, MemberId};
+use crate::store::Store;
+use crate::store::entries::entry::Entry;
+use crate::store::shared::index::rank;
+use crate::store::shared::{Changes, Draft};
+use crate::time::Time;
+use crate::wire::codec::{Decoded, Malformed};
+use crate::wire::shared::Head;
+
+/// The index holds up to this multiple of `max_shared_size`. Writers check the limit, but the sides
+/// of a partition may each fill it.
+const SLACK: usize = 4;
+
+impl Store {
+    /// The version in an entry of a carrier, unless it is no higher than the winner.
+    fn read_version(&self, now: Time, key: &str, entry: &Entry) -> Decoded<Option<Entry>> {
+        let (head, value) =
+            if key.is_empty() { Err(Malformed) } else { Head::split(entry.value()) }?;
+        let carried = entry.head();
+        let has_expired = !head.is_deleted && carried.expires <= now;
+        let is_deleted = head.is_deleted || has_expired;
+        let record = self.settings().record_time();
+        let expires = match (has_expired, is_deleted) {
+            (true, _) => carried.expires + record,
+            (false, true) => carried.expires.min(now + record),
+            (false, false) => carried.expires,
+        };
+        let nonce = head.writer.map_or(carried.life.nonce, |writer| writer.nonce);
+        let winner = self.shared.index.read().get(key).map(rank);
+        if expires <= now || winner >= Some((head.stamp, nonce, is_deleted)) {
+            return Ok(None);
+        }
+        let writer = match head.writer {
+            Some(writer) => {
+                let id = MemberId::new(writer.id).ok_or(Malformed)?;
+                LifeRef::new(Life { id, generation: writer.generation, nonce })
+            }
+            None => carried.life.clone(),
+        };
+        let value = (!is_deleted).then(|| (entry.type_url(), value));
+        let (stamp, written) = (head.stamp, carried.written());
+        Ok(Some(self.version_of(now, Draft { key, writer, stamp, value, written, expires })))
+    }
+
+    /// Takes the version in an entry of another member if it wins. Does nothing for other entries,
+    /// and for those of a banned member.
+    pub(crate) fn take_in(&self, now: Time, entry: &Entry) {
+        let Some(key) = entry.key().strip_prefix(SHARED_PREFIX) else { return };
+        if entry.head().deleted || self.members.is_banned(entry.head().life.nonce) {
+            return;
+        }
+        let version = match self.read_version(now, key, entry) {
+            Ok(Some(version)) => version,
+            Ok(None) => return,
+            Err(Malformed) => return self.shared.changes.lock().malformed += 1,
+        };
+        let room = self.settings().max_shared_size.saturating_mul(SLACK);
+        let mut index = self.shared.index.write();
+        // A host may have written meanwhile.
+        if index.get(key).map(rank) >= Some(rank(&version)) {
+            return;
+        }
+        if index.size_with(&version).1 <= room.max(index.size().1) {
+            return self.put_shared(&mut index, &version);
+        }
+        self.shared.changes.lock().refused += 1;
+        // Readers get no value rather than a wrong one.
+        let former = index.remove(key);
+        self.report_forgotten(now, former);
+    }
+
+    fn report_forgotten(&self, now: Time, former: Option<Entry>) {
+        if let Some(former) = former.filter(|former| !former.head().deleted) {
+            self.hub.shared(&self.without_value(now, &former), Some(&former));
+        }
+    }
+
+    /// The version that follows a value at its end.
+    fn without_value(&self, now: Time, version: &Entry) -> Entry {
+        let end = version.head().expires.min(now);
+        let (key, writer, stamp) = (version.key(), version.head().life.clone(), version.seq());
+        let expires = end + self.settings().record_time();
+        self.version_of(now, Draft { key, writer, stamp, value: None, written: end, expires })
+    }
+
+    /// Ends the values whose time to live is over, and forgets old deletions. Returns when the next
+    /// version ends.
+    pub(crate) fn expire_shared(&self, now: Time) -> Time {
+        let mut index = self.shared.index.write();
+        while let Some(version) = index.first_to_end().cloned() {
+            if version.head().expires > now {
+                return version.head().expires;
+            }
+            if version.head().deleted {
+                index.remove(version.key());
+            } else {
+                self.put_shared(&mut index, &self.without_value(now, &version));
+            }
+            self.note_shared(version.key());
+        }
+        Time::NEVER
+    }
+
+    /// Takes what has happened since the last call.
+    pub(crate) fn take_shared_changes(&self) -> Changes {
+        std::mem::take(&mut *self.shared.changes.lock())
+    }
+
+    /// Number of shared keys and their bytes, deleted ones included.
+    pub fn shared_size(&self) -> (usize, usize) {
+        self.shared.index.read().size()
+    }
+
+    /// All shared keys, deleted ones included.
+    pub fn shared_keys(&self) -> Vec<Box<str>> {
+        self.shared.index.read().find("", true).map(|version| version.key().into()).collect()
+    }
+
+    /// The winning version of a key, which may be deleted.
+    pub fn shared_version(&self, key: &str) -> Option<Entry> {
+        self.shared.index.read().get(key).cloned()
+    }
+
+    /// The entries with which members of any status carry versions of a key.
+    pub fn shared_copies(&self, key: &str) -> Vec<Entry> {
+        let mut found = Vec::new();
+        let add = |entry: &Entry| found.extend((!entry.head().deleted).then(|| entry.clone()));
+        self.shards.each_of_key(&shared_key(key), add);
+        found
+    }
+
+    /// Makes this node a carrier of the winner of a key.
+    pub(crate) fn carry(&self, now: Time, key: &str) -> Result<()> {
+        let index = self.shared.index.write();
+        index.get(key).map_or(Ok(()), |version| self.publish_version(now, version).map(drop))
+    }
+
+    /// Deletes an entry with which this node carries a version, unless a host has replaced it.
+    pub(crate) fn put_down(&self, now: Time, copy: &Entry) -> Result<()> {
+        let _index = self.shared.index.write();
+        if self.entry(copy.key(), self.own).is_some_and(|own| own.seq() == copy.seq()) {
+            self.delete_reserved(now, copy.key())?;
+        }
+        Ok(())
+    }
+
+    /// Forgets a version without a deletion, unless a host has replaced it.
+    pub(crate) fn forget_shared(&self, now: Time, version: &Entry) {
+        let mut index = self.shared.index.write();
+        if index.get(version.key()).is_some_and(|winner| winner.same(version)) {
+            let former = index.remove(version.key());
+            self.report_forgotten(now, former);
+        }
+    }
+}

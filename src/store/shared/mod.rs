@@ -1,0 +1,220 @@
+//! Shared values: keys that belong to the cluster. Any member writes, and the last writer wins.
+//!
+//! A version travels as an ordinary entry of its *carrier*. This room keeps the winner of each key
+//! ([`index`]), and has the reads and writes of hosts. [`carrying`] is what the engine needs to
+//! keep one carrier for each winner.
+//!
+//! Locks: the index, under which the writer's lock may be taken and changes are offered. No other
+//! lock is taken under that of the changed keys.
+
+mod carrying;
+pub mod index;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::error::{Error, Result, Status, shown};
+use crate::lock::{Mutex, RwLock};
+use crate::model::keys::{check_shared, shared_key};
+use crate::model::{LifeRef, MemberStatus};
+use crate::store::entries::entry::{Entry, EntryHead, EntryView, Origin};
+use crate::store::entries::writer::check_request;
+use crate::store::news::News;
+use crate::store::{SetRequest, Store};
+use crate::time::Time;
+use crate::wire::frame::COUNTER_LIMIT;
+use crate::wire::shared::Head;
+use index::Index;
+
+/// The shared values of a node.
+#[derive(Default)]
+pub(super) struct Shared {
+    pub(super) index: RwLock<Index>,
+    changes: Mutex<Changes>,
+}
+
+/// What has happened since the engine's last look.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    /// Keys whose winner or carriers may have changed.
+    pub keys: BTreeSet<Box<str>>,
+    /// Number of entries that were no versions.
+    pub malformed: u64,
+    /// Number of versions that the index had no room for.
+    pub refused: u64,
+}
+
+/// The parts of a version.
+struct Draft<'a> {
+    key: &'a str,
+    writer: LifeRef,
+    stamp: u64,
+    /// Type URL and value; `None` if it is deleted.
+    value: Option<(&'a str, &'a [u8])>,
+    written: Time,
+    expires: Time,
+}
+
+impl Store {
+    fn version_of(&self, now: Time, draft: Draft<'_>) -> Entry {
+        let (type_url, value) = draft.value.unwrap_or_default();
+        let head = EntryHead {
+            life: draft.writer,
+            type_url: self.type_url(type_url),
+            seq: draft.stamp,
+            received: now,
+            origin: Origin::received(draft.written),
+            expires: draft.expires,
+            key_len: draft.key.len() as u8,
+            deleted: draft.value.is_none(),
+        };
+        Entry::new(head, draft.key, value)
+    }
+
+    /// Makes a version the winner, and notifies subscriptions.
+    fn put_shared(&self, index: &mut Index, version: &Entry) {
+        let former = index.put(version.clone()).filter(|former| !former.head().deleted);
+        if former.is_some() || !version.head().deleted {
+            self.hub.shared(version, former.as_ref());
+        }
+    }
+
+    /// Lets the engine look at a shared key.
+    pub(super) fn note_shared(&self, key: &str) {
+        self.shared.changes.lock().keys.insert(key.into());
+        self.news.add(News::SHARED);
+    }
+
+    /// The shared value under a key, or those under all keys with a prefix, ordered by key.
+    ///
+    /// # Errors
+    /// `NotReady`: the node is not synced.
+    pub fn get_shared(&self, now: Time, key: &str, is_prefix: bool) -> Result<Vec<EntryView>> {
+        self.check_synced()?;
+        let view = |entry: &Entry| EntryView {
+            entry: entry.clone(),
+            status: MemberStatus::Left,
+            read_at: now,
+            gap: false,
+        };
+        let index = self.shared.index.read();
+        let visible = index.find(key, is_prefix).filter(|entry| entry.is_visible(now));
+        let mut found: Vec<EntryView> = visible.map(view).collect();
+        drop(index);
+        self.members.with_status(|status| {
+            for view in &mut found {
+                view.status = status(view.entry.head().life.nonce).unwrap_or(view.status);
+            }
+        });
+        Ok(found)
+    }
+
+    /// Writes a shared value. Returns the sequence number of this node's entry that carries it.
+    /// `wall_us`: the wall clock in microseconds.
+    ///
+    /// # Errors
+    /// Those of [`Store::set`], and `NotReady`.
+    pub fn share(
+        &self,
+        now: Time,
+        wall_us: u64,
+        key: &str,
+        request: SetRequest<'_>,
+    ) -> Result<u64> {
+        check_shared(key)?;
+        // Members with the same limit must accept the value also with the head of an heir.
+        let head = Head::SIZE_MAX + self.own_life().id.as_str().len();
+        let limit = self.settings().max_value_size.saturating_sub(head);
+        check_request(key, &request, (limit, "max_value_size less the head of a shared value"))?;
+        self.write_shared((now, wall_us), key, Some(request))
+    }
+
+    /// Deletes a shared value. Returns a sequence number as [`Store::share`] does.
+    ///
+    /// # Errors
+    /// Those of [`Store::delete`], and `NotReady`.
+    pub fn unshare(&self, now: Time, wall_us: u64, key: &str) -> Result<u64> {
+        check_shared(key)?;
+        self.write_shared((now, wall_us), key, None)
+    }
+
+    fn write_shared(
+        &self,
+        (now, wall_us): (Time, u64),
+        key: &str,
+        request: Option<SetRequest<'_>>,
+    ) -> Result<u64> {
+        self.check_writable()?;
+        self.check_synced()?;
+        let mut index = self.shared.index.write();
+        let old = index.get(key).cloned();
+        match (old.as_ref().filter(|old| old.is_visible(now)), request) {
+            (None, None) => {
+                let text = format!("there is no shared value {} to delete", shown(key));
+                return Err(Error::new(Status::NotFound, text));
+            }
+            // Only an entry of this node lets the host wait for a proof of delivery.
+            (Some(old), Some(new)) if new.if_changed && new.is_equal(old) => {
+                return self.publish_version(now, old);
+            }
+            _ => {}
+        }
+        let stamp = wall_us.max(old.as_ref().map_or(1, |old| old.seq() + 1));
+        if stamp >= COUNTER_LIMIT {
+            let text = format!("the stamp of {} cannot grow any more; use another key", shown(key));
+            return Err(Error::new(Status::Limit, text));
+        }
+        let ttl = request.map_or(Some(self.settings().record_time()), |request| request.ttl);
+        let draft = Draft {
+            key,
+            writer: self.own_life(),
+            stamp,
+            value: request.map(|request| (request.type_url, request.value)),
+            written: now,
+            expires: ttl.map_or(Time::NEVER, |ttl| now + ttl),
+        };
+        let version = self.version_of(now, draft);
+        self.check_room(&index, &version)?;
+        let seq = self.publish_version(now, &version)?;
+        self.put_shared(&mut index, &version);
+        Ok(seq)
+    }
+
+    /// Checks that one last member could carry all values. A write that does not add to them is
+    /// always allowed, so that hosts can shrink them.
+    fn check_room(&self, index: &Index, version: &Entry) -> Result<()> {
+        let (settings, before, (keys, bytes)) =
+            (self.settings(), index.size(), index.size_with(version));
+        let limits = [
+            (bytes, before.1, "bytes", settings.max_shared_size, "max_shared_size"),
+            (
+                bytes,
+                before.1,
+                "bytes",
+                settings.max_state_size_per_member,
+                "max_state_size_per_member",
+            ),
+            (keys, before.0, "keys", settings.max_keys_per_member, "max_keys_per_member"),
+        ];
+        for (after, before, unit, max, name) in limits {
+            if after > before && after > max {
+                let text = format!(
+                    "with {} the shared values would have {after} {unit}; {name} is {max}. Deleted \
+                     keys count for departed_record",
+                    shown(version.key())
+                );
+                return Err(Error::new(Status::Limit, text));
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes this node a carrier of a version. The caller holds the lock of the index.
+    fn publish_version(&self, now: Time, version: &Entry) -> Result<u64> {
+        let (value, expires) = (index::carried_value(version, self.own), version.head().expires);
+        let left = || expires.since(now).max(Duration::from_micros(1));
+        let ttl = (expires != Time::NEVER).then(left);
+        let request = SetRequest { ttl, ..SetRequest::if_changed(version.type_url(), &value) };
+        self.set_reserved(now, &shared_key(version.key()), request)
+    }
+}
