@@ -48,6 +48,9 @@ type Filter struct {
 	// View makes the changes of entries add up to what [Node.Get] returns, because an entry also
 	// goes and returns with its owner. [Change.View] says what happened. It implies Initial.
 	View bool
+	// Shared selects the shared values instead of the entries of members; see [Node.Share]. It takes
+	// neither Member nor NoSelf.
+	Shared bool
 }
 
 // Subscription delivers changes of a node in batches. Make one with [Node.Subscribe]. It ends with
@@ -107,6 +110,9 @@ func (n *Node) Subscribe(filter Filter) (*Subscription, error) {
 	}
 	if filter.View {
 		flags |= subView
+	}
+	if filter.Shared {
+		flags |= subShared
 	}
 	var member, key *string
 	if filter.Member != "" {

@@ -217,7 +217,7 @@ func HeldByMembers(ids ...string) Holders { return Holders{members: ids, named: 
 
 // WaitHeld waits until members are proven to hold the entry that [Node.Set] has written with the
 // sequence number seq, or a newer version of it. seq may also come from [Node.DeleteSeq],
-// [Node.Append] or [Node.DeleteJournalSeq].
+// [Node.Append], [Node.DeleteJournalSeq], [Node.Share] or [Node.Unshare].
 //
 // If the context ends first, it fails with an error that wraps the context's and names members that
 // are not proven to hold it. It fails with ErrNotFound if a member of [HeldByMembers] is unknown,

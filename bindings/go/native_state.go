@@ -49,12 +49,18 @@ func contentOf(value Value, bits *uint64) (content, error) {
 	}
 }
 
-func (n nodeID) set(key string, value Value, ttlMS int64, flags uint32) (uint64, error) {
+func (n nodeID) set(key string, value Value, ttlMS int64, flags uint32,
+	shared bool) (uint64, error) {
 	c, err := contentOf(value, new(uint64))
 	if err != nil {
 		return 0, err
 	}
-	if c.kind == valueMessage {
+	switch {
+	case shared && c.kind == valueMessage:
+		return gossip_share(n, key, c.typeURL, c.data, ttlMS, flags)
+	case shared:
+		return gossip_share_plain(n, key, c.kind, c.data, ttlMS, flags)
+	case c.kind == valueMessage:
 		return gossip_set_with(n, key, c.typeURL, c.data, ttlMS, flags)
 	}
 	return gossip_set_plain(n, key, c.kind, c.data, ttlMS, flags)

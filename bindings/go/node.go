@@ -24,6 +24,7 @@ type Node struct {
 	member  string
 	once    sync.Once
 	closing atomic.Bool
+	leaving atomic.Bool
 	cleanup runtime.Cleanup
 }
 
@@ -167,7 +168,7 @@ func (n *Node) MetricsText() (string, error) {
 
 // ---- state
 
-// SetOption is an option of [Node.Set]: [TTL] or [IfChanged].
+// SetOption is an option of [Node.Set] and [Node.Share]: [TTL] or [IfChanged].
 type SetOption struct {
 	ttl       time.Duration
 	limited   bool
@@ -192,6 +193,11 @@ func IfChanged() SetOption {
 // An error changes nothing: ErrInvalidArgument, ErrInvalidKey, ErrReservedKey, ErrValueTooLarge,
 // ErrLimit, ErrLeft, ErrBanned, ErrIDTaken, ErrObserver, ErrFailed.
 func (n *Node) Set(key string, value Value, options ...SetOption) (uint64, error) {
+	return n.write(key, value, options, false)
+}
+
+// write writes an entry of this node, or a shared value.
+func (n *Node) write(key string, value Value, options []SetOption, shared bool) (uint64, error) {
 	defer runtime.KeepAlive(n)
 	var ttlMS int64
 	var flags uint32
@@ -208,7 +214,7 @@ func (n *Node) Set(key string, value Value, options ...SetOption) (uint64, error
 			flags |= setIfChanged
 		}
 	}
-	return n.id.set(key, value, ttlMS, flags)
+	return n.id.set(key, value, ttlMS, flags, shared)
 }
 
 // Delete deletes one of this node's entries. It fails with ErrNotFound if there is none.

@@ -28,8 +28,8 @@ type MemberKey struct {
 	Key    string
 }
 
-// View is a read-only map of entries that stays current. Make one with [Node.View] or
-// [Node.ViewPrefix].
+// View is a read-only map of entries that stays current. Make one with [Node.View],
+// [Node.ViewPrefix] or [Node.ViewShared].
 //
 // It keeps no copy. Each call reads the node, so it may be ahead of the handlers.
 type View[K comparable] struct {
@@ -74,7 +74,7 @@ func (n *Node) ViewPrefix(prefix string, handlers ViewHandlers) (*View[MemberKey
 
 func (v *View[K]) start(n *Node, filter Filter, handlers ViewHandlers) (*View[K], error) {
 	// A filter would take an empty key for all keys; a read refuses it.
-	if _, err := v.read(); err != nil {
+	if _, err := v.read(); err != nil && !errors.Is(err, ErrNotReady) {
 		return nil, err
 	}
 	v.done = make(chan struct{})

@@ -33,6 +33,7 @@ func (n *Node) WaitSynced(ctx context.Context) error {
 // It fails with ErrTimeout if too few members acknowledge within the setting leave_timeout, or with
 // an error that wraps the context's if the context ends first. The node leaves in both cases.
 func (n *Node) Leave(ctx context.Context) error {
+	n.stopLeads()
 	if err := gossip_leave_nowait(n.id); err != nil {
 		return err
 	}
@@ -134,6 +135,7 @@ func (n *Node) end(leave bool) (err error) {
 	n.once.Do(func() {
 		n.cleanup.Stop()
 		n.closing.Store(true)
+		n.stopLeads()
 		if leave {
 			// Ignore the error: the node must also be closed if nobody has acknowledged, or if it
 			// had left, was banned or has failed.

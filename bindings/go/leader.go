@@ -1,0 +1,163 @@
+//go:build cgo
+
+package clustergossip
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"time"
+)
+
+// ErrTermEnded is the cause of the context of [Node.Leading] if the node has lost its lease.
+var ErrTermEnded = errors.New("this node does not lead any more")
+
+// LeaderOptions are the options of [Node.Leading]. All candidates under a name need the same Quorum
+// and Lease.
+type LeaderOptions struct {
+	// Quorum is the number of candidates that must grant a lease, this one included. There are never
+	// two leaders while fewer than twice as many run. With 0, each side of a partition has a leader.
+	Quorum int
+	// Lease is 500 ms to a minute, in whole milliseconds; 0 for 3 s. With a Quorum, a new candidate
+	// waits that long.
+	Lease time.Duration
+	// Timeout limits the wait for the lead, but not the work; 0 for no limit.
+	Timeout time.Duration
+}
+
+// Lead is one term in which a node leads. [Node.Leading] passes it to the work.
+type Lead struct {
+	node *Node
+	id   watchID
+	term uint64
+	stop context.CancelCauseFunc
+}
+
+// leads has each *Lead whose work runs, so that a node can stop the work before it leaves.
+var leads sync.Map
+
+// Term grows from one leader to the next. Give it to your database, so that it can refuse the
+// writes of a former leader.
+func (l *Lead) Term() uint64 {
+	return l.term
+}
+
+// Left returns the time for which the node surely leads; 0 if the term has ended. It reads the
+// clock, so it is right at once after a pause of the process, which the context is not.
+func (l *Lead) Left() time.Duration {
+	if term, left, err := gossip_leads(l.id); err == nil && term == l.term {
+		return milliseconds(left)
+	}
+	return 0
+}
+
+// Leading stands as a candidate under a name, waits until this node leads, and calls work. It
+// resigns when work has returned, and returns its error. Call it again to lead again.
+//
+// The context of work is done when the term ends, when ctx is done, and before the node leaves or
+// is closed. context.Cause says why, for example [ErrTermEnded]. If work returns the error of its
+// context, the result wraps that cause too.
+//
+// The wait fails like [Node.WaitForMembers], and with ErrBadSetting if another candidate has other
+// options. ErrInvalidArgument stands for a wrong name or option, or a name under which this node
+// stands already; ErrLimit for more than 64 names.
+func (n *Node) Leading(ctx context.Context, name string, options LeaderOptions,
+	work func(ctx context.Context, lead *Lead) error) error {
+	defer runtime.KeepAlive(n)
+	if work == nil {
+		return nilArgument("work")
+	}
+	if err := cmp.Or(options.check(), contextError(ctx)); err != nil {
+		return err
+	}
+	id, err := gossip_watch_leader(n.id, name, options.Quorum, int32(options.Lease.Milliseconds()))
+	if err != nil {
+		return n.withReason(err)
+	}
+	defer id.free()
+	term, err := n.awaitTerm(ctx, id, options.Timeout)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	// Runs before id.free, so that goroutines of the work are stopped before the node resigns.
+	defer stop(nil)
+	lead := &Lead{node: n, id: id, term: term, stop: stop}
+	leads.Store(lead, nil)
+	defer leads.Delete(lead)
+	if n.leaving.Load() {
+		return n.withReason(newError(ErrLeft, ""))
+	}
+	go func() { stop(cmp.Or(n.await(ctx, waitTermEnd, term), ErrTermEnded)) }()
+	err = work(ctx, lead)
+	if cause := context.Cause(ctx); cause != nil && errors.Is(err, ctx.Err()) &&
+		!errors.Is(err, cause) {
+		return fmt.Errorf("%w: %w", err, cause)
+	}
+	return err
+}
+
+// check refuses what the arguments of the library cannot express.
+func (o LeaderOptions) check() error {
+	var problem string
+	switch {
+	case o.Quorum < 0:
+		problem = fmt.Sprintf("the quorum is %d; choose 0 or more", o.Quorum)
+	case o.Lease != time.Duration(int32(o.Lease.Milliseconds()))*time.Millisecond:
+		problem = fmt.Sprintf("the lease is %v; choose 500 to 60000 whole milliseconds", o.Lease)
+	case o.Timeout < 0:
+		problem = fmt.Sprintf("the timeout is %v; choose a positive one, or 0 for none", o.Timeout)
+	default:
+		return nil
+	}
+	return newError(ErrInvalidArgument, problem)
+}
+
+// awaitTerm waits until a candidate leads, and returns its term.
+func (n *Node) awaitTerm(ctx context.Context, id watchID, timeout time.Duration) (
+	term uint64, err error) {
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	// The lease may end between the wait and the read.
+	for term == 0 && err == nil {
+		if _, err = n.wait(ctx, id, 0); err == nil {
+			term, _, err = gossip_leads(id)
+			err = cmp.Or(err, contextError(ctx))
+		}
+	}
+	return term, err
+}
+
+// stopLeads ends the contexts of all work of [Node.Leading]. Leaving resigns at once, so the event
+// of the library would come only when another member may lead already.
+func (n *Node) stopLeads() {
+	n.leaving.Store(true)
+	for each := range leads.Range {
+		if lead := each.(*Lead); lead.node == n {
+			lead.stop(n.withReason(newError(ErrLeft, "")))
+		}
+	}
+}
+
+// Leader returns the present member with the highest term under a name, and whether there is one.
+// Any node may ask. It is a hint: only the leader knows whether its lease still runs.
+//
+// It fails with ErrNotReady while the node is not synced.
+func (n *Node) Leader(name string) (Member, bool, error) {
+	defer runtime.KeepAlive(n)
+	found, err := gossip_leader(n.id, name)
+	if errors.Is(err, ErrInvalidArgument) {
+		err = newError(ErrInvalidArgument,
+			fmt.Sprintf("the name is %.300q; choose 1 to 242 bytes of UTF-8", name))
+	}
+	if len(found) == 0 {
+		return Member{}, false, err
+	}
+	return found[0], true, nil
+}

@@ -1,0 +1,66 @@
+//go:build cgo
+
+package clustergossip
+
+import (
+	"runtime"
+	"strings"
+)
+
+// Share writes a value that belongs to the cluster: any member may replace it, the last writer
+// wins, and it stays when its writer is gone. It returns a sequence number for [Node.WaitHeld].
+// The key has 1 to 246 bytes, and is of another space than those of [Node.Set].
+//
+// It fails like Set, with ErrNotReady while the node is not synced, and with ErrLimit beyond the
+// setting max_shared_size.
+func (n *Node) Share(key string, value Value, options ...SetOption) (uint64, error) {
+	return n.write(key, value, options, true)
+}
+
+// Unshare deletes a shared value, whoever has written it, and returns a sequence number for
+// [Node.WaitHeld]. It fails with ErrNotFound if there is none, and like [Node.Share].
+func (n *Node) Unshare(key string) (uint64, error) {
+	defer runtime.KeepAlive(n)
+	return gossip_unshare(n.id, key)
+}
+
+// GetShared returns the shared value under a key, and whether there is one. The entry's Member is
+// the writer, and its Seq the stamp that orders the writes.
+//
+// It fails with ErrNotReady while the node is not synced.
+func (n *Node) GetShared(key string) (Entry, bool, error) {
+	defer runtime.KeepAlive(n)
+	list, err := gossip_get(n.id, nil, key, getShared)
+	if err != nil {
+		return Entry{}, false, argumentError(err, KindEntries, nil, &key, subShared)
+	}
+	return list.first(texts{key: key})
+}
+
+// SharedEntries returns the shared values whose key begins with prefix, ordered by key. It fails
+// like [Node.GetShared].
+func (n *Node) SharedEntries(prefix string) ([]Entry, error) {
+	defer runtime.KeepAlive(n)
+	list, err := gossip_get(n.id, nil, prefix, getShared|getPrefix)
+	if err != nil {
+		return nil, argumentError(err, KindEntries, nil, &prefix, subShared|subPrefix)
+	}
+	return list.all(texts{})
+}
+
+// ViewShared is like [Node.View], for the shared values whose key begins with prefix, by key. A
+// change of a key may come from another writer. You may make the view before the node is synced;
+// reading it fails with ErrNotReady until then.
+func (n *Node) ViewShared(prefix string, handlers ViewHandlers) (*View[string], error) {
+	view := &View[string]{
+		read: func() ([]Entry, error) { return n.SharedEntries(prefix) },
+		find: func(key string) (Entry, bool, error) {
+			if !strings.HasPrefix(key, prefix) {
+				return Entry{}, false, nil
+			}
+			return n.GetShared(key)
+		},
+		name: func(entry *Entry) string { return entry.Key },
+	}
+	return view.start(n, Filter{Prefix: prefix, View: true, Shared: true}, handlers)
+}
