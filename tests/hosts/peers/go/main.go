@@ -420,6 +420,28 @@ func run(command, name string, words []string) (string, error) {
 		return "", err
 	case "topology":
 		return topology(node)
+	case "owners":
+		return owners(node, words[0], int(integer(words[1])))
+	case "owns":
+		owns, err := node.Owns(words[0])
+		return fmt.Sprint(owns), err
+	case "lead":
+		return "", lead(node, words[0], int(integer(words[1])))
+	case "leads":
+		return fmt.Sprint(leads(node, words[0])), nil
+	case "resign":
+		return "", resign(node, words[0])
+	case "leader":
+		return leader(node, words[0])
+	case "share":
+		_, err := node.Share(words[0], parse(words[1], words[2]))
+		return "", err
+	case "unshare":
+		_, err := node.Unshare(words[0])
+		return "", err
+	case "get_shared":
+		entry, _, err := node.GetShared(words[0])
+		return show(entry.Value), err
 	case "leave":
 		// A node has left even if too few members acknowledged it in time: one of them may be dead.
 		if err := node.Leave(ctx); !errors.Is(err, cg.ErrTimeout) {
