@@ -51,6 +51,12 @@ namespace ClusterGossip
         /// </summary>
         public bool View { get; set; }
 
+        /// <summary>The entries are the shared values: one for each key, whoever writes.</summary>
+        public bool Shared { get; set; }
+
+        /// <summary>Only <see cref="ChangeKind.Owners"/> among the members with this tag.</summary>
+        public string? OwnersTag { get; set; }
+
         /// <summary>
         /// Any object that names a group. Synchronous handlers with equal groups share one thread:
         /// they run one at a time, and must not wait for each other.
@@ -101,12 +107,19 @@ namespace ClusterGossip
                 Errors.Check(status);
                 return subscription;
             }
+            // A mask of all kinds, which has Merged too, stands for those of a plain subscription.
+            bool hasOwners = (Kinds & (ChangeKind.Owners | ChangeKind.Merged)) == ChangeKind.Owners;
+            if (hasOwners || OwnersTag != null)
+            {
+                return SubscribeOwners(node, queue, tag);
+            }
             if (Key != null && Prefix != null)
             {
                 throw new ArgumentException("either a key or a prefix, not both");
             }
             uint flags = (Initial ? Constants.SubInitial : 0) | (NoSelf ? Constants.SubNoSelf : 0)
-                | (Prefix != null ? Constants.SubPrefix : 0) | (View ? Constants.SubView : 0);
+                | (Prefix != null ? Constants.SubPrefix : 0) | (View ? Constants.SubView : 0)
+                | (Shared ? Constants.SubShared : 0);
             Scratch scratch = Scratch.Current;
             int length = 0;
             string? name = Key ?? Prefix;
@@ -139,6 +152,23 @@ namespace ClusterGossip
                     return 0;
                 }
                 Errors.CheckArguments(status, Kinds, m, k, length, flags);
+            }
+            return subscription;
+        }
+
+        private unsafe ulong SubscribeOwners(ulong node, ulong queue, ulong tag)
+        {
+            if (Kinds != ChangeKind.Owners || (Key ?? Prefix ?? Member) != null || After != null
+                || Initial || NoSelf || View || Shared)
+            {
+                throw new ArgumentException("changes of owners need a filter of their own: set "
+                    + "Kinds to ChangeKind.Owners alone, and select only by OwnersTag");
+            }
+            ulong subscription = 0;
+            fixed (byte* t = Utf8.Terminated("the tag", OwnersTag))
+            {
+                int status = Native.gossip_owners_queue(node, t, queue, tag, &subscription);
+                Errors.CheckOwners(ProcessEnd.HasClosed(status) ? 0 : status, node, (UIntPtr)1, t);
             }
             return subscription;
         }

@@ -422,7 +422,8 @@ namespace ClusterGossip
                     Native.gossip_get(handle.Id, m, k, (UIntPtr)(uint)length, flags, &list);
                 GC.KeepAlive(this);
                 Errors.CheckArguments(status, ChangeKind.Entries, m, k, length,
-                    (flags & Constants.GetPrefix) == 0 ? 0 : Constants.SubPrefix);
+                    ((flags & Constants.GetPrefix) == 0 ? 0 : Constants.SubPrefix)
+                    | ((flags & Constants.GetShared) == 0 ? 0 : Constants.SubShared));
             }
             return Packed.Entries(list, Codecs);
         }

@@ -86,6 +86,7 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            resigning.Cancel();
             Check(Native.gossip_leave_nowait(handle.Id));
             try
             {

@@ -299,6 +299,7 @@ namespace ClusterGossip
         /// </returns>
         public bool Leave(TimeSpan? timeout = null)
         {
+            resigning.Cancel();
             // One call, because nothing cancels it and leave_timeout bounds it.
             int status = Native.gossip_leave(handle.Id, new Deadline(timeout).LeftMs);
             GC.KeepAlive(this);
@@ -467,6 +468,7 @@ namespace ClusterGossip
         {
             try
             {
+                resigning.Cancel();
                 if (leave)
                 {
                     // Ignore the status: the node may have left already, be banned or have failed,

@@ -77,6 +77,21 @@ namespace ClusterGossip.Interop
             }
         }
 
+        /// <summary>Like <see cref="CheckArguments"/>, for a question for owners.</summary>
+        internal static void CheckOwners(int status, ulong node, UIntPtr count, byte* tag)
+        {
+            if (status != 0)
+            {
+                ProcessEnd.Await(status);
+                fixed (byte* e = Scratch.Current.Error)
+                {
+                    int found = Native.gossip_owners_check(node, count, tag, 0, e,
+                        (UIntPtr)Constants.Errbuf);
+                    throw Make(status, found == status ? Scratch.Current.ErrorText() : null);
+                }
+            }
+        }
+
         internal static Exception WrongType(string message, Exception? inner) =>
             new GossipException(Info((int)GossipStatus.WrongType), message, inner);
 

@@ -25,6 +25,8 @@ internal static class Peer
     private static readonly Dictionary<string, BlockingCollection<long>> Folds =
         new Dictionary<string, BlockingCollection<long>>();
 
+    private static Leadership lead;
+
     private static void Main()
     {
         UTF8Encoding utf8 = new UTF8Encoding(false);
@@ -180,6 +182,31 @@ internal static class Peer
             case "topology":
                 return string.Join(" ",
                     node.Topology().Members.Select(each => Encode(each.Id)));
+            case "owners":
+                return string.Join(" ", node.Owners(words[0], int.Parse(words[1], Invariant))
+                    .Select(each => Encode(each.Id)));
+            case "owns":
+                return node.Owns(words[0]) ? "true" : "false";
+            case "lead":
+                lead = node.Lead(words[0], int.Parse(words[1], Invariant),
+                    TimeSpan.FromMilliseconds(500));
+                return null;
+            case "leads":
+                return lead != null && lead.TimeLeft > TimeSpan.Zero ? "true" : "false";
+            case "resign":
+                lead?.Dispose();
+                return null;
+            case "leader":
+                GossipMember leader = node.Leader(words[0]);
+                return leader == null ? "none" : Encode(leader.Id);
+            case "share":
+                node.Share(words[0], Parse(words[1], words[2]));
+                return null;
+            case "unshare":
+                node.Unshare(words[0]);
+                return null;
+            case "get_shared":
+                return Show(node.GetShared(words[0])?.Value);
             case "leave":
                 node.Leave();
                 return null;
@@ -271,6 +298,8 @@ internal static class Peer
                 return long.Parse(word, Invariant);
             case "double":
                 return ParseDouble(word);
+            case "json":
+                return word[0] == '[' ? ParseIntegers(word) : Json;
             default:
                 return new Message(kind.Substring("message:".Length), FromHex(word));
         }

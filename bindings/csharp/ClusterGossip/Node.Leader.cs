@@ -1,0 +1,90 @@
+using System;
+using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
+using ClusterGossip.Interop;
+
+namespace ClusterGossip
+{
+    /// <content>One member does a job.</content>
+    public sealed partial class Node
+    {
+        /// <summary>Cancelled before the node leaves, because that resigns at once.</summary>
+        private readonly CancellationTokenSource resigning = new CancellationTokenSource();
+
+        /// <summary>Stands as a candidate, and waits until this node leads.</summary>
+        /// <param name="name">The name of the job: 1 to 242 bytes of UTF-8.</param>
+        /// <param name="quorum">
+        /// Number of candidates that must grant the lease, this one included. There are never two
+        /// leaders while fewer than twice as many run. With 0, each side of a partition has one.
+        /// </param>
+        /// <param name="lease">0.5 s to 60 s, rounded up to milliseconds; null for 3 s.</param>
+        /// <param name="timeout">As for <see cref="WaitForMembers"/>.</param>
+        /// <param name="cancellationToken">Ends the wait and the candidacy, but no term.</param>
+        /// <returns>The term. Dispose of it to resign, also after it has ended.</returns>
+        public Leadership Lead(string name, int quorum = 0, TimeSpan? lease = null,
+            TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+            // Without an asynchronous wait, the task is complete when it is returned.
+            Stand((name, quorum, lease), true, timeout, cancellationToken).GetAwaiter().GetResult();
+
+        /// <summary>Like <see cref="Lead"/>, without blocking a thread.</summary>
+        /// <inheritdoc cref="Lead"/>
+        public Task<Leadership> LeadAsync(string name, int quorum = 0, TimeSpan? lease = null,
+            TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+            Stand((name, quorum, lease), false, timeout, cancellationToken);
+
+        /// <summary>The member that leads under a name, as a hint; null if none does.</summary>
+        /// <exception cref="GossipException">The name is wrong, or the node not synced.</exception>
+        public unsafe GossipMember? Leader(string name)
+        {
+            byte[] bytes = Named(nameof(name), "the name", name);
+            IntPtr list;
+            fixed (byte* n = bytes)
+            {
+                int status = Native.gossip_leader(handle.Id, n, (UIntPtr)(bytes.Length - 1), &list);
+                Check(status != (int)GossipStatus.InvalidArgument ? status : throw Errors.Make(
+                    status, "the name \"" + name + "\" is not valid: give it 1 to 242 bytes"));
+            }
+            return Packed.Members(list).SingleOrDefault();
+        }
+
+        private async Task<Leadership> Stand((string Name, int Quorum, TimeSpan? Lease) seat,
+            bool blocks, TimeSpan? timeout, CancellationToken cancellationToken)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (resigning.IsCancellationRequested)
+            {
+                Check((int)(IsDisposed ? GossipStatus.Closed : GossipStatus.Left));
+            }
+            Deadline deadline = new Deadline(timeout);
+            Watch watch = Watch.Leader(this, handle.Id, Named("name", "the name", seat.Name),
+                Size(seat.Quorum, "quorum"), LeaseMs(seat.Lease));
+            try
+            {
+                ulong term;
+                // The lease may end right after the wait.
+                while ((term = watch.Leads(out _)) == 0)
+                {
+                    TimeSpan left = TimeSpan.FromMilliseconds(deadline.LeftMs);
+                    _ = blocks
+                        ? watch.Wait(0, left, cancellationToken)
+                        : await watch.WaitAsync(0, left, cancellationToken).ConfigureAwait(false);
+                }
+                Watch end = Watch.Goal(this, handle.Id, Constants.WaitTermEnd, term);
+                return new Leadership(watch, term, end, resigning.Token);
+            }
+            catch
+            {
+                watch.Dispose();
+                throw;
+            }
+        }
+
+        // The library checks the range, but would take 0 for the default.
+        private static int LeaseMs(TimeSpan? lease) =>
+            lease <= TimeSpan.Zero || lease?.TotalMilliseconds > int.MaxValue
+                ? throw new ArgumentOutOfRangeException(nameof(lease), lease,
+                    "a lease lasts 0.5 s to 60 s; null stands for the default")
+                : (int)TtlMs(lease);
+    }
+}

@@ -1,0 +1,104 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using ClusterGossip.Interop;
+
+namespace ClusterGossip
+{
+    /// <content>Values that belong to the cluster. Calls fail until the node is synced.</content>
+    public sealed partial class Node
+    {
+        /// <summary>
+        /// Writes a value that stays when this node is gone. Any member may replace it, and the
+        /// last writer wins. The key has 1 to 246 bytes; all else is as in
+        /// <see cref="SetValue{T}"/>.
+        /// </summary>
+        /// <returns>A sequence number for <see cref="WaitHeld"/>.</returns>
+        public unsafe ulong Share<T>(string key, T value, TimeSpan? ttl = null,
+            bool ifChanged = false)
+        {
+            NotNull(value);
+            NewValue made = NewValue.Of(
+                Codecs.IsRegistered(typeof(T)) ? Codecs.ToMessage(value) : (object)value!, Codecs);
+            uint flags = ifChanged ? Constants.SetIfChanged : 0;
+            UIntPtr size = (UIntPtr)made.Content.Length, room = (UIntPtr)Constants.Errbuf;
+            ulong seq;
+            fixed (byte* k = Scratch.Current.Key(key, out int length), v = made.Content,
+                t = Utf8.Terminated("the type URL", made.TypeUrl), e = Scratch.Current.Error)
+            {
+                CheckWithWords(t != null
+                    ? Native.gossip_share(handle.Id, k, (UIntPtr)length, t, v, size, TtlMs(ttl),
+                        flags, &seq, e, room)
+                    : Native.gossip_share_plain(handle.Id, k, (UIntPtr)length, (int)made.Kind, v,
+                        size, TtlMs(ttl), flags, &seq, e, room));
+            }
+            GC.KeepAlive(this);
+            return seq;
+        }
+
+#if NET
+        /// <inheritdoc cref="Share{T}"/>
+        public ulong Share(string key, ReadOnlySpan<byte> value, TimeSpan? ttl = null,
+            bool ifChanged = false) => Share(key, value.ToArray(), ttl, ifChanged);
+
+        /// <inheritdoc cref="Share{T}"/>
+        public ulong Share(string key, ReadOnlyMemory<byte> value, TimeSpan? ttl = null,
+            bool ifChanged = false) => Share(key, value.ToArray(), ttl, ifChanged);
+#endif
+
+        /// <summary>Deletes a shared value, whoever has written it.</summary>
+        /// <returns>A sequence number for <see cref="WaitHeld"/>.</returns>
+        /// <exception cref="GossipNotFoundException">There is no such value.</exception>
+        public unsafe ulong Unshare(string key)
+        {
+            ulong seq;
+            fixed (byte* k = Scratch.Current.Key(key, out int length), e = Scratch.Current.Error)
+            {
+                CheckWithWords(Native.gossip_unshare(handle.Id, k, (UIntPtr)length, &seq, e,
+                    (UIntPtr)Constants.Errbuf));
+            }
+            GC.KeepAlive(this);
+            return seq;
+        }
+
+        /// <summary>Reads a shared value, or null. The entry's member is its writer.</summary>
+        public Entry? GetShared(string key) =>
+            Read(null, key, Constants.GetShared).SingleOrDefault();
+
+        /// <summary>Reads the shared values whose keys begin with a prefix, in order.</summary>
+        public IReadOnlyList<Entry> SharedEntries(string prefix = "") =>
+            Read(null, prefix, Constants.GetShared | Constants.GetPrefix);
+
+        /// <summary>Like <see cref="ViewPrefix"/>, for shared values, by their keys.</summary>
+        public GossipView<string, Entry> ViewShared(string prefix = "",
+            Action<Change>? added = null, Action<Change>? changed = null,
+            Action<Change>? removed = null) =>
+            SharedView<Entry>(prefix, AsEntry, ViewHandler(added, changed, removed));
+
+        /// <summary>Like <see cref="ViewPrefix{T}"/>, for shared values, by their keys.</summary>
+        public GossipView<string, T> ViewShared<T>(string prefix = "", Action<Change>? added = null,
+            Action<Change>? changed = null, Action<Change>? removed = null)
+        {
+            Codecs.CheckCanRead(typeof(T));
+            return SharedView<T>(prefix, AsValue, ViewHandler(added, changed, removed));
+        }
+
+        private GossipView<string, T> SharedView<T>(string prefix,
+            GossipView<string, T>.Converter convert, Action<Change>? handler)
+        {
+            _ = prefix ?? throw new ArgumentNullException(nameof(prefix));
+            ChangeFilter filter = new ChangeFilter { Prefix = prefix, Shared = true };
+            // Checks the prefix. A read would fail until the node is synced.
+            Changes(filter).Dispose();
+            filter.View = true;
+            return new GossipView<string, T>(() => SharedEntries(prefix),
+                key => key?.StartsWith(prefix, StringComparison.Ordinal) == false
+                    ? null
+                    : GetShared(key!),
+                entry => entry.Key, convert)
+            {
+                Subscription = handler == null ? null : Subscribe(filter, handler),
+            };
+        }
+    }
+}

@@ -1,0 +1,140 @@
+using System;
+using System.Collections.Concurrent;
+using System.Collections.Generic;
+using System.Linq;
+
+namespace ClusterGossip.Tests
+{
+    /// <summary>Tests shared values, their changes and their views.</summary>
+    public sealed class SharedTests : Fixture
+    {
+        public void ValuesOfAllKindsAreStoredAsSetStoresThem()
+        {
+            Node node = Open();
+            object[] values =
+            {
+                new byte[] { 0, 1 }, Array.Empty<byte>(), "text", "", true, 7, 0.5, 19.99m,
+                new Message("example.com/Order", new byte[] { 8, 1 }),
+                new Dictionary<string, object> { ["a"] = 1 },
+            };
+            foreach (object value in values)
+            {
+                node.Share("key", value);
+                node.SetAndWait("key", value);
+                Check.Equal(node.GetOwn("key").TypeUrl, node.GetShared("key").TypeUrl);
+                Check.Equal(node.GetOwn("key").Raw, node.GetShared("key").Raw);
+            }
+            node.Codecs.Register("example.com/Version",
+                (Version version) => new[] { (byte)version.Major }, raw => new Version(raw[0], 0));
+            node.Share("key", new Version(3, 0));
+            Check.Equal(new Version(3, 0), node.GetShared("key").As<Version>());
+#if NET
+            node.Share("key", new byte[] { 1, 2 }.AsSpan(1));
+            Check.Equal(new byte[] { 2 }, node.GetShared("key").Value);
+            node.Share("key", new ReadOnlyMemory<byte>(new byte[] { 3 }));
+            Check.Equal(new byte[] { 3 }, node.GetShared("key").Value);
+#endif
+        }
+
+        public void ValueStaysWhenItsWriterIsGone()
+        {
+            Node[] nodes = Synced();
+            nodes[0].WaitHeld(nodes[0].Share("flag", true), timeout: Patience);
+            nodes[0].Dispose();
+            Until("the writer is gone", () => nodes[1].Members().Count == 1);
+            Check.Equal(true, nodes[1].GetShared("flag").Value);
+            Check.Equal(nodes[0].Id, nodes[1].GetShared("flag").Member);
+            Check.Equal(0, nodes[1].Get("flag").Count);
+            nodes[1].Unshare("flag");
+            Check.Equal(null, nodes[1].GetShared("flag"));
+            Check.Throws<GossipNotFoundException>(() => nodes[1].Unshare("flag"));
+        }
+
+        public void TimeToLiveAndIfChangedCount()
+        {
+            Node node = Open();
+            node.Share("same", 1);
+            ulong stamp = node.GetShared("same").Seq;
+            node.Share("same", 1, ifChanged: true);
+            Check.Equal(stamp, node.GetShared("same").Seq);
+            node.Share("brief", 1, TimeSpan.FromMilliseconds(20));
+            Until("it expires", () => node.GetShared("brief") == null);
+            Check.Equal("same", node.SharedEntries().Single().Key);
+        }
+
+        public void ViewHasOneRowForAKeyOfTwoWriters()
+        {
+            Node[] nodes = Synced();
+            nodes[0].Share("flags/a", 1);
+            nodes[0].Share("other", 1);
+            nodes[0].Set("flags/own", 1);
+            using BlockingCollection<string> calls = new BlockingCollection<string>();
+            void Note(Change change) => calls.Add($"{change.View} {change.Key} {change.Value}");
+            string Next() => calls.TryTake(out string call, Patience) ? call : null;
+            using GossipView<string, int> view =
+                nodes[0].ViewShared<int>("flags/", Note, Note, Note);
+            Check.Equal("Added flags/a 1", Next());
+            Until("it arrives", () => nodes[1].GetShared("flags/a") != null);
+            nodes[1].Share("flags/a", 2);
+            Check.Equal("Changed flags/a 2", Next());
+            Check.Equal(new KeyValuePair<string, int>("flags/a", 2), view.Single());
+            Check.Equal(nodes[1].Id, nodes[0].ViewShared()["flags/a"].Member);
+            Check.Equal(false, view.ContainsKey("other"));
+            nodes[1].Unshare("flags/a");
+            Check.Equal("Removed flags/a 2", Next());
+            Check.Equal(0, view.Count);
+        }
+
+        public void FilterHasOnlySharedValues()
+        {
+            Node node = Open();
+            using Changes changes = node.Changes(new ChangeFilter { Key = "key", Shared = true });
+            node.Set("key", "own");
+            node.Share("key", "shared");
+            Check.Equal("shared", Collect(changes, 1).Single().Value);
+        }
+
+        public void NodeThatIsNotSyncedGivesNoAnswer()
+        {
+            Node node = Open(Open(new NodeSettings { Cluster = ClusterName + "-other" }));
+            using GossipView<string, Entry> view = node.ViewShared();
+            Action[] calls =
+            {
+                () => node.Share("key", 1),
+                () => node.GetShared("key"),
+                () => view.Snapshot(),
+                () => node.Owners("key"),
+                () => node.Leader("cron"),
+            };
+            foreach (Action call in calls)
+            {
+                Check.Equal(GossipStatus.NotReady, Check.Throws<GossipException>(call).Status);
+            }
+        }
+
+        public void BadInputIsExplained()
+        {
+            Node node = Open(new NodeSettings { MaxSharedSize = 1024 });
+            Check.Contains("246", Check.Throws<GossipKeyException>(
+                () => node.Share(new string('k', 247), 1)).Message);
+            Check.Contains("max_shared_size", Check.Throws<GossipLimitException>(
+                () => node.Share("key", new byte[2000])).Message);
+            Check.Throws<GossipKeyException>(() => node.GetShared(""));
+            Check.Throws<GossipKeyException>(() => node.ViewShared(new string('k', 300)));
+            Check.Throws<ArgumentNullException>(() => node.ViewShared(null));
+            Check.Throws<ArgumentNullException>(() => node.Share<string>("key", null));
+            Check.Throws<ArgumentException>(() => node.Share("key", 'c'));
+            Check.Throws<ArgumentOutOfRangeException>(() => node.Share("key", 1, TimeSpan.Zero));
+            Check.Throws<GossipException>(
+                () => node.Changes(new ChangeFilter { Shared = true, NoSelf = true }));
+            Check.Equal(0, node.SharedEntries().Count);
+        }
+
+        private Node[] Synced()
+        {
+            Node[] nodes = Pair();
+            nodes[1].WaitSynced(Patience);
+            return nodes;
+        }
+    }
+}
