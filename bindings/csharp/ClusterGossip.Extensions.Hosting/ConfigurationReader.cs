@@ -17,6 +17,7 @@ namespace ClusterGossip.Extensions.Hosting
                 ["SYNCTIMEOUT"] = (options, given) => options.SyncTimeout = Duration(given),
                 ["ENABLED"] = (options, given) => options.Enabled = Switch(given),
                 ["LEAVEEARLY"] = (options, given) => options.LeaveEarly = Switch(given),
+                ["DRAIN"] = (options, given) => options.Drain = Switch(given),
             };
 
         internal static void Read(IConfiguration section, NodeSettings settings)

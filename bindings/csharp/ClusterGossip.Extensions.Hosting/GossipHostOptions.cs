@@ -23,5 +23,11 @@ namespace ClusterGossip.Extensions.Hosting
         /// all services have stopped.
         /// </summary>
         public bool LeaveEarly { get; set; }
+
+        /// <summary>
+        /// Whether the node gets the weight 0 as soon as the host begins to stop, so that its keys
+        /// move to other members, as long as those can own them. Default: true.
+        /// </summary>
+        public bool Drain { get; set; } = true;
     }
 }

@@ -43,6 +43,14 @@ namespace ClusterGossip.Extensions.Hosting
             LogLevel.Warning, new EventId(8, nameof(ChangeRefused)),
             "{Node}: A change of the configuration is refused: {Reason}");
 
+        private static readonly Action<ILogger, string, Exception?> Drains =
+            LoggerMessage.Define<string>(LogLevel.Information, new EventId(9, nameof(Draining)),
+                "{Node}: The host stops, so the node leaves its keys to other members");
+
+        private static readonly Action<ILogger, string, string, Exception?> Keeps = Define(
+            LogLevel.Information, new EventId(10, nameof(NotDraining)),
+            "{Node}: The node does not drain: {Reason}");
+
         private readonly ConcurrentDictionary<(string, ChangeKind, int), Action<string>> writers =
             new ConcurrentDictionary<(string, ChangeKind, int), Action<string>>();
         private readonly ILoggerFactory loggers;
@@ -86,6 +94,10 @@ namespace ClusterGossip.Extensions.Hosting
             Unopened(logger, name.Length == 0 ? Category : name, reason, null);
 
         internal void StopTimedOut() => TimedOut(logger, Node, null);
+
+        internal void Draining() => Drains(logger, Node, null);
+
+        internal void NotDraining(string reason) => Keeps(logger, Node, reason, null);
 
         internal void SettingChanged(string setting) => Changed(logger, Node, setting, null);
 

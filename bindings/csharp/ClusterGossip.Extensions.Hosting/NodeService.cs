@@ -219,6 +219,14 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 lifetime?.ApplicationStopping.Register(() => _ = LeaveAsync(opened));
             }
+            else if (options.Drain)
+            {
+                lifetime?.ApplicationStopping.Register(() =>
+                {
+                    follower.Hold(Drainer.Weight);
+                    new Drainer(opened, log).Begin();
+                });
+            }
             return opened;
         }
     }

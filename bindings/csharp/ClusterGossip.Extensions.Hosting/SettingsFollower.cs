@@ -34,6 +34,9 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly string? fixedLevel;
         private bool isDisposed;
 
+        /// <summary>A setting that follows no change any more.</summary>
+        private string? held;
+
         internal SettingsFollower(
             IServiceProvider services, string name, Node node, NodeSettings given, NodeLog log)
         {
@@ -70,6 +73,15 @@ namespace ClusterGossip.Extensions.Hosting
             listeners.ForEach(listener => listener?.Dispose());
         }
 
+        /// <summary>Leaves a setting to the caller. Waits for a change under way.</summary>
+        internal void Hold(string setting)
+        {
+            lock (following)
+            {
+                held = setting;
+            }
+        }
+
         private Dictionary<string, string> Texts(NodeSettings settings)
         {
             Dictionary<string, string> texts = settings.Where(each => each.Value != null)
@@ -86,6 +98,7 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 (nameof(options.Enabled), options.Enabled),
                 (nameof(options.LeaveEarly), options.LeaveEarly),
+                (nameof(options.Drain), options.Drain),
                 (nameof(options.SyncTimeout), options.SyncTimeout),
                 (nameof(settings.SettingsFile), settings.SettingsFile),
                 (nameof(settings.ReadEnvironment), settings.ReadEnvironment),
@@ -138,7 +151,8 @@ namespace ClusterGossip.Extensions.Hosting
         private bool Settle(string setting, string? text, List<string> reasons)
         {
             Setting? known = GossipLibrary.Settings.FirstOrDefault(each => each.Name == setting);
-            if (known != null && (!known.IsLive || (text == null && hasOtherSources)))
+            if (setting == held
+                || (known != null && (!known.IsLive || (text == null && hasOtherSources))))
             {
                 log.RestartNeeded(setting);
                 return true;
