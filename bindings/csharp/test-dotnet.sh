@@ -63,7 +63,7 @@ for project in "${projects[@]}"; do
     check "pack $project" dotnet pack "$here/$project" "${pack[@]}"
 done
 
-for example in Service Worker; do
+for example in Leader Service Worker; do
     check "the example $example builds" dotnet build "$root/examples/dotnet/$example" -clp:NoSummary
 done
 

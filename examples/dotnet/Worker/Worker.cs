@@ -3,8 +3,6 @@
 
 using System;
 using System.Linq;
-using System.Security.Cryptography;
-using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip;
@@ -34,23 +32,29 @@ namespace Examples
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            // The token ends the loop. Then the node leaves, and the other workers take over.
-            while (true)
+            // The first change comes when the node is synced. The token ends the loop.
+            ChangeFilter owners = new ChangeFilter { Kinds = ChangeKind.Owners };
+            await foreach (Change _ in node.Changes(owners, stoppingToken))
             {
-                Topology topology = node.Topology();
-                string own = string.Join(' ',
-                    Enumerable.Range(0, Jobs).Where(job => Owner(job, topology) == node.Id));
-                // A real worker starts its jobs here, with the token node.ValidityOf(topology).
+                // A real worker starts and stops its jobs here.
+                string own = string.Join(' ', Enumerable.Range(0, Jobs).Where(Owns));
                 node.Set("jobs", own);
                 Console.WriteLine("my jobs: " + own);
-                await node.WaitTopologyAsync(topology, null, stoppingToken);
             }
         }
 
-        // Rendezvous hashing. string.GetHashCode would differ between processes.
-        private static string? Owner(int job, Topology topology) =>
-            topology.Members.Select(member => member.Id).MaxBy(id =>
-                BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{id}/{job}"))));
+        private bool Owns(int job)
+        {
+            try
+            {
+                return node.Owns($"job-{job}");
+            }
+            catch (GossipException error) when (error.Status == GossipStatus.NotReady)
+            {
+                // Another change comes when there is an answer again.
+                return false;
+            }
+        }
 
         private static void Main(string[] arguments) => Build(arguments).Run();
     }
