@@ -111,6 +111,17 @@ def calls(node: Node, others: List[Node], report: Report, count: int) -> None:
     )
 
 
+def owns(node: Node, report: Report, count: int) -> None:
+    """Measures owns at a node of weight 50, which ranks as many names as 50 members do."""
+    library: Any = load()
+    handle, place = node._id, ctypes.byref(ctypes.c_size_t())
+    report.add(
+        "owns, weights of 50 in all, ns",
+        best_ns(lambda: node.owns("bench"), count),
+        best_ns(lambda: library.gossip_owns(handle, b"bench", 5, 1, None, 0, place), count),
+    )
+
+
 def events(node: Node, report: Report, keys: int) -> None:
     """Measures changes per second. The peer takes the same batches, but does not decode them."""
     library: Any = load()
@@ -185,6 +196,8 @@ def main() -> int:
             # Close them, so that they do not disturb the next measurement.
             for each in others:
                 each.close()
+    with Node(weight=50, **settings) as node:
+        owns(node, report, count)
     with Node(**settings) as node:
         events(node, report, keys)
     print(f"mark: {RATE_MARK:,} changes a second")

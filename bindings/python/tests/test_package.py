@@ -288,7 +288,7 @@ def test_benchmark_runs(tmp_path: Path) -> None:
         sys.executable, str(HERE / "bench.py"), "--quick", "--json", str(figures), env=environment()
     )
     rows = json.loads(figures.read_text())
-    assert len(rows) == 5
+    assert len(rows) == 6
     for row in rows:
         assert set(row) == {"mark", "ours", "peer", "ratio"}
         assert row["ours"] > 0 and row["peer"] > 0

@@ -22,6 +22,7 @@ from . import errors
 from ._constants import ConsensusChange, Kind, MemberStatus, Merge, NodeState, ViewChange
 from ._dispatch import Subscription
 from ._feeds import AsyncChanges, Changes
+from ._leader import Lead, LeaseLostError
 from ._loader import LibraryError, load, version
 from ._native import new_key
 from ._node import Node
@@ -78,6 +79,8 @@ __all__ = [
     "GossipError",
     "Holders",
     "Kind",
+    "Lead",
+    "LeaseLostError",
     "LibraryError",
     "LiveSettings",
     "Member",

@@ -1,27 +1,38 @@
-"""The methods of a node for the cluster: members, waits, agreement, deliveries, bans."""
+"""The methods of a node for the cluster: members, waits, owners, leaders, agreement, bans."""
 
 from __future__ import annotations
 
 import operator
+from ctypes import c_size_t
+from functools import lru_cache
 from typing import Any as AnyType
-from typing import Callable, Dict, List, Mapping, Optional
+from typing import Callable, Dict, List, Mapping, Optional, Tuple
 
 from . import _constants, _heartbeat, _packed, errors
 from ._constants import WAIT_MEMBERS, WAIT_SYNCED, WAIT_TOPOLOGY
-from ._native import Key, take, take_table
+from ._dispatch import Callback, Subscription, dispatcher
+from ._feeds import AsyncChanges, Changes
+from ._leader import Lead
+from ._native import Key, Subscribe, check, key_bytes, take, take_table
 from ._open_node import COUNT_MAX
 from ._records import Ban, Member, Topology, Value
 from ._settings import c_text
 from ._state import State
-from ._times import Seconds, ttl_in_ms
-from ._watch import Consensus, Holders, Part, consensus, goal, held
+from ._times import Seconds, seconds, ttl_in_ms
+from ._watch import Consensus, Holders, Part, Watch, consensus, goal, held
 
 
-def _member_count(alive: int) -> int:
+def _member_count(alive: int, what: str = "a number of members") -> int:
     count = operator.index(alive)
     if not 0 <= count <= COUNT_MAX:
-        raise ValueError(f"a number of members is between 0 and {COUNT_MAX}, not {count}")
+        raise ValueError(f"{what} is between 0 and {COUNT_MAX}, not {count}")
     return count
+
+
+@lru_cache(typed=True)  # Hosts call owns for each request, with few different choices.
+def _choice(count: int, tag: Optional[str], zones: bool) -> Tuple[int, Optional[bytes], int]:
+    text = None if tag is None else c_text("the tag", tag)
+    return _member_count(count, "count"), text, _constants.OWNERS_ZONES if zones else 0
 
 
 class Members(State):
@@ -106,6 +117,78 @@ class Members(State):
     ) -> None:
         """Like :meth:`wait_topology`, for asyncio."""
         await goal(self, WAIT_TOPOLOGY, topology.version).wait_once_async(timeout)
+
+    # ---- owners and leaders
+
+    def owners(
+        self, key: Key, count: int = 1, *, tag: Optional[str] = None, zones: bool = False
+    ) -> List[Member]:
+        """Returns the first ``count`` owners of a key, the same at nodes with the same members.
+
+        ``tag`` limits them, as ``"role=web"``, and ``zones`` spreads them over zones. Raises
+        :class:`NotReadyError` until the node is synced and knows ``owners_min`` owners.
+        """
+        data, how, read = key_bytes(key), _choice(count, tag, zones), self._library.gossip_owners
+        return self._read_members(
+            lambda out: self._explain_owners(read(self._id, data, len(data), *how, out), how)
+        )
+
+    def owns(
+        self, key: Key, count: int = 1, *, tag: Optional[str] = None, zones: bool = False
+    ) -> bool:
+        """Returns whether this node is among the :meth:`owners` of a key."""
+        data, how, place = key_bytes(key), _choice(count, tag, zones), c_size_t()
+        if status := self._library.gossip_owns(self._id, data, len(data), *how, place):
+            check(self._explain_owners(status, how))
+        return place.value > 0
+
+    def _explain_owners(self, status: int, how: Tuple[object, ...]) -> int:
+        """Raises the error with its cause. Returns the status if the cause has gone meanwhile."""
+        if status:
+            self._open_call(self._library.gossip_owners_check, self._id, *how)
+        return status
+
+    def on_owners_change(self, callback: Callback, *, tag: Optional[str] = None) -> Subscription:
+        """Calls a callback when the node is synced, and whenever :meth:`owners` may differ."""
+        return dispatcher().subscribe(self._id, callback, self._owners_subscriber(tag), self)
+
+    def owners_changes(self, *, tag: Optional[str] = None) -> Changes:
+        """Like :meth:`on_owners_change`, but returns an iterator."""
+        return Changes(self, self._owners_subscriber(tag))
+
+    def owners_changes_async(self, *, tag: Optional[str] = None) -> AsyncChanges:
+        """Like :meth:`on_owners_change`, but returns an iterator for asyncio."""
+        return AsyncChanges(self, self._owners_subscriber(tag))
+
+    def _owners_subscriber(self, tag: Optional[str]) -> Subscribe:
+        how, start = _choice(1, tag, False), self._library.gossip_owners_queue
+        node, explain = self._id, self._explain_owners
+        return lambda queue, at, out: check(explain(start(node, how[1], queue.id, at, out), how))
+
+    def leading(
+        self, name: str, *, quorum: int = 0, lease: Seconds = 3, timeout: Optional[Seconds] = None
+    ) -> Lead:
+        """Stands as a candidate. ``with`` waits until this node leads, and resigns at its end.
+
+        There are never two leaders while fewer than twice ``quorum`` candidates run. With 0, each
+        side of a partition has one. ``timeout`` and the errors are as in :meth:`wait_for_members`.
+        When the term ends, ``async with`` cancels its task and raises :class:`LeaseLostError`.
+        """
+        text, exact_ms = c_text("the name", name), seconds("a lease", lease) * 1000
+        # Not rounded up: 16.1 s must be the same 16,100 ms as at candidates in other languages.
+        if not 1 <= exact_ms < 1 << 31 or abs(exact_ms - round(exact_ms)) > 1e-6:
+            raise ValueError(f"a lease is 0.5 to 60 seconds in whole milliseconds, not {lease!r}")
+        arguments = (text, len(text), _member_count(quorum, "quorum"), round(exact_ms))
+        return Lead(Watch(self, self._library.gossip_watch_leader, *arguments), name, timeout)
+
+    def leader(self, name: str) -> Optional[Member]:
+        """Returns the leader under a name, or None. A hint, because its lease may have ended."""
+        text, read = c_text("the name", name), self._library.gossip_leader
+        try:
+            found = self._read_members(lambda out: read(self._id, text, len(text), out))
+        except errors.InvalidArgumentError as error:
+            raise errors.make(error.status, f"a name has 1 to 242 bytes, not {len(text)}") from None
+        return found[0] if found else None
 
     # ---- agreement and delivery
 

@@ -1,4 +1,4 @@
-"""The methods of a node for entries, views, merged values and journals."""
+"""The methods of a node for entries, views, shared and merged values and journals."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ._records import Change, Entry, ReadValue, Value
 from ._settings import c_text
 from ._subscriptions import Subscribing
 from ._times import Seconds, ttl_in_ms
-from ._views import KeyView, PrefixView, View
+from ._views import KeyView, PrefixView, SharedView, View
 
 # Stands for an argument that was not given.
 _ABSENT: AnyType = object()
@@ -213,6 +213,42 @@ class State(Subscribing):
     ) -> View[Tuple[str, str]]:
         """Like :meth:`view`, for the result of :meth:`entries`. Its keys are ``(member, key)``."""
         return PrefixView(self, prefix)._start(added, changed, removed)
+
+    # ---- shared values
+
+    def share(
+        self, key: Key, value: Value, ttl: Optional[Seconds] = None, if_changed: bool = False
+    ) -> int:
+        """Like :meth:`set`, for a value that outlives its writer. Any synced member may write."""
+        name, (plain, data, url), seq = key_bytes(key), _encoding.encode(value), c_uint64()
+        write = self._library.gossip_share_plain if url is None else self._library.gossip_share
+        content = (plain if url is None else url, data, len(data))
+        how = (0 if ttl is None else ttl_in_ms(ttl), _constants.SET_IF_CHANGED if if_changed else 0)
+        self._open_call(write, self._id, name, len(name), *content, *how, byref(seq))
+        return seq.value
+
+    def unshare(self, key: Key) -> int:
+        """Like :meth:`delete_seq`, for a shared value of any writer."""
+        return self._delete_by(self._library.gossip_unshare, key)
+
+    def get_shared(self, key: Key) -> Optional[Entry]:
+        """Reads a shared value, or None. Its ``member`` is the writer, its ``seq`` the stamp."""
+        return next(iter(self._get(None, key_bytes(key), _constants.GET_SHARED)), None)
+
+    def shared_entries(self, prefix: Key = "") -> List[Entry]:
+        """Reads all shared values whose key begins with a prefix, ordered by key."""
+        return self._get(None, key_bytes(prefix), _constants.GET_SHARED | _constants.GET_PREFIX)
+
+    def view_shared(
+        self,
+        prefix: Key = "",
+        *,
+        added: Optional[Callback] = None,
+        changed: Optional[Callback] = None,
+        removed: Optional[Callback] = None,
+    ) -> View[str]:
+        """Like :meth:`view`, for :meth:`shared_entries`: one row for each key, of any writer."""
+        return SharedView(self, prefix)._start(added, changed, removed)
 
     # ---- merged values
 

@@ -24,11 +24,12 @@ _LEVELS = {
 }
 
 
-def _flags(initial: bool, no_self: bool, view: bool) -> int:
+def _flags(initial: bool, no_self: bool, view: bool, shared: bool) -> int:
     return (
         (_constants.SUB_INITIAL if initial else 0)
         | (_constants.SUB_NO_SELF if no_self else 0)
         | (_constants.SUB_VIEW if view else 0)
+        | (_constants.SUB_SHARED if shared else 0)
     )
 
 
@@ -46,6 +47,7 @@ class Subscribing(OpenNode):
         initial: bool = False,
         no_self: bool = False,
         view: bool = False,
+        shared: bool = False,
     ) -> Subscription:
         """Calls a callback for each :class:`Change`, until the subscription or the node ends.
 
@@ -58,6 +60,7 @@ class Subscribing(OpenNode):
         - ``no_self``: leave out this node's own entries and membership.
         - ``view``: the changes of entries add up to what :meth:`get` returns, because an entry also
           goes and returns with its owner. ``change.view`` says what happened. Implies ``initial``.
+        - ``shared``: the entries are the shared values of :meth:`share`, whoever writes them.
 
         The callbacks of all nodes in the process run one at a time, on one thread of the binding.
         They may call any method, also to end their subscription or to close the node. The logger
@@ -68,7 +71,8 @@ class Subscribing(OpenNode):
         A slow callback delays the other callbacks. Meanwhile, several changes of one key become one
         change with the latest value and their number.
         """
-        subscribe = self._subscriber(kinds, key, prefix, member, _flags(initial, no_self, view))
+        flags = _flags(initial, no_self, view, shared)
+        subscribe = self._subscriber(kinds, key, prefix, member, flags)
         return dispatcher().subscribe(self._id, callback, subscribe, self)
 
     def _subscriber(
@@ -107,10 +111,11 @@ class Subscribing(OpenNode):
         initial: bool = False,
         no_self: bool = False,
         view: bool = False,
+        shared: bool = False,
     ) -> Changes:
         """Subscribes an iterator to changes. The parameters are those of :meth:`on_change`."""
-        subscribe = self._subscriber(kinds, key, prefix, member, _flags(initial, no_self, view))
-        return Changes(self, subscribe)
+        flags = _flags(initial, no_self, view, shared)
+        return Changes(self, self._subscriber(kinds, key, prefix, member, flags))
 
     def changes_async(
         self,
@@ -122,10 +127,11 @@ class Subscribing(OpenNode):
         initial: bool = False,
         no_self: bool = False,
         view: bool = False,
+        shared: bool = False,
     ) -> AsyncChanges:
         """Like :meth:`changes`, but returns an iterator for asyncio."""
-        subscribe = self._subscriber(kinds, key, prefix, member, _flags(initial, no_self, view))
-        return AsyncChanges(self, subscribe)
+        flags = _flags(initial, no_self, view, shared)
+        return AsyncChanges(self, self._subscriber(kinds, key, prefix, member, flags))
 
     def log_to(self, logger: Optional[logging.Logger] = None) -> Subscription:
         """Passes this node's log lines and warnings to a logger (default: ``cluster_gossip``).

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from abc import abstractmethod
+from contextlib import suppress
 from types import TracebackType
 from typing import TYPE_CHECKING, ItemsView, Iterator, KeysView, Mapping, Tuple, TypeVar, ValuesView
 
@@ -52,7 +53,8 @@ class View(Unique, Mapping[K, Entry]):
             self._subscription = self._subscribe(call)
         else:
             # A key that is not valid must fail here, and not at some later access.
-            self.copy()
+            with suppress(errors.NotReadyError):
+                self.copy()
         return self
 
     @abstractmethod
@@ -144,3 +146,17 @@ class PrefixView(View[Tuple[str, str]]):
 
     def copy(self) -> dict[tuple[str, str], Entry]:
         return {(entry.member, entry.key): entry for entry in self._node.entries(self._key)}
+
+
+class SharedView(View[str]):
+    """The shared values whose keys begin with a prefix, by key."""
+
+    def _subscribe(self, callback: Callback) -> Subscription:
+        return self._node.on_change(callback, prefix=self._key, view=True, shared=True)
+
+    def _find(self, name: object) -> Entry | None:
+        key = name.encode() if isinstance(name, str) else b""
+        return self._node.get_shared(key) if key and key.startswith(self._key) else None
+
+    def copy(self) -> dict[str, Entry]:
+        return {entry.key: entry for entry in self._node.shared_entries(self._key)}
