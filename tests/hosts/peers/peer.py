@@ -1,5 +1,6 @@
 """The Python peer: one command a line on its standard input, one answer a line (../README.md)."""
 
+import contextlib
 import json
 import math
 import queue
@@ -9,6 +10,8 @@ from urllib.parse import unquote_to_bytes
 from cluster_gossip import Any, GossipError, Kind, Merge, Node
 
 nodes, feeds, folds, watches = {}, {}, {}, {}
+# By node and name: the term, and what resigns.
+leads = {}
 
 
 def decode(word):
@@ -147,6 +150,22 @@ def statistic(node, member, name):
     return "no_heartbeat" if statistics is None else str(statistics.get(name, "none"))
 
 
+def lead(node, name, quorum):
+    stack = contextlib.ExitStack()
+    term = stack.enter_context(node.leading(name, quorum=int(quorum), lease=0.5))
+    leads[node, name] = term, stack
+
+
+def leader(node, name):
+    member = node.leader(name)
+    return "none" if member is None else encode(member.id)
+
+
+def get_shared(node, key):
+    entry = node.get_shared(key)
+    return "none" if entry is None else show(entry.value)
+
+
 # A command that returns no text answers "ok".
 COMMANDS = {
     "address": lambda node: node.address,
@@ -181,6 +200,15 @@ COMMANDS = {
     "consensus": consensus,
     "set_held": lambda node, key, kind, word: node.set_and_wait(key, parse(kind, word)),
     "topology": lambda node: " ".join(encode(member.id) for member in node.topology().members),
+    "owners": lambda node, key, count: " ".join(encode(m.id) for m in node.owners(key, int(count))),
+    "owns": lambda node, key: str(node.owns(key)).lower(),
+    "lead": lead,
+    "leads": lambda node, name: str((node, name) in leads and leads[node, name][0].is_held).lower(),
+    "resign": lambda node, name: leads[node, name][1].close(),
+    "leader": leader,
+    "share": lambda node, key, kind, word: node.share(key, parse(kind, word)),
+    "unshare": lambda node, key: node.unshare(key),
+    "get_shared": get_shared,
     "leave": lambda node: node.leave(),
     "close": lambda node: node.close(),
     "kill": lambda node: node.kill(),
