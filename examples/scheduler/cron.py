@@ -1,0 +1,50 @@
+"""A job of APScheduler that runs once in a cluster. Start this program on three hosts.
+
+CLUSTER_GOSSIP_CLUSTER=shop CLUSTER_GOSSIP_SEEDS=web1,web2,web3 python cron.py
+"""
+
+import signal
+import sys
+import time
+
+from apscheduler.schedulers.background import BackgroundScheduler  # type: ignore[import-not-found]
+from cluster_gossip import Lead, Node
+
+# More than half of the most copies that run at once, also during a roll-out.
+QUORUM = 2
+
+
+def report(node: Node, lead: Lead) -> None:
+    """Stands for your job, which gives `lead.term` to its database with each write."""
+    now = time.time()
+    # The process may have been paused since the scheduler started this job.
+    if lead.is_held:
+        sys.stdout.write(f"report {int(now)} by {node.id} in term {lead.term}\n")
+        sys.stdout.flush()
+
+
+def schedule(node: Node, lead: Lead) -> None:
+    """Runs the jobs until the term ends."""
+    # A new one for each term: one that was only paused would repeat a run of the former leader.
+    scheduler = BackgroundScheduler(timezone="UTC")
+    scheduler.add_job(report, "cron", second="*", args=(node, lead))
+    scheduler.start()
+    try:
+        lead.wait_end()
+    finally:
+        # Waits for running jobs, so that they have ended when the node resigns.
+        scheduler.shutdown()
+
+
+def main() -> None:
+    """Stands as a candidate until the process is stopped."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    with Node.from_env() as node:
+        node.log_to()
+        while True:
+            with node.leading("cron", quorum=QUORUM) as lead:
+                schedule(node, lead)
+
+
+if __name__ == "__main__":
+    main()
