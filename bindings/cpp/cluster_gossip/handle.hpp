@@ -28,6 +28,13 @@ inline const char *data(std::string_view text) noexcept {
     return text.data() == nullptr ? "" : text.data();
 }
 
+/// Converts a count for the C interface, where a negative one would become a huge number.
+inline result<std::size_t> not_negative(std::int64_t number, const char *what) {
+    if (fits<std::size_t>(number)) return static_cast<std::size_t>(number);
+    return cluster_gossip::error(GOSSIP_ERR_INVALID_ARGUMENT,
+                                 what + (" is " + std::to_string(number)) + "; make it positive");
+}
+
 /// Copies the bytes into a string and frees them.
 inline std::string take_text(gossip_bytes *raw) {
     const std::unique_ptr<gossip_bytes, void (*)(gossip_bytes *)> bytes(
@@ -49,6 +56,12 @@ public:
 private:
     Raw raw_;
 };
+
+/// The flags of a subscription that selects what gossip_get reads with these flags.
+constexpr std::uint32_t filter_flags(std::uint32_t of_get) noexcept {
+    return ((of_get & GOSSIP_GET_PREFIX) != 0 ? GOSSIP_SUB_PREFIX : 0) |
+           ((of_get & GOSSIP_GET_SHARED) != 0 ? GOSSIP_SUB_SHARED : 0);
+}
 
 /// The error of a call without an errbuf. Names the argument that is wrong.
 inline error argument_error(gossip_status status, std::uint32_t what, const char *member,

@@ -8,6 +8,8 @@
 
 #include "cluster_gossip/config.hpp"
 #include "cluster_gossip/heartbeat.hpp"
+#include "cluster_gossip/leader.hpp"
+#include "cluster_gossip/owners.hpp"
 #include "cluster_gossip/state.hpp"
 #include "cluster_gossip/subscribing.hpp"
 #include "cluster_gossip/view.hpp"
@@ -21,7 +23,7 @@ inline namespace CLUSTER_GOSSIP_FORM {
 ///     auto node = cluster_gossip::node::open({{"cluster", "shop"}});
 ///     node.set("price:apple", 3);
 class node : public keeping<node>, public subscribing<node>, public viewing<node>,
-             public watching<node> {
+             public watching<node>, public owning<node>, public electing<node> {
 public:
     using name_and_value = std::pair<std::string_view, std::string_view>;
 

@@ -1,4 +1,4 @@
-// Cluster Gossip for C++17: entries, merged values and journals of a node. Programs include
+// Cluster Gossip for C++17: entries, shared and merged values, and journals. Programs include
 // cluster_gossip.hpp, not this file.
 #ifndef CLUSTER_GOSSIP_STATE_HPP
 #define CLUSTER_GOSSIP_STATE_HPP
@@ -47,7 +47,7 @@ public:
     template <class V>
     result<std::uint64_t> try_set(std::string_view key, const V &content,
                                   set_options options = {}) {
-        return set_view(key, detail::view_of(content), options);
+        return set_view(key, detail::view_of(content), options, false);
     }
     /// Deletes one of this node's entries. GOSSIP_ERR_NOT_FOUND if there is none. Not named delete,
     /// because that is a keyword.
@@ -95,6 +95,31 @@ public:
         const auto id = detail::without_nul(member, "the member's id");
         if (!id) return id.error();
         return read(id->c_str(), prefix, static_cast<std::uint32_t>(which) | GOSSIP_GET_PREFIX);
+    }
+
+    // ---- shared values ----
+
+    /// Writes a value that belongs to the cluster: the last writer wins, and the value stays when
+    /// its writer is gone. Otherwise like try_set, but keys are of another space and have up to 246
+    /// bytes. All four calls fail with GOSSIP_ERR_NOT_READY while the node is not synced.
+    template <class V>
+    result<std::uint64_t> try_share(std::string_view key, const V &content, set_options how = {}) {
+        return set_view(key, detail::view_of(content), how, true);
+    }
+    /// Deletes a shared value, whoever has written it. Returns a sequence number for wait_held.
+    /// GOSSIP_ERR_NOT_FOUND if there is none.
+    result<std::uint64_t> try_unshare(std::string_view key) {
+        return erase_by(gossip_unshare, key);
+    }
+    /// Reads a shared value. The member of the entry is its writer.
+    result<maybe_entry> try_get_shared(std::string_view key) const {
+        auto found = read(nullptr, key, GOSSIP_GET_SHARED);
+        if (!found) return found.error();
+        return maybe_entry(std::move(*found));
+    }
+    /// Reads the shared values whose keys begin with the prefix, ordered by key.
+    result<entries> try_get_shared_prefix(std::string_view prefix) const {
+        return read(nullptr, prefix, GOSSIP_GET_SHARED | GOSSIP_GET_PREFIX);
     }
 
     // ---- merged values ----
@@ -180,6 +205,15 @@ public:
     std::uint64_t erase_journal_seq(std::string_view key) {
         return try_erase_journal_seq(key).value();
     }
+    template <class V>
+    std::uint64_t share(std::string_view key, const V &content, set_options how = {}) {
+        return try_share(key, content, how).value();
+    }
+    std::uint64_t unshare(std::string_view key) { return try_unshare(key).value(); }
+    maybe_entry get_shared(std::string_view key) const { return try_get_shared(key).value(); }
+    entries get_shared_prefix(std::string_view prefix) const {
+        return try_get_shared_prefix(prefix).value();
+    }
     maybe_entry merged(std::string_view key, merge how) const {
         return try_merged(key, how).value();
     }
@@ -198,7 +232,9 @@ private:
     }
 
     result<std::uint64_t> set_view(std::string_view key, const value_view &view,
-                                   set_options options) {
+                                   set_options options, bool is_shared) {
+        const auto put_plain = is_shared ? gossip_share_plain : gossip_set_plain;
+        const auto put_typed = is_shared ? gossip_share : gossip_set_with;
         const std::uint32_t flags = options.if_changed ? GOSSIP_SET_IF_CHANGED : 0;
         const std::int64_t ttl = options.ttl.limit().count();
         if (ttl < 0)
@@ -207,12 +243,12 @@ private:
                              " ms has passed already: give none for no limit");
         std::uint64_t seq = 0;
         const auto plain = [&](std::int32_t kind, const void *data, std::size_t size, char *why) {
-            return gossip_set_plain(self(), detail::data(key), key.size(), kind, data, size, ttl,
-                                    flags, &seq, why, GOSSIP_ERRBUF);
+            return put_plain(self(), detail::data(key), key.size(), kind, data, size, ttl, flags,
+                             &seq, why, GOSSIP_ERRBUF);
         };
         const auto typed = [&](const char *url, const void *data, std::size_t size, char *why) {
-            return gossip_set_with(self(), detail::data(key), key.size(), url, data, size, ttl,
-                                   flags, &seq, why, GOSSIP_ERRBUF);
+            return put_typed(self(), detail::data(key), key.size(), url, data, size, ttl, flags,
+                             &seq, why, GOSSIP_ERRBUF);
         };
         if (const auto done = write(view, plain, typed); !done) return done.error();
         return seq;
@@ -269,8 +305,7 @@ private:
             gossip_get(self(), member, detail::data(key), key.size(), flags, &out);
         if (status == GOSSIP_OK) return entries(out);
         return detail::argument_error(status, GOSSIP_EVENTS_ENTRIES, member, detail::data(key),
-                                      key.size(),
-                                      (flags & GOSSIP_GET_PREFIX) != 0 ? GOSSIP_SUB_PREFIX : 0);
+                                      key.size(), detail::filter_flags(flags));
     }
 
     gossip_node self() const noexcept { return static_cast<const N *>(this)->raw(); }

@@ -36,6 +36,8 @@ public:
     /// Makes the events of entries add up to what node::get returns: an entry also goes and returns
     /// with its owner. event::view says what happened. Implies initial().
     filter &view(bool wanted = true) noexcept { return flag(GOSSIP_SUB_VIEW, wanted); }
+    /// Selects the shared values instead of the entries of members. Not with member() or no_self().
+    filter &shared(bool wanted = true) noexcept { return flag(GOSSIP_SUB_SHARED, wanted); }
 
 private:
     template <class N>
@@ -85,6 +87,19 @@ struct no_error_handler {
     void operator()(const std::exception_ptr &) const noexcept {}
 #endif
 };
+
+/// Subscribes a callback to the events of a watch. Its exceptions are ignored.
+template <class F>
+result<gossip_sub> listen(gossip_watch to, std::uint32_t what, F function) {
+    using context = callback<F, no_error_handler>;
+    std::unique_ptr<context> user(new context{std::move(function), {}});
+    gossip_sub raw{0};
+    const auto status =
+        gossip_watch_subscribe(to, what, &context::call, user.get(), &context::drop, &raw);
+    if (status != GOSSIP_OK) return cluster_gossip::error(status);
+    (void)user.release();
+    return raw;
+}
 
 }  // namespace detail
 
@@ -181,6 +196,9 @@ public:
 private:
     template <class N>
     friend class subscribing;
+    template <class N>
+    friend class owning;
+    friend class candidate;
     friend class consensus;
     explicit subscription(gossip_sub raw) noexcept : id_(raw) {}
     detail::id<gossip_sub> id_;

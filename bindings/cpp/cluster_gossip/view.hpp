@@ -29,7 +29,7 @@ struct view_handlers {
 template <class N>
 class viewing;
 
-/// What key_view and prefix_view have in common. A view keeps no copy: each call reads the node, so
+/// What all views have in common. A view keeps no copy: each call reads the node, so
 /// it may be ahead of the callbacks. These end with the view, as those of a subscription do.
 class basic_view {
 public:
@@ -71,13 +71,14 @@ protected:
 private:
     template <class N>
     friend class viewing;
+    friend class shared_view;
 
     result<entries> read(const char *id, std::string_view name, std::uint32_t flags) const {
         gossip_entries *out = nullptr;
         const auto status = gossip_get(node_, id, detail::data(name), name.size(), flags, &out);
         if (status == GOSSIP_OK) return entries(out);
         return detail::argument_error(status, GOSSIP_EVENTS_ENTRIES, id, detail::data(name),
-                                      name.size(), flags != 0 ? GOSSIP_SUB_PREFIX : 0);
+                                      name.size(), detail::filter_flags(flags));
     }
 
     gossip_node node_;
@@ -128,6 +129,29 @@ private:
     }
 };
 
+/// Shared values, with one row for each key, whoever writes it. Made by node::view_shared.
+class shared_view : public basic_view {
+public:
+    /// Reads the value under a whole key.
+    result<maybe_entry> try_find(std::string_view name) const {
+        const auto length = (flags_ & GOSSIP_GET_PREFIX) != 0 ? key_.size() : name.size();
+        if (name.substr(0, length) != key_) return maybe_entry(entries());
+        auto found = read(nullptr, name, GOSSIP_GET_SHARED);
+        if (!found && found.status() != GOSSIP_ERR_INVALID_KEY) return found.error();
+        return maybe_entry(found ? std::move(*found) : entries());
+    }
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    maybe_entry find(std::string_view name) const { return try_find(name).value(); }
+#endif
+
+private:
+    template <class N>
+    friend class viewing;
+    shared_view(gossip_node owner, std::string_view name, filter::match how)
+        : basic_view(owner, name,
+                     GOSSIP_GET_SHARED | (how == filter::prefix ? GOSSIP_GET_PREFIX : 0)) {}
+};
+
 /// Methods of node that make views. N is node.
 template <class N>
 class viewing {
@@ -140,6 +164,11 @@ public:
     result<prefix_view> try_view_prefix(std::string_view prefix, view_handlers handlers = {}) {
         return start(prefix_view(owner().raw(), prefix), filter::prefix, std::move(handlers));
     }
+    /// Like try_view, for the shared value under a key, or those under a prefix.
+    result<shared_view> try_view_shared(std::string_view key, filter::match how,
+                                        view_handlers handlers = {}) {
+        return start(shared_view(owner().raw(), key, how), how, std::move(handlers));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     key_view view(std::string_view key, view_handlers handlers = {}) {
@@ -148,6 +177,9 @@ public:
     prefix_view view_prefix(std::string_view prefix, view_handlers handlers = {}) {
         return try_view_prefix(prefix, std::move(handlers)).value();
     }
+    shared_view view_shared(std::string_view key, filter::match how, view_handlers handlers = {}) {
+        return try_view_shared(key, how, std::move(handlers)).value();
+    }
 #endif
 
 private:
@@ -155,7 +187,8 @@ private:
     result<V> start(V made, filter::match how, view_handlers handlers) {
         if (!handlers.added && !handlers.changed && !handlers.removed) {
             // A key that is not valid must fail here, and not at some later read.
-            if (const auto found = made.try_snapshot(); !found) return found.error();
+            const auto found = made.try_snapshot();
+            if (!found && found.status() != GOSSIP_ERR_NOT_READY) return found.error();
             return made;
         }
         auto report = [on_error = std::move(handlers.on_error)](const std::exception_ptr &thrown) {
@@ -168,8 +201,8 @@ private:
             if (step == view_change::changed && to.changed) to.changed(change);
             if (step == view_change::removed && to.removed) to.removed(change);
         };
-        auto subscribed = owner().try_subscribe(filter().key(made.key_, how).view(),
-                                                std::move(call), std::move(report));
+        auto rows = filter().key(made.key_, how).view().shared(std::is_same_v<V, shared_view>);
+        auto subscribed = owner().try_subscribe(rows, std::move(call), std::move(report));
         if (!subscribed) return subscribed.error();
         made.subscription_ = std::move(*subscribed);
         return made;

@@ -239,14 +239,9 @@ private:
 
     template <class F>
     result<subscription> listen(std::uint32_t what, F function) const {
-        using context = detail::callback<F, detail::no_error_handler>;
-        std::unique_ptr<context> user(new context{std::move(function), {}});
-        gossip_sub raw{0};
-        const auto status = gossip_watch_subscribe(id_.get(), what, &context::call, user.get(),
-                                                   &context::drop, &raw);
-        if (status != GOSSIP_OK) return error(status);
-        (void)user.release();
-        return subscription(raw);
+        const auto raw = detail::listen(id_.get(), what, std::move(function));
+        if (!raw) return raw.error();
+        return subscription(*raw);
     }
 
     template <class F>

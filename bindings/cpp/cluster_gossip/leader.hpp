@@ -1,0 +1,219 @@
+// Cluster Gossip for C++17: one member does a job. Programs include cluster_gossip.hpp, not this
+// file.
+#ifndef CLUSTER_GOSSIP_LEADER_HPP
+#define CLUSTER_GOSSIP_LEADER_HPP
+
+#include <atomic>
+#include <functional>
+
+#include "cluster_gossip/subscription.hpp"
+
+namespace cluster_gossip {
+inline namespace CLUSTER_GOSSIP_FORM {
+
+/// Options of a candidate. All candidates under a name need the same.
+struct leader_options {
+    std::int64_t quorum = 0;  ///< candidates that must grant a lease; 0: no vote
+    milliseconds lease{0};    ///< 500 ms to 60 s; 0 for 3 s
+};
+
+namespace detail {
+
+/// Owns a watch of the C interface.
+struct watch : id<gossip_watch> {
+    using id::id;
+    ~watch() { gossip_watch_free(get()); }
+};
+
+/// A term. The order of the fields makes the node resign last.
+struct tenure {
+    std::shared_ptr<watch> seat;
+    std::uint64_t term;
+    watch end;
+    std::function<void()> stop{};
+    std::optional<subscription> events{};
+    ~tenure() {
+        events.reset();
+        if (stop) stop();
+    }
+};
+
+}  // namespace detail
+
+/// One term in which this node leads. The node resigns when this object and its candidate are both
+/// destroyed, so end the work first.
+class leadership {
+public:
+    /// Grows from one leader to the next. Give it to your database, so that it can refuse the
+    /// writes of a former leader.
+    std::uint64_t term() const noexcept { return it_ ? it_->term : 0; }
+    /// Time for which this node surely leads; 0 if the term has ended. Right also after a pause.
+    milliseconds left() const noexcept {
+        std::uint64_t present = 0;
+        std::int64_t ms = 0;
+        if (it_) gossip_leads(it_->seat->get(), &present, &ms);
+        return milliseconds(present == term() ? ms : 0);
+    }
+    /// Waits until the term has ended, as it does with the node. Returns false on timeout.
+    bool wait_end(milliseconds timeout) const noexcept {
+        return !it_ || is_over(it_->end.get(), timeout) || left().count() == 0;
+    }
+
+private:
+    friend class candidate;
+    explicit leadership(detail::tenure *made) noexcept : it_(made) {}
+    static bool is_over(gossip_watch end, milliseconds timeout) noexcept {
+        const auto ms = detail::timeout(timeout);
+        return gossip_watch_wait(end, 0, ms, nullptr, nullptr, 0) != GOSSIP_ERR_TIMEOUT;
+    }
+    std::unique_ptr<detail::tenure> it_;
+};
+
+/// This node as a candidate under one name; made by node::candidate. It stays one after a term.
+class candidate {
+public:
+    /// Waits until this node leads. Returns none on timeout; explain() says what is missing.
+    ///
+    /// `on_end` is called once, and must not throw: as a callback of the node when the term ends,
+    /// or else by the destructor of the result, before the node resigns. If the term ends during
+    /// this call, this thread may call it.
+    result<std::optional<leadership>> try_lead(milliseconds timeout,
+                                               std::function<void()> on_end = nullptr) const {
+        using clock = std::chrono::steady_clock;
+        const auto start = clock::now();
+        char message[GOSSIP_ERRBUF];
+        std::uint64_t term = 0;
+        // The lease may run out between the wait and the reading.
+        for (std::int64_t left = 0; term == 0; gossip_leads(raw(), &term, &left)) {
+            const auto spent = std::chrono::floor<milliseconds>(clock::now() - start);
+            const auto rest = timeout > spent ? timeout - spent : milliseconds(0);
+            const auto status = gossip_watch_wait(raw(), 0, detail::timeout(rest), nullptr, message,
+                                                  sizeof message);
+            if (status == GOSSIP_ERR_TIMEOUT) return std::optional<leadership>();
+            if (status != GOSSIP_OK) return error(status, message);
+        }
+        gossip_watch end{0};
+        if (const auto status = gossip_watch_node(node_, GOSSIP_WAIT_TERM_END, term, nullptr, &end,
+                                                  message, sizeof message))
+            return error(status, message);
+        leadership made(new detail::tenure{seat_, term, detail::watch(end)});
+        if (on_end)
+            if (auto done = report(*made.it_, std::move(on_end)); !done) return done.error();
+        return std::optional(std::move(made));
+    }
+    /// Says who leads, or what this node lacks. Empty if it leads.
+    std::string explain() const {
+        char message[GOSSIP_ERRBUF];
+        gossip_watch_wait(raw(), 0, 0, nullptr, message, sizeof message);
+        return message;
+    }
+
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    std::optional<leadership> lead(milliseconds timeout,
+                                   std::function<void()> on_end = nullptr) const {
+        return try_lead(timeout, std::move(on_end)).value();
+    }
+#endif
+
+    gossip_watch raw() const noexcept { return seat_ ? seat_->get() : gossip_watch{0}; }
+
+private:
+    template <class N>
+    friend class electing;
+    candidate(gossip_node owner, gossip_watch seat)
+        : node_(owner), seat_(std::make_shared<detail::watch>(seat)) {}
+
+    static result<void> report(detail::tenure &of, std::function<void()> on_end) {
+        auto stop = [is_called = std::make_shared<std::atomic<bool>>(false),
+                     call = std::make_shared<std::function<void()>>(std::move(on_end))]() noexcept {
+            if (!is_called->exchange(true)) (*call)();
+        };
+        auto look = [stop, end = of.end.get()](const event &e) noexcept {
+            if (e.kind() == event_kind::closed || leadership::is_over(end, {})) stop();
+        };
+        auto events = detail::listen(of.end.get(), GOSSIP_EVENTS_WAIT, std::move(look));
+        if (!events) return events.error();
+        of.events = subscription(*events);
+        of.stop = stop;
+        // An end before the subscription has no event.
+        if (leadership::is_over(of.end.get(), {})) stop();
+        return {};
+    }
+
+    gossip_node node_;
+    std::shared_ptr<detail::watch> seat_;
+};
+
+/// One member with the list that owns it, or none.
+class maybe_member {
+public:
+    explicit maybe_member(members found) noexcept : list_(std::move(found)), first_(list_[0]) {}
+    explicit operator bool() const noexcept { return !list_.empty(); }
+    /// Requires a member. Valid as long as this object.
+    const member &operator*() const noexcept { return first_; }
+    const member *operator->() const noexcept { return &first_; }
+
+private:
+    members list_;
+    member first_;
+};
+
+/// Methods of node about leaders. N is node.
+template <class N>
+class electing {
+public:
+    /// Stands as a candidate under a name of 1 to 242 bytes. docs/leader.md has the guarantees.
+    result<cluster_gossip::candidate> try_candidate(std::string_view name,
+                                                    leader_options how = {}) {
+        const auto quorum = detail::not_negative(how.quorum, "the quorum");
+        if (!quorum) return quorum.error();
+        const auto ms = how.lease.count();
+        if (!detail::fits<std::int32_t>(ms))
+            return error(GOSSIP_ERR_INVALID_ARGUMENT,
+                         "the lease is " + std::to_string(ms) + " ms; choose 500 to 60000");
+        gossip_watch raw{0};
+        char message[GOSSIP_ERRBUF];
+        if (const auto status =
+                gossip_watch_leader(self(), detail::data(name), name.size(), *quorum,
+                                    static_cast<std::int32_t>(ms), &raw, message, sizeof message))
+            return error(status, message);
+        return cluster_gossip::candidate(self(), raw);
+    }
+    /// try_candidate and candidate::try_lead in one call. The node resigns with the result.
+    result<std::optional<leadership>> try_leading(std::string_view name, leader_options how,
+                                                  milliseconds timeout,
+                                                  std::function<void()> on_end = nullptr) {
+        const auto standing = try_candidate(name, how);
+        if (!standing) return standing.error();
+        return standing->try_lead(timeout, std::move(on_end));
+    }
+    /// Reads the present member with the highest term under a name. It is a hint: only the leader
+    /// knows whether its lease still runs. GOSSIP_ERR_NOT_READY while the node is not synced.
+    result<maybe_member> try_leader(std::string_view name) const {
+        gossip_members *out = nullptr;
+        const auto status = gossip_leader(self(), detail::data(name), name.size(), &out);
+        if (status == GOSSIP_OK) return maybe_member(members(out));
+        if (status != GOSSIP_ERR_INVALID_ARGUMENT) return error(status);
+        return error(status, "the name \"" + std::string(name) + "\" needs 1 to 242 UTF-8 bytes");
+    }
+
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    cluster_gossip::candidate candidate(std::string_view name, leader_options how = {}) {
+        return try_candidate(name, how).value();
+    }
+    std::optional<leadership> leading(std::string_view name, leader_options how,
+                                      milliseconds timeout,
+                                      std::function<void()> on_end = nullptr) {
+        return try_leading(name, how, timeout, std::move(on_end)).value();
+    }
+    maybe_member leader(std::string_view name) const { return try_leader(name).value(); }
+#endif
+
+private:
+    gossip_node self() const noexcept { return static_cast<const N *>(this)->raw(); }
+};
+
+}  // namespace CLUSTER_GOSSIP_FORM
+}  // namespace cluster_gossip
+
+#endif
