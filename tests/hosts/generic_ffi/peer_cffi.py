@@ -22,7 +22,7 @@ MESSAGE = ffi.new("char[]", GOSSIP["ERRBUF"])
 WITH_MESSAGE = (MESSAGE, len(MESSAGE))
 TAG = 7
 
-nodes, queues, subs, folds, watches = {}, {}, {}, {}, {}
+nodes, queues, subs, folds, watches, terms = {}, {}, {}, {}, {}, {}
 
 
 class Failed(Exception):
@@ -89,11 +89,13 @@ def show(entry):
     return f"message:{type_url} {value}" if type_url else f"bytes {value}"
 
 
-def put(node, key, kind, text, ttl_ms=0, flags=0, keep=None):
+def put(node, key, kind, text, ttl_ms=0, flags=0, keep=None, shared=False):
     """Sets an entry and returns its sequence number. With `keep` appends it to a journal."""
     key, options = (key, len(key)), (int(ttl_ms), flags) if keep is None else (int(keep),)
     put_plain = lib.gossip_set_plain if keep is None else lib.gossip_append_plain
     put_typed = lib.gossip_set_with if keep is None else lib.gossip_append
+    if shared:
+        put_plain, put_typed = lib.gossip_share_plain, lib.gossip_share
     plain = {
         b"text": ("TEXT", lambda: text),
         b"bool": ("BOOL", lambda: bytes([text == b"true"])),
@@ -323,6 +325,38 @@ def topology(node):
     return " ".join(word(lib.gossip_member_id, member) for member in each)
 
 
+def ids(function, *arguments):
+    made, members = items("members", function, *arguments)
+    return " ".join(word(lib.gossip_member_id, each) for each in members) or "none"
+
+
+def owns(node, key):
+    place = written("size_t", lib.gossip_owns, node, key, len(key), 1, ffi.NULL, 0)
+    return "true" if place else "false"
+
+
+def term_of(watch):
+    return written("uint64_t", lib.gossip_leads, watch, then=[ffi.new("int64_t *")])
+
+
+def lead(node, name, quorum):
+    arguments = (node, name, len(name), int(quorum), 500)
+    watch = written("gossip_watch", lib.gossip_watch_leader, *arguments, then=WITH_MESSAGE)
+    while not (term := term_of(watch)):
+        check(lib.gossip_watch_wait(watch, 0, -1, ffi.NULL, *WITH_MESSAGE))
+    terms[name] = watch, term
+
+
+def leads(_, name):
+    return "true" if name in terms and term_of(terms[name][0]) == terms[name][1] else "false"
+
+
+def get_shared(node, key):
+    arguments = (node, ffi.NULL, key, len(key), GOSSIP["GET_SHARED"])
+    made, entries = items("entries", lib.gossip_get, *arguments)
+    return show(entries[0]) if entries else "none"
+
+
 def leave(node):
     """A node has left even if too few members acknowledged it in time: one of them may be dead."""
     status = lib.gossip_leave(node, -1)
@@ -372,6 +406,19 @@ COMMANDS = {
     "consensus": consensus,
     "set_held": set_held,
     "topology": topology,
+    "owners": lambda node, key, count: ids(
+        lib.gossip_owners, node, key, len(key), int(count), ffi.NULL, 0
+    ),
+    "owns": owns,
+    "lead": lead,
+    "leads": leads,
+    "resign": lambda _, name: check(lib.gossip_watch_free(terms.pop(name)[0])),
+    "leader": lambda node, name: ids(lib.gossip_leader, node, name, len(name)),
+    "share": lambda node, key, kind, text: put(node, key, kind, text, shared=True),
+    "unshare": lambda node, key: check(
+        lib.gossip_unshare(node, key, len(key), ffi.NULL, *WITH_MESSAGE)
+    ),
+    "get_shared": get_shared,
     "leave": leave,
     "kill": lambda node: check(lib.gossip_close(node)),
     "close": close,

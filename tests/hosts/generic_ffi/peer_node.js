@@ -56,6 +56,7 @@ const queues = {};
 const subs = {};
 const folds = {};
 const watches = {};
+const terms = {};
 
 class Failed extends Error {}
 
@@ -141,7 +142,7 @@ function show(entry) {
 }
 
 /// Sets an entry and returns its sequence number. With `keep` appends it to a journal.
-function set(node, key, kind, text, ttlMs = 0, flags = 0, keep = null) {
+function set(node, key, kind, text, ttlMs = 0, flags = 0, keep = null, shared = false) {
   const plain = {
     text: [C.VALUE_TEXT, () => text],
     json: [C.VALUE_JSON, () => text],
@@ -156,8 +157,8 @@ function set(node, key, kind, text, ttlMs = 0, flags = 0, keep = null) {
   const options = keep === null ? [Number(ttlMs), flags] : [keep];
   const rest = (out) => [value, value.length, ...options, out, ...withMessage];
   const form = plain ? plain[0] : kind.slice("message:".length);
-  const call = keep === null ?
-      (plain ? lib.gossip_set_plain : lib.gossip_set_with) :
+  const call = shared ? (plain ? lib.gossip_share_plain : lib.gossip_share) :
+      keep === null ? (plain ? lib.gossip_set_plain : lib.gossip_set_with) :
       (plain ? lib.gossip_append_plain : lib.gossip_append);
   return written((out) => call(node, key, key.length, form, ...rest(out)));
 }
@@ -296,6 +297,24 @@ function topology(node) {
   return ids.join(" ");
 }
 
+function ids(read) {
+  const id = (member) => encode(sized(lib.gossip_member_id, member));
+  return members(read, (all) => all.map(id).join(" ") || "none");
+}
+
+function termOf(watch) {
+  return BigInt(written((out) => lib.gossip_leads(watch, out, [null])));
+}
+
+function lead(node, name, quorum) {
+  const watch = writtenId(
+      (out) => lib.gossip_watch_leader(
+          node, name, name.length, Number(quorum), 500, out, ...withMessage));
+  let term;
+  while (!(term = termOf(watch))) check(lib.gossip_watch_wait(watch, 0, -1, null, ...withMessage));
+  terms[name] = {watch, term};
+}
+
 /// A node has left even if too few members acknowledged it in time: one of them may be dead.
 function leave(node) {
   const status = lib.gossip_leave(node, -1);
@@ -386,6 +405,23 @@ const commands = {
     check(lib.gossip_wait_held(node, seq, C.HELD_ALL, null, 0, -1, ...withMessage));
   },
   topology,
+  owners: (node, key, count) =>
+      ids((out) => lib.gossip_owners(node, key, key.length, Number(count), null, 0, out)),
+  owns: (node, key) =>
+      String(written((out) => lib.gossip_owns(node, key, key.length, 1, null, 0, out)) > 0),
+  lead,
+  leads: (_, name) => String(name in terms && termOf(terms[name].watch) === terms[name].term),
+  resign(_, name) {
+    check(lib.gossip_watch_free(terms[name].watch));
+    delete terms[name];
+  },
+  leader: (node, name) => ids((out) => lib.gossip_leader(node, name, name.length, out)),
+  share: (node, key, kind, text) =>
+      void set(node, key, String(kind), String(text), 0, 0, null, true),
+  unshare: (node, key) => check(lib.gossip_unshare(node, key, key.length, null, ...withMessage)),
+  get_shared: (node, key) => withItems(
+      "entries", written((out) => lib.gossip_get(node, null, key, key.length, C.GET_SHARED, out)),
+      ([entry]) => (entry ? show(entry) : "none")),
   leave,
   kill: (node) => check(lib.gossip_close(node)),
   close(node) {

@@ -25,6 +25,9 @@ static struct fold {
     char key[256];
     int64_t last; /* 0 before the first result: no product of the scenario is 0 */
 } folds[128];
+/* The one candidacy of this peer, and the term for which `lead` has waited. */
+static gossip_watch candidacy;
+static uint64_t term;
 static char message[GOSSIP_ERRBUF];
 /* The answer to the command; "ok" if it stays empty. */
 static FILE *out;
@@ -257,6 +260,9 @@ static gossip_status event(int name)
     return status;
 }
 
+/* As `keep` of put: the value is a shared one. */
+#define SHARED SIZE_MAX
+
 /* Sets an entry, or with `keep` appends it to a journal. */
 static gossip_status put(gossip_node node, const word *key, const word *kind, const word *value,
                          int64_t ttl_ms, uint32_t flags, uint64_t *seq, size_t keep)
@@ -277,7 +283,10 @@ static gossip_status put(gossip_node node, const word *key, const word *kind, co
         {"double", GOSSIP_VALUE_DOUBLE, &number,     sizeof number }
     };
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-        if (strcmp(kind->text, kinds[i].name) == 0 && keep != 0)
+        if (strcmp(kind->text, kinds[i].name) == 0 && keep == SHARED)
+            return gossip_share_plain(node, key->text, key->len, kinds[i].kind, kinds[i].data,
+                                      kinds[i].len, ttl_ms, flags, seq, message, sizeof message);
+        else if (strcmp(kind->text, kinds[i].name) == 0 && keep != 0)
             return gossip_append_plain(node, key->text, key->len, kinds[i].kind, kinds[i].data,
                                        kinds[i].len, keep, seq, message, sizeof message);
         else if (strcmp(kind->text, kinds[i].name) == 0)
@@ -286,6 +295,9 @@ static gossip_status put(gossip_node node, const word *key, const word *kind, co
     const char *type_url = strncmp(kind->text, "message:", 8) == 0 ? kind->text + 8 : "";
     if (*type_url == '\0' && strcmp(kind->text, "bytes") != 0) malformed("a kind of value");
     const size_t len = from_hex(value);
+    if (keep == SHARED)
+        return gossip_share(node, key->text, key->len, type_url, value->text, len, ttl_ms, flags,
+                            seq, message, sizeof message);
     if (keep != 0)
         return gossip_append(node, key->text, key->len, type_url, value->text, len, keep, seq,
                              message, sizeof message);
@@ -492,18 +504,81 @@ static gossip_status set_held(gossip_node node, const word *words)
     return gossip_wait_held(node, seq, GOSSIP_HELD_ALL, NULL, 0, -1, message, sizeof message);
 }
 
+static void print_ids(const gossip_members *list)
+{
+    for (size_t i = 0; i < gossip_members_len(list); i++) {
+        size_t len = 0;
+        const char *id = gossip_member_id(gossip_members_at(list, i), &len);
+        if (i > 0) putc(' ', out);
+        print_text(id, len);
+    }
+}
+
 static gossip_status topology(gossip_node node)
 {
     gossip_topology *found = NULL;
     const gossip_status status = gossip_topology_get(node, &found);
-    const gossip_members *present = gossip_topology_members(found);
-    for (size_t i = 0; i < gossip_members_len(present); i++) {
-        size_t len = 0;
-        const char *id = gossip_member_id(gossip_members_at(present, i), &len);
-        if (i > 0) putc(' ', out);
-        print_text(id, len);
-    }
+    print_ids(gossip_topology_members(found));
     gossip_topology_free(found);
+    return status;
+}
+
+static gossip_status owners(gossip_node node, const word *key, size_t count)
+{
+    gossip_members *list = NULL;
+    const gossip_status status = gossip_owners(node, key->text, key->len, count, NULL, 0, &list);
+    print_ids(list);
+    gossip_members_free(list);
+    return status;
+}
+
+static gossip_status owns(gossip_node node, const word *key)
+{
+    size_t place = 0;
+    const gossip_status status = gossip_owns(node, key->text, key->len, 1, NULL, 0, &place);
+    fputs(place != 0 ? "true" : "false", out);
+    return status;
+}
+
+static gossip_status lead(gossip_node node, const word *name, size_t quorum)
+{
+    int64_t left_ms = 0;
+    gossip_status status = gossip_watch_leader(node, name->text, name->len, quorum, 500, &candidacy,
+                                               message, sizeof message);
+    /* The lease may run out between the wait and the reading. */
+    while (status == GOSSIP_OK && left_ms == 0) {
+        status = gossip_watch_wait(candidacy, 0, -1, NULL, message, sizeof message);
+        if (status == GOSSIP_OK) status = gossip_leads(candidacy, &term, &left_ms);
+    }
+    return status;
+}
+
+static gossip_status leads(void)
+{
+    uint64_t present = 0;
+    int64_t left_ms = 0;
+    const gossip_status status = term ? gossip_leads(candidacy, &present, &left_ms) : GOSSIP_OK;
+    fputs(left_ms > 0 && present == term ? "true" : "false", out);
+    return status;
+}
+
+static gossip_status leader(gossip_node node, const word *name)
+{
+    gossip_members *list = NULL;
+    const gossip_status status = gossip_leader(node, name->text, name->len, &list);
+    print_ids(list);
+    if (gossip_members_len(list) == 0) fputs("none", out);
+    gossip_members_free(list);
+    return status;
+}
+
+static gossip_status get_shared(gossip_node node, const word *key)
+{
+    gossip_entries *list = NULL;
+    const gossip_status status =
+        gossip_get(node, NULL, key->text, key->len, GOSSIP_GET_SHARED, &list);
+    if (status == GOSSIP_OK) print_value(gossip_entries_at(list, 0));
+    gossip_entries_free(list);
     return status;
 }
 
@@ -567,6 +642,16 @@ static gossip_status run(const word *words, int words_count)
     if (IS("next_agreed")) return agreed(name, GOSSIP_WATCH_NEXT, atoi(words[0].text));
     if (IS("set_held")) return set_held(node, words);
     if (IS("topology")) return topology(node);
+    if (IS("owners")) return owners(node, &words[0], (size_t)atol(words[1].text));
+    if (IS("owns")) return owns(node, &words[0]);
+    if (IS("lead")) return lead(node, &words[0], (size_t)atol(words[1].text));
+    if (IS("leads")) return leads();
+    if (IS("resign")) return term = 0, gossip_watch_free(candidacy);
+    if (IS("leader")) return leader(node, &words[0]);
+    if (IS("share")) return put(node, &words[0], &words[1], &words[2], 0, 0, NULL, SHARED);
+    if (IS("unshare"))
+        return gossip_unshare(node, words[0].text, words[0].len, NULL, message, sizeof message);
+    if (IS("get_shared")) return get_shared(node, &words[0]);
     if (IS("leave")) return leave(node);
     if (IS("kill")) return gossip_close(node);
     if (IS("close")) return leave(node), gossip_close(node);

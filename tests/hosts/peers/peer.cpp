@@ -37,6 +37,7 @@ std::map<string, cg::node> nodes;
 std::map<string, feed> feeds;
 std::map<string, products> folds;
 std::map<string, cg::consensus> watches;
+std::optional<cg::leadership> term;
 
 [[noreturn]] void malformed(const string &what) {
     std::cerr << "peer.cpp: malformed: " << what << std::endl;
@@ -352,6 +353,31 @@ answer topology(const cg::node &node) {
     return out;
 }
 
+answer owners(const cg::node &node, const words &w) {
+    const auto found = node.try_owners(w[2], std::stoll(w[3]));
+    if (!found) return found.error();
+    string out;
+    for (const auto each : *found) out += (out.empty() ? "" : " ") + encode(each.id());
+    return out;
+}
+
+answer truth(const cg::result<bool> &found) {
+    if (!found) return found.error();
+    return string(*found ? "true" : "false");
+}
+
+answer lead(cg::node &node, const words &w) {
+    auto begun = node.try_leading(w[2], {std::stoll(w[3]), cg::milliseconds(500)}, cg::forever);
+    if (begun) term = std::move(*begun);
+    return done(begun);
+}
+
+answer leader(const cg::node &node, const string &name) {
+    const auto found = node.try_leader(name);
+    if (!found) return found.error();
+    return *found ? encode((*found)->id()) : "none";
+}
+
 answer run(const words &w) {
     const string &verb = w[0];
     if (verb == "open") return open(w);
@@ -399,6 +425,15 @@ answer run(const words &w) {
     if (verb == "consensus") return consensus(node, w);
     if (verb == "set_held") return set_held(node, w);
     if (verb == "topology") return topology(node);
+    if (verb == "owners") return owners(node, w);
+    if (verb == "owns") return truth(node.try_owns(w[2]));
+    if (verb == "lead") return lead(node, w);
+    if (verb == "leads") return truth(term && term->left().count() > 0);
+    if (verb == "resign") return term.reset(), string();
+    if (verb == "leader") return leader(node, w[2]);
+    if (verb == "share") return done(node.try_share(w[2], parse(w[3], w[4])));
+    if (verb == "unshare") return done(node.try_unshare(w[2]));
+    if (verb == "get_shared") return agreed(node.try_get_shared(w[2]));
     if (verb == "leave") return done(node.try_leave(cg::forever));
     if (verb == "kill") return done(node.try_kill());
     if (verb == "close") return done(node.try_close());
