@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster_gossip::{Config, ErrorKind, Holders, Node};
+use cluster_gossip::{Config, ErrorKind, Node};
 
 const LONG: Option<Duration> = Some(Duration::from_secs(60));
 
@@ -19,16 +19,14 @@ fn lists(node: &Node, ids: &[&str]) {
 }
 
 #[test]
-fn member_stays_listed_without_its_entry_until_it_leaves() {
+fn member_that_deletes_its_entry_is_excluded() {
     let a = Node::open(&config().id("a")).unwrap();
     let b = Node::open(&config().id("b").seeds([a.address().unwrap()])).unwrap();
     [&a, &b].into_iter().for_each(|node| _ = node.set("member", node.id()).unwrap());
     lists(&a, &["a", "b"]);
     b.delete("member").unwrap();
-    b.wait_held(b.set("later", 1).unwrap(), Holders::All, LONG).unwrap();
-    assert_eq!(a.next_roster(0, LONG).unwrap().entries().len(), 2);
-    b.close().unwrap();
     lists(&a, &["a"]);
+    assert_eq!(b.next_roster(0, LONG).unwrap_err().kind(), ErrorKind::Excluded);
 }
 
 #[test]

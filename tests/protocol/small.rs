@@ -1,6 +1,6 @@
 //! Random faults with small thresholds, so that a dozen members run the code for thousands.
 
-use cluster_gossip::model::{Holders, LifeId};
+use cluster_gossip::model::{Holders, LeaderOptions, LifeId};
 use cluster_gossip::wire::frame::{Frame, kind};
 use cluster_gossip::wire::packet::{ANY_CLUSTER, Head};
 use gossip_sim::checks::coverage::Coverage;
@@ -21,7 +21,8 @@ fn small() -> Adversary {
 }
 
 /// Frames that need what no random fault does, because members would never agree: different limits
-/// and a lasting cut. And the answer to a program that is no member.
+/// and a lasting cut. And the answer to a program that is no member, and the frames of leases, which
+/// have random faults of their own.
 fn rare_frames() -> Coverage {
     let mut world = World::new(0, Network::default());
     let strict = world.start("strict", &[], |s| s.max_value_size = 100);
@@ -37,6 +38,11 @@ fn rare_frames() -> Coverage {
     let seq = world.set(owner, "refused", &[1; 500], None).expect("the owner runs");
     world.wait_held(owner, Written::Key("refused".to_owned(), seq), Holders::All);
     world.run(10 * SECOND);
+
+    for node in [owner, strict] {
+        world.stand(node, "job", LeaderOptions::new().quorum(2)).unwrap();
+    }
+    world.run(5 * SECOND);
 
     let stranger = Forger::stranger();
     let head = Head { cluster: ANY_CLUSTER, sender: stranger.life, target: LifeId::NONE };

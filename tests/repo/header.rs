@@ -143,13 +143,15 @@ fn header_constants_match_library() {
         ("GOSSIP_EVENT_MERGED", kind::MERGED),
         ("GOSSIP_EVENT_HELD", kind::HELD),
         ("GOSSIP_EVENT_ASKED", kind::ASKED),
+        ("GOSSIP_EVENT_OWNERS", kind::OWNERS),
+        ("GOSSIP_EVENT_LEADER", kind::LEADER),
         ("GOSSIP_EVENT_INITIAL_DONE", kind::INITIAL_DONE),
         ("GOSSIP_EVENT_CLOSED", kind::CLOSED),
         ("GOSSIP_EVENT_READY", kind::READY),
         ("GOSSIP_EVENTS_ENTRIES", kind::ENTRIES),
         ("GOSSIP_EVENTS_MEMBERS", kind::MEMBERS),
         ("GOSSIP_EVENTS_NODE", kind::NODE),
-        ("GOSSIP_EVENTS_WAIT", kind::CONSENSUS | kind::HELD | kind::NODE_STATE),
+        ("GOSSIP_EVENTS_WAIT", kind::CONSENSUS | kind::HELD | kind::LEADER | kind::NODE_STATE),
         // Includes bits for kinds that later versions add.
         ("GOSSIP_EVENTS_ALL", (kind::ENTRIES | kind::MEMBERS | kind::NODE).next_power_of_two() - 1),
         ("GOSSIP_GET_DEPARTED", ffi::state::GOSSIP_GET_DEPARTED),
@@ -159,6 +161,9 @@ fn header_constants_match_library() {
         ("GOSSIP_SUB_NO_SELF", ffi::sub::GOSSIP_SUB_NO_SELF),
         ("GOSSIP_SUB_PREFIX", ffi::sub::GOSSIP_SUB_PREFIX),
         ("GOSSIP_SUB_VIEW", ffi::sub::GOSSIP_SUB_VIEW),
+        ("GOSSIP_GET_SHARED", ffi::state::GOSSIP_GET_SHARED),
+        ("GOSSIP_SUB_SHARED", ffi::sub::GOSSIP_SUB_SHARED),
+        ("GOSSIP_OWNERS_ZONES", ffi::owners::GOSSIP_OWNERS_ZONES),
         ("GOSSIP_WATCH_NEXT", ffi::watch::GOSSIP_WATCH_NEXT),
         ("GOSSIP_WATCH_BRIEF", ffi::watch::GOSSIP_WATCH_BRIEF),
         ("GOSSIP_SETTING_LIVE", ffi::setting::GOSSIP_SETTING_LIVE),
@@ -185,6 +190,9 @@ fn header_constants_match_library() {
     put("GOSSIP_WAIT_LEFT", ffi::node::GOSSIP_WAIT_LEFT.into());
     put("GOSSIP_WAIT_ROSTER", ffi::node::GOSSIP_WAIT_ROSTER.into());
     put("GOSSIP_WAIT_TOPOLOGY", ffi::node::GOSSIP_WAIT_TOPOLOGY.into());
+    put("GOSSIP_WAIT_TERM_END", ffi::node::GOSSIP_WAIT_TERM_END.into());
+    put("GOSSIP_LEADER_BEGUN", cluster_gossip::model::event::leadership::BEGUN.into());
+    put("GOSSIP_LEADER_ENDED", cluster_gossip::model::event::leadership::ENDED.into());
     put("GOSSIP_HELD_ALL", ffi::watch::GOSSIP_HELD_ALL.into());
     put("GOSSIP_HELD_MAJORITY", ffi::watch::GOSSIP_HELD_MAJORITY.into());
     put("GOSSIP_CONSENSUS_REACHED", ffi::watch::GOSSIP_CONSENSUS_REACHED.into());

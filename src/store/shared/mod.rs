@@ -88,8 +88,11 @@ impl Store {
     /// The shared value under a key, or those under all keys with a prefix, ordered by key.
     ///
     /// # Errors
-    /// `NotReady`: the node is not synced.
+    /// `InvalidKey`, `ReservedKey`. `NotReady`: the node is not synced.
     pub fn get_shared(&self, now: Time, key: &str, is_prefix: bool) -> Result<Vec<EntryView>> {
+        if !is_prefix {
+            check_shared(key)?;
+        }
         self.check_synced()?;
         let view = |entry: &Entry| EntryView {
             entry: entry.clone(),

@@ -137,6 +137,21 @@ fn segment_without_value() -> Vec<u8> {
     part.with_value(b"", 9, None)
 }
 
+fn lease_frame() -> impl Strategy<Value = Frame<'static>> {
+    ("[a-z]{1,9}", any::<[u64; 3]>(), 0..COUNTER_LIMIT, 0..6usize).prop_map(
+        |(name, n, term, at)| {
+            let ([round, quorum, lease_ms], is_request) = (n, at < 3);
+            let step = [LeaseStep::Request, LeaseStep::Renewal, LeaseStep::Release][at % 3];
+            let verdict =
+                [LeaseVerdict::Granted, LeaseVerdict::Starting, LeaseVerdict::Outdated][at % 3];
+            match is_request {
+                true => Frame::Lease(Lease { name, step, round, term, quorum, lease_ms }),
+                false => Frame::LeaseAnswer(LeaseAnswer { name, verdict, round, term }),
+            }
+        },
+    )
+}
+
 fn frame() -> impl Strategy<Value = Frame<'static>> {
     // Leaked: a frame borrows from its packet, and strategies give owned values.
     let segment = Segment::decode(segment().leak()).unwrap();
@@ -156,6 +171,7 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         vec(record(), 0..5).prop_map(Frame::Members),
         vec(record(), 0..5).prop_map(Frame::Orphans),
         any::<u64>().prop_map(Frame::ReadableQuery),
+        lease_frame(),
         any::<(u64, u32)>().prop_map(|(salt, number)| Frame::Salt(Salt { salt, number })),
         (any::<(u64, u64)>(), record(), 0..3usize).prop_map(|((token, run_ms), record, step)| {
             let query = CopyStep::Query { token, run_ms, address: record.address };

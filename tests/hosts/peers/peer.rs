@@ -7,8 +7,8 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use cluster_gossip::{
-    Agreement, Ban, BanOptions, Changes, Config, Consensus, Entry, ErrorKind, Event, EventKinds,
-    Filter, Holders, Merge, Node, SetOptions, Subscription, Value,
+    Agreement, Ban, BanOptions, Candidate, Changes, Config, Consensus, Entry, ErrorKind, Event,
+    EventKinds, Filter, Holders, LeaderOptions, Merge, Node, SetOptions, Subscription, Value,
 };
 use prost::Message;
 
@@ -182,6 +182,24 @@ fn get(node: &Node, member: &str, key: &str) -> Answer {
     Ok(show(entry.and_then(|entry| entry.value())))
 }
 
+/// The commands for owners, the name of a leader, and shared values.
+fn coordinate(node: &Node, verb: &str, words: &[&str]) -> Answer {
+    Ok(match (verb, words) {
+        ("owners", [key, count]) => {
+            let owners = node.owners(key, count.parse()?)?;
+            owners.iter().map(|owner| encode(owner.id())).collect::<Vec<_>>().join(" ")
+        }
+        ("owns", [key]) => node.owns(key)?.to_string(),
+        ("leader", [name]) => node.leader(name)?.map_or("none".into(), |one| encode(one.id())),
+        ("share", [key, kind, word]) => {
+            node.share(key, parse(kind, word)?).map(|_| String::new())?
+        }
+        ("unshare", [key]) => node.unshare(key).map(|_| String::new())?,
+        ("get_shared", [key]) => show(node.get_shared(key)?.and_then(|entry| entry.value())),
+        _ => return Err(format!("not a command: {verb} {words:?}").into()),
+    })
+}
+
 fn merge(how: &str) -> Result<Merge, &'static str> {
     let is_named = |merge: &Merge| format!("{merge:?}").eq_ignore_ascii_case(how);
     Merge::ALL.into_iter().find(is_named).ok_or("a way to merge")
@@ -250,6 +268,8 @@ struct Peer {
     feeds: HashMap<String, Changes>,
     folds: HashMap<String, (Subscription, Receiver<i64>)>,
     watches: HashMap<String, Consensus>,
+    /// By node and name, with the term.
+    leads: HashMap<(String, String), (Candidate, u64)>,
 }
 
 impl Peer {
@@ -288,8 +308,38 @@ impl Peer {
             }
             ["wait_agreed", name] => return Ok(show(self.watches[name].wait(None)?.value())),
             ["next_agreed", name, ms] => return next_agreed(&self.watches[name], ms.parse()?),
+            [verb @ ("lead" | "leads" | "resign"), node, name, ref words @ ..] => {
+                return self.elect(verb, (node.into(), name.into()), words);
+            }
+            [
+                verb @ ("owners" | "owns" | "leader" | "share" | "unshare" | "get_shared"),
+                name,
+                ref words @ ..,
+            ] => {
+                return coordinate(&self.nodes[name], verb, words);
+            }
             [verb, name, ref words @ ..] => return Self::ask(&self.nodes[name], verb, words),
             _ => return Err("a command has two words at least".into()),
+        }
+        Ok(String::new())
+    }
+
+    fn elect(&mut self, verb: &str, seat: (String, String), words: &[&str]) -> Answer {
+        match (verb, words) {
+            ("lead", [quorum]) => {
+                let options =
+                    LeaderOptions::new().quorum(quorum.parse()?).lease(Duration::from_millis(500));
+                let candidate = self.nodes[&seat.0].candidate(&seat.1, options)?;
+                let term = candidate.lead(None)?.term();
+                self.leads.insert(seat, (candidate, term));
+            }
+            ("leads", []) => {
+                let runs = |(candidate, term): &(Candidate, u64)| {
+                    candidate.lead(Some(Duration::ZERO)).is_ok_and(|lead| lead.term() == *term)
+                };
+                return Ok(self.leads.get(&seat).is_some_and(runs).to_string());
+            }
+            _ => drop(self.leads.remove(&seat)),
         }
         Ok(String::new())
     }

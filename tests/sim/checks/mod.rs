@@ -8,6 +8,7 @@ pub mod consensus;
 pub mod coverage;
 pub mod events;
 pub mod journals;
+pub mod leases;
 pub mod membership;
 pub mod merged;
 pub mod observers;
@@ -16,6 +17,7 @@ mod oracle;
 pub mod proofs;
 pub mod roster;
 mod seals;
+pub mod shared;
 pub mod subscriber;
 #[cfg(test)]
 mod tests;

@@ -2,6 +2,7 @@
 
 mod agenda;
 mod balancer;
+mod candidates;
 mod multicast;
 mod network;
 mod pairs;
@@ -108,6 +109,8 @@ pub struct World {
     pub oracle: Oracle,
     /// Waits of hosts for proofs of delivery.
     pub proofs: checks::proofs::Proofs,
+    /// What hosts were promised as leaders.
+    pub leases: checks::leases::Leases,
     pub traffic: Traffic,
     /// Hash over the time of each event and the bytes of each packet. Equal seeds give equal
     /// hashes.
@@ -167,6 +170,7 @@ impl World {
             contacts: Default::default(),
             oracle: Oracle::default(),
             proofs: Default::default(),
+            leases: Default::default(),
             traffic: Traffic::default(),
             trace: 0,
             base: Settings::default(),
@@ -204,6 +208,7 @@ impl World {
 
     /// Sends the engine's pending output and schedules its next timer.
     pub(crate) fn after(&mut self, number: usize) {
+        self.check_leases(number);
         let node = &mut self.nodes[number];
         let Some(engine) = node.engine.get_mut() else { return };
         if node.flags.take_dirty() {
@@ -716,6 +721,7 @@ impl World {
     fn happen(&mut self, number: usize, what: SimEvent) {
         let now = self.now;
         let node = &mut self.nodes[number];
+        node.note_clocks(now);
         let Some(engine) = node.engine.get_mut() else { return };
         self.traffic.steps += 1;
         match what {

@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::engine::{Engine, Identity, Metric, Nearby, Remembered};
-use cluster_gossip::model::{Cause, Family, LifeId, MemberId, NodeState};
+use cluster_gossip::model::{Cause, Family, LeaderOptions, LifeId, MemberId, NodeState};
 use cluster_gossip::store::consensus::{Check, KeyPart, Part, Voters};
 use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::store::leaders::Seat;
 use cluster_gossip::store::{SetRequest, Store, Waker};
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::frame::Record;
@@ -19,6 +20,7 @@ use cluster_gossip::wire::value::{Plain, encode};
 use rand::Rng;
 
 use super::agenda::SimEvent;
+use super::candidates::WALL_START_MS;
 use super::{START, World};
 use crate::checks::consensus::Votes;
 use crate::checks::journals::JOURNAL;
@@ -148,6 +150,12 @@ pub struct SimNode {
     pub remembered: Vec<Remembered>,
     /// Maximum number of packets that one wake-up has sent.
     pub largest_burst: usize,
+    /// Milliseconds that its wall clock is behind.
+    pub back_ms: u64,
+    /// Speed of the clock of its leases. Set it before the node stands.
+    pub clock_rate: f64,
+    /// The names under which it stands.
+    pub seats: Vec<(Arc<Seat>, LeaderOptions)>,
 }
 
 impl SimNode {
@@ -251,8 +259,7 @@ impl World {
         let settings = Arc::new(settings);
         let identity = Identity {
             id: MemberId::new(&start.id).expect("an id is 1 to 255 bytes"),
-            generation: 1_700_000_000_000 + self.now.since(START).as_millis() as u64
-                - start.back_ms,
+            generation: WALL_START_MS + self.now.since(START).as_millis() as u64 - start.back_ms,
             nonce: LifeId(self.rng.random_range(1..u64::MAX)),
             address,
             rng_seed: self.rng.random(),
@@ -319,6 +326,9 @@ impl World {
             beacons: 0,
             remembered: Vec::new(),
             largest_burst: 0,
+            back_ms: start.back_ms,
+            clock_rate: 1.0,
+            seats: Vec::new(),
         });
         self.by_address.insert(address, number);
         self.after(number);
@@ -403,6 +413,7 @@ impl World {
     /// Calls the engine of a node, then sends the engine's output.
     pub fn call<R>(&mut self, node: usize, call: impl FnOnce(&mut Engine, Time) -> R) -> R {
         let now = self.now;
+        self.nodes[node].note_clocks(now);
         let result = call(self.nodes[node].engine.get_mut().expect("the process runs"), now);
         self.after(node);
         result
@@ -413,6 +424,10 @@ impl World {
         let now = self.now;
         self.disturb(node);
         self.nodes[node].leaving = true;
+        self.nodes[node].note_clocks(now);
+        for (seat, _) in &self.nodes[node].seats {
+            self.leases.resign(now, &seat.name, node);
+        }
         if let Some(engine) = self.nodes[node].engine.get_mut() {
             engine.leave(now);
         }

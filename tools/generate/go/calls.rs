@@ -9,7 +9,7 @@ use crate::api::{Api, Function, Type};
 use crate::{NOTICE, list, wrap};
 
 /// Texts for which the binding passes NULL, by function. Go passes them as `*string`.
-const OPTIONAL: [(&str, &str); 7] = [
+const OPTIONAL: [(&str, &str); 11] = [
     ("gossip_get", "member"),
     ("gossip_filter_check", "member key"),
     ("gossip_subscribe_queue", "member key"),
@@ -17,6 +17,10 @@ const OPTIONAL: [(&str, &str); 7] = [
     ("gossip_watch_consensus", "key field tag"),
     ("gossip_watch_key", "key field"),
     ("gossip_watch_node", "name"),
+    ("gossip_owners", "tag"),
+    ("gossip_owns", "tag"),
+    ("gossip_owners_check", "tag"),
+    ("gossip_owners_queue", "tag"),
 ];
 
 /// Objects that a function may return: name, type in Go, and the accessor of its bytes, if any.

@@ -10,7 +10,8 @@ use crate::engine::context::Context;
 use crate::engine::services::leases::field::{Field, TURN};
 use crate::engine::services::leases::granter::{Granter, Request, round_time};
 use crate::engine::services::leases::office::{Numbers, Office};
-use crate::model::LifeId;
+use crate::model::{LifeId, MemberStatus};
+use crate::store::leaders::Candidate;
 use crate::time::Time;
 use crate::wire::frame::{Frame, Lease, LeaseAnswer, LeaseStep, LeaseVerdict};
 
@@ -141,8 +142,13 @@ impl Vote {
     /// Grants that the open round has and needs.
     fn tally(&self, office: &Office, field: &Field<'_>) -> Option<(usize, usize)> {
         let round = self.round.as_ref()?;
-        let counts = |life| round.granted.contains(&life) || !round.starting.contains(&life);
-        let voters = 1 + field.others.iter().filter(|other| counts(other.life())).count();
+        // Suspects do not count, or each restart would need more grants until its death is known.
+        let counts = |other: &&Candidate| {
+            let is_able = other.member.status == MemberStatus::Alive
+                && !round.starting.contains(&other.life());
+            is_able || round.granted.contains(&other.life())
+        };
+        let voters = 1 + field.others.iter().filter(counts).count();
         Some((round.granted.len(), office.options.quorum.max(voters / 2 + 1)))
     }
 

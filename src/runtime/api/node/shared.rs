@@ -70,7 +70,7 @@ impl Node {
     /// stamp that orders the writes.
     ///
     /// # Errors
-    /// `NotReady`: the node is not synced. Those of [`Node::get`].
+    /// `NotReady`: the node is not synced. `InvalidKey`, `ReservedKey`. Those of [`Node::get`].
     pub fn get_shared(&self, key: &str) -> Result<Option<Entry>> {
         Ok(self.current_store(false)?.get_shared(clock::now(), key, false)?.pop().map(Entry::new))
     }

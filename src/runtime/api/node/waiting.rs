@@ -58,16 +58,16 @@ impl Node {
     pub(in crate::runtime) async fn wait_async(&self, goal: Goal) -> Result<()> {
         ended(goal, in_turn(self.wait_watch_async(&Watch::of(goal), false)).await)
     }
+
+    /// Waits for a goal. The error of a timeout does not name what is missing.
+    pub(crate) fn wait_for(&self, goal: Goal, timeout: Option<Duration>) -> Result<()> {
+        ended(goal, self.wait_watch(&Watch::of(goal), false, timeout))
+    }
 }
 
 /// Functions that only the C ABI calls.
 #[cfg(feature = "capi")]
 impl Node {
-    /// Waits for a goal. The error of a timeout does not name what is missing.
-    pub(crate) fn wait_for(&self, goal: Goal, timeout: Option<Duration>) -> Result<()> {
-        ended(goal, self.wait_watch(&Watch::of(goal), false, timeout))
-    }
-
     /// Checks once whether a goal is reached, after a wait of `waited`. The error names what is
     /// missing.
     pub(crate) fn explain(&self, goal: Goal, waited: Option<Duration>) -> Result<()> {

@@ -1,0 +1,93 @@
+//! Shared values at real nodes.
+
+use std::time::Duration;
+
+use cluster_gossip::{Changes, Config, ErrorKind, Event, Filter, Holders, Node, SetOptions, Value};
+
+const LONG: Option<Duration> = Some(Duration::from_secs(60));
+
+fn config() -> Config {
+    Config::new().cluster("shared").bind("127.0.0.1:0")
+}
+
+fn join(id: &str, seed: &Node) -> Node {
+    let node = Node::open(&config().id(id).seeds([seed.address().unwrap()])).unwrap();
+    node.wait_synced(LONG).unwrap();
+    node
+}
+
+/// The next event: its name, key, writer and value.
+fn next(changes: &mut Changes) -> String {
+    let event = changes.next_timeout(LONG.unwrap()).unwrap();
+    let entry = event.entry().map(|e| format!(" {} {} {:?}", e.key(), e.member(), e.value()));
+    format!("{}{}", event.name(), entry.unwrap_or_default())
+}
+
+#[test]
+fn value_stays_without_an_event_when_its_writer_goes() {
+    let a = Node::open(&config().id("a")).unwrap();
+    let b = join("b", &a);
+    let mut changes = a.changes(Filter::shared()).unwrap();
+    let mut ordinary = a.changes(Filter::entries()).unwrap();
+    b.wait_held(b.share("flag", true).unwrap(), Holders::All, LONG).unwrap();
+    assert_eq!(next(&mut changes), "entry_changed flag b Some(Bool(true))");
+    b.leave(LONG).unwrap();
+    let c = join("c", &a);
+    let mut late = c.changes(Filter::shared().initial()).unwrap();
+    let mut first = [next(&mut late), next(&mut late)];
+    first.sort();
+    assert_eq!(first, ["entry_changed flag b Some(Bool(true))", "initial_done"]);
+    c.unshare("flag").unwrap();
+    assert_eq!(next(&mut changes), "entry_deleted flag c None");
+    assert!(a.get_shared("flag").unwrap().is_none() && a.get("flag").unwrap().is_empty());
+    assert!(ordinary.next_timeout(Duration::ZERO).is_none(), "the spaces of keys are apart");
+}
+
+#[test]
+fn slow_reader_gets_one_event_for_each_key() {
+    let node = Node::open(&config().id("a")).unwrap();
+    node.share("f/old", 1).unwrap();
+    let mut view = node.changes(Filter::shared().prefix("f/").view()).unwrap();
+    assert_eq!(
+        [next(&mut view), next(&mut view)],
+        ["entry_changed f/old a Some(Int(1))", "initial_done"]
+    );
+    for n in 0..100 {
+        ["f/kept", "f/brief", "f/old", "other"]
+            .iter()
+            .for_each(|key| _ = node.share(key, n).unwrap());
+    }
+    ["f/brief", "f/old"].iter().for_each(|key| _ = node.unshare(key).unwrap());
+    assert_eq!(next(&mut view), "entry_changed f/kept a Some(Int(99))");
+    assert_eq!(next(&mut view), "entry_deleted f/old a Some(Int(1))");
+    node.share_with("f/kept", 99, SetOptions::new().if_changed()).unwrap();
+    assert!(view.next_timeout(Duration::ZERO).is_none());
+    assert_eq!(node.view_shared("f/").entries().unwrap().len(), 1);
+    node.share_with("f/kept", 1, SetOptions::new().ttl(Duration::from_millis(20))).unwrap();
+    assert!(view.any(|event| matches!(event, Event::EntryDeleted(_))));
+}
+
+#[test]
+fn write_beyond_a_limit_changes_nothing() {
+    let node = Node::open(&config().max_shared_size(1024).max_value_size(2000)).unwrap();
+    node.share("a", vec![0u8; 800]).unwrap();
+    for (error, kind, part) in [
+        (node.share("b", vec![0u8; 200]), ErrorKind::Limit, "max_shared_size is 1024"),
+        (node.share("a", vec![0u8; 1990]), ErrorKind::ValueTooLarge, "max_value_size"),
+        (node.share(&"k".repeat(247), 1), ErrorKind::InvalidKey, "up to 246"),
+        (node.get_shared(&"k".repeat(247)).map(|_| 0), ErrorKind::InvalidKey, "up to 246"),
+        (node.unshare("b"), ErrorKind::NotFound, "\"b\""),
+        (
+            node.changes(Filter::shared().no_self()).map(|_| 0),
+            ErrorKind::InvalidArgument,
+            "no member",
+        ),
+    ] {
+        let error = error.unwrap_err();
+        assert!(error.kind() == kind && error.message().contains(part), "{error}");
+    }
+    let all = node.get_shared_prefix("").unwrap();
+    assert_eq!(Vec::from_iter(all.iter().map(|e| e.value())), [Some(Value::from(vec![0u8; 800]))]);
+    node.unshare("a").unwrap();
+    node.share("b", vec![0u8; 200]).unwrap();
+}

@@ -1,0 +1,283 @@
+//! Shared values: the last writer wins, and a value stays when its writer is gone.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use cluster_gossip::ErrorKind;
+use gossip_sim::checks::shared::{Sharers, carriers, read, write};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, must, seeds, seeds_in, variable};
+use gossip_sim::world::{Latency, Network, Start, World, pool};
+use rand::Rng;
+use rand::seq::IndexedRandom;
+
+fn share(world: &mut World, node: usize, key: &str, value: &str) {
+    write(world, node, key, Some((value.as_bytes(), None))).unwrap();
+}
+
+/// Asserts what all members read, as `key=value` with blanks between.
+fn assert_all_read(seed: u64, world: &World, expected: &str) {
+    for node in world.members() {
+        let pair = |(key, value)| format!("{key}={}", String::from_utf8(value).unwrap());
+        let pairs: Vec<String> = read(world, node).into_iter().map(pair).collect();
+        assert_eq!(pairs.join(" "), expected, "seed {seed}, node {node}");
+    }
+}
+
+fn join(world: &mut World, id: &str, back_ms: u64) -> usize {
+    let seeds = world.members().iter().map(|n| world.nodes[*n].address.to_string()).collect();
+    let node = world.spawn(Start { id: id.to_owned(), seeds, back_ms, address: None }, |_| ());
+    world.run(SECOND);
+    node
+}
+
+#[test]
+fn write_beats_what_its_writer_has_seen_whatever_its_clock() {
+    let mut world = at_rest(0, Network::default(), 2);
+    let late = join(&mut world, "late", 3_600_000);
+    share(&mut world, 0, "k", "first");
+    world.run(SECOND);
+    share(&mut world, late, "k", "second");
+    world.run(SECOND);
+    assert_all_read(0, &world, "k=second");
+    let entry = world.nodes[1].store.shared_version("k").unwrap();
+    assert_eq!(entry.head().life.id.as_str(), "late");
+    write(&mut world, late, "k", None).unwrap();
+    world.run(SECOND);
+    assert_all_read(0, &world, "");
+    assert_eq!(write(&mut world, 0, "k", None).unwrap_err().kind(), ErrorKind::NotFound);
+}
+
+#[test]
+fn sides_of_a_partition_merge_key_by_key() {
+    for seed in seeds(3) {
+        let mut world = at_rest(seed, Network::default(), 4);
+        ["deleted", "later", "rewritten"].iter().for_each(|key| share(&mut world, 0, key, "old"));
+        world.run(SECOND);
+        world.partition(&[0, 1]);
+        share(&mut world, 2, "later", "b");
+        write(&mut world, 2, "rewritten", None).unwrap();
+        world.run(30 * SECOND);
+        write(&mut world, 3, "deleted", None).unwrap();
+        ["later", "rewritten"].iter().for_each(|key| share(&mut world, 1, key, "a"));
+        share(&mut world, 0, "tie", "a");
+        share(&mut world, 3, "tie", "b");
+        world.heal();
+        world.run(40 * SECOND);
+        let tie = if world.nodes[0].nonce > world.nodes[3].nonce { "a" } else { "b" };
+        assert_all_read(seed, &world, &format!("later=a rewritten=a tie={tie}"));
+        must(seed, Sharers::default().at_rest(&world));
+    }
+}
+
+#[test]
+fn value_outlives_each_end_of_its_carrier() {
+    let ends: [fn(&mut World); 4] = [
+        |world| world.leave(2),
+        |world| world.lose_host(2),
+        |world| (world.kill(2), join(world, "m2", 0)).0,
+        |world| world.call(0, |engine, now| engine.ban(now, "m2")).unwrap(),
+    ];
+    for (seed, end) in seeds(8).into_iter().zip(ends.iter().cycle()) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        share(&mut world, 2, "k", "v");
+        world.run(SECOND);
+        end(&mut world);
+        world.run(15 * SECOND);
+        assert_eq!(world.sum("shared_inherited"), 1, "seed {seed}");
+        let _ = world.call(0, |engine, now| engine.forget(now, "m2"));
+        let observer = world.start("observer", &[0], |settings| settings.observer = true);
+        let newcomer = join(&mut world, "newcomer", 0);
+        assert_all_read(seed, &world, "k=v");
+        assert_eq!(read(&world, observer), read(&world, newcomer), "seed {seed}");
+        let writer = world.nodes[newcomer].store.shared_version("k").unwrap().head().life.nonce;
+        assert_eq!(writer, world.nodes[2].nonce, "seed {seed}");
+    }
+}
+
+#[test]
+fn write_of_a_banned_member_counts_once_the_ban_is_lifted() {
+    let mut world = at_rest(0, Network::default(), 3);
+    world.partition(&[2]);
+    world.call(0, |engine, now| engine.ban(now, "m2")).unwrap();
+    world.run(200 * MS);
+    share(&mut world, 2, "k", "v");
+    world.heal();
+    world.run(10 * SECOND);
+    assert!(read(&world, 0).is_empty() && read(&world, 1).is_empty());
+    assert_eq!(write(&mut world, 2, "k", None).unwrap_err().kind(), ErrorKind::Banned);
+    world.call(0, |engine, now| engine.unban(now, "m2")).unwrap();
+    world.run(5 * SECOND);
+    assert_all_read(0, &world, "k=v");
+}
+
+#[test]
+fn expired_value_revives_no_older_one_and_is_forgotten_at_last() {
+    let mut world = World::new(0, Network::default());
+    (world.base.departed_grace, world.base.departed_record) = (20 * SECOND, 120 * SECOND);
+    cluster(&mut world, 3);
+    world.run(2 * SECOND);
+    share(&mut world, 2, "k", "old");
+    world.run(SECOND);
+    world.partition(&[2]);
+    write(&mut world, 0, "k", Some((b"brief", Some(20 * SECOND)))).unwrap();
+    world.run(SECOND);
+    world.leave(0);
+    world.run(18 * SECOND);
+    assert_eq!(read(&world, 1).len(), 1);
+    world.run(10 * SECOND);
+    world.heal();
+    world.run(40 * SECOND);
+    assert_all_read(0, &world, "");
+    world.run(100 * SECOND);
+    for node in world.members() {
+        assert_eq!(
+            (world.nodes[node].store.shared_size(), carriers(&world, node, "k")),
+            ((0, 0), 0)
+        );
+    }
+}
+
+/// With two members both were alone, and neither can have missed a deletion of the other.
+#[test]
+fn member_that_was_alone_for_long_revives_nothing_and_loses_nothing() {
+    for (seed, count) in seeds(4).into_iter().zip([3, 2].into_iter().cycle()) {
+        let mut world = World::new(seed, Network::default());
+        (world.base.departed_grace, world.base.departed_record) = (20 * SECOND, 120 * SECOND);
+        cluster(&mut world, count);
+        world.run(2 * SECOND);
+        ["deleted", "kept"].iter().for_each(|key| share(&mut world, 1, key, "v"));
+        world.run(SECOND);
+        world.partition(&[1]);
+        if count == 3 {
+            write(&mut world, 0, "deleted", None).unwrap();
+        }
+        world.run(200 * SECOND);
+        share(&mut world, 1, "fresh", "v");
+        world.heal();
+        world.run(200 * SECOND);
+        let expected = if count == 3 { "fresh=v kept=v" } else { "deleted=v fresh=v kept=v" };
+        assert_all_read(seed, &world, expected);
+        must(seed, Sharers::default().at_rest(&world));
+    }
+}
+
+#[test]
+fn many_values_have_a_carrier_soon_after_a_death_and_then_cost_nothing() {
+    let mut world = at_rest(0, Network::default(), 5);
+    let idle = |world: &mut World| {
+        world.run(30 * SECOND);
+        let before = world.traffic.bytes();
+        world.run(60 * SECOND);
+        (world.traffic.bytes() - before) / world.members().len() as u64
+    };
+    let without = idle(&mut world);
+    assert!(world.nodes[0].store.get_prefix(world.now, None, "cluster:s", true).is_empty());
+    (0..10_000).for_each(|n| share(&mut world, 4, &format!("k{n}"), "value"));
+    assert!(idle(&mut world) * 10 <= without * 11);
+    world.leave(4);
+    world.run(SECOND);
+    assert!((0..10_000).all(|n| carriers(&world, 0, &format!("k{n}")) == 1));
+}
+
+/// Draws a write, a cut or a pause.
+fn disturb(world: &mut World) {
+    let members = world.members();
+    let node = *members.choose(&mut world.rng).expect("each ended member is replaced");
+    let (key, value) =
+        (format!("k{}", world.rng.random_range(0..8)), world.now.as_micros().to_le_bytes());
+    let time = MS * world.rng.random_range(100..6000);
+    let side: Vec<usize> = members.iter().copied().filter(|_| world.rng.random_bool(0.3)).collect();
+    match world.rng.random_range(0..12) {
+        0 => world.partition(&side),
+        1 => side.iter().for_each(|to| world.cuts.one_way(node, *to)),
+        2..5 => world.heal(),
+        5 => world.pause(node, time),
+        _ if world.is_paused(node) => {}
+        6 => drop(write(world, node, &key, None)),
+        7 => drop(write(world, node, &key, Some((&value, Some(time))))),
+        _ => drop(write(world, node, &key, Some((&value, None)))),
+    }
+}
+
+/// Replaces the oldest member as a rolling update does: it ends when its successor is synced.
+fn replace_oldest(world: &mut World) -> Result<(), String> {
+    let (members, number) = (world.members(), world.nodes.len());
+    let seeds = members.iter().map(|n| world.nodes[*n].address.to_string()).collect();
+    let (id, back_ms) = (format!("m{number}"), world.rng.random_range(0..5000));
+    world.cuts.put(number, world.cuts.side(members[0]));
+    world.spawn(Start { id, seeds, back_ms, address: None }, |_| ());
+    let is_synced = |world: &World| world.nodes[number].store.is_synced();
+    if !world.run_until(10 * SECOND, 20 * MS, is_synced) {
+        world.heal();
+        world.run_until(120 * SECOND, 20 * MS, is_synced).then_some(()).ok_or("never synced")?;
+    }
+    match world.rng.random_range(0..4) {
+        0 => world.kill(members[0]),
+        1 => world.lose_host(members[0]),
+        _ if world.is_paused(members[0]) => world.kill(members[0]),
+        _ => world.leave(members[0]),
+    }
+    Ok(())
+}
+
+fn rolling_update(seed: u64, count: usize, rounds: usize) -> Result<u64, String> {
+    let (mut world, mut sharers) = (at_rest(seed, Network::default(), count), Sharers::default());
+    let latency = Latency::exponential(MS, MS * world.rng.random_range(1..30));
+    world.net = Network { latency, loss: 0.03, ..Network::default() };
+    for _ in 0..count * rounds {
+        for _ in 0..3 {
+            disturb(&mut world);
+            let time = Duration::from_millis(world.rng.random_range(0..800));
+            world.run(time);
+            sharers.look(&world)?;
+        }
+        replace_oldest(&mut world)?;
+    }
+    world.heal();
+    // A side whose members have never met the others is a cluster of its own.
+    join(&mut world, "bridge", 0);
+    world.run(7 * SECOND);
+    let mut result = Ok(());
+    for _ in 0..20 {
+        world.run(5 * SECOND);
+        sharers.look(&world)?;
+        result = sharers.at_rest(&world);
+        if result.is_ok() {
+            break;
+        }
+    }
+    result.and(world.violations.first().cloned().map_or(Ok(world.sum("shared_inherited")), Err))
+}
+
+fn rolling_updates(seeds: Range<u64>, size: fn(u64) -> (usize, usize)) {
+    let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
+    let seeds = seeds_in(seeds.start..end);
+    let run = |seed| rolling_update(seed, size(seed).0, size(seed).1);
+    let outcome = pool::seeds(seeds.start, seeds.end - seeds.start, 8, None, run);
+    outcome.failures.iter().for_each(|failure| println!("seed {}: {}", failure.seed, failure.why));
+    assert!(outcome.failures.is_empty(), "SIM_SEED repeats one of the seeds above");
+    let inherited: u64 = outcome.done.iter().map(|(_, count)| count).sum();
+    println!("{} runs, {inherited} values inherited", outcome.done.len());
+    assert!(outcome.done.len() == 1 || inherited > 0);
+}
+
+fn small(seed: u64) -> (usize, usize) {
+    (2 + seed as usize % 4, 2)
+}
+
+#[test]
+fn no_value_is_lost_or_revived_in_a_rolling_update() {
+    rolling_updates(0..100, small);
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_value_is_lost_or_revived_at_further_seeds() {
+    rolling_updates(100..10_000, small);
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_value_is_lost_when_twenty_members_are_replaced_five_times() {
+    rolling_updates(0..20, |_| (20, 5));
+}
