@@ -172,7 +172,8 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
-        private static Exception Misplaced(LayeredValue given, Part item, string form) =>
+        private static InvalidOperationException Misplaced(LayeredValue given, Part item,
+            string form) =>
             new InvalidOperationException(
                 $"{LayeredValue.Shown(item.Path)} is no setting; give {given.Path} {form}");
     }
