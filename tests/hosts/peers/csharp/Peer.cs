@@ -299,7 +299,7 @@ internal static class Peer
             case "double":
                 return ParseDouble(word);
             case "json":
-                return word[0] == '[' ? ParseIntegers(word) : Json;
+                return new Message("application/json", Encoding.UTF8.GetBytes(word));
             default:
                 return new Message(kind.Substring("message:".Length), FromHex(word));
         }
