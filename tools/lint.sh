@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Static checks of the sources, each counted as one test. Warnings are errors.
 #
-# TEST_ALL=1 adds the code that only slow tests build: the fuzz targets and the protobuf generator.
+# TEST_ALL=1 adds the code that only slow tests and benchmarks build: the fuzz targets, the protobuf
+# generator, and two Go modules.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET

@@ -2,7 +2,8 @@
 """Runs the usual linter of each language but Rust: tools/linters.py [FILE...]
 
 Without names it checks each file of the repository that tools/unlinted.txt does not list. mypy
-checks source alone, the others check tests too.
+checks source alone, the others check tests too. Go modules that the gate does not build are checked
+only with TEST_ALL=1, or by the names of their files.
 """
 
 from __future__ import annotations
@@ -20,6 +21,8 @@ from xml.sax.saxutils import quoteattr
 
 ROOT = Path(__file__).resolve().parent.parent
 UNLINTED = Path("tools/unlinted.txt")
+# staticcheck has to download and compile their dependencies.
+SLOW_MODULES = ("tests/outside/",)
 TOOLS = ROOT / "build/venv/bin"
 # For `dotnet format`, which needs a project. Most C# programs here are built without one.
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
@@ -151,13 +154,31 @@ def kind(file: Path) -> str:
     return ".py" if b"python" in line else ".sh" if line.endswith(b"sh") else ""
 
 
+def go_version(text: str) -> list[int]:
+    return [int(part) for part in re.findall(r"\bgo ?(\d+)\.(\d+)", text)[0]]
+
+
+def is_left_out(module: str) -> bool:
+    if not os.environ.get("TEST_ALL"):
+        return True
+    installed = subprocess.check_output(["bindings/go/repo-go", "version"], text=True)
+    # A library that a benchmark compares with may need a newer Go than this project does.
+    is_too_new = go_version(Path(module, "go.mod").read_text("utf-8")) > go_version(installed)
+    if is_too_new:
+        print(f"staticcheck leaves out {module}, which needs a newer Go")
+    return is_too_new
+
+
 def files_of_repository() -> Iterator[Path]:
     lines = UNLINTED.read_text(encoding="utf-8").splitlines()
     unlinted = {line for line in lines if not line.startswith("#")}
     if gone := sorted(name for name in unlinted if not Path(name).exists()):
         sys.exit(f"{UNLINTED} lists {', '.join(gone)}: correct or remove the line")
+    left_out = tuple(filter(is_left_out, SLOW_MODULES))
     listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
     for name in subprocess.check_output(listing, text=True).split("\0"):
+        if name.startswith(left_out) and name.endswith(".go"):
+            continue
         if name not in unlinted and Path(name).is_file():
             yield Path(name)
 

@@ -1,0 +1,152 @@
+package lab
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// patience ends a wait for something that never happens.
+const patience = 90 * time.Second
+
+// Lab is a cluster of candidates. Its methods are for one goroutine.
+type Lab struct {
+	role      Role
+	hosts     []host
+	processes []*process
+	lives     int
+
+	mutex   sync.Mutex
+	history History
+}
+
+type process struct {
+	command *exec.Cmd
+	input   io.Writer
+	isRead  chan struct{}
+}
+
+// New starts this program on each host. There it must act on OwnRole.
+func New(role Role) *Lab {
+	l := &Lab{role: role, hosts: newHosts(role.Hosts), processes: make([]*process, role.Hosts)}
+	l.Start(l.Others()...)
+	return l
+}
+
+// Others lists all hosts except these.
+func (l *Lab) Others(hosts ...int) (others []int) {
+	for host := range l.hosts {
+		if !slices.Contains(hosts, host) {
+			others = append(others, host)
+		}
+	}
+	return others
+}
+
+// Start starts a candidate on each of these hosts, which must have none.
+func (l *Lab) Start(hosts ...int) {
+	for _, host := range hosts {
+		role := l.role
+		role.Host = host
+		words := l.hosts[host].within(must(os.Executable()))
+		command := exec.Command(words[0], words[1:]...)
+		command.Env = append(os.Environ(), roleVariable+"="+string(must(json.Marshal(role))))
+		command.Stderr = os.Stderr
+		p := &process{command, must(command.StdinPipe()), make(chan struct{})}
+		output := must(command.StdoutPipe())
+		must(0, command.Start())
+		l.processes[host] = p
+		l.lives++
+		go func(life int) {
+			defer close(p.isRead)
+			l.record(host, life, json.NewDecoder(output))
+		}(l.lives)
+	}
+}
+
+func (l *Lab) record(host, life int, reports *json.Decoder) {
+	for {
+		var report Report
+		err := reports.Decode(&report)
+		if err == io.EOF {
+			return
+		}
+		must(0, err)
+		l.mutex.Lock()
+		l.history.Add(host, life, report)
+		l.mutex.Unlock()
+	}
+}
+
+// Signal sends a signal to the candidate of a host.
+func (l *Lab) Signal(host int, signal syscall.Signal) {
+	must(0, l.processes[host].command.Process.Signal(signal))
+}
+
+// Kill ends the candidates of these hosts, and waits until all their reports are recorded.
+func (l *Lab) Kill(hosts ...int) {
+	for _, host := range hosts {
+		p := l.processes[host]
+		l.Signal(host, syscall.SIGKILL)
+		<-p.isRead
+		_ = p.command.Wait()
+		state := p.command.ProcessState
+		if state.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+			panic(fmt.Sprintf("the candidate of host %d has ended by itself: %v", host, state))
+		}
+		l.processes[host] = nil
+	}
+}
+
+// Resign lets the candidate of a host resign soon.
+func (l *Lab) Resign(host int) { must(fmt.Fprintln(l.processes[host].input)) }
+
+// History returns what is recorded so far.
+func (l *Lab) History() History {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return slices.Clone(l.history)
+}
+
+// Await waits for a holding that fits, and returns the first one.
+func (l *Lab) Await(what string, fits func(Holding) bool) Holding {
+	for end := Now() + patience; Now() < end; time.Sleep(Poll) {
+		history := l.History()
+		if i := slices.IndexFunc(history, fits); i >= 0 {
+			return history[i]
+		}
+	}
+	panic(fmt.Sprintf("waited %v for %s; now is %v, after %+v", patience, what, Now(), l.History()))
+}
+
+// Leader waits until one of these hosts leads; without hosts, any.
+func (l *Lab) Leader(among ...int) Holding {
+	return l.Await(fmt.Sprint("a leader ", among), func(h Holding) bool {
+		return h.Until > Now() && (among == nil || slices.Contains(among, h.Host))
+	})
+}
+
+// Successor waits for a holding with another term that has begun after this one.
+func (l *Lab) Successor(of Holding) Holding {
+	return l.Await(fmt.Sprintf("a successor of %+v", of), func(h Holding) bool {
+		return h.From > of.From && h.Term != of.Term
+	})
+}
+
+// Close ends all processes and hosts, and returns the whole history.
+func (l *Lab) Close() History {
+	for i, h := range l.hosts {
+		if l.processes[i] != nil {
+			l.Kill(i)
+		}
+		must(0, h.input.Close())
+		must(0, h.keeper.Wait())
+	}
+	return l.History()
+}
