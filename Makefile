@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
-	bench-apart bench-costs bench-discovery plots sim-large soak sim-soak sim-small sim-coverage mutants
+	bench-apart bench-costs bench-discovery bench-jobs plots sim-large soak sim-soak sim-small sim-coverage mutants
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -72,6 +72,7 @@ ifndef BENCH
 	bindings/csharp/build.sh bench
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 \
 		tools/dotnet.sh build/csharp/bench.exe --json build/bench/csharp.json
+	@$(MAKE) --no-print-directory bench-jobs
 endif
 
 bench-costs: library ## Measures calls beside unrelated state of two sizes (LIBRARY=FOLDER: with the library there).
@@ -81,6 +82,10 @@ bench-costs: library ## Measures calls beside unrelated state of two sizes (LIBR
 
 bench-discovery: library ## Measures how soon 20 processes meet without a running seed, beside Serf.
 	benches/discovery/run.py --json build/bench/discovery.json
+
+bench-jobs: library ## Measures owners, leaders and shared values beside ckit, raft and dskit (ROWS=leader: only these rows).
+	bindings/go/repo-go build -C benches/jobs -o $(CURDIR)/build/bench/jobs .
+	build/bench/jobs --json build/bench/jobs.json $(ROWS)
 
 bench-apart: ## Compares with Proto.Actor and zenoh, with one process for each member (MEMBERS=20).
 	@tools/setup.sh bench
