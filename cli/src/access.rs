@@ -56,13 +56,22 @@ pub fn missing_name(
 }
 
 /// Opens a node that has the state of the cluster.
-fn open(access: &Access, mut config: Config, spare: Option<&str>) -> Outcome<Node> {
+fn open(access: &Access, config: Config, spare: Option<&str>) -> Outcome<Node> {
+    open_within(access, config, spare, access.timeout)
+}
+
+fn open_within(
+    access: &Access,
+    mut config: Config,
+    spare: Option<&str>,
+    timeout: Duration,
+) -> Outcome<Node> {
     let start = Instant::now();
     if let Some(name) = missing_name(&config, access, spare)? {
         config.set("cluster", &name)?;
     }
     let node = guest::open(&config, access)?;
-    match catch_up(&node, start, access.timeout, spare) {
+    match catch_up(&node, start, timeout, spare) {
         Ok(()) => Ok(node),
         Err(why) => Err(Failure::NoAccess(format!("no access to the cluster {why}"))),
     }
@@ -81,13 +90,28 @@ pub fn observer_and_spare(access: &Access) -> Outcome<(Node, Option<String>)> {
 
 /// Opens a member.
 pub fn member(access: &Access) -> Outcome<Node> {
+    let Guest { config, spare } = member_settings(access)?;
+    open(access, config, spare.as_deref())
+}
+
+/// Opens a member that stays. With a `bind` of its own it may be the first of the seeds, which
+/// founds the cluster only after `bootstrap_timeout`.
+#[cfg(unix)]
+pub fn resident(access: &Access) -> Outcome<Node> {
+    let Guest { config, spare } = member_settings(access)?;
+    let founding = Config::parse_duration(&config.get("bootstrap_timeout")?);
+    let founding = founding.filter(|_| is_option(access, "bind")).unwrap_or_default();
+    open_within(access, config, spare.as_deref(), access.timeout.saturating_add(founding))
+}
+
+fn member_settings(access: &Access) -> Outcome<Guest> {
     let Guest { config, spare } = guest::read(access)?;
     let mut config = config.observer(false);
     // A member that leaves at once has no addresses to keep. Observers only read the file.
     if !is_option(access, "state_file") {
         config.set("state_file", "")?;
     }
-    open(access, config, spare.as_deref())
+    Ok(Guest { config, spare })
 }
 
 /// The settings of an observer beside another node of this command, which has any fixed port.

@@ -18,10 +18,10 @@ use crate::text::escape;
 /// Interval at which `set` looks for a signal.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
-fn value(entry: &NewEntry) -> Outcome<Value> {
-    let text = entry.value.as_str();
+/// Reads an argument as a value of a type.
+pub fn value(kind: Kind, text: &str) -> Outcome<Value> {
     let wrong = |what| Failure::Usage(format!("{text:?} is not {what}"));
-    Ok(match entry.kind {
+    Ok(match kind {
         Kind::Text => Value::from(text),
         Kind::Bytes => Value::Bytes(text.as_bytes().to_vec()),
         Kind::Int => Value::Int(text.parse().map_err(|_| wrong("a whole number"))?),
@@ -32,7 +32,7 @@ fn value(entry: &NewEntry) -> Outcome<Value> {
 
 /// Sets an entry and keeps it until the time is over or a signal arrives.
 pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
-    let value = value(entry)?;
+    let value = value(entry.kind, &entry.value)?;
     let node = member(&options.access)?;
     // Before this, a signal ends the command at once.
     let is_over = Arc::new(AtomicBool::new(false));

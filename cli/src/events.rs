@@ -45,6 +45,18 @@ pub fn line(directory: &Directory, is_json: bool, event: &Event) -> Option<Strin
     }
 }
 
+/// As [`line()`] for a shared value, whose deletion never follows from the status of a member.
+pub fn shared_line(directory: &Directory, is_json: bool, event: &Event) -> Option<String> {
+    let Event::EntryDeleted(entry) = event else { return line(directory, is_json, event) };
+    if is_json {
+        let mut object = json(directory, event)?;
+        object.as_object_mut()?.remove("member_status");
+        return Some(json_text(&object));
+    }
+    let (writer, key) = (directory.label(entry.member()), escape(entry.key()));
+    Some(format!("{} {writer} {} {key}", now(), word(event)?))
+}
+
 /// An event that has just come, as JSON.
 pub fn json(directory: &Directory, event: &Event) -> Option<Value> {
     let mut object = json!({ "event": word(event)?, "time": now() });

@@ -21,6 +21,9 @@ pub enum Failure {
     Other(String),
     /// `check` has found a problem, and has printed it.
     Unhealthy,
+    /// The program of `lead` has ended with this status.
+    #[cfg_attr(not(unix), allow(dead_code))]
+    Program(u8),
     /// The reader of the output has ended, for example `head`.
     Closed,
 }
@@ -41,7 +44,7 @@ impl Failure {
             | Failure::Usage(text)
             | Failure::NoAccess(text)
             | Failure::Other(text) => Some(text),
-            Failure::Unhealthy | Failure::Closed => None,
+            Failure::Unhealthy | Failure::Program(_) | Failure::Closed => None,
         }
     }
 
@@ -54,6 +57,7 @@ impl Failure {
             Failure::NoAccess(_) => ExitCode::from(3),
             Failure::Other(_) => ExitCode::from(4),
             Failure::Unhealthy => ExitCode::from(5),
+            Failure::Program(status) => ExitCode::from(*status),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::io::{IsTerminal, stdout};
 use std::path::Path;
 
-use cluster_gossip::{Entry, Event, EventKinds, Filter, Query};
+use cluster_gossip::{Entry, Event, EventKinds, Filter, Node, Query};
 use serde_json::json;
 
 use crate::access::observer;
@@ -25,13 +25,21 @@ fn owner(directory: &Directory, selection: &Selection) -> Outcome<Option<String>
     }
 }
 
-/// Prints entries.
+fn select(node: &Node, selection: &Selection, owner: Option<&str>) -> Outcome<Vec<Entry>> {
+    let key = selection.key.as_deref().unwrap_or_default();
+    let is_prefix = selection.prefix || selection.key.is_none();
+    let query = if is_prefix { Query::prefix(key) } else { Query::key(key) };
+    Ok(match owner {
+        _ if selection.shared && is_prefix => node.get_shared_prefix(key)?,
+        _ if selection.shared => Vec::from_iter(node.get_shared(key)?),
+        Some(id) => node.get(query.member(id))?,
+        None => node.get(query)?,
+    })
+}
+
+/// Prints entries or shared values.
 pub fn get(options: &Options, out: &mut Output, selection: &Selection) -> Outcome {
     let node = observer(&options.access)?;
-    let mut query = match &selection.key {
-        Some(key) if !selection.prefix => Query::key(key),
-        prefix => Query::prefix(prefix.as_deref().unwrap_or("")),
-    };
     let directory = Directory::read(&node)?;
     let owner = match owner(&directory, selection) {
         // Scripts get a list whenever nothing is found.
@@ -40,10 +48,7 @@ pub fn get(options: &Options, out: &mut Output, selection: &Selection) -> Outcom
         }
         owner => owner?,
     };
-    if let Some(id) = &owner {
-        query = query.member(id);
-    }
-    let mut entries = node.get(query)?;
+    let mut entries = select(&node, selection, owner.as_deref())?;
     if out.is_json() {
         out.json(&entries.iter().map(|entry| entry_json(&directory, entry)).collect())?;
     } else if !entries.is_empty() {
@@ -53,11 +58,13 @@ pub fn get(options: &Options, out: &mut Output, selection: &Selection) -> Outcom
             [directory.label(entry.member()), entry.key().to_owned(), time(age(entry)), value]
         };
         let rows: Vec<_> = entries.iter().map(row).collect();
-        out.table(["MEMBER", "KEY", "AGE", "VALUE"], &rows)?;
+        let who = if selection.shared { "WRITER" } else { "MEMBER" };
+        out.table([who, "KEY", "AGE", "VALUE"], &rows)?;
     }
     match owner {
         _ if !entries.is_empty() => Ok(()),
         Some(id) if !directory.has(&id) => Err(Failure::NotFound(nobody(&id))),
+        _ if selection.shared => Err(Failure::NotFound("no such shared value".into())),
         _ => Err(Failure::NotFound("no such entry".into())),
     }
 }
@@ -72,7 +79,8 @@ pub fn watch(
     let node = observer(&options.access)?;
     let mut directory = Directory::read(&node)?;
     let kinds = EventKinds::ENTRIES | EventKinds::MEMBERS | EventKinds::WARNING;
-    let mut filter = Filter::new(kinds).view();
+    let mut filter =
+        if selection.shared { Filter::shared().initial() } else { Filter::new(kinds).view() };
     filter = match &selection.key {
         Some(key) if selection.prefix => filter.prefix(key),
         Some(key) => filter.key(key),
@@ -86,6 +94,13 @@ pub fn watch(
     }
     let is_json = out.is_json();
     let lines = node.changes(filter)?.filter_map(|event| {
+        if selection.shared {
+            // This subscription has no events of members.
+            if !directory.has(event.entry()?.member()) {
+                directory = Directory::read(&node).unwrap_or_default();
+            }
+            return events::shared_line(&directory, is_json, &event);
+        }
         directory.follow(&event);
         // Who watches one key needs the events of members only for their names.
         let is_of_member = event.member().is_some() && !matches!(event, Event::EntryRefused { .. });

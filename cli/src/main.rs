@@ -1,8 +1,8 @@
 //! `cluster-gossip`: looks into a running cluster from a terminal.
 //!
 //! The command needs the address of one member. It joins as an observer, so that no member notices
-//! it, reads the state, and prints it. `set` and `ban` change the state, so they join as a member.
-//! `agent` is a member that stays.
+//! it, reads the state, and prints it. `set`, `share` and `ban` change the state, so they join as a
+//! member. `agent` and `lead` are members that stay.
 
 mod access;
 mod activity;
@@ -10,16 +10,20 @@ mod agent;
 mod change;
 mod check;
 mod directory;
+mod elections;
 mod events;
 mod failure;
 mod guest;
+mod lead;
 mod look;
 mod members;
 mod no_access;
 mod options;
 mod output;
+mod owners;
 mod progress;
 mod serve;
+mod share;
 mod sources;
 mod text;
 mod top;
@@ -35,7 +39,8 @@ use options::{Command, Options};
 use output::Output;
 
 fn main() -> ExitCode {
-    match run(&Options::try_parse().unwrap_or_else(|error| output::refuse(&error))) {
+    let options = || Options::try_parse().unwrap_or_else(|error| output::refuse(&error));
+    match lead::run_helper().unwrap_or_else(|| run(&options())) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if let Some(text) = failure.text() {
@@ -52,6 +57,8 @@ fn run(options: &Options) -> Outcome {
         Command::Members(filter) => members::members(options, &mut out, filter),
         Command::Get(selection) => look::get(options, &mut out, selection),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
+        Command::Owners(question) => owners::owners(options, &mut out, question),
+        Command::Leader { name } => elections::leader(options, &mut out, name),
         Command::Check => check::check(options, &mut out),
         Command::Top => top::top(options),
         Command::Serve { listen } => serve::serve(options, &mut out, *listen),
@@ -59,6 +66,9 @@ fn run(options: &Options) -> Outcome {
         Command::Metrics => look::metrics(options, &mut out),
         Command::Snapshot { file } => look::snapshot(options, &mut out, file.as_deref()),
         Command::Set(entry) => change::set(options, &mut out, entry),
+        Command::Share(new) => share::share(options, &mut out, new),
+        Command::Unshare { key } => share::unshare(options, &mut out, key),
+        Command::Lead(job) => lead::run(options, job),
         Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
         Command::Unban(target) => change::ban(options, &mut out, target, None),
         Command::Agent(agent) => agent::run(options, agent),

@@ -9,18 +9,23 @@ use clap_complete::Shell;
 use cluster_gossip::Config;
 
 use crate::agent::Agent;
+use crate::lead::Job;
 use crate::members::MemberFilter;
+use crate::owners::Question;
+use crate::share::NewValue;
 
 const AFTER_HELP: &str = "\
 Settings of a node come from --config, then from environment variables such as
 CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_KEYS_FILE, then from the options above.
 A later one replaces an earlier one. Only `agent` takes id, name, tags, zone,
-port, advertise and state_file from the first two: they belong to a service.
+weight, port, advertise and state_file from the first two: they belong to a
+service.
 
 A TIME has a unit, as in 500ms, 5s or 1h30m. A bare number is seconds.
 
 Exit status: 0 success, 1 nothing found, 2 wrong arguments or settings,
-3 no access to the cluster, 4 another failure, 5 `check` has found a problem.";
+3 no access to the cluster, 4 another failure, 5 `check` has found a problem.
+`lead` ends with the status of its program.";
 
 /// Looks into a running Cluster Gossip cluster, or runs a member of one.
 ///
@@ -30,7 +35,7 @@ Exit status: 0 success, 1 nothing found, 2 wrong arguments or settings,
 pub struct Options {
     #[command(flatten)]
     pub access: Access,
-    /// Print JSON: one value, or one in each line for `watch` and `agent`.
+    /// Print JSON: one value, or one in each line for `watch`, `agent` and `lead`.
     #[arg(long, global = true)]
     pub json: bool,
     #[command(subcommand)]
@@ -74,11 +79,12 @@ pub fn duration(text: &str) -> Result<Duration, String> {
 pub enum Command {
     /// Find crashed, stopped, separated and banned members, and name the remedy.
     ///
+    /// Also show leaders and shared values, and find elections that can have two leaders or none.
     /// With several addresses, also check that they belong to one cluster.
     Check,
     /// List the members, ordered by name.
     Members(MemberFilter),
-    /// Print entries.
+    /// Print entries, or shared values.
     Get(Selection),
     /// Print entries, and then each change of them and of the members.
     Watch {
@@ -88,7 +94,14 @@ pub enum Command {
         #[arg(long, value_name = "N")]
         count: Option<usize>,
     },
-    /// Show members, changing entries and events, live in the terminal.
+    /// List the members that own a key, the first one first.
+    Owners(Question),
+    /// Print the member that leads under a name. Without one, the status is 1.
+    Leader {
+        /// Name of the election.
+        name: String,
+    },
+    /// Show members, leaders, changing entries and events, live in the terminal.
     Top,
     /// Serve a page about the cluster, metrics and a health check over HTTP.
     ///
@@ -111,6 +124,21 @@ pub enum Command {
     ///
     /// An entry belongs to the member that has set it, and goes with it.
     Set(NewEntry),
+    /// Write a shared value, which stays when this command has ended.
+    ///
+    /// It ends when a majority of the members holds the value, and one of them can inherit it.
+    Share(NewValue),
+    /// Delete a shared value, whoever has written it.
+    Unshare {
+        /// Key of the value.
+        key: String,
+    },
+    /// Run a program on one host only: while this command leads.
+    ///
+    /// If the lease is not renewed, the program's process group gets SIGTERM, and SIGKILL before
+    /// the lease ends. The command then stands again. When the program ends by itself, the command
+    /// resigns and ends with its status. Signals are passed on.
+    Lead(Job),
     /// Ban a member, for a time or until the ban is lifted.
     Ban(NewBan),
     /// Lift the ban of a member.
@@ -150,6 +178,9 @@ pub struct Selection {
     /// MEMBER is a whole id, even if no member has it now.
     #[arg(long, requires = "member")]
     pub exact_id: bool,
+    /// Shared values instead of entries. Each is shown with its last writer.
+    #[arg(long, conflicts_with = "member")]
+    pub shared: bool,
 }
 
 /// The member of `ban` and `unban`.

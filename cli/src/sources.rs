@@ -9,6 +9,8 @@ use crate::options::Access;
 use crate::output::note;
 
 fn read_file(access: &Access, mut config: Config) -> Outcome<Config> {
+    // No program works behind this node, so keys that it owned would be served by nobody.
+    config.set("weight", "0")?;
     if let Some(path) = &access.config {
         config.read_file(path)?;
     }

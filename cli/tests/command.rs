@@ -4,8 +4,17 @@
 mod agent;
 #[path = "command/guests.rs"]
 mod guests;
+#[cfg(target_os = "linux")]
+#[path = "command/lead.rs"]
+mod lead;
+#[path = "command/leaders.rs"]
+mod leaders;
 #[path = "command/looks.rs"]
 mod looks;
+#[path = "command/owners.rs"]
+mod owners;
+#[path = "command/shared.rs"]
+mod shared;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -468,6 +477,10 @@ fn browse(address: &str) -> String {
 fn page_shows_the_cluster_in_a_browser() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-page"));
     a.set("markup", "<b>bold</b>").unwrap();
+    a.wait_synced(Some(LONG)).unwrap();
+    a.share("<i>flag", "<u>on").unwrap();
+    let candidate = a.candidate("<s>cron", leaders::steady()).unwrap();
+    let term = candidate.lead(Some(LONG)).unwrap().term();
     drop(third_member(&a, &seed));
     until_dead(&a, "c");
     let (_child, address) = serve(&seed);
@@ -479,6 +492,9 @@ fn page_shows_the_cluster_in_a_browser() {
     let page = browse(&address);
     for text in ["joined, 2 members alive", "&lt;b&gt;bold&lt;/b&gt;", "role=web", " ms (load of "]
     {
+        assert!(page.contains(text), "{text} is missing: {page}");
+    }
+    for text in [">&lt;i&gt;flag<", ">&lt;u&gt;on<", ">&lt;s&gt;cron<", &format!(">{term}<")] {
         assert!(page.contains(text), "{text} is missing: {page}");
     }
     assert!(page.contains(r#"<div title="load of "#), "the change has no bar: {page}");

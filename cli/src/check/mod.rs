@@ -3,15 +3,17 @@
 //! One member cannot distinguish a lost host from a partition. The command therefore visits the
 //! accused members itself, each with an observer of its own.
 
+mod candidates;
 mod paths;
 
 use std::collections::BTreeSet;
 
-use cluster_gossip::{Accusation, Ban, Cause, Member, MemberStatus, Node, SealMode};
+use cluster_gossip::{Accusation, Ban, Cause, Entry, Member, MemberStatus, Node, SealMode};
 use serde_json::json;
 
 use crate::access::{observer_and_spare, visit};
 use crate::directory::Directory;
+use crate::elections;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options};
 use crate::output::{Output, ban_text};
@@ -27,7 +29,7 @@ const NAMES_MAX: usize = 5;
 struct Finding {
     /// One word for scripts.
     kind: &'static str,
-    /// Member id, or address of a seed.
+    /// Member id, address of a seed, or name of an election.
     subject: String,
     text: String,
     remedy: String,
@@ -37,7 +39,11 @@ struct Finding {
 pub fn check(options: &Options, out: &mut Output) -> Outcome {
     let (node, spare) = observer_and_spare(&options.access)?;
     let members = node.members()?;
-    let findings = examine(&options.access, &node, &members, spare.as_deref())?;
+    let (leaders, shared) = (node.elections()?, node.get_shared_prefix("")?);
+    let (directory, keys) =
+        (Directory::read(&node)?, Vec::from_iter(shared.iter().map(Entry::key)));
+    let mut findings = examine(&options.access, &node, &members, spare.as_deref())?;
+    findings.extend(leaders.iter().filter_map(candidates::examine));
     let alive = members.iter().filter(|member| member.status() == MemberStatus::Alive).count();
     if out.is_json() {
         let row = |Finding { kind, subject, text, remedy }: &Finding| {
@@ -46,8 +52,17 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
             })
         };
         let problems: Vec<_> = findings.iter().map(row).collect();
-        out.json(&json!({ "alive": alive, "problems": problems }))?;
+        let leaders: Vec<_> = leaders.iter().map(elections::json).collect();
+        let all =
+            json!({ "alive": alive, "problems": problems, "leaders": leaders, "shared": keys });
+        out.json(&all)?;
     } else {
+        for election in &leaders {
+            out.line(&elections::text(&directory, election))?;
+        }
+        if !keys.is_empty() {
+            out.line(&format!("shared values: {}", escape(&first_of(&keys))))?;
+        }
         for Finding { kind, text, remedy, .. } in &findings {
             out.line(&format!("{kind}: {}\n    {}", escape(text), escape(remedy)))?;
         }
@@ -168,10 +183,13 @@ fn of_ban(directory: &Directory, ban: &Ban) -> Finding {
 
 /// The first members of a list, and the number of the others.
 fn names(members: &[Member]) -> String {
-    let first = members.iter().take(NAMES_MAX);
-    let names: Vec<_> =
-        first.map(|m| if m.name().is_empty() { m.id() } else { m.name() }).collect();
-    match members.len() - names.len() {
+    let names = members.iter().map(|m| if m.name().is_empty() { m.id() } else { m.name() });
+    first_of(&names.collect::<Vec<_>>())
+}
+
+fn first_of(all: &[&str]) -> String {
+    let names = &all[..all.len().min(NAMES_MAX)];
+    match all.len() - names.len() {
         0 => names.join(", "),
         more => format!("{} and {more} more", names.join(", ")),
     }

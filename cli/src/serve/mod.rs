@@ -14,7 +14,7 @@ use axum::http::{StatusCode, header};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use cluster_gossip::{Changes, Error, Event, Node, NodeState};
+use cluster_gossip::{Changes, Entry, Error, Event, Node, NodeState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -22,6 +22,7 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use crate::access::observer;
 use crate::activity::Activity;
 use crate::directory::Directory;
+use crate::elections;
 use crate::events;
 use crate::failure::{Failure, Outcome};
 use crate::members::{Listed, MemberFilter, STATUSES, list};
@@ -79,6 +80,8 @@ fn router(site: Arc<Site>, address: IpAddr) -> Router {
         .route("/api/cluster", get(cluster))
         .route("/api/members", get(members))
         .route("/api/entries", get(entries))
+        .route("/api/leaders", get(leaders))
+        .route("/api/shared", get(shared))
         .route("/api/spread", get(last_changes))
         .with_state(site);
     if address.is_loopback() { router.layer(from_fn(only_local_names)) } else { router }
@@ -263,13 +266,39 @@ async fn entries(State(site): State<Arc<Site>>, Query(wanted): Query<Selection>)
     let entries = site.node.get(query)?;
     let limit = wanted.limit.unwrap_or(ENTRIES_MAX);
     let entries = site.activity().busiest(entries, limit, Instant::now());
-    let rows = entries.iter().map(|(rate, entry)| {
-        let mut row = with_rate(entry_json(&directory, entry), *rate);
-        // JavaScript would round the large integers of `value`.
-        row["text"] = clip(&show(entry.value().as_ref()), TEXT_MAX).into();
-        row
-    });
+    let rows = entries.iter().map(|(rate, entry)| with_rate(entry_row(&directory, entry), *rate));
     Ok(Json(rows.collect()))
+}
+
+fn entry_row(directory: &Directory, entry: &Entry) -> Value {
+    let mut row = entry_json(directory, entry);
+    // JavaScript would round the large integers of `value`.
+    row["text"] = clip(&show(entry.value().as_ref()), TEXT_MAX).into();
+    row
+}
+
+/// All elections, ordered by name.
+async fn leaders(State(site): State<Arc<Site>>) -> Answer<Json> {
+    Ok(Json(site.node.elections()?.iter().map(elections::json).collect()))
+}
+
+/// Parameters of `/api/shared`, as those of `/api/entries`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WantedValues {
+    key: Option<String>,
+    prefix: Option<String>,
+    limit: Option<usize>,
+}
+
+/// Shared values, ordered by key.
+async fn shared(State(site): State<Arc<Site>>, Query(wanted): Query<WantedValues>) -> Answer<Json> {
+    let values = match &wanted.key {
+        Some(key) => Vec::from_iter(site.node.get_shared(key)?),
+        None => site.node.get_shared_prefix(wanted.prefix.as_deref().unwrap_or_default())?,
+    };
+    let (directory, limit) = (Directory::read(&site.node)?, wanted.limit.unwrap_or(ENTRIES_MAX));
+    Ok(Json(values.iter().take(limit).map(|entry| entry_row(&directory, entry)).collect()))
 }
 
 fn with_rate(mut object: Value, per_second: f64) -> Value {

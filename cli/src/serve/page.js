@@ -125,6 +125,27 @@ function showEntries({ rows, note }, labelOf) {
   ]));
 }
 
+function showLeaders({ rows, note }, labelOf) {
+  const options = ({ quorum, lease }) =>
+    `${quorum ? `quorum ${quorum}` : "no quorum"}, lease ${lease} s`;
+  element("leaders-note").textContent = safe(note);
+  fill("leaders", rows.map(({ name, leader, candidates }) => {
+    const all = [...new Set(candidates.map(options))];
+    return [
+      name,
+      leader ? labelOf(leader.id) : ["nobody", "failed"],
+      `${leader?.term ?? ""}`,
+      [all.join("; "), all.length > 1 ? "failed" : ""],
+      `${candidates.length}: ${candidates.map(({ id }) => labelOf(id)).join(", ")}`,
+    ];
+  }));
+}
+
+function showShared({ rows, note }, labelOf) {
+  element("shared-note").textContent = safe(note);
+  fill("shared", rows.map(({ key, member, age, text }) => [key, labelOf(member), time(age), text]));
+}
+
 // Draws one bar for each change. The newest one is on the right.
 function showSpread({ median, max, changes }, labelOf) {
   const label = ({ key, member }) => safe(`${key} of ${labelOf(member)}`);
@@ -141,21 +162,29 @@ function showSpread({ median, max, changes }, labelOf) {
     : "No entry has changed yet.";
 }
 
-// A member that is unknown or ambiguous concerns only this table.
-async function readEntries() {
-  const query = new URLSearchParams({ limit: ENTRIES_MAX, prefix: element("prefix").value });
-  if (element("member").value) query.set("member", element("member").value);
+// A failure concerns only one table: an ambiguous member, or an observer that is not synced.
+async function readTable(path, noteIfCut = "") {
   try {
-    const rows = await read(`api/entries?${query}`);
-    const isCut = rows.length === ENTRIES_MAX;
-    return { rows, note: isCut ? `Only the ${ENTRIES_MAX} entries that change most.` : "" };
+    const rows = await read(path);
+    return { rows, note: rows.length === ENTRIES_MAX ? noteIfCut : "" };
   } catch (error) {
     return { rows: [], note: error.message };
   }
 }
 
+function readShared() {
+  const query = new URLSearchParams({ limit: ENTRIES_MAX, prefix: element("shared-prefix").value });
+  return readTable(`api/shared?${query}`, `Only the first ${ENTRIES_MAX} values.`);
+}
+
+function readEntries() {
+  const query = new URLSearchParams({ limit: ENTRIES_MAX, prefix: element("prefix").value });
+  if (element("member").value) query.set("member", element("member").value);
+  return readTable(`api/entries?${query}`, `Only the ${ENTRIES_MAX} entries that change most.`);
+}
+
 // `trouble` says why the answers are only what was known last.
-function show([cluster, known, entries, spread], trouble) {
+function show([cluster, known, entries, spread, leaders, shared], trouble) {
   const isPresent = ({ status }) => status === "alive" || status === "suspect";
   const members = known.map((member) =>
     (trouble && isPresent(member) ? { ...member, status: "unknown" } : member));
@@ -170,6 +199,8 @@ function show([cluster, known, entries, spread], trouble) {
   showSpread(spread, labelOf);
   showMembers(members);
   showBans(cluster.bans, labelOf);
+  showLeaders(leaders, labelOf);
+  showShared(shared, labelOf);
   showEntries(entries, labelOf);
   fill("events", cluster.events.map((event) => [time(event.age), event.text]));
 }
@@ -192,6 +223,8 @@ async function run() {
       read("api/members"),
       readEntries(),
       read("api/spread"),
+      readTable("api/leaders"),
+      readShared(),
     ]);
     if (answers[0].state !== "joined") trouble = "no member answers";
   } catch (error) {
@@ -209,5 +242,5 @@ async function repeat() {
   setTimeout(repeat, INTERVAL_MS);
 }
 
-for (const id of ["prefix", "member"]) element(id).addEventListener("input", run);
+for (const id of ["prefix", "member", "shared-prefix"]) element(id).addEventListener("input", run);
 repeat();

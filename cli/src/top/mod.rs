@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Entry, Metrics, Node, NodeState, Query};
+use cluster_gossip::{Election, Entry, Metrics, Node, NodeState, Query};
 use ratatui::crossterm::event::{self, Event as Input, KeyCode, KeyEvent, KeyModifiers};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
@@ -78,6 +78,8 @@ struct Screen {
     directory: Directory,
     /// Number of banned ids.
     bans: usize,
+    elections: Vec<Election>,
+    shared: Vec<Entry>,
     entries: Vec<Entry>,
     activity: Activity,
     traffic: Traffic,
@@ -98,6 +100,8 @@ impl Screen {
             members: Vec::new(),
             directory: Directory::default(),
             bans: 0,
+            elections: Vec::new(),
+            shared: Vec::new(),
             entries: Vec::new(),
             activity: Activity::new(now),
             traffic: Traffic::new(&node.metrics()?, now),
@@ -117,6 +121,10 @@ impl Screen {
         self.directory = Directory::read(node)?;
         self.bans = node.bans()?.chunk_by(|a, b| a.member == b.member).count();
         self.entries = node.get(Query::prefix(""))?;
+        // These fail while the observer is not synced. What was known last then stays.
+        if let (Ok(elections), Ok(shared)) = (node.elections(), node.get_shared_prefix("")) {
+            (self.elections, self.shared) = (elections, shared);
+        }
         if self.now - self.traffic.at >= INTERVAL {
             self.traffic = self.traffic.next(&node.metrics()?, self.now);
         }

@@ -9,6 +9,7 @@ use ratatui::widgets::Paragraph;
 
 use super::Screen;
 use super::table::fitted;
+use crate::elections::rules_text;
 use crate::events;
 use crate::members::Listed;
 use crate::output::{age, show, time};
@@ -20,16 +21,27 @@ const EVENT_LINES: u16 = 7;
 /// Draws everything.
 pub fn draw(frame: &mut Frame, screen: &Screen) {
     let members = u16::try_from(screen.members.len()).unwrap_or(u16::MAX).saturating_add(2);
+    let shared: Vec<&Entry> =
+        screen.shared.iter().filter(|entry| entry.key().contains(&screen.filter)).collect();
+    // A table without rows gets no room. Another has a head, and an empty line after it.
+    let room = |rows: usize| match u16::try_from(rows).unwrap_or(u16::MAX) {
+        0 => Constraint::Length(0),
+        rows => Constraint::Length(rows.min((frame.area().height / 8).max(1)) + 2),
+    };
     let parts = Layout::vertical([
         Constraint::Length(2),
         Constraint::Max(members.min(frame.area().height / 2)),
+        room(screen.elections.len()),
+        room(shared.len()),
         Constraint::Fill(1),
         Constraint::Length(EVENT_LINES),
         Constraint::Length(1),
     ]);
-    let [head, members, entries, events, foot] = parts.areas(frame.area());
+    let [head, members, leaders, values, entries, events, foot] = parts.areas(frame.area());
     frame.render_widget(summary(screen), head);
     draw_members(frame, screen, members);
+    draw_leaders(frame, screen, leaders);
+    draw_shared(frame, screen, shared, values);
     draw_entries(frame, screen, entries);
     draw_events(frame, screen, events);
     frame.render_widget(help(screen), foot);
@@ -48,6 +60,9 @@ fn summary(screen: &Screen) -> Line<'_> {
     }
     if screen.bans > 0 {
         parts.push(format!("  {} banned", screen.bans).red());
+    }
+    if !screen.shared.is_empty() {
+        parts.push(format!("  {} shared", screen.shared.len()).into());
     }
     let traffic = &screen.traffic;
     let [received, sent] =
@@ -104,6 +119,35 @@ fn draw_members(frame: &mut Frame, screen: &Screen, area: Rect) {
     let head = ["MEMBER", "STATUS", "SINCE", "RTT", "CHANGES/s", "ADDRESS", "ID"];
     let optional = ["RTT", "CHANGES/s", "SINCE", "ADDRESS"];
     frame.render_widget(fitted(head, rows, &optional, area.width), area);
+}
+
+/// Elections without a leader come first.
+fn draw_leaders(frame: &mut Frame, screen: &Screen, area: Rect) {
+    let mut elections = Vec::from_iter(&screen.elections);
+    elections.sort_by_key(|election| election.leader.is_some());
+    let rows = elections.iter().take(area.height.saturating_sub(2).into()).map(|election| {
+        let (leader, term) = match &election.leader {
+            _ if screen.is_stale() => ("unknown".dark_gray(), String::new()),
+            Some((member, term)) => (screen.directory.label(member.id()).into(), term.to_string()),
+            None => ("nobody".red(), String::new()),
+        };
+        let (name, count) = (election.name.as_str(), election.candidates.len().to_string());
+        [name.into(), leader, term.into(), count.into(), rules_text(election).into()]
+    });
+    let head = ["ELECTION", "LEADER", "TERM", "CANDIDATES", "OPTIONS"];
+    frame.render_widget(fitted(head, rows, &["TERM"], area.width), area);
+}
+
+/// The shared values that were written last come first.
+fn draw_shared(frame: &mut Frame, screen: &Screen, mut shared: Vec<&Entry>, area: Rect) {
+    shared.sort_by_key(|entry| std::cmp::Reverse(entry.seq()));
+    let rows = shared.iter().take(area.height.saturating_sub(2).into()).map(|entry| {
+        let (writer, value) = (screen.directory.label(entry.member()), entry.value());
+        let cells = [entry.key().to_owned(), writer, time(age(entry)), show(value.as_ref())];
+        cells.map(|cell| if screen.is_stale() { cell.dark_gray() } else { cell.into() })
+    });
+    let head = ["SHARED", "WRITER", "AGE", "VALUE"];
+    frame.render_widget(fitted(head, rows, &["AGE", "WRITER"], area.width), area);
 }
 
 /// The entries that change most come first.

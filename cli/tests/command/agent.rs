@@ -126,7 +126,7 @@ fn sighup_reloads_all_or_nothing() {
     assert!(!event.to_string().contains(&key[..8]));
     until("the tags arrive", || {
         let members = node.members().unwrap();
-        members.iter().any(|m| m.id() == "x" && m.tags().values().eq(["db"]))
+        members.iter().any(|m| m.id() == "x" && m.tags().values().eq(["0", "db"]))
     });
 }
 

@@ -5,6 +5,7 @@ use super::*;
 /// A member with all that belongs to a service, and the lines of its settings.
 fn service(cluster: &str) -> (Node, String) {
     let text = format!("cluster={cluster}\nid=orders-1\nname=orders\ntags=role=web\nzone=eu\n");
+    let text = text + "weight=5\n";
     let node = Node::open(&Config::from_text(&text).unwrap().bind("127.0.0.1:0")).unwrap();
     let address = node.address().unwrap();
     (node, format!("{text}bind={address}\nadvertise={address}\n"))
@@ -29,7 +30,8 @@ fn identity_of_a_service_is_taken_from_options_only() {
     let from_file = guest(&node, &mut command(&["--config", &file]));
     for member in [from_file, guest(&node, command(&[]).envs(variables))] {
         assert!(member.id() != node.id() && member.name() != "orders", "{member:?}");
-        assert!(member.tags().is_empty() && member.address() != node.address().unwrap());
+        assert_eq!(*member.tags(), [("cluster.weight".into(), "0".into())].into());
+        assert_ne!(member.address(), node.address().unwrap());
     }
     let chosen = guest(&node, &mut command(&["--config", &file, "-o", "id=me", "-o", "zone=us"]));
     assert_eq!((chosen.id(), chosen.tags()["zone"].as_str()), ("me", "us"));

@@ -1,0 +1,84 @@
+//! `leader`, and elections as the other commands show them.
+
+use cluster_gossip::{Election, LeaderOptions, Member};
+use serde_json::{Value, json};
+
+use crate::access::observer;
+use crate::directory::Directory;
+use crate::failure::{Failure, Outcome};
+use crate::options::Options;
+use crate::output::{Output, member_json};
+use crate::text::escape;
+
+/// Prints the leader under a name.
+pub fn leader(options: &Options, out: &mut Output, name: &str) -> Outcome {
+    let node = observer(&options.access)?;
+    // Refuses an impossible name. Only the elections have the term.
+    node.leader(name)?;
+    let election = node.elections()?.into_iter().find(|election| election.name == name);
+    let why = match &election {
+        Some(election @ Election { leader: Some(leader), .. }) => {
+            return out.result(&text(&Directory::read(&node)?, election), &leader_json(leader));
+        }
+        Some(election) => candidates_text(election),
+        None => "no member is a candidate".to_owned(),
+    };
+    if out.is_json() {
+        out.json(&Value::Null)?;
+    }
+    Err(Failure::NotFound(format!("nobody leads {name:?}: {why}")))
+}
+
+/// An election for people: `web-1 (5f3a9c01) leads "cron" in term 7; candidates: 3, ...`.
+pub fn text(directory: &Directory, election: &Election) -> String {
+    let (name, candidates) = (escape(&election.name), candidates_text(election));
+    match &election.leader {
+        Some((member, term)) => {
+            let label = directory.label(member.id());
+            format!("{label} leads \"{name}\" in term {term}; {candidates}")
+        }
+        None => format!("nobody leads \"{name}\"; {candidates}"),
+    }
+}
+
+fn candidates_text(election: &Election) -> String {
+    format!("candidates: {}, {}", election.candidates.len(), rules_text(election))
+}
+
+/// The options that all candidates have; `None` if they differ.
+pub fn common_options(election: &Election) -> Option<LeaderOptions> {
+    let (_, first) = election.candidates.first()?;
+    election.candidates.iter().all(|(_, options)| options == first).then_some(*first)
+}
+
+/// The options of an election for people.
+pub fn rules_text(election: &Election) -> String {
+    common_options(election).map_or_else(|| "different options".to_owned(), options_text)
+}
+
+/// The options of a candidate for people: `quorum 2, lease 3s`.
+pub fn options_text(options: LeaderOptions) -> String {
+    match options.quorum {
+        0 => format!("no quorum, lease {:?}", options.lease),
+        quorum => format!("quorum {quorum}, lease {:?}", options.lease),
+    }
+}
+
+fn leader_json((member, term): &(Member, u64)) -> Value {
+    let mut object = member_json(member);
+    object["term"] = (*term).into();
+    object
+}
+
+/// An election as JSON.
+pub fn json(election: &Election) -> Value {
+    let candidate = |(member, options): &(Member, LeaderOptions)| {
+        let lease = options.lease.as_secs_f64();
+        json!({ "id": member.id(), "name": member.name(), "quorum": options.quorum, "lease": lease })
+    };
+    json!({
+        "name": election.name,
+        "leader": election.leader.as_ref().map(leader_json),
+        "candidates": election.candidates.iter().map(candidate).collect::<Vec<_>>(),
+    })
+}

@@ -1,0 +1,63 @@
+//! `share`, `unshare`, and reading shared values.
+
+use super::*;
+
+#[test]
+fn shared_value_outlives_the_command_until_it_is_deleted() {
+    let ([a, b], seed) = cluster(&Config::new().cluster("cli-share"));
+    let with = |more: &[&'static str]| [&["-a", &seed, "--timeout", "60"], more].concat();
+    a.set("flags/limit", "an entry").unwrap();
+    assert_eq!(failure(&with(&["get", "--shared"])).0, 1);
+
+    for limit in ["-5", "7"] {
+        let result = json(&with(&["--json", "share", "flags/limit", limit, "-t", "int"]));
+        assert_eq!(result, serde_json::json!({ "key": "flags/limit", "shared": true }));
+        let values = json(&with(&["--json", "get", "flags/", "--prefix", "--shared"]));
+        assert_eq!(values.as_array().unwrap().len(), 1, "{values}");
+        assert_eq!(values[0]["value"].to_string(), limit);
+    }
+    let held = |node: &Node| node.get_shared("flags/limit").ok().flatten().and_then(|e| e.value());
+    until("both hold it", || [&a, &b].map(held) == [Some(7.into()), Some(7.into())]);
+    assert_eq!(failure(&with(&["get", "flags/", "--shared"])).0, 1);
+
+    assert_eq!(text(&with(&["unshare", "flags/limit"])), "flags/limit is no longer shared\n");
+    assert_eq!(failure(&with(&["get", "flags/limit", "--shared"])).0, 1);
+    until("both have dropped it", || [&a, &b].map(held) == [None, None]);
+    let (status, why) = failure(&with(&["unshare", "flags/limit"]));
+    assert!(status == 1 && why.contains("flags/limit"), "{why}");
+    assert_eq!(failure(&with(&["share", "cluster:x", "1"])).0, 2);
+    assert_eq!(failure(&with(&["get", "--shared", "--member", "a"])).0, 2);
+}
+
+#[test]
+fn watch_follows_a_shared_value_to_its_end() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-share-watch"));
+    a.wait_synced(Some(LONG)).unwrap();
+    a.share("k", "a\u{1b}b").unwrap();
+    a.share("other", 1).unwrap();
+    let child = command(&["-a", &seed, "watch", "k", "--shared"]).stdout(Stdio::piped()).spawn();
+    let mut child = Running(child.unwrap());
+    let mut lines = BufReader::new(child.0.stdout.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.next().unwrap().ends_with(r"(a) set k a\u{1b}b"));
+    let table = text(&["-a", &seed, "get", "--shared"]);
+    assert!(table.starts_with("WRITER") && table.contains(r"a\u{1b}b"), "{table}");
+    text(&["-a", &seed, "--timeout", "60", "share", "k", "brief", "--for", "500ms"]);
+    // On a busy machine, the value may expire before it is read.
+    let line = lines.find(|line| !line.ends_with("set k brief")).unwrap();
+    assert!(line.ends_with(" deleted k"), "{line}");
+}
+
+#[test]
+fn share_fails_if_no_member_can_inherit() {
+    // This member stores the entry and has no room for the value, like one of an older release.
+    let mut config = Config::new().cluster("cli-no-heir").bind("127.0.0.1:0");
+    config.set("max_shared_size", "1KiB").unwrap();
+    let node = Node::open(&config).unwrap();
+    let (seed, large) = (node.address().unwrap().to_string(), "x".repeat(60_000));
+    until("it names the cause", || {
+        let output = run(&["-a", &seed, "--timeout", "1", "share", "k", &large]);
+        assert!(!output.status.success() && output.stdout.is_empty(), "{output:?}");
+        let why = String::from_utf8(output.stderr).unwrap();
+        output.status.code() == Some(4) && why.contains("no other present member can inherit")
+    });
+}
