@@ -23,7 +23,7 @@ count() {
 
 formatted() {
     local unformatted
-    unformatted=$(gofmt -l . ../../examples/demo/go ../../tests/hosts) &&
+    unformatted=$(gofmt -l . ../../examples/{cache,demo/go} ../../tests/hosts) &&
         [[ ! $unformatted ]] && return
     echo "not formatted (gofmt -w): $unformatted"
     return 1
@@ -39,12 +39,13 @@ tests() {
         (($(grep -c '^--- FAIL' "$log") > failed_before)) || broken=$((broken + 1))
     fi
 }
-modules=(. ../../examples/demo/go ../../tests/hosts/{peers,guests}/go)
+modules=(. ../../examples/{cache,demo/go} ../../tests/hosts/{peers,guests}/go)
 [[ ! ${TEST_ALL:-} ]] || modules+=(pb prom protoactor)
 for module in "${modules[@]}"; do
     count go vet -C "$module" ./...
 done
 tests . ${TEST_ALL:+-race} "$@"
+tests ../../examples/cache ${TEST_ALL:+-race} "$@"
 if [[ ${TEST_ALL:-} ]]; then
     tests pb -race "$@"
     tests prom -race "$@"
