@@ -831,32 +831,33 @@ func gossip_wait_held(node nodeID, seq uint64, holders int32, members []byte,
 }
 
 // Reads the owners of a key, the first one first.
-func gossip_owners(node nodeID, key []byte, count int, tag string, flags uint32) ([]Member, error) {
+func gossip_owners(node nodeID, key []byte, count int, tag *string,
+	flags uint32) ([]Member, error) {
 	result := C.shim_owners(node.c(), byteChars(key), C.size_t(len(key)), C.size_t(count),
-		chars(tag), C.size_t(len(tag)), C.uint32_t(flags))
+		optionalChars(tag), C.size_t(optionalLen(tag)), C.uint32_t(flags))
 	return takeMembers(&result)
 }
 
 // Reads this node's place among the owners of a key, from 1; 0 if it is none of them.
-func gossip_owns(node nodeID, key []byte, count int, tag string, flags uint32) (int, error) {
+func gossip_owns(node nodeID, key []byte, count int, tag *string, flags uint32) (int, error) {
 	var place C.size_t
 	result := C.shim_owns(node.c(), byteChars(key), C.size_t(len(key)), C.size_t(count),
-		chars(tag), C.size_t(len(tag)), C.uint32_t(flags), &place)
+		optionalChars(tag), C.size_t(optionalLen(tag)), C.uint32_t(flags), &place)
 	return int(place), failure(&result)
 }
 
 // Fails as gossip_owners would with these arguments, and errbuf says why.
-func gossip_owners_check(node nodeID, count int, tag string, flags uint32) error {
-	result := C.shim_owners_check(node.c(), C.size_t(count), chars(tag), C.size_t(len(tag)),
-		C.uint32_t(flags))
+func gossip_owners_check(node nodeID, count int, tag *string, flags uint32) error {
+	result := C.shim_owners_check(node.c(), C.size_t(count), optionalChars(tag),
+		C.size_t(optionalLen(tag)), C.uint32_t(flags))
 	return failure(&result)
 }
 
 // Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`.
-func gossip_owners_queue(node nodeID, tag string, queue queueID, eventTag uint64) (subID, error) {
+func gossip_owners_queue(node nodeID, tag *string, queue queueID, eventTag uint64) (subID, error) {
 	var out C.gossip_sub
-	result := C.shim_owners_queue(node.c(), chars(tag), C.size_t(len(tag)), queue.c(),
-		C.uint64_t(eventTag), &out)
+	result := C.shim_owners_queue(node.c(), optionalChars(tag), C.size_t(optionalLen(tag)),
+		queue.c(), C.uint64_t(eventTag), &out)
 	return subID(out.id), failure(&result)
 }
 

@@ -54,7 +54,7 @@ impl World {
         let seat = seats[at].0.clone();
         self.leases.resign(self.now, name, node);
         self.call(node, |engine, now| engine.resign(now, &seat, &Status::Closed.into()));
-        self.nodes[node].seats.remove(at);
+        drop(self.nodes[node].seats.remove(at));
     }
 
     /// The nodes whose hosts read that they lead under a name.
