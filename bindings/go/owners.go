@@ -57,7 +57,7 @@ func (o OwnerOption) explain(n *Node, err error) error {
 	if err == nil {
 		return nil
 	}
-	found := nativeOwnersCheck(n.id, o.count, unlessEmpty(o.tag), o.flags)
+	found := gossip_owners_check(n.id, o.count, unlessEmpty(o.tag), o.flags)
 	if errors.Is(found, errors.Unwrap(err)) {
 		return found
 	}
@@ -76,7 +76,7 @@ func (n *Node) Owners(key string, options ...OwnerOption) ([]Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	owners, err := nativeOwners(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
+	owners, err := gossip_owners(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
 	return owners, o.explain(n, err)
 }
 
@@ -93,7 +93,7 @@ func (n *Node) OwnerPlace(key string, options ...OwnerOption) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	place, err := nativeOwns(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
+	place, err := gossip_owns(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
 	return place, o.explain(n, err)
 }
 
@@ -103,7 +103,7 @@ func (n *Node) OwnerPlace(key string, options ...OwnerOption) (int, error) {
 func (n *Node) OwnersChanges(tag string) (*Subscription, error) {
 	defer runtime.KeepAlive(n)
 	return n.subscribe(func(queue queueID) error {
-		_, err := nativeOwnersQueue(n.id, unlessEmpty(tag), queue, 0)
+		_, err := gossip_owners_queue(n.id, unlessEmpty(tag), queue, 0)
 		return OwnerOption{count: 1, tag: tag}.explain(n, err)
 	})
 }
