@@ -46,8 +46,10 @@ func afterKill(l *lab.Lab) time.Duration {
 }
 
 func afterCut(l *lab.Lab) time.Duration {
-	leader, start := settled(l), lab.Now()
+	leader := settled(l)
 	l.Cut(leader.Host)
+	// After the call, because nft can take long before its rules apply.
+	start := lab.Now()
 	defer l.Heal()
 	return l.Leader(l.Others(leader.Host)...).From - start
 }
