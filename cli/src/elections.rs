@@ -73,8 +73,8 @@ fn leader_json((member, term): &(Member, u64)) -> Value {
 /// An election as JSON.
 pub fn json(election: &Election) -> Value {
     let candidate = |(member, options): &(Member, LeaderOptions)| {
-        let lease = options.lease.as_secs_f64();
-        json!({ "id": member.id(), "name": member.name(), "quorum": options.quorum, "lease": lease })
+        let (quorum, lease) = (options.quorum, options.lease.as_secs_f64());
+        json!({ "id": member.id(), "name": member.name(), "quorum": quorum, "lease": lease })
     };
     json!({
         "name": election.name,

@@ -178,7 +178,7 @@ fn program_of_a_paused_command_is_stopped_and_starts_again() {
 
 #[test]
 #[ignore = "slow"]
-fn programs_never_overlap_when_leaders_are_paused_or_cut_off() {
+fn programs_never_overlap_when_leaders_are_paused_or_lose_the_quorum() {
     let site = Site::new("cli-lead-three");
     let script = format!("trap '' TERM; exec 9>lock; flock -n 9 || echo >>overlap; {NOTES_ITSELF}");
     let ids = ["x", "y", "z"];
