@@ -19,6 +19,10 @@ int main() {
     auto node = cg::node::try_open({{"cluster", "strict"}});
     if (!node || !node->try_set("k", VALUE)) return 1;
     if (!node->try_view("k") || !node->try_view_prefix("k")) return 1;
+    if (!node->try_share("k", 1) || !node->try_view_shared("k", cg::filter::exact)) return 1;
+    if (!node->try_owners("k") || !node->try_owns(cg::bytes{1}, 2, {"a=b", true})) return 1;
+    if (!node->try_subscribe_owners("", [](const cg::event &) noexcept {})) return 1;
+    if (!node->try_leading("n", {1}, cg::forever, [] {}) || !node->try_leader("n")) return 1;
     auto seen = node->try_subscribe(cg::filter(), [](const cg::event &) noexcept {});
     return seen && node->try_heartbeats() && node->try_set_statistic("n", 1) ? 0 : 1;
 }

@@ -31,9 +31,9 @@ struct tenure {
     std::uint64_t term;
     watch end;
     std::function<void()> stop{};
-    std::optional<subscription> events{};
+    std::optional<subscription> changes{};
     ~tenure() {
-        events.reset();
+        changes.reset();
         if (stop) stop();
     }
 };
@@ -131,9 +131,9 @@ private:
         auto look = [stop, end = of.end.get()](const event &e) noexcept {
             if (e.kind() == event_kind::closed || leadership::is_over(end, {})) stop();
         };
-        auto events = detail::listen(of.end.get(), GOSSIP_EVENTS_WAIT, std::move(look));
-        if (!events) return events.error();
-        of.events = subscription(*events);
+        const auto made = detail::listen(of.end.get(), GOSSIP_EVENTS_WAIT, std::move(look));
+        if (!made) return made.error();
+        of.changes = subscription(*made);
         of.stop = stop;
         // An end before the subscription has no event.
         if (leadership::is_over(of.end.get(), {})) stop();
