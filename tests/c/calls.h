@@ -93,6 +93,22 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_bans, OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_bans(it, &out)))            \
     X(gossip_statistic_set, return gossip_statistic_set(it, "n", 1, NULL, 0))                      \
     X(gossip_statistic_delete, return gossip_statistic_delete(it, "n", NULL, 0))                   \
+    X(gossip_owners, OUT_POINTER(gossip_members, gossip_members_free,                              \
+                                 gossip_owners(it, "k", 1, 1, NULL, 0, &out)))                     \
+    X(gossip_owns, OUT_NUMBER(size_t, gossip_owns(it, "k", 1, 1, NULL, 0, &out)))                  \
+    X(gossip_owners_check, return gossip_owners_check(it, 1, NULL, 0, NULL, 0))                    \
+    X(gossip_owners_subscribe,                                                                     \
+      OUT_ID(gossip_sub, gossip_owners_subscribe(it, NULL, never_called, NULL, NULL, &out)))       \
+    X(gossip_watch_leader,                                                                         \
+      OUT_ID(gossip_watch, gossip_watch_leader(it, "n", 1, 0, 0, &out, NULL, 0)))                  \
+    X(gossip_leader,                                                                               \
+      OUT_POINTER(gossip_members, gossip_members_free, gossip_leader(it, "n", 1, &out)))           \
+    X(gossip_share,                                                                                \
+      OUT_NUMBER(uint64_t, gossip_share(it, "k", 1, "", "v", 1, 0, 0, &out, NULL, 0)))             \
+    X(gossip_share_plain,                                                                          \
+      OUT_NUMBER(uint64_t, gossip_share_plain(it, "k", 1, GOSSIP_VALUE_TEXT, "v", 1, 0, 0, &out,   \
+                                              NULL, 0)))                                           \
+    X(gossip_unshare, OUT_NUMBER(uint64_t, gossip_unshare(it, "k", 1, &out, NULL, 0)))             \
     X(gossip_leave, return gossip_leave(it, 0))                                                    \
     X(gossip_leave_nowait, return gossip_leave_nowait(it))                                         \
     X(gossip_close_nowait, return gossip_close_nowait(it))                                         \

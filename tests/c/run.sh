@@ -163,7 +163,8 @@ build_and_run header_alone_c11 "$c11 -Wstrict-prototypes -Wconversion" \
     "$here/header_alone.c" "$link"
 build_and_run header_alone_cxx17 "$cxx17 -Wconversion $plain_cxx -x c++" \
     "$here/header_alone.c" "$link"
-for test in macros contract state events cluster agreement callbacks guest race; do
+for test in macros contract state events cluster agreement owners leader shared callbacks guest \
+    race; do
     build_and_run $test "$c11" "$here/$test.c" "$link"
 done
 # A forked child cannot free what only the stacks of the parent's threads referred to. So valgrind
@@ -191,9 +192,11 @@ if [ "$mode" = plain ] && [ -n "${TEST_ALL:-}" ]; then
     runs one refuses-a-character refuses "'c'"
 fi
 build_and_run binding "$cxx17" "$here/binding.cpp" "$link"
+build_and_run jobs "$cxx17" "$here/jobs.cpp" "$link"
 build_and_run dlopen_cpp "$cxx17" "$here/dlopen.cpp" "-ldl -lpthread" "$library"
 if [ -n "${TEST_ALL:-}" ]; then
     build_and_run binding_plain "$cxx17 $plain_cxx" "$here/binding.cpp" "$link"
+    build_and_run jobs_plain "$cxx17 $plain_cxx" "$here/jobs.cpp" "$link"
     build_and_run dlopen_cpp_plain "$cxx17 $plain_cxx" "$here/dlopen.cpp" "-ldl -lpthread" \
         "$library"
 fi

@@ -1,0 +1,261 @@
+// Owners, leaders and shared values in the C++ binding. Built with and without exceptions.
+#include "cluster_gossip.hpp"
+
+#include <atomic>
+#include <thread>
+
+#include "jobs.h"
+
+namespace cg = cluster_gossip;
+using namespace std::chrono_literals;
+using namespace std::string_view_literals;
+
+namespace {
+
+constexpr cg::milliseconds patience{PATIENCE_MS};
+// No busy machine ends such a term.
+constexpr cg::leader_options lasting{0, 60s};
+
+cg::node open(std::string_view id, std::string_view seeds = {}, std::string_view cluster = "jobs") {
+    auto node = cg::node::try_open(
+        {{"cluster", cluster}, {"bind", "127.0.0.1:0"}, {"id", id}, {"seeds", seeds}});
+    if (!node) std::abort();
+    return std::move(*node);
+}
+
+cg::node join(const cg::node &first, std::string_view id) {
+    auto node = open(id, *first.try_address());
+    if (!*node.try_wait_synced(patience)) std::abort();
+    return node;
+}
+
+std::string ids(const cg::result<cg::members> &found) {
+    if (!found) return found.error().what();
+    std::string all;
+    for (const auto each : *found) (all += each.id()) += ' ';
+    return all;
+}
+
+std::string leader_at(const cg::node &node) {
+    const auto found = node.try_leader("cron");
+    return !found ? found.error().what() : *found ? std::string((*found)->id()) : "none";
+}
+
+template <class T>
+bool fails(const cg::result<T> &found, gossip_status status, std::string_view words) {
+    return found.status() == status && found.error().message().find(words) != words.npos;
+}
+
+TEST(owners_take_text_bytes_and_options) {
+    auto a = open("web-0"), b = join(a, "web-1"), c = join(a, "web-2");
+    CHECK(*a.try_wait_for_members(3, patience));
+    CHECK(ids(a.try_owners("job-0")) == "web-2 ");
+    CHECK(ids(a.try_owners(std::string("job-0"), 9)) == "web-2 web-1 web-0 ");
+    CHECK(ids(a.try_owners(cg::bytes{'j', 'o', 'b', '-', '2'})) == "web-1 ");
+    CHECK(a.try_owners(std::string_view()));
+    CHECK(*a.try_owns("job-1") && !*a.try_owns("job-0", 2) && *a.try_owns("job-0", 3));
+    CHECK(a.try_reconfigure("tags", "role=web"));
+    CHECK_SOON(ids(a.try_owners("job-0", 3, {"role=web"})) == "web-0 ");
+
+    const auto address = *a.try_address();
+    const auto far = cg::node::try_open(
+        {{"cluster", "jobs"}, {"bind", "127.0.0.1:0"}, {"seeds", address}, {"zone", "far"}});
+    CHECK(far && *far->try_wait_synced(patience));
+    for (int key = 0; key < 50; ++key) CHECK(*far->try_owns(std::to_string(key), 2, {"", true}));
+}
+
+TEST(changes_of_owners_reach_callback_and_queue) {
+    std::atomic<int> calls{0};
+    auto node = open("a");
+    auto queue = *cg::queue::try_create();
+    const auto queued = node.try_subscribe_owners("role=web", queue, 7);
+    const auto called = node.try_subscribe_owners(
+        "", [&](const cg::event &e) noexcept { calls += e.kind() == cg::event_kind::owners; });
+    CHECK(queued && called);
+    CHECK_SOON(calls > 0);
+    const auto first = *queue.try_take(9, patience);
+    CHECK(first.size() == 1 && first[0].kind() == cg::event_kind::owners && first[0].tag() == 7);
+    const int before = calls;
+    CHECK(node.try_reconfigure("weight", "2"));
+    CHECK_SOON(calls > before);
+}
+
+TEST(work_is_told_to_stop_before_the_node_resigns) {
+    std::atomic<int> ends{0};
+    bool stood_at_end = false;
+    auto a = open("a"), b = join(a, "b");
+    CHECK(leader_at(b) == "none");
+    auto first = *a.try_leading("cron", lasting, cg::forever, [&] {
+        ++ends;
+        // A node cannot stand twice under a name.
+        stood_at_end = a.try_candidate("cron", lasting).status() == GOSSIP_ERR_INVALID_ARGUMENT;
+    });
+    CHECK(first && first->left() > 0ms && !first->wait_end(10ms));
+    CHECK_SOON(leader_at(b) == "a");
+
+    // A call that times out leaves no candidate behind, or the next one would fail.
+    CHECK(!*b.try_leading("cron", lasting, 20ms, [&] { ++ends; }));
+    const auto next = b.try_candidate("cron", lasting);
+    CHECK(next && !*next->try_lead(-1ms) && !next->explain().empty());
+
+    const auto term = first->term();
+    auto moved = std::move(first);
+    first.reset();
+    CHECK(ends == 0 && moved->left() > 0ms);
+    moved.reset();
+    CHECK(ends == 1 && stood_at_end);
+    const auto second = *next->try_lead(patience);
+    CHECK(second && second->term() > term && next->explain().empty());
+}
+
+TEST(lost_term_stays_over_while_its_candidate_leads_again) {
+    std::atomic<int> ends{0};
+    auto a = open("a"), b = join(a, "b");
+    const cg::leader_options both{2, 500ms};
+    const cg::candidate seats[] = {*a.try_candidate("cron", both), *b.try_candidate("cron", both)};
+    std::optional<cg::leadership> lead;
+    int at = 0;
+    const auto one_leads = [&] {
+        at = 1 - at;
+        lead = *seats[at].try_lead(0ms, [&] { ++ends; });
+        return lead.has_value();
+    };
+    CHECK_SOON(one_leads());
+    const auto *mine = &seats[at];
+    CHECK((at == 0 ? b : a).try_close());
+    CHECK(lead && lead->wait_end(patience));
+    CHECK_SOON(ends == 1);
+
+    // Its weight keeps the new member from being the first to ask.
+    auto c = join(at == 0 ? a : b, "c");
+    CHECK(c.try_reconfigure("weight", "0"));
+    std::optional<cg::candidate> voter = *c.try_candidate("cron", both);
+    const auto leads_again = [&] {
+        if (*voter->try_lead(0ms)) voter.reset(), voter = *c.try_candidate("cron", both);
+        return mine->try_lead(0ms)->has_value();
+    };
+    CHECK_SOON(leads_again());
+    CHECK(lead && lead->left() == 0ms && lead->wait_end(0ms));
+    lead.reset();
+    CHECK_EQ(ends, 1);
+}
+
+TEST(end_of_the_node_ends_term_and_waits) {
+    for (const auto end : {&cg::node::try_kill, &cg::node::try_leave_nowait}) {
+        std::atomic<int> ends{0};
+        auto node = open("a");
+        const auto lead = *node.try_leading("cron", lasting, patience, [&] { ++ends; });
+        const auto waiting = *node.try_candidate("never", {2});
+        CHECK(lead);
+        std::thread ender([&] { static_cast<void>((node.*end)()); });
+        const auto status = waiting.try_lead(cg::forever).status();
+        ender.join();
+        CHECK(status == GOSSIP_ERR_CLOSED || status == GOSSIP_ERR_LEFT);
+        CHECK(lead->wait_end(patience));
+        CHECK_SOON(ends == 1 && lead->left() == 0ms);
+    }
+}
+
+TEST(shared_values_are_written_read_and_viewed) {
+    std::atomic<int> added{0}, changed{0}, removed{0};
+    auto a = open("a"), b = join(a, "b");
+    cg::view_handlers handlers;
+    handlers.added = [&](const cg::event &) { ++added; };
+    handlers.changed = [&](const cg::event &e) {
+        if (const auto entry = e.entry()) changed += entry->member() == "b";
+    };
+    handlers.removed = [&](const cg::event &) { ++removed; };
+    CHECK(*a.try_wait_for_members(2, patience) && a.try_set("f/own", 1));
+    const auto all = *a.try_view_shared("f/", cg::filter::prefix, handlers);
+    const auto one = *a.try_view_shared("f/x", cg::filter::exact);
+    CHECK(a.try_share("other", cg::message{"t/M", {8, 1}}) && a.try_share("f/xy", "text"));
+    CHECK(*a.try_wait_held(*a.try_share("f/x", 1), cg::holders::all(), patience));
+    CHECK((*b.try_get_shared("f/x"))->integer() == 1 && !*b.try_get_shared("f/own"));
+    CHECK((*b.try_get_shared("other"))->type_url() == "t/M");
+    CHECK(b.try_get_shared_prefix("f/")->size() == 2);
+    CHECK_SOON(added == 2);
+
+    CHECK(b.try_share("f/x", 2.5));
+    CHECK_SOON(changed == 1);
+    CHECK((*all.try_find("f/x"))->number() == 2.5 && all.try_snapshot()->size() == 2);
+    CHECK(*one.try_find("f/x") && one.try_snapshot()->size() == 1);
+    CHECK(!*all.try_find("other") && !*one.try_find("f/xy") && !*all.try_find("f/\xff"));
+    CHECK(*b.try_wait_held(*b.try_unshare("f/x"), cg::holders::all(), patience));
+    CHECK(!*a.try_get_shared("f/x"));
+    CHECK_SOON(removed == 1 && added == 2);
+
+    const auto stamp = (*a.try_get_shared("f/xy"))->sequence_number();
+    CHECK(a.try_share("f/xy", "text", {{}, true}));
+    CHECK((*a.try_get_shared("f/xy"))->sequence_number() == stamp);
+    CHECK(a.try_share("f/xy", "text", {10ms}));
+    CHECK_SOON(!*a.try_get_shared("f/xy"));
+}
+
+TEST(errors_name_the_argument) {
+    const auto invalid = GOSSIP_ERR_INVALID_ARGUMENT;
+    auto node = open("a");
+    auto queue = *cg::queue::try_create();
+    CHECK(fails(node.try_owners("k", -1), invalid, "count of owners is -1"));
+    CHECK(fails(node.try_owns("k", 1, {"db"}), invalid, "\"db\""));
+    CHECK(fails(node.try_owns("k", 1, {"a=\0"sv}), invalid, "zero byte"));
+    CHECK(fails(node.try_subscribe_owners("db", queue), invalid, "\"db\""));
+    CHECK(fails(node.try_candidate("cron", {-2}), invalid, "quorum is -2"));
+    CHECK(fails(node.try_candidate("cron", {1, 499ms}), invalid, "499"));
+    // Cut to 32 bits, it would be a valid lease.
+    CHECK(fails(node.try_candidate("cron", {1, 4294968296ms}), invalid, "4294968296"));
+    CHECK(fails(node.try_leading("", {}, 0ms), invalid, "name"));
+    CHECK(fails(node.try_leader(""), invalid, "name"));
+    CHECK(fails(node.try_share("k", 1, {-1ms}), invalid, "-1 ms"));
+    CHECK(fails(node.try_unshare("missing"), GOSSIP_ERR_NOT_FOUND, "missing"));
+    CHECK(fails(node.try_view_shared("", cg::filter::exact), GOSSIP_ERR_INVALID_KEY, "key"));
+    CHECK(fails(node.try_subscribe(cg::filter().shared().no_self(), queue), invalid, "no member"));
+
+    auto waiting = open("b", *node.try_address(), "another");
+    CHECK(fails(waiting.try_owners("k"), GOSSIP_ERR_NOT_READY, "synced"));
+    CHECK(fails(waiting.try_leader("cron"), GOSSIP_ERR_NOT_READY, "synced"));
+    CHECK(fails(waiting.try_get_shared("k"), GOSSIP_ERR_NOT_READY, "synced"));
+    const auto early = waiting.try_view_shared("k", cg::filter::exact);
+    CHECK(early && early->try_find("k").status() == GOSSIP_ERR_NOT_READY);
+}
+
+#if CLUSTER_GOSSIP_EXCEPTIONS
+TEST(throwing_forms_work_and_an_exception_resigns) {
+    std::atomic<int> errors{0}, ends{0};
+    auto node = open("a");
+    const auto called = node.subscribe_owners(
+        "", [](const cg::event &) { throw std::runtime_error("in a callback"); },
+        [&](const std::exception_ptr &) { ++errors; });
+    CHECK_SOON(errors > 0);
+    CHECK(node.owns("k") && node.owners("k").size() == 1);
+    node.share("k", true);
+    CHECK(node.get_shared("k") && node.get_shared_prefix("").size() == 1);
+    CHECK(node.view_shared("k", cg::filter::exact).find("k") && node.unshare("k") != 0);
+    gossip_status thrown = GOSSIP_OK;
+    try {
+        const auto lead = node.leading("cron", lasting, patience, [&] { ++ends; });
+        CHECK(lead && node.leader("cron")->is_self());
+        node.unshare("k");
+    } catch (const cg::error &error) {
+        thrown = error.status();
+    }
+    CHECK(thrown == GOSSIP_ERR_NOT_FOUND && ends == 1);
+    CHECK_SOON(!node.leader("cron"));
+    CHECK(node.candidate("cron").lead(patience));
+}
+#endif
+
+}  // namespace
+
+int main() {
+    RUN(owners_take_text_bytes_and_options);
+    RUN(changes_of_owners_reach_callback_and_queue);
+    RUN(work_is_told_to_stop_before_the_node_resigns);
+    RUN(lost_term_stays_over_while_its_candidate_leads_again);
+    RUN(end_of_the_node_ends_term_and_waits);
+    RUN(shared_values_are_written_read_and_viewed);
+    RUN(errors_name_the_argument);
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    RUN(throwing_forms_work_and_an_exception_resigns);
+#endif
+    return check_end();
+}
