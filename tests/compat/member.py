@@ -1,13 +1,16 @@
 """One member of the mixed cluster: member.py SETTINGS
 
-Reads calls as lines of JSON, [function, argument...], and answers each with one line. Uses only
-what the first release has, so that it runs with the binding and the library of each one.
+Reads calls as lines of JSON, [function, argument...], and answers each with one line. Needs only
+what the first release has, so that it runs with the binding and the library of each one. Only
+today's members get the calls for owners, leaders and shared values.
 """
 
 import hashlib
 import json
 import random
 import sys
+import threading
+import time
 
 from cluster_gossip import Kind, Node
 
@@ -19,6 +22,7 @@ node.on_change(
     initial=True,
 )
 agreed = node.consensus("agreed")
+leads = []
 
 
 def shown(value):
@@ -36,16 +40,35 @@ def journal(member, after):
     return [[each.seq, each.value] for each in node.read_journal(member, "journal", after)]
 
 
+def stand(name, quorum):
+    """Stays a candidate until the process is killed, and stands again after a lost term."""
+
+    def run():
+        while True:
+            with node.leading(name, quorum=quorum, lease=1) as lead:
+                leads.append(lead)
+                while lead.left:
+                    time.sleep(0.05)
+
+    threading.Thread(target=run, daemon=True).start()
+
+
 CALLS = {
     "address": lambda: node.address,
     "agreed": lambda: agreed.entry and agreed.entry.value,
     "events": lambda: events,
     "get": lambda key: {member: shown(entry.value) for member, entry in node.get(key).items()},
+    "get_shared": lambda key: (entry := node.get_shared(key)) and [entry.member, entry.value],
     "heartbeats": node.heartbeats,
+    "holders": lambda key: sorted(node.get(key)),
     "journal": journal,
+    "leader": lambda name: (leader := node.leader(name)) and leader.id,
     "members": lambda: {each.id: each.status.name for each in node.members(departed=True)},
+    "owners": lambda key: [each.id for each in node.owners(key)],
     "set_bytes": set_bytes,
+    "stand": stand,
     "tags": lambda: {each.id: each.tags for each in node.members()},
+    "term": lambda: leads[-1].term if leads and leads[-1].left else 0,
     "topology": lambda: node.topology().hash,
 }
 
