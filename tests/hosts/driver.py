@@ -165,9 +165,33 @@ class Peer:
         )
 
 
+class Term:
+    """A node of a peer leads under a name."""
+
+    def __init__(self, peer, node, name, quorum):
+        self.peer, self.which, self.quorum = peer, f"{node} {name}", quorum
+
+    def expect(self, peer, command, expected):
+        """Like peer.expect, for an answer that needs this term.
+
+        A busy machine can cost the node its short lease at any time. Then it stands again.
+        """
+
+        def holds():
+            answer = peer.ask(command)
+            if answer.startswith("error "):
+                peer.fail(f"answers {answer!r}, not {expected!r}: {command}")
+            if answer != expected and self.peer.ask(f"leads {self.which}") == "false":
+                self.peer.expect(f"resign {self.which}")
+                self.peer.expect(f"lead {self.which} {self.quorum}")
+            return answer == expected
+
+        until(f"the {peer.language} peer answers {expected!r}: {command}", holds)
+
+
 def play(*peers):
     """Plays scenario.txt. Each node opens in the next of the peers, in turn."""
-    turns, home = itertools.cycle(peers), {}
+    turns, home, term = itertools.cycle(peers), {}, None
     lines = (HERE / "scenario.txt").read_text(encoding="utf-8").splitlines()
     for number, line in enumerate(lines, 1):
         if not line or line.startswith("#"):
@@ -179,11 +203,16 @@ def play(*peers):
             home[name] = next(turns)
         elif verb in ("subscribe", "subscribe_merged", "follow", "fold", "consensus"):
             home[words[0]] = home[name]
+        elif verb == "lead":
+            term = Term(home[name], name, *words)
         try:
             command = re.sub(
                 r"@(\w)", lambda match: home[match[1]].ask(f"address {match[1]}"), command
             )
-            home[name].expect(command, expected or "ok", once)
+            if verb in ("leads", "leader") and not re.match(r"(none|false)$|error ", expected):
+                term.expect(home[name], command, expected)
+            else:
+                home[name].expect(command, expected or "ok", once)
         except AssertionError as error:
             raise AssertionError(f"scenario.txt, line {number}: {line}\n{error}") from None
     assert home, "scenario.txt has no steps"

@@ -4,10 +4,11 @@ import contextlib
 import random
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from driver import LANGUAGES, Peer, escape, until
+from driver import LANGUAGES, Peer, Term, escape, until
 from cluster_gossip import Kind, Node
 
 RANDOM = random.Random(1)
@@ -119,6 +120,62 @@ def test_consensus(cluster):
             peer.expect(f"set n vote {value}")
             for other in peers:
                 other.expect("agreed w", value)
+
+
+def test_owners(cluster):
+    """All rank the members alike. Before the tests with `dead`, whose node would own keys too."""
+    ids, firsts = sorted(map(escape, LANGUAGES)), set()
+    for peer in cluster.peers.values():
+        peer.expect("wait_synced n")
+    for key in KEYS + [f"job{number}" for number in range(30)]:
+        ranking = cluster.peers["C"].ask(f"owners n {key} {len(ids)}").split()
+        assert sorted(ranking) == ids
+        for language, peer in cluster.peers.items():
+            peer.expect(f"owners n {key} {len(ids)}", " ".join(ranking), once=True)
+            peer.expect(f"owns n {key}", str(escape(language) == ranking[0]).lower(), once=True)
+        firsts.add(ranking[0])
+    assert sorted(firsts) == ids
+
+
+def test_leader(cluster):
+    """Each language leads in turn, and all name it."""
+    former = None
+    with ThreadPoolExecutor(1) as thread:
+        for language, leader in cluster.peers.items():
+            leader.expect("wait_synced n")
+            standing = thread.submit(leader.expect, "lead n cron 0")
+            if former:
+                former.expect("resign n cron")
+                former.expect("leads n cron", "false", once=True)
+            standing.result()
+            term, former = Term(leader, "n", "cron", 0), leader
+            term.expect(leader, "leads n cron", "true")
+            for peer in cluster.peers.values():
+                peer.expect("wait_synced n")
+                term.expect(peer, "leader n cron", escape(language))
+    former.expect("resign n cron")
+    for peer in cluster.peers.values():
+        peer.expect("leader n cron", "none")
+
+
+def test_shared_value_stays(cluster):
+    """Each language replaces a value. The last writer leaves, and reads it in its next life."""
+    for language, writer in cluster.peers.items():
+        value = f"text {escape(language)}"
+        writer.expect("wait_synced n")
+        writer.expect(f"share n flag {value}")
+        for peer in cluster.peers.values():
+            peer.expect("wait_synced n")
+            peer.expect("get_shared n flag", value)
+    cluster.peers.pop(language).expect("close n")
+    for peer in cluster.peers.values():
+        peer.expect(f"member n {escape(language)}", "left")
+        peer.expect("get_shared n flag", value, once=True)
+    cluster.start(language)
+    cluster.peers[language].expect("wait_synced n")
+    cluster.peers[language].expect("get_shared n flag", value)
+    for peer in cluster.peers.values():
+        peer.expect(f"member n {escape(language)}", "alive")
 
 
 @pytest.mark.slow
