@@ -324,10 +324,11 @@ impl Engine {
                     self.beacons.on_ring_changed(cx);
                     self.remembering.on_changed(cx);
                     self.deliveries.on_members_changed(cx);
-                    if self.isolation.ends(cx) {
+                    let was_alone = self.isolation.ends(cx);
+                    if was_alone {
                         self.bans.forget_own(cx);
-                        self.carrier.doubt(cx, cx.now.back(cx.settings.record_time()));
                     }
+                    self.carrier.on_ring_changed(cx, was_alone);
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),
                 Effect::FirstPeer => self.on_first_peer(),

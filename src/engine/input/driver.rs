@@ -312,7 +312,7 @@ impl Engine {
         if pause >= cx.settings.record_time() {
             let addresses = removal::forget_everybody(cx);
             self.bans.forget_own(cx);
-            self.carrier.doubt(cx, cx.now);
+            self.carrier.on_long_pause(cx.now);
             self.joining.rejoin(cx, addresses);
         }
         self.settle();

@@ -158,7 +158,10 @@ impl Store {
             }
             // Only an entry of this node lets the host wait for a proof of delivery.
             (Some(old), Some(new)) if new.if_changed && new.is_equal(old) => {
-                return self.publish_version(now, old);
+                let seq = self.publish_version(now, old)?;
+                // The host has confirmed it, so it does not count as old.
+                index.put(old.received_at(now));
+                return Ok(seq);
             }
             _ => {}
         }

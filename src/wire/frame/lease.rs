@@ -54,7 +54,7 @@ pub struct LeaseAnswer {
     pub term: u64,
 }
 
-/// Reads a term. The limit leaves room for later ones.
+/// Reads a term, which each language must hold exactly.
 fn term(r: &mut Reader<'_>) -> Decoded<u64> {
     Some(r.varint()?).filter(|term| *term < COUNTER_LIMIT).ok_or(Malformed)
 }

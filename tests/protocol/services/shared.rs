@@ -162,6 +162,32 @@ fn member_that_was_alone_for_long_revives_nothing_and_loses_nothing() {
 }
 
 #[test]
+fn long_pause_drops_only_what_a_running_member_has_deleted() {
+    for (seed, count) in seeds(4).into_iter().zip([3, 1].into_iter().cycle()) {
+        let mut world = World::new(seed, Network::default());
+        (world.base.departed_grace, world.base.departed_record) = (20 * SECOND, 120 * SECOND);
+        cluster(&mut world, count);
+        world.run(2 * SECOND);
+        let last = count - 1;
+        ["deleted", "kept"].iter().for_each(|key| share(&mut world, last, key, "v"));
+        world.run(SECOND);
+        if count == 3 {
+            world.pause(last, 200 * SECOND);
+            write(&mut world, 0, "deleted", None).unwrap();
+            // Its network is back only long after it has woken.
+            world.partition(&[last]);
+            world.run(290 * SECOND);
+            world.heal();
+        } else {
+            world.call(last, |engine, now| engine.handle_sleep(now, 200 * SECOND));
+            join(&mut world, "newcomer", 0);
+        }
+        world.run(150 * SECOND);
+        assert_all_read(seed, &world, if count == 3 { "kept=v" } else { "deleted=v kept=v" });
+    }
+}
+
+#[test]
 fn many_values_have_a_carrier_soon_after_a_death_and_then_cost_nothing() {
     let mut world = at_rest(0, Network::default(), 5);
     let idle = |world: &mut World| {

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::membership::local::GENERATION_AHEAD_MAX;
 use crate::error::{Status, shown};
 use crate::model::{Contact, LeaderOptions, LifeId, MemberStatus};
 use crate::store::leaders::Candidate;
@@ -12,6 +13,12 @@ use crate::store::members::owners::score;
 /// Time between the turns of two candidates. Longer than a round trip within a region, so that
 /// mostly one of them asks; short enough for a silent one to cost little.
 pub(super) const TURN: Duration = Duration::from_millis(50);
+
+/// Whether a term of another member leaves room for later ones. A false one must not end all
+/// elections, and the same bound as for generations allows any real clock.
+pub(super) fn is_plausible(cx: &Context, term: u64) -> bool {
+    term <= cx.clocks.wall_us / 1000 + GENERATION_AHEAD_MAX
+}
 
 /// The present candidates besides this node.
 pub(super) struct Field<'a> {
@@ -22,7 +29,7 @@ pub(super) struct Field<'a> {
 impl<'a> Field<'a> {
     pub(super) fn read(cx: &Context, name: &'a str) -> Field<'a> {
         let mut others = cx.store.candidates(cx.now, name);
-        others.retain(|other| other.life() != cx.me());
+        others.retain(|other| other.life() != cx.me() && is_plausible(cx, other.term));
         Field { name, others }
     }
 

@@ -35,7 +35,7 @@ use crate::store::news::News;
 use crate::time::Time;
 use crate::wire::frame::{Lease, LeaseAnswer};
 use claim::Claim;
-use field::{Field, TURN};
+use field::{Field, TURN, is_plausible};
 use office::{Numbers, Office};
 use vote::Vote;
 
@@ -237,7 +237,7 @@ impl Leases {
     pub(crate) fn on_lease(&mut self, cx: &mut Context, from: LifeId, lease: &Lease) {
         let Some((vote, office)) = self.vote(cx, from, &lease.name) else { return };
         let own = (office.options.quorum as u64, office.options.lease.as_millis() as u64);
-        if own == (lease.quorum, lease.lease_ms) {
+        if own == (lease.quorum, lease.lease_ms) && is_plausible(cx, lease.term) {
             vote.on_lease(cx, office, from, lease);
             self.step(cx, &lease.name);
             self.schedule(cx);
@@ -246,7 +246,8 @@ impl Leases {
 
     /// Handles `LEASE_ANSWER`.
     pub(crate) fn on_answer(&mut self, cx: &mut Context, from: LifeId, answer: &LeaseAnswer) {
-        let Some((vote, _)) = self.vote(cx, from, &answer.name) else { return };
+        let vote = self.vote(cx, from, &answer.name).filter(|_| is_plausible(cx, answer.term));
+        let Some((vote, _)) = vote else { return };
         vote.on_answer(from, answer);
         self.step(cx, &answer.name);
         self.schedule(cx);

@@ -26,9 +26,9 @@ pub(super) fn announce(cx: &Context, doubts: bool) {
     let _ = cx.store.set_reserved(cx.now, key::SHARES, SetRequest::if_changed(type_url, &value));
 }
 
-/// Whether a member states that it doubts its old values.
-pub(super) fn doubts(cx: &Context, life: LifeId) -> bool {
-    cx.store.entry(key::SHARES, life).is_some_and(|entry| {
+/// Whether a member states that it doubts its old values; `None` if it has held none.
+pub(super) fn doubts(cx: &Context, life: LifeId) -> Option<bool> {
+    cx.store.entry(key::SHARES, life).map(|entry| {
         matches!(value::read(entry.type_url(), entry.value(), false), Plain::Bool(true))
     })
 }

@@ -7,6 +7,7 @@
 //! store.
 
 mod agenda;
+mod doubt;
 mod heirs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,27 +24,15 @@ use crate::store::news::News;
 use crate::store::shared::index::{carried_rank, rank};
 use crate::time::Time;
 use agenda::Agenda;
+use doubt::Doubt;
 use heirs::{Heirs, precedence};
 
 /// Time for which a copy stays after its write, even if it is outdated. A host has that long to
 /// begin its wait for a proof of delivery, which the deletion of the copy would satisfy too.
 const LINGER: Duration = Duration::from_secs(5);
 
-/// Time for which a node that was cut off for very long waits for the other side to show itself.
-const DOUBT_TIME: Duration = Duration::from_secs(60);
-
 /// Maximum number of keys in one look, so that packets and timers do not wait for long.
 const KEYS_MAX: usize = 2048;
-
-/// This node was cut off for so long that others may have deleted and forgotten its values.
-#[derive(Debug)]
-struct Doubt {
-    /// Versions that have arrived since then are newer than any forgotten deletion.
-    before: Time,
-    until: Time,
-    /// Members that were cut off as well.
-    fellows: BTreeSet<LifeId>,
-}
 
 /// This node as a carrier.
 #[derive(Debug, Default)]
@@ -58,6 +47,8 @@ pub(crate) struct Carrier {
     /// This node could publish at the last look.
     could_write: bool,
     doubt: Option<Doubt>,
+    /// The end of a very long pause, until this node meets a member that has run meanwhile.
+    woke: Option<Time>,
 }
 
 /// What the keys of one look have in common.
@@ -108,15 +99,31 @@ impl Carrier {
 
     /// Publishes the winners that nobody carries, because this node may be the last that has them.
     pub(crate) fn on_leave(&mut self, cx: &mut Context) {
+        if self.doubt.take_if(|doubt| !doubt.has_witness(cx)).is_some() {
+            self.review_all(cx);
+        }
         self.orphans.keys().for_each(|key| self.agenda.hasten(key, cx.now));
         self.look(cx, &mut Look { awaited: Some(0), heirs: None, is_last: true }, usize::MAX);
     }
 
+    /// Notes a pause that was longer than deletions are remembered.
+    pub(crate) fn on_long_pause(&mut self, now: Time) {
+        self.woke = Some(now);
+    }
+
+    /// Follows a change of the present members. `was_alone`: a very long isolation has ended.
+    pub(crate) fn on_ring_changed(&mut self, cx: &mut Context, was_alone: bool) {
+        let woke = self.woke.take_if(|woke| doubt::elders(cx, *woke).next().is_some());
+        let alone = was_alone.then(|| cx.now.back(cx.settings.record_time()));
+        if let Some(before) = woke.max(alone) {
+            self.begin_doubt(cx, before);
+        }
+    }
+
     /// Stops carrying old values before they reach the other side, which may have deleted them.
-    pub(crate) fn doubt(&mut self, cx: &mut Context, before: Time) {
+    fn begin_doubt(&mut self, cx: &mut Context, before: Time) {
         if cx.store.shared_size().0 > 0 {
-            let (until, fellows) = (cx.now + DOUBT_TIME, BTreeSet::new());
-            self.doubt = Some(Doubt { before, until, fellows });
+            self.doubt = Some(Doubt::new(cx.now, before));
             self.review_all(cx);
             self.look(cx, &mut Look { awaited: None, heirs: None, is_last: false }, usize::MAX);
             local::drain(cx);
@@ -148,17 +155,14 @@ impl Carrier {
         cx.timers.set(Timer::Shared, expiry.min(decision).min(self.agenda.next().max(cx.now)));
     }
 
-    /// Ends the doubt when its time is over: drops the doubted values if a member is present that
-    /// was not cut off. Otherwise all sides would drop theirs. Returns the time of the next call.
+    /// Ends the doubt when its time is over. Returns the time of the next call.
     fn settle_doubt(&mut self, cx: &mut Context) -> Time {
         let Some(doubt) = &mut self.doubt else { return Time::NEVER };
-        let present = cx.members.others().filter(|(_, member)| member.is_present());
-        let present: Vec<LifeId> = present.map(|(life, _)| life).collect();
-        doubt.fellows.extend(present.iter().filter(|life| heirs::doubts(cx, **life)));
-        if cx.now < doubt.until {
-            return doubt.until.min(cx.now + LINGER);
+        let has_witness = doubt.has_witness(cx);
+        if cx.now < doubt.end() {
+            return doubt.end().min(cx.now + LINGER);
         }
-        if present.iter().any(|life| !doubt.fellows.contains(life)) {
+        if has_witness {
             let keys = cx.store.shared_keys();
             let versions = keys.iter().filter_map(|key| cx.store.shared_version(key));
             let doubted: Vec<Entry> = versions.filter(|one| self.is_doubted(cx, one)).collect();
@@ -172,14 +176,8 @@ impl Carrier {
         Time::NEVER
     }
 
-    /// Whether a version is old, and no other present member has any version of its key.
     fn is_doubted(&self, cx: &Context, version: &Entry) -> bool {
-        let is_of_other = |copy: &Entry| {
-            let life = copy.head().life.nonce;
-            life != cx.me() && cx.store.members.status(life).is_present()
-        };
-        self.doubt.as_ref().is_some_and(|doubt| version.head().received <= doubt.before)
-            && !cx.store.shared_copies(version.key()).iter().any(is_of_other)
+        self.doubt.as_ref().is_some_and(|doubt| doubt.covers(cx, version))
     }
 
     /// The copies of a key that present members have.
