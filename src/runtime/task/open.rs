@@ -44,14 +44,15 @@ const STACK: usize = 1 << 20;
 /// variables any more: `exit` ends them before it runs the host's handlers, and tokio needs them.
 pub(crate) fn open(config: &Config, id: u64) -> Result<Arc<Shared>> {
     fork::install();
-    let settings = config.settings()?;
+    // Boxed, because the start of a thread copies its closure several times on this stack.
+    let settings = Box::new(config.settings()?);
     // A host may have a subscriber of `tracing` for this thread alone.
     let subscriber = tracer::subscriber();
     let warnings = config.warnings().to_vec();
     let open = move || {
         // Setting even an empty one would end the host's forwarding from `tracing` to `log`.
         let _default = subscriber.as_ref().map(tracing::dispatcher::set_default);
-        open_here(settings, id).inspect(|shared| {
+        open_here(*settings, id).inspect(|shared| {
             for text in &warnings {
                 shared.store.warn("settings", Level::Warn, Status::BadSetting, TARGET, text);
             }
