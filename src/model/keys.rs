@@ -23,7 +23,7 @@ pub mod key {
     pub const ROSTER: &str = "cluster:roster";
     /// What the member states about that roster, as `cluster_gossip.RosterVote`.
     pub const VOTE: &str = "cluster:vote";
-    /// Present once the member has held a shared value, so that it may inherit them.
+    /// Present once the member is synced and has held a shared value, so that it may inherit them.
     pub const SHARES: &str = "cluster:shares";
 
     /// All reserved keys.
@@ -84,8 +84,8 @@ pub fn lead_key(name: &str) -> String {
 /// Checks the key of a shared value: it leaves room for the prefix, and is not reserved.
 pub fn check_shared(key: &str) -> Result<()> {
     let (length, max) = (key.len(), KEY_MAX - SHARED_PREFIX.len());
-    if length > max {
-        let message = format!("the key has {length} bytes; that of a shared value has up to {max}");
+    if !(1..=max).contains(&length) {
+        let message = format!("the key has {length} bytes; that of a shared value has 1 to {max}");
         return Err(Error::new(Status::InvalidKey, message));
     }
     check_user_key(key)

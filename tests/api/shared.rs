@@ -74,8 +74,8 @@ fn write_beyond_a_limit_changes_nothing() {
     for (error, kind, part) in [
         (node.share("b", vec![0u8; 200]), ErrorKind::Limit, "max_shared_size is 1024"),
         (node.share("a", vec![0u8; 1990]), ErrorKind::ValueTooLarge, "max_value_size"),
-        (node.share(&"k".repeat(247), 1), ErrorKind::InvalidKey, "up to 246"),
-        (node.get_shared(&"k".repeat(247)).map(|_| 0), ErrorKind::InvalidKey, "up to 246"),
+        (node.share(&"k".repeat(247), 1), ErrorKind::InvalidKey, "1 to 246"),
+        (node.get_shared(&"k".repeat(247)).map(|_| 0), ErrorKind::InvalidKey, "1 to 246"),
         (node.unshare("b"), ErrorKind::NotFound, "\"b\""),
         (
             node.changes(Filter::shared().no_self()).map(|_| 0),

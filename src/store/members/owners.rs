@@ -214,7 +214,7 @@ impl Members {
 fn too_few(count: usize, min: usize, tag: Option<&str>) -> Error {
     let tag = tag.map_or(String::new(), |tag| format!(" and the tag {}", shown(tag)));
     let text = format!(
-        "{count} members have a weight above 0{tag}, and owners_min is {min}; wait for more members"
+        "the members with a weight above 0{tag} are {count}, and owners_min is {min}; wait for more"
     );
     Error::new(Status::NotReady, text)
 }

@@ -9,6 +9,7 @@
 
 mod carrying;
 pub mod index;
+pub(crate) mod mark;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -94,6 +94,35 @@ fn value_outlives_each_end_of_its_carrier() {
     }
 }
 
+/// A killed member is still among the heirs, so that values wait for its turn.
+#[test]
+fn synced_newcomer_has_the_versions_that_wait_for_an_heir() {
+    for seed in seeds(12) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        let keys = || (0..20).map(|n| format!("k{n}"));
+        keys().for_each(|key| share(&mut world, 0, &key, "old"));
+        world.run(100 * MS);
+        keys().take(10).for_each(|key| _ = write(&mut world, 2, &key, None).unwrap());
+        keys().skip(10).for_each(|key| share(&mut world, 2, &key, "new"));
+        world.run(100 * MS);
+        let expected = read(&world, 0);
+        world.kill(1);
+        if seed % 2 == 0 {
+            world.leave(2)
+        } else {
+            world.kill(2)
+        }
+        for step in 0..6 {
+            let oldest = world.members()[0];
+            let id = if step == 0 && seed % 4 == 1 { "m2".to_owned() } else { format!("n{step}") };
+            let node = world.start(&id, &[oldest], |_| ());
+            let is_synced = world.run_until(30 * SECOND, MS, |w| w.nodes[node].store.is_synced());
+            assert!(is_synced && read(&world, node) == expected, "seed {seed}, step {step}");
+            world.kill(oldest);
+        }
+    }
+}
+
 #[test]
 fn write_of_a_banned_member_counts_once_the_ban_is_lifted() {
     let mut world = at_rest(0, Network::default(), 3);
@@ -251,7 +280,8 @@ fn rolling_update(seed: u64, count: usize, rounds: usize) -> Result<u64, String>
     let latency = Latency::exponential(MS, MS * world.rng.random_range(1..30));
     world.net = Network { latency, loss: 0.03, ..Network::default() };
     for _ in 0..count * rounds {
-        for _ in 0..3 {
+        // Some replacements follow each other at once.
+        for _ in 0..world.rng.random_range(0..3) * 2 {
             disturb(&mut world);
             let time = Duration::from_millis(world.rng.random_range(0..800));
             world.run(time);

@@ -49,7 +49,7 @@ const LEASES: RangeInclusive<Duration> = Duration::from_millis(500)..=Duration::
 #[derive(Debug)]
 enum Rule {
     Claim(Claim),
-    Vote(Vote),
+    Vote(Box<Vote>),
 }
 
 /// This node under one name.
@@ -162,7 +162,7 @@ impl Leases {
         }
         let rule = match options.quorum {
             0 => Rule::Claim(Claim::default()),
-            _ => Rule::Vote(Vote::new(cx.clocks.steady, options.lease)),
+            _ => Rule::Vote(Box::new(Vote::new(cx.clocks.steady, options.lease))),
         };
         let office = Office::new(seat, options);
         let mut candidacy = Candidacy { office, rule, is_entered: false, next: Time::NEVER };
@@ -267,7 +267,7 @@ impl Leases {
         } else if let Some(conflict) = field.conflict(office.options) {
             conflict
         } else if present < quorum {
-            format!("{present} candidates are present, and the quorum is {quorum}")
+            format!("only {present} of the {quorum} candidates of a quorum are present")
         } else if let Rule::Vote(vote) = rule {
             vote.explain(cx, office, &field)
         } else {

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::engine::services::shared::heirs;
 use crate::model::LifeId;
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
@@ -45,7 +44,7 @@ impl Doubt {
     /// Notes what the members state. Returns whether one of them shows that values must go.
     pub(super) fn has_witness(&mut self, cx: &Context) -> bool {
         for life in elders(cx, self.began) {
-            match heirs::doubts(cx, life) {
+            match cx.store.mark_of(life).map(|mark| mark.doubts) {
                 Some(true) => _ = self.fellows.insert(life),
                 Some(false) => _ = self.witnesses.insert(life),
                 None => {}

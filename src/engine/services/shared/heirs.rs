@@ -5,13 +5,14 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::model::keys::key;
 use crate::model::{LifeId, MemberId};
-use crate::store::SetRequest;
 use crate::store::members::owners::score;
-use crate::wire::value::{self, Plain};
 
 /// Time that an heir leaves to those before it. Much longer than a rumor takes, and than members
 /// differ in noticing a death.
 const TURN: Duration = Duration::from_secs(1);
+
+/// Time after which a member is surely synced, unless it is cut off.
+const NEW_TIME: Duration = Duration::from_secs(60);
 
 /// Orders the members for one key; the highest comes first. It ignores weights, so that all members
 /// agree on it at all times.
@@ -19,17 +20,13 @@ pub(super) fn precedence(key: &str, id: &MemberId, life: LifeId) -> (Option<u64>
     (score(key.as_bytes(), id.as_str(), 1), life)
 }
 
-/// Publishes that this node can carry values, and whether it doubts its old ones.
-pub(super) fn announce(cx: &Context, doubts: bool) {
-    let (type_url, value) = value::encode(Plain::Bool(doubts));
-    // Fails only if this node has left or failed, and then it inherits nothing.
-    let _ = cx.store.set_reserved(cx.now, key::SHARES, SetRequest::if_changed(type_url, &value));
-}
-
-/// Whether a member states that it doubts its old values; `None` if it has held none.
-pub(super) fn doubts(cx: &Context, life: LifeId) -> Option<bool> {
-    cx.store.entry(key::SHARES, life).map(|entry| {
-        matches!(value::read(entry.type_url(), entry.value(), false), Plain::Bool(true))
+/// Whether a member is present that may not be synced yet. Members of older releases never have a
+/// mark, so they count only for a while.
+pub(super) fn has_newcomer(cx: &Context) -> bool {
+    cx.members.others().any(|(life, member)| {
+        member.is_present()
+            && cx.now.since(member.claim.since) < NEW_TIME
+            && cx.store.mark_of(life).is_none()
     })
 }
 

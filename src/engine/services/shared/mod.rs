@@ -22,6 +22,7 @@ use crate::model::{LifeId, MemberStatus, NodeState};
 use crate::store::entries::entry::Entry;
 use crate::store::news::News;
 use crate::store::shared::index::{carried_rank, rank};
+use crate::store::shared::mark::Mark;
 use crate::time::Time;
 use agenda::Agenda;
 use doubt::Doubt;
@@ -46,6 +47,8 @@ pub(crate) struct Carrier {
     withheld: BTreeSet<Box<str>>,
     /// This node could publish at the last look.
     could_write: bool,
+    /// Not all keys have had their look since a carrier has changed.
+    is_reviewing: bool,
     doubt: Option<Doubt>,
     /// The end of a very long pause, until this node meets a member that has run meanwhile.
     woke: Option<Time>,
@@ -71,20 +74,42 @@ fn can_write(cx: &Context) -> bool {
 impl Carrier {
     /// Plans a look if the news may concern shared values.
     pub(crate) fn on_news(&mut self, cx: &mut Context, news: News) {
-        let is_present = |life: &LifeId| cx.store.members.status(*life).is_present();
-        let has_changed = news.has(News::VIEW)
-            && (self.could_write != can_write(cx)
-                || self.carriers.iter().any(|(life, was)| is_present(life) != *was));
-        if has_changed {
-            self.review_all(cx);
+        if news.has(News::VIEW) {
+            self.follow_view(cx);
         }
         if news.has(News::SHARED) || self.agenda.next() <= cx.now {
             cx.timers.hasten(Timer::Shared, cx.now);
         }
     }
 
+    /// Reviews all keys if a carrier has come or gone, or this node may write again or no more.
+    fn follow_view(&mut self, cx: &Context) {
+        let is_present = |life: &LifeId| cx.store.members.status(*life).is_present();
+        if self.could_write != can_write(cx)
+            || self.carriers.iter().any(|(life, was)| is_present(life) != *was)
+        {
+            self.review_all(cx);
+        }
+    }
+
+    /// Publishes this node's mark, from the time at which it is synced and holds a shared value.
+    fn announce(&self, cx: &mut Context) {
+        let former = cx.store.mark_of(cx.me());
+        if former.is_none() && !(can_write(cx) && cx.store.shared_size().0 > 0) {
+            return;
+        }
+        // Only newcomers need it, and each change is a message to all.
+        let has_orphans =
+            (self.is_reviewing || !self.orphans.is_empty()) && heirs::has_newcomer(cx);
+        let mark = Mark { doubts: self.doubt.is_some(), has_orphans };
+        // Fails only if this node has left or failed, and then it inherits nothing.
+        if former != Some(mark) && cx.store.set_mark(cx.now, mark).is_ok() {
+            local::drain(cx);
+        }
+    }
+
     fn review_all(&mut self, cx: &Context) {
-        self.could_write = can_write(cx);
+        (self.could_write, self.is_reviewing) = (can_write(cx), cx.store.shared_size().0 > 0);
         self.carriers.clear();
         for key in cx.store.shared_keys().into_iter().chain(std::mem::take(&mut self.withheld)) {
             self.agenda.hasten(&key, cx.now);
@@ -113,6 +138,9 @@ impl Carrier {
 
     /// Follows a change of the present members. `was_alone`: a very long isolation has ended.
     pub(crate) fn on_ring_changed(&mut self, cx: &mut Context, was_alone: bool) {
+        // At once, because the next frame may be a newcomer's comparison.
+        self.follow_view(cx);
+        self.announce(cx);
         let woke = self.woke.take_if(|woke| doubt::elders(cx, *woke).next().is_some());
         let alone = was_alone.then(|| cx.now.back(cx.settings.record_time()));
         if let Some(before) = woke.max(alone) {
@@ -145,13 +173,12 @@ impl Carrier {
             });
         }
         let decision = self.settle_doubt(cx);
-        if cx.members.role().writes() && cx.store.shared_size().0 > 0 {
-            heirs::announce(cx, self.doubt.is_some());
-        }
         for _ in 0..most {
             let Some(key) = self.agenda.pop(cx.now) else { break };
             self.look_at(cx, look, &key);
         }
+        self.is_reviewing &= self.agenda.next() <= cx.now;
+        self.announce(cx);
         cx.timers.set(Timer::Shared, expiry.min(decision).min(self.agenda.next().max(cx.now)));
     }
 

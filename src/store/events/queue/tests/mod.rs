@@ -722,6 +722,7 @@ fn members_that_change_while_the_table_is_read() {
     let b = Bench::new();
     let subscriber = Subscriber {
         view: false,
+        shared: false,
         tag: 10,
         node: 7,
         sub: 1,

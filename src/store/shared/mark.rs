@@ -1,0 +1,52 @@
+//! The entry `cluster:shares`, with which a member shows that it can inherit shared values.
+
+use crate::error::Result;
+use crate::model::LifeId;
+use crate::model::keys::key;
+use crate::store::entries::entry::Entry;
+use crate::store::{SetRequest, Store};
+use crate::time::Time;
+use crate::wire::value::{self, Plain};
+
+const DOUBTS: i64 = 1;
+const HAS_ORPHANS: i64 = 2;
+
+/// What an heir states.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Mark {
+    /// It was cut off for so long that others may have deleted and forgotten its values.
+    pub doubts: bool,
+    /// It may hold versions that no entry carries, so a newcomer that equals it still lacks them.
+    pub has_orphans: bool,
+}
+
+fn read(entry: &Entry) -> Mark {
+    let flags = match value::read(entry.type_url(), entry.value(), false) {
+        Plain::Int(flags) => flags,
+        _ => 0,
+    };
+    Mark { doubts: flags & DOUBTS != 0, has_orphans: flags & HAS_ORPHANS != 0 }
+}
+
+impl Store {
+    /// The mark of a member, if it has one.
+    pub(crate) fn mark_of(&self, life: LifeId) -> Option<Mark> {
+        self.entry(key::SHARES, life).as_ref().map(read)
+    }
+
+    /// Publishes the mark of this node.
+    pub(crate) fn set_mark(&self, now: Time, mark: Mark) -> Result<u64> {
+        let flags = i64::from(mark.doubts) * DOUBTS + i64::from(mark.has_orphans) * HAS_ORPHANS;
+        let (type_url, value) = value::encode(Plain::Int(flags));
+        self.set_reserved(now, key::SHARES, SetRequest::if_changed(type_url, &value))
+    }
+
+    /// Whether this node may lack shared values although it equals `peer`. A peer without a mark
+    /// cannot know, so the marks of all members count then.
+    pub(crate) fn may_lack_shared(&self, now: Time, peer: LifeId) -> bool {
+        let any = || {
+            self.get(now, None, key::SHARES, false).iter().any(|view| read(&view.entry).has_orphans)
+        };
+        self.mark_of(peer).map_or_else(any, |mark| mark.has_orphans)
+    }
+}
