@@ -372,7 +372,7 @@ mod tests {
         let error = |config: Config| config.settings().unwrap_err().message().to_owned();
         assert!(error(config.clone().tag("zone", "us")).contains("set only one"));
         let full = ["a", "b", "c"].iter().fold(config, |c, name| c.tag(*name, "x".repeat(194)));
-        assert!(error(full).contains("zone and tags make 608 bytes"));
+        assert!(error(full).contains("zone, weight and tags make 608 bytes"));
     }
 
     #[test]

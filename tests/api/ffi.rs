@@ -424,7 +424,7 @@ fn invalid_key_length_or_flag_is_refused() {
         assert_eq!(with(value, 1, 0, 0), (0, first + 1));
 
         let mut list = null_mut();
-        is(gossip_get(node, null(), c"k".as_ptr(), 1, 4, &mut list), InvalidArgument);
+        is(gossip_get(node, null(), c"k".as_ptr(), 1, 1 << 30, &mut list), InvalidArgument);
         is(gossip_get(node, c"".as_ptr(), c"k".as_ptr(), 1, 0, &mut list), InvalidArgument);
         is(gossip_get(node, long_c.as_ptr(), c"k".as_ptr(), 1, 0, &mut list), InvalidArgument);
         is(gossip_get(node, null(), c"k".as_ptr(), 1, 0, null_mut()), InvalidArgument);

@@ -7,6 +7,7 @@
 pub mod contacts;
 pub mod orphans;
 pub mod owners;
+mod rankings;
 pub mod topology;
 
 use std::net::SocketAddr;

@@ -8,14 +8,10 @@ use std::ops::Range;
 use xxhash_rust::xxh64::xxh64;
 
 use crate::error::{Error, Result, Status, shown};
-use crate::model::{ClaimRef, Contact, MemberStatus, ZONE_TAG};
-use crate::store::members::{MemberView, Members, Table};
+use crate::model::{ClaimRef, Contact, LifeId, MemberStatus, ZONE_TAG};
 
 /// The multiplier of xorshift64*.
 const MULTIPLIER: u64 = 2_685_821_657_736_338_717;
-
-/// Maximum number of tags whose rankings are kept. Hosts with more pay for a new one at each call.
-const RANKINGS_MAX: usize = 64;
 
 /// The shifts of xorshift64*. They are linear, so key and name can each be shifted in advance.
 fn shifted(bytes: &[u8]) -> u64 {
@@ -97,8 +93,12 @@ pub(super) struct Ranking {
 type Standing = (u64, Reverse<usize>);
 
 impl Ranking {
-    fn new(table: &Table, tag: Option<&str>) -> Ranking {
-        let eligible = table.rows.values().filter(|row| is_eligible(row.status, &row.contact, tag));
+    pub(super) fn new<'a>(
+        rows: impl Iterator<Item = &'a ClaimRef>,
+        own: LifeId,
+        tag: Option<&str>,
+    ) -> Ranking {
+        let eligible = rows.filter(|row| is_eligible(row.status, &row.contact, tag));
         let mut rows: Vec<&ClaimRef> = eligible.collect();
         rows.sort_by(|a, b| (&a.life.id, a.life.rank()).cmp(&(&b.life.id, b.life.rank())));
         let mut rows: Vec<(usize, &ClaimRef)> = rows.into_iter().enumerate().collect();
@@ -112,8 +112,17 @@ impl Ranking {
                 rivals.push(Rival { row: row.clone(), names: first..all.len(), order });
             }
         }
-        let own = rivals.iter().position(|rival| rival.row.nonce == table.own);
+        let own = rivals.iter().position(|rival| rival.row.nonce == own);
         Ranking { tag: tag.map(Box::from), rivals, zones, names: all, own }
+    }
+
+    pub(super) fn tag(&self) -> Option<&str> {
+        self.tag.as_deref()
+    }
+
+    /// Number of members.
+    pub(super) fn len(&self) -> usize {
+        self.rivals.len()
     }
 
     fn standing(&self, key: u64, rival: &Rival) -> Standing {
@@ -123,7 +132,8 @@ impl Ranking {
     }
 
     /// The first owners, the best one first.
-    fn first(&self, key: u64, choice: &Choice<'_>) -> Vec<&Rival> {
+    pub(super) fn first(&self, key: &[u8], choice: &Choice<'_>) -> Vec<LifeId> {
+        let key = shifted(key);
         let ranked = |rival| (0, Reverse(self.standing(key, rival)), rival);
         let mut all: Vec<(usize, Reverse<Standing>, &Rival)> =
             self.rivals.iter().map(ranked).collect();
@@ -137,12 +147,12 @@ impl Ranking {
             all.truncate(choice.count);
         }
         all.sort_unstable_by_key(|(turn, standing, _)| (*turn, *standing));
-        all.into_iter().map(|(_, _, rival)| rival).collect()
+        all.into_iter().map(|(_, _, rival)| rival.row.nonce).collect()
     }
 
     /// This node's place among the first owners, from 1. Allocates nothing.
-    fn place(&self, key: u64, choice: &Choice<'_>) -> Option<usize> {
-        let at = self.own?;
+    pub(super) fn place(&self, key: &[u8], choice: &Choice<'_>) -> Option<usize> {
+        let (at, key) = (self.own?, shifted(key));
         let own = self.standing(key, &self.rivals[at]);
         let above = |part: &Range<usize>, most: usize| {
             let rivals = self.rivals[part.clone()].iter();
@@ -158,63 +168,4 @@ impl Ranking {
         };
         (before < choice.count).then_some(before + 1)
     }
-}
-
-impl Members {
-    /// Calls `read` with the ranking of a tag, unless it has fewer than `min` members.
-    fn with_ranking<R>(
-        &self,
-        choice: &Choice<'_>,
-        min: usize,
-        read: impl FnOnce(&Table, &Ranking) -> R,
-    ) -> Result<R> {
-        let is_it = |ranking: &&Ranking| ranking.tag.as_deref() == choice.tag;
-        let checked = |table: &Table, ranking: &Ranking| match ranking.rivals.len() {
-            count if count < min => Err(too_few(count, min, choice.tag)),
-            _ => Ok(read(table, ranking)),
-        };
-        {
-            let table = self.table.read();
-            if let Some(ranking) = table.rankings.iter().find(is_it) {
-                return checked(&table, ranking);
-            }
-        }
-        let mut table = self.table.write();
-        let ranking = Ranking::new(&table, choice.tag);
-        let result = checked(&table, &ranking);
-        table.rankings.retain(|known| !is_it(&known));
-        table.rankings.truncate(RANKINGS_MAX - 1);
-        table.rankings.push(ranking);
-        result
-    }
-
-    /// The owners of a key, the first one first.
-    ///
-    /// # Errors
-    /// `NotReady`: fewer than `min` members are eligible.
-    pub fn owners(&self, key: &[u8], choice: &Choice<'_>, min: usize) -> Result<Vec<MemberView>> {
-        self.with_ranking(choice, min, |table, ranking| {
-            // The ranking is kept while a member changes between alive and suspect.
-            let rows = ranking.first(shifted(key), choice).into_iter();
-            rows.filter_map(|rival| table.rows.get(rival.row.nonce))
-                .map(|r| table.view(r))
-                .collect()
-        })
-    }
-
-    /// This node's place among the owners of a key, from 1.
-    ///
-    /// # Errors
-    /// Those of [`Members::owners`].
-    pub fn owns(&self, key: &[u8], choice: &Choice<'_>, min: usize) -> Result<Option<usize>> {
-        self.with_ranking(choice, min, |_, ranking| ranking.place(shifted(key), choice))
-    }
-}
-
-fn too_few(count: usize, min: usize, tag: Option<&str>) -> Error {
-    let tag = tag.map_or(String::new(), |tag| format!(" and the tag {}", shown(tag)));
-    let text = format!(
-        "the members with a weight above 0{tag} are {count}, and owners_min is {min}; wait for more"
-    );
-    Error::new(Status::NotReady, text)
 }
