@@ -1107,7 +1107,7 @@ void gossip_topology_free(gossip_topology *topology);
 // with gossip_entries_free.
 //
 // GOSSIP_ERR_EXCLUDED (errbuf says why), GOSSIP_ERR_BAD_SETTING (the node has no roster_key),
-// GOSSIP_ERR_ID_TAKEN.
+// GOSSIP_ERR_BANNED, GOSSIP_ERR_ID_TAKEN.
 gossip_status gossip_roster(gossip_node node,
                             uint64_t *version,
                             gossip_entries **out,

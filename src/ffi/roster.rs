@@ -17,7 +17,7 @@ use crate::runtime::host::clock;
 /// with gossip_entries_free.
 ///
 /// GOSSIP_ERR_EXCLUDED (errbuf says why), GOSSIP_ERR_BAD_SETTING (the node has no roster_key),
-/// GOSSIP_ERR_ID_TAKEN.
+/// GOSSIP_ERR_BANNED, GOSSIP_ERR_ID_TAKEN.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_roster(
     node: gossip_node,

@@ -19,11 +19,15 @@ impl Store {
     /// The version of the roster.
     ///
     /// # Errors
-    /// `BadSetting`: the node has no roster. `Excluded`.
+    /// `BadSetting`: the node has no roster. `Banned`, `Excluded`.
     pub fn roster_version(&self) -> Result<u64> {
         if self.settings().roster_key.is_empty() {
             let text = "this node has no roster; open it with the setting roster_key";
             return Err(Error::new(Status::BadSetting, text));
+        }
+        // The exclusion follows a ban at once, and must not change the error from call to call.
+        if let Some(error) = self.why_over().filter(|error| error.status() == Status::Banned) {
+            return Err(error);
         }
         let shown = self.roster.lock();
         shown
