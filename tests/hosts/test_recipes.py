@@ -12,7 +12,8 @@ import sys
 from pathlib import Path
 
 from driver import LIMIT_SECONDS, ROOT, until
-from test_readme import free_port, until_answer
+from terminals import free_ports
+from test_readme import until_answer
 
 # The driver puts the binding on the path.
 # isort: split
@@ -48,7 +49,8 @@ def test_mesh_adds_only_annotations_to_the_deployment() -> None:
 
 def test_service_is_ready_with_its_cluster_and_leaves_on_sigterm(tmp_path: Path) -> None:
     (tmp_path / "keys").write_text(cluster_gossip.new_key())
-    seed, port = f"127.0.0.1:{free_port()}", free_port()
+    port = free_ports()
+    seed = f"127.0.0.1:{port + 1}"
     sealed = {"cluster": "shop", "seal": "require", "keys_file": str(tmp_path / "keys")}
     settings = {**sealed, "id": "service", "bind": "127.0.0.1:0", "seeds": seed}
     variables = {f"CLUSTER_GOSSIP_{name.upper()}": value for name, value in settings.items()}

@@ -101,7 +101,7 @@ fn signals_are_passed_on_and_the_successor_waits_for_the_end() {
     let site = Site::new("cli-lead-signals");
     let ends_slowly = "echo term >>signals; until [ -e may-end ]; do sleep 0.05; done; exit 9";
     let script =
-        format!("trap 'echo hup >>signals' HUP; trap '{ends_slowly}' TERM; {NOTES_ITSELF}");
+        format!("trap 'echo usr1 >>signals' USR1; trap '{ends_slowly}' TERM; {NOTES_ITSELF}");
     let mut first = site.lead("first", "--lease 60s", &script);
     let run = site.run_after(0);
     let [mut second, mut third] =
@@ -114,11 +114,12 @@ fn signals_are_passed_on_and_the_successor_waits_for_the_end() {
     let (code, why) = failure(&["-a", &site.seed, "lead", "job", "--quorum", "2", "--", "true"]);
     assert!(code == 2 && why.contains("give all candidates the same"), "{why}");
 
-    signal("-HUP", first.0.id());
-    until("SIGHUP arrives", || site.read("signals") == "hup\n");
+    // Not SIGHUP, which stays ignored if the tests run under nohup.
+    signal("-USR1", first.0.id());
+    until("SIGUSR1 arrives", || site.read("signals") == "usr1\n");
     assert!(runs(run.child));
     signal("-TERM", first.0.id());
-    until("SIGTERM arrives", || site.read("signals") == "hup\nterm\n" && !runs(run.child));
+    until("SIGTERM arrives", || site.read("signals") == "usr1\nterm\n" && !runs(run.child));
     let leader = json(&["-a", &site.seed, "--json", "leader", "job"]);
     assert_eq!((&leader["id"], &leader["tags"]["cluster.weight"]), (&"first".into(), &"0".into()));
     assert_eq!(site.all_runs().len(), 1);
