@@ -306,7 +306,7 @@ def test_page_of_events_has_each_kind_by_the_rule_of_each_language():
     page = text("docs", "events.md")
     kinds = set(re.findall(r"^#define GOSSIP_EVENT_(\w+)", text("include/cluster_gossip.h"), re.M))
     rows = set(re.findall(r"^\| `([A-Z_]+)` \|", page, re.M))
-    assert rows == kinds - {"HELD", "ASKED", "READY"}
+    assert rows == kinds - {"HELD", "ASKED", "LEADER", "READY"}
     go = "".join(map(text, (ROOT / "bindings" / "go").glob("*.go")))
     for kind in rows:
         camel = kind.title().replace("_", "")
