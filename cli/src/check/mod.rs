@@ -52,9 +52,14 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
             })
         };
         let problems: Vec<_> = findings.iter().map(row).collect();
-        let leaders: Vec<_> = leaders.iter().map(elections::json).collect();
-        let all =
-            json!({ "alive": alive, "problems": problems, "leaders": leaders, "shared": keys });
+        let mut all = json!({ "alive": alive, "problems": problems });
+        // Only if there are any, because scripts may compare the whole result.
+        if !leaders.is_empty() {
+            all["leaders"] = leaders.iter().map(elections::json).collect();
+        }
+        if !keys.is_empty() {
+            all["shared"] = json!(keys);
+        }
         out.json(&all)?;
     } else {
         for election in &leaders {
