@@ -82,11 +82,16 @@ def main(arguments: list[str]) -> None:
     if len(arguments) != 2:
         sys.exit("usage: plot.py JSON SVG")
     source, image = map(Path, arguments)
-    rows = json.loads(source.read_text("utf-8"))["rows"]
-    compared = [row for row in rows if row["group"] != "languages"]
-    if not compared:
-        sys.exit(f"{source} has no row that compares systems")
-    image.write_text(draw(compared), encoding="utf-8")
+    try:
+        rows = json.loads(source.read_text("utf-8"))["rows"]
+        compared = [row for row in rows if row["group"] != "languages"]
+        if not compared:
+            sys.exit(f"{source} has no row that compares systems")
+        image.write_text(draw(compared), encoding="utf-8")
+    except OSError as error:
+        sys.exit(f"{error.filename}: {error.strerror}")
+    except (ValueError, KeyError, TypeError) as error:
+        sys.exit(f"{source} is no output of run.py --json: {error!r}")
 
 
 if __name__ == "__main__":

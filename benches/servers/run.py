@@ -58,6 +58,15 @@ def parse() -> argparse.Namespace:
     for folder in options.library:
         if not (folder / systems.LIBRARY).is_file():
             parser.error(f"{folder} has no {systems.LIBRARY}")
+        if options.library.count(folder) > 1:
+            parser.error(f"--library names {folder} twice; copy it to measure it twice")
+    if options.json:
+        # Now, so that a wrong path costs no measurement.
+        try:
+            options.json.parent.mkdir(parents=True, exist_ok=True)
+            options.json.open("a").close()
+        except OSError as error:
+            parser.error(f"{options.json} cannot be written: {error.strerror}")
     return options
 
 
@@ -99,7 +108,6 @@ def main() -> None:
     parts = groupby(summaries, lambda row: row["group"] == "languages")
     print("\n\n".join(table(list(part)) for _, part in parts))
     if options.json:
-        options.json.parent.mkdir(parents=True, exist_ok=True)
         stored = json.dumps({"load": asdict(load), "rows": summaries}, indent=1)
         options.json.write_text(stored + "\n", encoding="utf-8")
 

@@ -80,6 +80,23 @@ def test_two_libraries_get_a_column_each(tmp_path):
     assert {name: len(rounds) for name, rounds in row["rounds"].items()} == dict.fromkeys(names, 2)
 
 
+def test_wrong_paths_are_refused_before_measuring(tmp_path):
+    library = f"--library={ROOT / 'target/release'}"
+    for options, text in (([library] * 2, "twice"), (["--json", tmp_path], "cannot be written")):
+        done = run("read", *options)
+        assert done.returncode == 2 and text in done.stderr and "round 1" not in done.stderr
+
+
+@pytest.mark.parametrize("content", [None, "{", "{}", "[]", '{"rows": [{"group": "keys"}]}'])
+def test_plot_names_a_file_without_figures(tmp_path, content):
+    source, image = tmp_path / "servers.json", tmp_path / "servers.svg"
+    if content is not None:
+        source.write_text(content)
+    command = [sys.executable, BENCH / "plot.py", source, image]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and done.stderr.startswith(str(source)) and not image.exists()
+
+
 def test_member_that_ends_fails_the_run(tmp_path):
     (tmp_path / "libcluster_gossip.so").write_text("no library")
     done = run("read", "--library", tmp_path)
