@@ -216,11 +216,33 @@ func lacksMemory(t *testing.T) bool {
 	return true
 }
 
+// stockRuntime gives the runtime of Go free heap and idle threads. It ends the process if it gets
+// no address space for either. Its heap begins at a random place and grows by 64 MiB, so any
+// allocation may be the one that needs more.
+func stockRuntime() {
+	var locked, ended sync.WaitGroup
+	threads := runtime.GOMAXPROCS(0) + 4
+	locked.Add(threads)
+	ended.Add(threads)
+	for range threads {
+		go func() {
+			defer ended.Done()
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			locked.Done()
+			locked.Wait()
+		}()
+	}
+	ended.Wait()
+	runtime.KeepAlive(make([]byte, size))
+	runtime.GC()
+}
+
 // withLittleMemory calls a function while there is no memory for half a value of size.
 func withLittleMemory(t *testing.T, call func()) {
 	t.Helper()
-	// The runtime of Go ends the process if it gets no memory itself.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	stockRuntime()
 	var limit syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_AS, &limit))
 	statm, err := os.ReadFile("/proc/self/statm")
@@ -268,9 +290,9 @@ func TestLackOfMemoryEndsNoComputing(t *testing.T) {
 	watch := consensus(t, node, parts)
 	<-small
 	set(t, node, "key", cg.Bytes(make([]byte, size)))
+	stacks := make([]byte, 1<<20)
 	withLittleMemory(t, func() {
 		small <- true
-		stacks := make([]byte, 1<<20)
 		until(t, "the goroutine pauses", func() bool {
 			found := string(stacks[:runtime.Stack(stacks, true)])
 			for _, stack := range strings.Split(found, "\n\n") {
