@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Sets the machine up, builds, and runs the test suites: those of the gate, or all.
 
-The output of a step goes to build/test-logs/NAME.log. The terminal shows its result, with the end
-of the log if it failed. The other suites run even if one fails.
+The output of a step goes to build/test-logs/NAME.log. The terminal shows its result, and if it
+failed, the first failure and the end of the log. The other suites run even if one fails.
 
 The last line is the total: "N passed, N failed, N skipped". The exit status is 1 if a test failed
 or a suite ran no test. If CI=true, it is also 1 if a test was skipped.
@@ -60,6 +60,21 @@ def judge(result: schedule.Result, text: str) -> tuple[Counts, str]:
     return total([counts or Counts(), Counts(failed=1)]), reason
 
 
+def excerpt(text: str) -> list[str]:
+    """The end of a log, after the lines around its first failure if that is further up."""
+    lines = text.splitlines()
+    tail = max(len(lines) - TAIL_LINES, 0)
+    named = set(failures(text))
+    first = next((n for n, line in enumerate(lines) if line in named), None)
+    if first is None:
+        return lines[tail:]
+    # Go prints the reason above the line that names the test, other suites below it.
+    start, end = max(first - TAIL_LINES, 0), first + TAIL_LINES
+    if end >= tail:
+        return lines[min(start, tail) :]
+    return [*lines[start:end], "[...]", *lines[tail:]]
+
+
 def report(result: schedule.Result, strict: bool) -> tuple[Counts, list[str]]:
     """Prints the result of a step. Returns its counts, and lines that name what failed."""
     name = result.step.name
@@ -69,8 +84,8 @@ def report(result: schedule.Result, strict: bool) -> tuple[Counts, list[str]]:
     verdict = ("FAILED" if is_bad else "ok") + (f", {counts}" if result.step.count else "")
     print(f"{name}: {verdict} in {result.seconds:.0f} s{': ' if reason else ''}{reason}")
     if is_bad and result.log:
-        print(f"--- {result.step.command}\n--- the end of {result.log}")
-        print(*text.splitlines()[-TAIL_LINES:], "---", sep="\n")
+        print(f"--- {result.step.command}\n--- from {result.log}")
+        print(*excerpt(text), "---", sep="\n")
     elif counts.skipped:
         print(
             *(f"    {line}" for line in text.splitlines() if line[:4].lower() == "skip"), sep="\n"

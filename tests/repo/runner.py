@@ -14,7 +14,8 @@ from suites import schedule, table
 from suites.counts import Counts, closing_line
 from suites.schedule import Result, Step
 
-judge = runpy.run_path(str(TOOLS / "test.py"))["judge"]
+RUNNER = runpy.run_path(str(TOOLS / "test.py"))
+judge, excerpt = RUNNER["judge"], RUNNER["excerpt"]
 
 
 def failures(folder, *steps, limit=60):
@@ -63,6 +64,13 @@ def test_steps_that_hold_the_same_thing_do_not_overlap(tmp_path):
 def test_broken_suite_counts_as_a_failure(failure, output, counts):
     result = Result(Step("suite", "", count=closing_line), 0, failure, None)
     assert judge(result, output)[0] == counts
+
+
+@pytest.mark.parametrize("passed_after", [0, 59, 500])
+def test_excerpt_shows_why_a_test_failed_and_the_end(passed_after):
+    log = ["early"] + ["ok"] * 500 + ["the reason", "--- FAIL: TestA"] + ["ok"] * passed_after
+    shown = excerpt("\n".join([*log, "the end"]))
+    assert [shown.count(line) for line in ("early", "the reason", "the end")] == [0, 1, 1]
 
 
 @pytest.mark.parametrize("everything", [False, True])
