@@ -321,7 +321,11 @@ pub fn spreads_within(world: &World) -> Duration {
     // Two members that are equal may both have no way to a third. The next probe between that one
     // and a fourth finds the difference.
     let probe = |s: &Settings| if is_whole { Duration::ZERO } else { s.probe_interval * 2 };
-    let within = |s: &Settings| s.gossip_settle + s.gossip_interval * rounds + probe(s);
+    // Pushes end when they find no difference, and leave the last members to the probes. Each point
+    // against a member's health delays those by one interval.
+    let health = members.iter().map(|n| world.nodes[*n].metric("health")).max().unwrap_or(0);
+    let late = |s: &Settings| s.probe_interval * health as u32;
+    let within = |s: &Settings| s.gossip_settle + s.gossip_interval * rounds + probe(s) + late(s);
     settings().map(|s| within(s)).max().unwrap_or_default()
 }
 
