@@ -223,6 +223,7 @@ impl Sync {
 
     /// Fetches announced entries that this node lacks.
     pub(super) fn note_announced(&mut self, cx: &mut Context, peer: LifeId, news: Announcement) {
+        self.requests.on_announced(cx, news.owner);
         self.gaps.add_announced(cx, peer, news);
     }
 

@@ -162,6 +162,18 @@ impl Requests {
         request.until = cx.now + time;
     }
 
+    /// Handles an announcement of missing entries: closes a request that has been answered. Its
+    /// peer may have nothing more, and would keep the announcer from sending until it expires.
+    pub(super) fn on_announced(&mut self, cx: &Context, owner: LifeId) {
+        let is_answered = |request: &Request| match request.announced {
+            0 => cx.members.get(owner).is_some_and(|m| m.log.held().watermark > request.watermark),
+            announced => has_arrived(cx, owner, announced),
+        };
+        if self.open.get(&owner).is_some_and(is_answered) {
+            self.open.remove(&owner);
+        }
+    }
+
     /// Extends the requests to a peer of which an unfinished message is arriving.
     pub(super) fn on_receiving(&mut self, cx: &Context, sender: LifeId) {
         for request in self.open.values_mut().filter(|r| r.peer == sender && r.announced > 0) {
@@ -218,8 +230,35 @@ pub(super) fn request_from_owner(cx: &mut Context, owner: LifeId) {
 mod tests {
     use super::*;
     use crate::config::settings::Settings;
+    use crate::engine::sync::apply::apply;
     use crate::engine::testing::{START, engine, record};
     use crate::model::MemberStatus;
+    use crate::wire::segment::{Segment, SegmentBuilder};
+
+    #[test]
+    fn announcement_closes_only_a_request_that_was_answered() {
+        let [owner, peer, other] = [2, 3, 4].map(LifeId);
+        // The last number of the transfer (0: datagrams), and of what has arrived.
+        for (announced, arrived, is_open) in
+            [(0, 0, true), (0, 5, false), (7, 5, true), (5, 5, false)]
+        {
+            let mut engine = engine(Settings::default());
+            for life in [owner, peer, other] {
+                engine.merge_for_test(START, LifeId(9), record(life, 1, MemberStatus::Alive));
+            }
+            let (cx, mut requests) = (&mut engine.cx, Requests::default());
+            requests.open(cx, peer, &[owner]);
+            requests.on_transfer_begin(cx, peer, owner, announced);
+            if arrived > 0 {
+                let body = SegmentBuilder::new(owner, 0, 0, false).finish(arrived);
+                apply(cx, &mut requests, peer, &Segment::decode(&body).expect("a segment"), 0);
+            }
+            requests.on_announced(cx, owner);
+            let mut rows = cx.members.digest_rows(&[owner]);
+            requests.mark(cx, other, &mut rows);
+            assert_eq!(rows[0].asked, is_open, "{announced}, {arrived}");
+        }
+    }
 
     #[test]
     fn pretended_transfer_does_not_block_the_owner() {

@@ -233,3 +233,24 @@ fn two_hot_keys_at_10_khz_converge() {
     converge(&mut world, seed, 10 * SECOND);
     settled(&mut world, seed);
 }
+
+/// Each value takes another tree, and comes while the request for the last one is still open.
+#[test]
+fn large_values_in_quick_succession_wait_for_no_timeout() {
+    for seed in seeds(3) {
+        let mut world = at_rest(seed, Network::default(), 20);
+        let (owner, size, count) = (world.nodes[0].nonce, 40_000, 20);
+        let before = world.traffic.bytes();
+        for n in 0..count {
+            let (key, start) = (format!("k{n}"), world.now);
+            world.set(0, &key, &noise(n, size), None);
+            let has_it = |node: &SimNode| node.store.entry(&key, owner).is_some();
+            assert!(world.run_until(SECOND, MS, |w| w.nodes.iter().all(has_it)), "seed {seed}");
+            let took = world.now.since(start);
+            assert!(took < 25 * MS, "seed {seed}: value {n} took {took:?}");
+            world.run(10 * MS);
+        }
+        let times = (world.traffic.bytes() - before) as f64 / (19 * count * size) as f64;
+        assert!(times < 1.1, "seed {seed}: {times} times the minimum");
+    }
+}
