@@ -140,11 +140,11 @@ pub(super) fn on_dropped(cx: &mut Context, dropped: &Pending) {
     }
 }
 
-/// Sends a vote against a life to the sender of its record, if the sender may lack the IP version
-/// to probe it. All members that have this version may be gone.
+/// Sends a vote against a life to the sender of its record, so that the sender probes it. Nobody
+/// else may: its predecessor on the ring may not know it, or lack its IP version.
 fn notify_sender(cx: &mut Context, sender: LifeId, claim: &Claim) {
     if let Some(to) = cx.members.target(sender)
-        && to.address.is_ipv4() != claim.address.is_ipv4()
+        && sender != claim.nonce
         && cx.outbox.routes.family.reaches(claim.address)
     {
         let (target, incarnation) = (claim.nonce, claim.incarnation);

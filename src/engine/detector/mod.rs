@@ -381,7 +381,8 @@ impl Detector {
         }
     }
 
-    /// Handles `SUSPECT_VOTE`: another member cannot reach a suspect of this node either.
+    /// Handles `SUSPECT_VOTE`: another member cannot reach a suspect of this node either, or a life
+    /// whose record this node has sent.
     pub(super) fn on_suspect_vote(
         &mut self,
         cx: &mut Context,
@@ -394,12 +395,13 @@ impl Detector {
         }
         let is_trusted =
             cx.members.get(sender).is_some_and(|m| m.claim.status == MemberStatus::Alive);
-        // This node never probes a member that it has no way to. Relays may have one.
-        let is_unprobed = cx.members.get(vote.target).is_some_and(|m| {
-            m.claim.status == MemberStatus::Alive && !cx.outbox.routes.reaches(m.claim.address)
+        // Few members may know the life, and then no predecessor probes it. A vote that comes after
+        // a refutation has a lower incarnation.
+        let is_doubted = cx.members.claim(vote.target).is_some_and(|claim| {
+            claim.status == MemberStatus::Alive && claim.incarnation <= vote.incarnation
         });
         if is_trusted
-            && is_unprobed
+            && is_doubted
             && vote.target != cx.me()
             && !self.probes.any(vote.target, ProbeReason::is_turn)
         {

@@ -71,6 +71,23 @@ fn newcomer_that_one_member_cannot_reach_is_known_to_all() {
     }
 }
 
+/// Nobody else can prove its address, so its predecessor on the ring does not probe it. Its random
+/// turn at the seed may take minutes.
+#[test]
+fn seed_drops_a_lost_newcomer_that_nobody_else_knows() {
+    for seed in seeds(8) {
+        let mut world = at_rest(seed, Network::default(), 20);
+        let newcomer = world.start("m20", &[0], |_| ());
+        let listed = |w: &World| w.nodes[0].store.members.present();
+        assert!(world.run_until(SECOND, MS / 10, |w| listed(w) == 21), "seed {seed}");
+        world.lose_host(newcomer);
+        let within = world.nodes[0].settings.suspicion_silent + 3 * SECOND;
+        assert!(world.run_until(within, 100 * MS, |w| listed(w) == 20), "seed {seed}");
+        converge(&mut world, seed, 10 * SECOND);
+        must(seed, checks::quiet(&mut world));
+    }
+}
+
 /// Members behind one address translation may reach only those outside.
 #[test]
 fn members_that_reach_only_the_seed_know_each_other() {
