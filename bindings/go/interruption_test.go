@@ -216,9 +216,9 @@ func lacksMemory(t *testing.T) bool {
 	return true
 }
 
-// stockRuntime gives the runtime of Go free heap and idle threads. It ends the process if it gets
-// no address space for either. Its heap begins at a random place and grows by 64 MiB, so any
-// allocation may be the one that needs more.
+// stockRuntime gives the runtime of Go free heap and idle threads, because the runtime ends the
+// process if it gets no address space for either. Its heap begins at a random place and grows by
+// 64 MiB, so any allocation may be the one that needs more.
 func stockRuntime() {
 	var locked, ended sync.WaitGroup
 	threads := runtime.GOMAXPROCS(0) + 4
