@@ -4,9 +4,10 @@ use cluster_gossip::error::Status;
 use cluster_gossip::model::{Cause, SealMode};
 use cluster_gossip::seal::key::KeyRing;
 use cluster_gossip::store::SetRequest;
-use cluster_gossip::wire::frame::kind;
+use cluster_gossip::wire::frame::{Accusation, Frame, kind};
 use cluster_gossip::wire::packet;
 use gossip_sim::checks::{self, observers};
+use gossip_sim::faults::forge::{Forger, raw};
 use gossip_sim::faults::swarm::KEYS;
 use gossip_sim::run::{MS, SECOND, at_rest, converge, must, seeds};
 use gossip_sim::world::{Network, Start, World};
@@ -32,6 +33,25 @@ fn catch_up(world: &mut World, seed: u64, seconds: u32) {
     let why = different.unwrap_or_else(|| "observers: the members differ".to_owned());
     must(seed, if done { Ok(()) } else { Err(format!("{why} (after {seconds} s)")) });
     must(seed, checks::order(world));
+}
+
+/// An observer answers no probe, so its server would hold it to be dead.
+#[test]
+fn vote_against_an_observer_is_ignored() {
+    for seed in seeds(2) {
+        let mut world = at_rest(seed, Network::default(), 2);
+        let observer = observe(&mut world, 1)[0];
+        catch_up(&mut world, seed, 20);
+        let target = world.nodes[observer].nonce;
+        let vote = Frame::SuspectVote(Accusation { target, incarnation: 1, cause: Cause::Silent });
+        for _ in 0..100 {
+            for (from, to) in [(0, 1), (1, 0)] {
+                Forger::member(&world, from).send(&mut world, to, &[raw(&vote)]);
+            }
+            world.run(100 * MS);
+        }
+        assert_eq!(world.sum("probes_failed"), 0, "seed {seed}");
+    }
 }
 
 #[test]

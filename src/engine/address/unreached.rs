@@ -127,7 +127,7 @@ pub(crate) fn check_member(cx: &mut Context, life: LifeId, probed: Time) -> bool
     true
 }
 
-/// Notifies the senders of a record that is dropped because its address has not answered.
+/// Notifies the first sender of a record that is dropped because its address has not answered.
 pub(super) fn on_dropped(cx: &mut Context, dropped: &Pending) {
     let claim = &dropped.claim;
     if let Some(sender) = dropped.senders.first() {
@@ -140,11 +140,11 @@ pub(super) fn on_dropped(cx: &mut Context, dropped: &Pending) {
     }
 }
 
-/// Sends a vote against a life to the sender of its record, so that the sender probes it. Nobody
-/// else may: its predecessor on the ring may not know it, or lack its IP version.
+/// Sends a vote against a life to the sender of its record, so that the sender probes it. Its
+/// predecessor on the ring may not know it, or may lack its IP version.
 fn notify_sender(cx: &mut Context, sender: LifeId, claim: &Claim) {
     if let Some(to) = cx.members.target(sender)
-        && sender != claim.nonce
+        && claim.status == MemberStatus::Alive
         && cx.outbox.routes.family.reaches(claim.address)
     {
         let (target, incarnation) = (claim.nonce, claim.incarnation);

@@ -103,6 +103,11 @@ impl Indirect {
         Some((life, relay))
     }
 
+    /// Whether a member has refuted a suspicion, and has not answered this node since.
+    pub(super) fn has_refuted(&self, life: LifeId) -> bool {
+        self.0.get(life).is_some_and(|known| known.refutations > 0)
+    }
+
     /// Whether only the predecessor on the ring accuses a member.
     pub(super) fn is_contested(&self, life: LifeId) -> bool {
         self.0.get(life).is_some_and(|known| known.refutations >= REFUTATIONS_MAX)

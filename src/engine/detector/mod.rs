@@ -395,16 +395,7 @@ impl Detector {
         }
         let is_trusted =
             cx.members.get(sender).is_some_and(|m| m.claim.status == MemberStatus::Alive);
-        // Few members may know the life, and then no predecessor probes it. A vote that comes after
-        // a refutation has a lower incarnation.
-        let is_doubted = cx.members.claim(vote.target).is_some_and(|claim| {
-            claim.status == MemberStatus::Alive && claim.incarnation <= vote.incarnation
-        });
-        if is_trusted
-            && is_doubted
-            && vote.target != cx.me()
-            && !self.probes.any(vote.target, ProbeReason::is_turn)
-        {
+        if is_trusted && self.may_be_unprobed(cx, vote.target) {
             self.probes.start(cx, vote.target, ProbeReason::Ring);
         }
         let known = self.suspicions.own_cause(vote.target);
@@ -416,6 +407,23 @@ impl Detector {
             self.raise_cause(cx, vote.target, vote.cause);
         }
         self.on_suspicion_timeout(cx);
+    }
+
+    /// Whether this node must stand in for the predecessor of a life that a vote names. Few members
+    /// may know the life, or have a way to it.
+    fn may_be_unprobed(&self, cx: &Context, life: LifeId) -> bool {
+        let Some(member) = cx.members.get(life) else { return false };
+        if member.claim.status != MemberStatus::Alive
+            || life == cx.me()
+            || !cx.members.role_of(life).is_listed()
+            || self.probes.any(life, ProbeReason::is_turn)
+        {
+            return false;
+        }
+        // Votes go on arriving after a refutation, and must not begin the next suspicion.
+        let is_alive = self.probes.indirect.has_refuted(life)
+            || member.peer.contact().heard + cx.settings.probe_interval > cx.now;
+        !is_alive || !cx.outbox.routes.reaches(member.claim.address)
     }
 
     /// Handles `WRONG_TARGET`: another process has the address of a member, if the frame names a

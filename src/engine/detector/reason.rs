@@ -9,7 +9,7 @@ use crate::wire::frame::Record;
 /// Why a member is probed.
 #[derive(Clone, Debug)]
 pub(super) enum ProbeReason {
-    /// It is the successor on the ring.
+    /// It is the successor on the ring, or this node stands in for its predecessor.
     Ring,
     /// It follows a successor whose host is silent. Many more may be lost.
     Sweep,

@@ -436,6 +436,30 @@ mod tests {
         assert!(detector.suspicions.needs_voters(cx, life).is_none());
     }
 
+    #[test]
+    fn vote_starts_a_probe_only_of_a_silent_member_that_has_not_refuted() {
+        let [target, voter] = [2, 3].map(LifeId);
+        for (has_refuted, is_heard, probes) in
+            [(false, false, 1), (true, false, 0), (false, true, 0)]
+        {
+            let mut engine = engine(Settings::default());
+            for life in [target, voter] {
+                engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+            }
+            let (cx, detector) = (&mut engine.cx, &mut engine.detector);
+            cx.now += cx.settings.probe_interval * 2;
+            if has_refuted {
+                detector.probes.indirect.on_refuted(cx.now, target);
+            }
+            if is_heard {
+                cx.members.get_mut(target).expect("a member").peer.contact_mut().heard = cx.now;
+            }
+            let vote = Accusation { target, incarnation: 1, cause: Cause::Silent };
+            (0..3).for_each(|_| detector.on_suspect_vote(cx, voter, vote));
+            assert_eq!(cx.counters.probes_sent, probes, "{has_refuted}, {is_heard}");
+        }
+    }
+
     /// Accuses a member as stopped, then reports connections to it. Returns the cause that counts.
     fn cause_after(connections: &[Reached], vote: Cause) -> Option<Cause> {
         let (mut engine, target) = (engine(Settings::default()), LifeId(2));
