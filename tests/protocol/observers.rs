@@ -42,6 +42,8 @@ fn vote_against_an_observer_is_ignored() {
         let mut world = at_rest(seed, Network::default(), 2);
         let observer = observe(&mut world, 1)[0];
         catch_up(&mut world, seed, 20);
+        // No vote starts a probe of a life that has just sent a packet.
+        world.pause(observer, 10 * SECOND);
         let target = world.nodes[observer].nonce;
         let vote = Frame::SuspectVote(Accusation { target, incarnation: 1, cause: Cause::Silent });
         for _ in 0..100 {
