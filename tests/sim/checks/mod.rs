@@ -310,7 +310,9 @@ pub fn same_size(
 pub fn spreads_within(world: &World) -> Duration {
     let members = world.members();
     let settings = || members.iter().map(|n| &world.nodes[*n].settings);
-    let is_whole = shares_ip_version(world);
+    let have =
+        |is_v4| members.iter().all(|n| world.nodes[*n].addresses().any(|a| a.is_ipv4() == is_v4));
+    let is_whole = have(true) || have(false);
     if is_whole && settings().all(|s| s.rumors) {
         return Duration::from_millis(100);
     }
@@ -323,27 +325,9 @@ pub fn spreads_within(world: &World) -> Duration {
     settings().map(|s| within(s)).max().unwrap_or_default()
 }
 
-/// Whether all members have one IP version in common.
-fn shares_ip_version(world: &World) -> bool {
-    let has = |n: &usize, is_v4| world.nodes[*n].addresses().any(|a| a.is_ipv4() == is_v4);
-    [true, false].into_iter().any(|is_v4| world.members().iter().all(|n| has(n, is_v4)))
-}
-
-/// Time by which probes may be late with a value that rumors do not bring to all. Pushes end when
-/// they find no difference, and leave the last members to the probes. Each point against a member's
-/// health delays those by one interval.
-fn probes_late_by(world: &World) -> Duration {
-    let members = || world.members().into_iter().map(|n| &world.nodes[n]);
-    if shares_ip_version(world) && members().all(|node| node.settings.rumors) {
-        return Duration::ZERO;
-    }
-    let late = members().map(|node| node.settings.probe_interval * node.metric("health") as u32);
-    late.max().unwrap_or_default()
-}
-
 /// Checks that a value reaches all members in time, if it is set while no fault lasts.
 pub fn at_once(world: &mut World, node: usize) -> Result<(), String> {
-    let within = spreads_within(world) + probes_late_by(world);
+    let within = spreads_within(world);
     let Some(seq) = world.set(node, "fresh", b"f", None) else { return Ok(()) };
     let (id, nonce) = (world.nodes[node].id.clone(), world.nodes[node].nonce);
     let has = |world: &World, n: usize| {
