@@ -19,7 +19,8 @@
 //! | --- | --- |
 //! | [`input`] | packets, timers and commands, passed to their rooms |
 //! | [`report`] | reports on request |
-//! | [`services`] | joining, leaving, observers, bans, deliveries, roster, leaders, shared values |
+//! | [`coordination`] | bans, shared values, leader election, roster, acknowledged writes |
+//! | [`discovery`] | seeds, joining, observers, leaving |
 //! | [`detector`] | who is alive |
 //! | [`rumor`] | speed: fresh entries and claims, down a tree |
 //! | [`sync`] | certainty: comparison and transfer |
@@ -37,7 +38,9 @@
 
 mod address;
 mod context;
+mod coordination;
 mod detector;
+mod discovery;
 pub mod drain;
 mod effects;
 mod input;
@@ -49,7 +52,6 @@ mod membership;
 mod pace;
 mod report;
 mod rumor;
-mod services;
 mod sync;
 mod telemetry;
 #[cfg(test)]
@@ -75,8 +77,30 @@ use crate::wire::{packet, sealed};
 use address::proofs;
 use address::vouching::Vouching;
 use context::Context;
+use coordination::bans::Bans;
+use coordination::delivery::Deliveries;
+pub use coordination::delivery::Outcome;
+use coordination::heartbeat::Heartbeat;
+use coordination::latest::Latest;
+use coordination::leases::Leases;
+use coordination::roster::Roster;
+use coordination::shared::Carrier;
+use coordination::topology::Topology;
 use detector::Detector;
+use discovery::copies::Copies;
+use discovery::isolation::Isolation;
+use discovery::joining::join::Joining;
+use discovery::joining::witnesses::Witnesses;
+use discovery::key_proofs;
+use discovery::leave::Leaving;
+use discovery::nearby::beacons::Beacons;
+use discovery::nearby::hints::Hints;
+use discovery::nearby::remembering::Remembering;
+use discovery::observer::observing::Observing;
+use discovery::path_faults::PathFaults;
+use discovery::renaming;
 use effects::{Effect, Effects, Proven};
+use input::housekeeping;
 use input::rejected::ForeignKey;
 use input::replays::Replays;
 use input::{observer, rejected};
@@ -98,28 +122,6 @@ use pace::budgets::work::WorkBudget;
 use pace::health::PAUSE_MIN;
 pub use report::accusations::Accusation;
 use rumor::Rumors;
-use services::bans::Bans;
-use services::copies::Copies;
-use services::delivery::Deliveries;
-pub use services::delivery::Outcome;
-use services::heartbeat::Heartbeat;
-use services::housekeeping;
-use services::isolation::Isolation;
-use services::joining::join::Joining;
-use services::joining::witnesses::Witnesses;
-use services::key_proofs;
-use services::latest::Latest;
-use services::leases::Leases;
-use services::leave::Leaving;
-use services::nearby::beacons::Beacons;
-use services::nearby::hints::Hints;
-use services::nearby::remembering::Remembering;
-use services::observer::observing::Observing;
-use services::path_faults::PathFaults;
-use services::renaming;
-use services::roster::Roster;
-use services::shared::Carrier;
-use services::topology::Topology;
 pub use sync::largest_read;
 use sync::own_numbers::OwnNumbers;
 use sync::{Sync, Touched};

@@ -32,7 +32,8 @@ const ROOMS: [(&str, &[&str]); 3] = [
         &[
             "input",
             "report",
-            "services",
+            "coordination",
+            "discovery",
             "detector",
             "rumor",
             "sync",

@@ -2,9 +2,10 @@
 //! wakes rarely.
 
 use crate::engine::Engine;
+use crate::engine::discovery::key_proofs;
+use crate::engine::discovery::observer::serving;
+use crate::engine::input::housekeeping;
 use crate::engine::input::rejected;
-use crate::engine::services::observer::serving;
-use crate::engine::services::{housekeeping, key_proofs};
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
 

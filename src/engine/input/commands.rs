@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use crate::config::settings::Settings;
 use crate::engine::Engine;
+use crate::engine::discovery::leave::{self, Leaving};
+use crate::engine::discovery::observer::{observing, serving};
+use crate::engine::input::housekeeping;
 use crate::engine::members::claim::shared_tags;
 use crate::engine::membership::local;
 use crate::engine::membership::removal;
-use crate::engine::services::housekeeping;
-use crate::engine::services::leave::{self, Leaving};
-use crate::engine::services::observer::{observing, serving};
 use crate::error::{Result, Status};
 use crate::model::BanOptions;
 use crate::model::event::Level;

@@ -2,7 +2,8 @@
 //!
 //! The files here have the methods of [`crate::engine::Engine`]. They check an input and pass it to
 //! the room that it concerns. [`driver`] takes the calls of the driver, and [`commands`] those of
-//! hosts. [`chores`] is the work of each second. [`receive`] decodes packets, with [`senders`],
+//! hosts. [`chores`] is the work of each second, and [`housekeeping`] expires and prunes state.
+//! [`receive`] decodes packets, with [`senders`],
 //! [`rejected`] and [`replays`]. [`observer`] chooses what an observer handles. [`roll_out`]
 //! changes keys, and [`nearby`] connects the ways to find members without a seed. Frames:
 //! `COMPRESSED`, `PADDING`, `CLUSTER`.
@@ -11,6 +12,7 @@ mod chores;
 pub(in crate::engine) mod commands;
 pub(in crate::engine) mod driver;
 mod elections;
+pub(in crate::engine) mod housekeeping;
 pub(in crate::engine) mod nearby;
 pub(in crate::engine) mod observer;
 pub(in crate::engine) mod receive;

@@ -4,6 +4,8 @@
 use std::net::SocketAddr;
 
 use crate::engine::Engine;
+use crate::engine::discovery::joining::first_request::send_join;
+use crate::engine::discovery::observer::serving;
 use crate::engine::effects::Effect;
 use crate::engine::input::receive;
 use crate::engine::input::senders::Sender;
@@ -11,8 +13,6 @@ use crate::engine::link::outbox::Target;
 use crate::engine::members::role::{Relation, Role};
 use crate::engine::membership::follow;
 use crate::engine::membership::merge::MergeOutcome;
-use crate::engine::services::joining::first_request::send_join;
-use crate::engine::services::observer::serving;
 use crate::engine::sync::Touched;
 use crate::engine::timers::Timer;
 use crate::error::Status;

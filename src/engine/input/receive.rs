@@ -4,7 +4,10 @@ use std::net::SocketAddr;
 
 use crate::engine::address::{proofs, queries};
 use crate::engine::context::Context;
+use crate::engine::coordination::delivery::proof;
 use crate::engine::detector::Comparison;
+use crate::engine::discovery::joining::{comeback, echo};
+use crate::engine::input::housekeeping;
 use crate::engine::input::senders::{
     Sender, answer_where_sent, identify, locate, note_heard, send_requested,
 };
@@ -15,9 +18,6 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::role::Relation;
 use crate::engine::membership::inform;
 use crate::engine::membership::merge::{self, MergeOutcome};
-use crate::engine::services::delivery::proof;
-use crate::engine::services::housekeeping;
-use crate::engine::services::joining::{comeback, echo};
 use crate::engine::sync::{Sync, Touched, largest_read};
 use crate::engine::telemetry::metrics;
 use crate::engine::{Engine, Path};

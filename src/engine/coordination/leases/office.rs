@@ -1,0 +1,100 @@
+//! Whether this node leads under one name: what its host reads, and what it publishes.
+
+use std::sync::Arc;
+
+use crate::engine::context::Context;
+use crate::engine::coordination::leases::granter::round_time;
+use crate::engine::membership::local;
+use crate::error::{Error, shown};
+use crate::model::LeaderOptions;
+use crate::model::event::Level;
+use crate::model::keys::lead_key;
+use crate::store::leaders::{Seat, Tenure};
+use crate::time::Time;
+
+/// Numbers that this node uses once, under whatever name.
+#[derive(Debug, Default)]
+pub(super) struct Numbers {
+    round: u64,
+    term: u64,
+}
+
+impl Numbers {
+    /// The number of a new round. A late release of an earlier candidacy cannot end its grants.
+    pub(super) fn next_round(&mut self) -> u64 {
+        self.round += 1;
+        self.round
+    }
+
+    /// A term above `known`. The wall clock keeps terms growing when all candidates restart.
+    pub(super) fn next_term(&mut self, cx: &Context, known: u64) -> u64 {
+        self.term = (self.term.max(known) + 1).max(cx.clocks.wall_us / 1000);
+        self.term
+    }
+}
+
+/// This node's tenure under one name.
+#[derive(Debug)]
+pub(super) struct Office {
+    pub seat: Arc<Seat>,
+    pub options: LeaderOptions,
+    pub tenure: Option<Tenure>,
+    /// When the tenure is renewed, by the steady clock.
+    pub renew_at: Time,
+    /// This node does not try to lead until then, by the steady clock.
+    pub quiet_until: Time,
+}
+
+impl Office {
+    pub(super) fn new(seat: Arc<Seat>, options: LeaderOptions) -> Office {
+        Office { seat, options, tenure: None, renew_at: Time::NEVER, quiet_until: Time::default() }
+    }
+
+    /// Begins or extends a tenure. It lasts nine tenths of a lease from `since`. The rest is for
+    /// clocks that differ, and for hosts to stop their work.
+    pub(super) fn hold(&mut self, cx: &mut Context, term: u64, since: Time) {
+        let lease = self.options.lease;
+        let tenure = Tenure { term, until: since + lease * 9 / 10 };
+        self.renew_at = since + round_time(lease);
+        if self.tenure.replace(tenure).is_some() {
+            return cx.store.show_tenure(&self.seat, self.tenure, "");
+        }
+        let text = format!("this node leads {} in term {term}", shown(&self.seat.name));
+        cx.counters.terms_begun += 1;
+        // First, so that a host that leads finds itself named as the leader.
+        self.publish(cx);
+        cx.store.show_tenure(&self.seat, self.tenure, &text);
+        cx.log(Level::Info, || text);
+    }
+
+    /// Ends the tenure against the will of the host. Returns when its grants may be given back.
+    pub(super) fn lose(&mut self, cx: &mut Context, why: &str) -> Option<Time> {
+        let tenure = self.tenure.take()?;
+        let text = format!("this node no longer leads {}: {why}", shown(&self.seat.name));
+        cx.counters.terms_lost += 1;
+        cx.store.show_tenure(&self.seat, None, &text);
+        cx.log(Level::Warn, || text);
+        self.publish(cx);
+        Some(tenure.until + self.options.lease / 10)
+    }
+
+    /// Publishes the candidacy, with the term.
+    pub(super) fn publish(&self, cx: &mut Context) {
+        let term = self.tenure.map_or(0, |tenure| tenure.term);
+        match cx.store.publish_candidacy(cx.now, &self.seat.name, self.options, term) {
+            Ok(_) => local::drain(cx),
+            Err(error) => cx.log(Level::Debug, || format!("a candidacy is not published: {error}")),
+        }
+    }
+
+    /// Ends the candidacy. `why` is the error for hosts that wait.
+    pub(super) fn close(&mut self, cx: &mut Context, why: &Error) {
+        cx.store.end_seat(&self.seat, why);
+        if self.tenure.take().is_some() {
+            cx.log(Level::Info, || format!("this node resigns from {}", shown(&self.seat.name)));
+        }
+        // Fails only if this node has left or failed, and then nobody counts its entries.
+        let _ = cx.store.delete_reserved(cx.now, &lead_key(&self.seat.name));
+        local::drain(cx);
+    }
+}

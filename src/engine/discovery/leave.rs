@@ -1,0 +1,276 @@
+//! Leaving: a node notifies some members until enough of them have acknowledged. Rumors and
+//! exchanges notify the others.
+//!
+//! A node that leaves while it joins may know nobody, although a seed has admitted it already. It
+//! notifies each such seed with a `JOIN` that states its departure. The seed acknowledges with a
+//! `CHALLENGE` whose token and generation are 0.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::collections::hash::HashSet;
+use crate::engine::Reached;
+use crate::engine::context::Context;
+use crate::engine::discovery::joining::seed::{Admission, DEPARTURE_ACK};
+use crate::engine::effects::Effect;
+use crate::engine::link::outbox::Target;
+use crate::engine::members::member::Member;
+use crate::engine::membership::inform;
+use crate::engine::membership::update;
+use crate::engine::timers::Timer;
+use crate::error::Status;
+use crate::model::event::{Level, kind};
+use crate::model::keys::key;
+use crate::model::{Cause, Claim, LifeId, MemberStatus, NodeState};
+use crate::store::entries::writer::SetRequest;
+use crate::time::Time;
+use crate::wire::frame::{Challenge, Frame, Join};
+
+/// Type of an entry without a value.
+const EMPTY_TYPE_URL: &str = "type.googleapis.com/google.protobuf.Empty";
+
+/// Interval at which the notice is sent again to members that have not acknowledged it. Longer than
+/// most round trips, and short enough for many tries within `leave_timeout`.
+const REPEAT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Time that a member has to acknowledge after its host has refused a TCP connection. A firewall
+/// may refuse TCP although the member is alive, so the notice is sent once or twice more.
+const REFUSED_TIMEOUT: Duration = Duration::from_millis(150);
+
+/// Maximum number of members that are notified beyond the missing acknowledgements. More of them
+/// get past crashed members sooner, and make each round a larger burst.
+const EXTRA_MAX: usize = 8;
+
+/// A member or seed that was notified.
+#[derive(Debug)]
+struct Notice {
+    to: Target,
+    /// A TCP connection shows whether its process is still there.
+    is_connecting: bool,
+    /// When its host refused the connection.
+    refused: Option<Time>,
+}
+
+/// The notice of a leaving node, and its acknowledgements.
+#[derive(Debug)]
+pub(crate) struct Leaving {
+    until: Time,
+    repeat_at: Time,
+    /// Number of times that the notice was sent.
+    rounds: usize,
+    /// Seeds that may have admitted this node, but were unknown to it when it left.
+    seeds: Vec<Admission>,
+    notices: Vec<Notice>,
+    acknowledged: HashSet<LifeId>,
+}
+
+/// Acknowledgements that a leaving node has and needs.
+#[derive(Clone, Copy, Debug)]
+struct Progress {
+    acknowledged: usize,
+    needed: usize,
+    /// Seeds of a node that leaves while it joins.
+    seeds_missing: usize,
+}
+
+impl Progress {
+    fn is_complete(self) -> bool {
+        self.acknowledged >= self.needed && self.seeds_missing == 0
+    }
+}
+
+impl fmt::Display for Progress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Progress { acknowledged, needed, seeds_missing } = self;
+        let needed = needed.max(&(acknowledged + seeds_missing)).to_owned();
+        write!(f, "{acknowledged} of {needed} members have acknowledged the departure")
+    }
+}
+
+/// Publishes that this node has left, for readers of Proto.Actor's key, and refuses further writes.
+pub(crate) fn publish(cx: &mut Context) {
+    if let Err(error) =
+        cx.store.set_reserved(cx.now, key::LEFT, SetRequest::if_changed(EMPTY_TYPE_URL, &[]))
+    {
+        cx.log(Level::Debug, || format!("{} is not published: {error}", key::LEFT));
+    }
+    cx.store.refuse_writes(Some(Status::Left));
+}
+
+impl Leaving {
+    /// Starts to leave, and sends the first notices. `seeds`: those that may have admitted this
+    /// node, but are unknown to it.
+    pub(crate) fn start(cx: &mut Context, seeds: Vec<Admission>) -> Leaving {
+        cx.set_state(NodeState::Leaving, "leave was called");
+        let now = cx.now;
+        cx.members.edit_claim(cx.me(), |claim| {
+            claim.status = MemberStatus::Left;
+            claim.since = now;
+            claim.incarnation += 1;
+        });
+        update::report(cx, cx.me(), kind::MEMBER_LEFT);
+        cx.effects.push(Effect::Announce(cx.me()));
+        let mut leaving = Leaving {
+            until: now + cx.settings.leave_timeout,
+            repeat_at: now,
+            rounds: 0,
+            seeds,
+            notices: Vec::new(),
+            acknowledged: HashSet::default(),
+        };
+        leaving.notify(cx);
+        leaving
+    }
+
+    /// Notes that a member or seed knows that this node has left.
+    pub(crate) fn on_acknowledged(&mut self, peer: LifeId) {
+        self.acknowledged.insert(peer);
+    }
+
+    /// Handles `CHALLENGE`: a seed acknowledges the departure, or requests a new token.
+    pub(crate) fn on_challenge(&mut self, cx: &mut Context, sender: LifeId, challenge: Challenge) {
+        let Some(seed) = self.seeds.iter_mut().find(|seed| seed.to.nonce == sender) else { return };
+        if challenge == DEPARTURE_ACK {
+            cx.effects.push(Effect::LeaveAcknowledged(sender));
+        } else if challenge.token != 0 {
+            // This node has changed its address. The next notice has the new token.
+            seed.token = challenge.token;
+        }
+    }
+
+    /// Handles `WRONG_TARGET`: the process of a seed has ended, and another one has its address.
+    /// Only that one knows the token of the notice.
+    pub(crate) fn on_wrong_target(&mut self, cx: &Context, at: Target, token: u64) {
+        if cx.is_proof(at, token) {
+            self.seeds.retain(|seed| seed.to != at);
+        }
+    }
+
+    /// Notes the result of a TCP connection.
+    pub(crate) fn on_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
+        if matches!(reached, Reached::Refused | Reached::Other) {
+            for notice in self.notices.iter_mut().filter(|notice| notice.to.address == to) {
+                notice.refused.get_or_insert(now);
+            }
+        }
+    }
+
+    /// Ends leaving if enough members have acknowledged, if nobody is left who could, or if the
+    /// time is over. Otherwise repeats the notice when it is due. Returns whether the node has
+    /// left.
+    pub(crate) fn advance(&mut self, cx: &mut Context) -> bool {
+        let progress = self.progress(cx);
+        if progress.is_complete() || cx.settings.leave_acks == 0 || self.until <= cx.now {
+            let (is_known, why) = self.outcome(cx, progress);
+            cx.set_left(is_known, &why);
+            cx.timers.stop(Timer::Exchange);
+            cx.timers.stop(Timer::Leave);
+            return true;
+        }
+        if self.repeat_at <= cx.now {
+            self.notify(cx);
+        }
+        cx.timers.set(Timer::Leave, self.repeat_at.min(self.until));
+        false
+    }
+
+    /// The acknowledgements so far, in words.
+    pub(crate) fn describe(&self, cx: &Context) -> String {
+        self.progress(cx).to_string()
+    }
+
+    fn progress(&self, cx: &Context) -> Progress {
+        let notified = self.notices.iter().map(|notice| notice.to.nonce);
+        let is_gone = |life: &LifeId| self.is_gone(cx.now, *life);
+        let gone = notified.filter(is_gone).filter(|life| cx.members.ring.contains(*life)).count();
+        let is_missing = |seed: &&Admission| {
+            let life = seed.to.nonce;
+            let has_departed = cx.members.claim(life).is_some_and(|c| !c.status.is_present());
+            self.is_open(cx.now, life) && !has_departed
+        };
+        Progress {
+            acknowledged: self.acknowledged.len(),
+            // In a small cluster half of the members are enough: one of them may be dead without
+            // anybody knowing it yet. Other members may leave at the same time.
+            needed: cx.settings.leave_acks.min((cx.members.peer_count() - gone).div_ceil(2)),
+            seeds_missing: self.seeds.iter().filter(is_missing).count(),
+        }
+    }
+
+    /// Whether the process of a member or seed has ended.
+    fn is_gone(&self, now: Time, life: LifeId) -> bool {
+        let notice = self.notices.iter().find(|notice| notice.to.nonce == life);
+        notice.and_then(|n| n.refused).is_some_and(|at| at + REFUSED_TIMEOUT <= now)
+            && !self.acknowledged.contains(&life)
+    }
+
+    /// Whether the departure is known as far as it has to be, and why, in words.
+    fn outcome(&self, cx: &Context, progress: Progress) -> (bool, String) {
+        if cx.settings.leave_acks == 0 {
+            return (true, "the setting leave_acks is 0, so this node waits for nobody".to_owned());
+        }
+        if !progress.is_complete() {
+            let within = cx.settings.leave_timeout.as_secs_f64();
+            return (false, format!("only {progress} within {within} s (leave_timeout)"));
+        }
+        if progress.acknowledged > 0 {
+            return (true, "enough members have acknowledged the departure".to_owned());
+        }
+        // A member that was silent may be alive behind a partition, and holds this node dead.
+        let is_cut_off = |claim: &Claim| {
+            let has_ended = matches!(claim.cause, Cause::Refused | Cause::Replaced);
+            claim.status == MemberStatus::Dead && !has_ended
+        };
+        match cx.members.others().filter(|(_, m)| is_cut_off(&m.claim)).count() {
+            0 => (true, "there is no other member".to_owned()),
+            n => (false, format!("no member can acknowledge the departure: {n} do not answer")),
+        }
+    }
+
+    /// Sends the notice to as many members as are missing, and to all missing seeds. Each round
+    /// tries one more member, because some may have crashed.
+    fn notify(&mut self, cx: &mut Context) {
+        self.repeat_at = cx.now + REPEAT_INTERVAL;
+        let Progress { acknowledged, needed, .. } = self.progress(cx);
+        if acknowledged < needed {
+            let count = needed - acknowledged + self.rounds.min(EXTRA_MAX);
+            let is_open = |m: &Member| self.is_open(cx.now, m.claim.nonce);
+            let mut peers = cx.members.pick_peers(&mut cx.rng, count, is_open);
+            peers.retain(|peer| self.is_open(cx.now, *peer));
+            for peer in peers {
+                let Some(to) = cx.members.target(peer) else { continue };
+                inform::send_records(cx, to, &[cx.me()]);
+                self.note_notice(cx, to);
+            }
+        }
+        for i in 0..self.seeds.len() {
+            let Admission { to, token, .. } = self.seeds[i];
+            if self.is_open(cx.now, to.nonce) {
+                let record = cx.members.local().claim.to_record(cx.now);
+                cx.prove(to);
+                cx.send(to, &Frame::Join(Join { token, record }));
+                self.note_notice(cx, to);
+            }
+        }
+        self.rounds += 1;
+    }
+
+    /// Whether a member may still acknowledge.
+    fn is_open(&self, now: Time, life: LifeId) -> bool {
+        !self.acknowledged.contains(&life) && !self.is_gone(now, life)
+    }
+
+    /// Notes a notice. The second one to the same member opens a connection too.
+    fn note_notice(&mut self, cx: &mut Context, to: Target) {
+        match self.notices.iter_mut().find(|notice| notice.to.nonce == to.nonce) {
+            None => self.notices.push(Notice { to, is_connecting: false, refused: None }),
+            Some(notice) if !notice.is_connecting => {
+                notice.is_connecting = true;
+                let timeout = self.until.since(cx.now);
+                cx.connect(to, timeout);
+            }
+            Some(_) => {}
+        }
+    }
+}
