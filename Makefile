@@ -127,7 +127,7 @@ SEEDS ?= 2000
 sim-small: ## Adversarial runs with small thresholds: 12 members act like thousands (SEEDS=2000).
 	$(SIMULATE) --scenario adversary --swarm --small --invariants --members 12 --time 60 --faults 30 --seeds $(SEEDS)
 
-plots: ## Draws the simulated curves of docs/benchmarks.md anew, and prints their figures.
+plots: ## Draws the simulated curves of docs/internals/benchmarks.md anew, and prints their figures.
 	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg
 	$(SIMULATE) --scenario load --members 50 --work 100 --svg docs/images/load.svg
 	$(SIMULATE) --scenario sizes --members 1000 --begin acquainted --svg docs/images/sizes.svg

@@ -4,8 +4,8 @@
     benches/run.py [NAME...] [--json FILE]
 
 Builds and runs the benchmarks, prints a table and writes it as JSON. Without names it runs all,
-which takes about twelve minutes. docs/benchmarks.md explains each figure. Other processes distort
-the figures, so their processor time is printed too.
+which takes about twelve minutes. docs/internals/benchmarks.md explains each figure. Other
+processes distort the figures, so their processor time is printed too.
 """
 
 from __future__ import annotations

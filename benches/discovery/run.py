@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Measures how soon processes find each other without a running seed, beside Serf's agent.
 
-It needs the release build, and makes network namespaces. docs/benchmarks.md has the method.
+It needs the release build, and makes network namespaces.
+docs/internals/benchmarks.md has the method.
 """
 
 from __future__ import annotations

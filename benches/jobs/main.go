@@ -1,5 +1,5 @@
 // Measures owners, leaders and shared values beside ckit, hashicorp/raft and dskit, and prints a
-// Markdown table. docs/benchmarks.md has the method.
+// Markdown table. docs/internals/benchmarks.md has the method.
 //
 //	jobs [--json FILE] [owners] [leader] [shared]
 package main

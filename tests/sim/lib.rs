@@ -2,7 +2,7 @@
 //!
 //! The engines are the real ones. Their packets cross the simulated network as encoded bytes and
 //! leave through the runtime's own drain function. A seed repeats a run exactly, on any machine.
-//! See `docs/simulation.md`.
+//! See `docs/internals/simulation.md`.
 //!
 //! | room | contents |
 //! | --- | --- |

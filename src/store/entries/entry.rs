@@ -9,7 +9,7 @@ use crate::model::{LifeId, LifeRef, MemberStatus};
 use crate::time::Time;
 
 /// Memory in bytes that an entry uses besides its key, value and type URL: its head, and its places
-/// in maps. Measured; see `docs/benchmarks.md`.
+/// in maps. Measured; see `docs/internals/benchmarks.md`.
 pub const ENTRY_OVERHEAD: usize = 160;
 
 /// A type URL, shared between entries; empty for plain bytes. Followed by a NUL. One word, because
