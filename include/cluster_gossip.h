@@ -64,61 +64,61 @@
 
 // The call succeeded.
 #define GOSSIP_OK 0
-// An argument is NULL but must not be, is not UTF-8, or is out of range.
+// A required argument is NULL, or an argument is not valid UTF-8 or is out of range.
 #define GOSSIP_ERR_INVALID_ARGUMENT -1
-// The id is 0, belongs to another kind of object, or never existed.
+// The handle is 0, belongs to a different kind of object, or never existed.
 #define GOSSIP_ERR_INVALID_HANDLE -2
 // The object was closed before or during the call.
 #define GOSSIP_ERR_CLOSED -3
-// The timeout passed first.
+// The call timed out.
 #define GOSSIP_ERR_TIMEOUT -4
-// No entry or object has this name.
+// The entry or object was not found.
 #define GOSSIP_ERR_NOT_FOUND -5
-// No setting has that name.
+// The setting does not exist.
 #define GOSSIP_ERR_UNKNOWN_SETTING -6
-// The value does not fit the setting, or contradicts another setting.
+// The value is invalid for this setting, or conflicts with another setting.
 #define GOSSIP_ERR_BAD_SETTING -7
 // The setting cannot change while the node is open.
 #define GOSSIP_ERR_NOT_LIVE -8
 // Keys that begin with "cluster:" are reserved for the library.
 #define GOSSIP_ERR_RESERVED_KEY -9
-// A key is 1 to 255 bytes of UTF-8.
+// A key must be 1 to 255 bytes of UTF-8.
 #define GOSSIP_ERR_INVALID_KEY -10
 // The value is larger than max_value_size.
 #define GOSSIP_ERR_VALUE_TOO_LARGE -11
-// The node's state would exceed max_keys_per_member or max_state_size_per_member.
+// A size or count limit would be exceeded; the error message names the limit.
 #define GOSSIP_ERR_LIMIT -12
-// Another thread is taking from this queue.
+// Another thread is reading from this queue.
 #define GOSSIP_ERR_BUSY -13
-// A blocking call inside a callback would wait for that callback; use the form that does not wait.
+// This blocking call would deadlock inside a callback; use the non-blocking variant.
 #define GOSSIP_ERR_WOULD_DEADLOCK -14
-// The id was made before this process was forked.
+// The handle was created before this process was forked.
 #define GOSSIP_ERR_FORKED -15
 // The address could not be bound.
 #define GOSSIP_ERR_BIND -16
-// No address was found at which other members reach this node; set advertise.
+// The node found no address to advertise to other members; set advertise.
 #define GOSSIP_ERR_ADVERTISE -17
-// A later process has taken over this node's member id.
+// A newer process has taken over this node's member id.
 #define GOSSIP_ERR_ID_TAKEN -18
 // The node has left the cluster.
 #define GOSSIP_ERR_LEFT -19
 // The node is banned from the cluster.
 #define GOSSIP_ERR_BANNED -20
-// The value has another type than requested.
+// The value does not have the requested type.
 #define GOSSIP_ERR_WRONG_TYPE -21
 // This platform or build does not support the call.
 #define GOSSIP_ERR_NOT_SUPPORTED -22
 // Memory, threads or file descriptors are exhausted.
 #define GOSSIP_ERR_NO_RESOURCES -23
-// The library caught a bug of its own; please report it.
+// The library hit an internal error; please report this bug.
 #define GOSSIP_ERR_PANIC -24
-// The node's task has died, or a later process has its id; close it and open a new one.
+// The node's task has died, or a newer process took its id; close the node and open a new one.
 #define GOSSIP_ERR_FAILED -25
-// Another call has ended the wait.
+// The wait was interrupted by another call.
 #define GOSSIP_ERR_INTERRUPTED -26
 // The node is an observer: it reads the state of the cluster, but cannot change it.
 #define GOSSIP_ERR_OBSERVER -27
-// This node is not in the roster, and cannot return: stop the work that needs the roster.
+// This node is permanently excluded from the roster; stop all work that depends on the roster.
 #define GOSSIP_ERR_EXCLUDED -28
 // The node is not synced yet, or knows fewer owners than owners_min; try again later.
 #define GOSSIP_ERR_NOT_READY -29

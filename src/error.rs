@@ -47,62 +47,63 @@ statuses! {
     Ok = 0, c"GOSSIP_OK", false,
         c"The call succeeded.";
     InvalidArgument = -1, c"GOSSIP_ERR_INVALID_ARGUMENT", false,
-        c"An argument is NULL but must not be, is not UTF-8, or is out of range.";
+        c"A required argument is NULL, or an argument is not valid UTF-8 or is out of range.";
     InvalidHandle = -2, c"GOSSIP_ERR_INVALID_HANDLE", false,
-        c"The id is 0, belongs to another kind of object, or never existed.";
+        c"The handle is 0, belongs to a different kind of object, or never existed.";
     Closed = -3, c"GOSSIP_ERR_CLOSED", false,
         c"The object was closed before or during the call.";
     Timeout = -4, c"GOSSIP_ERR_TIMEOUT", true,
-        c"The timeout passed first.";
+        c"The call timed out.";
     NotFound = -5, c"GOSSIP_ERR_NOT_FOUND", false,
-        c"No entry or object has this name.";
+        c"The entry or object was not found.";
     UnknownSetting = -6, c"GOSSIP_ERR_UNKNOWN_SETTING", false,
-        c"No setting has that name.";
+        c"The setting does not exist.";
     BadSetting = -7, c"GOSSIP_ERR_BAD_SETTING", false,
-        c"The value does not fit the setting, or contradicts another setting.";
+        c"The value is invalid for this setting, or conflicts with another setting.";
     NotLive = -8, c"GOSSIP_ERR_NOT_LIVE", false,
         c"The setting cannot change while the node is open.";
     ReservedKey = -9, c"GOSSIP_ERR_RESERVED_KEY", false,
         c"Keys that begin with \"cluster:\" are reserved for the library.";
     InvalidKey = -10, c"GOSSIP_ERR_INVALID_KEY", false,
-        c"A key is 1 to 255 bytes of UTF-8.";
+        c"A key must be 1 to 255 bytes of UTF-8.";
     ValueTooLarge = -11, c"GOSSIP_ERR_VALUE_TOO_LARGE", false,
         c"The value is larger than max_value_size.";
     Limit = -12, c"GOSSIP_ERR_LIMIT", true,
-        c"The node's state would exceed max_keys_per_member or max_state_size_per_member.";
+        c"A size or count limit would be exceeded; the error message names the limit.";
     Busy = -13, c"GOSSIP_ERR_BUSY", true,
-        c"Another thread is taking from this queue.";
+        c"Another thread is reading from this queue.";
     WouldDeadlock = -14, c"GOSSIP_ERR_WOULD_DEADLOCK", false,
-        c"A blocking call inside a callback would wait for that callback; use the form that does \
-          not wait.";
+        c"This blocking call would deadlock inside a callback; use the non-blocking variant.";
     Forked = -15, c"GOSSIP_ERR_FORKED", false,
-        c"The id was made before this process was forked.";
+        c"The handle was created before this process was forked.";
     Bind = -16, c"GOSSIP_ERR_BIND", true,
         c"The address could not be bound.";
     Advertise = -17, c"GOSSIP_ERR_ADVERTISE", false,
-        c"No address was found at which other members reach this node; set advertise.";
+        c"The node found no address to advertise to other members; set advertise.";
     IdTaken = -18, c"GOSSIP_ERR_ID_TAKEN", false,
-        c"A later process has taken over this node's member id.";
+        c"A newer process has taken over this node's member id.";
     Left = -19, c"GOSSIP_ERR_LEFT", false,
         c"The node has left the cluster.";
     Banned = -20, c"GOSSIP_ERR_BANNED", true,
         c"The node is banned from the cluster.";
     WrongType = -21, c"GOSSIP_ERR_WRONG_TYPE", false,
-        c"The value has another type than requested.";
+        c"The value does not have the requested type.";
     NotSupported = -22, c"GOSSIP_ERR_NOT_SUPPORTED", false,
         c"This platform or build does not support the call.";
     NoResources = -23, c"GOSSIP_ERR_NO_RESOURCES", true,
         c"Memory, threads or file descriptors are exhausted.";
     Panic = -24, c"GOSSIP_ERR_PANIC", false,
-        c"The library caught a bug of its own; please report it.";
+        c"The library hit an internal error; please report this bug.";
     Failed = -25, c"GOSSIP_ERR_FAILED", false,
-        c"The node's task has died, or a later process has its id; close it and open a new one.";
+        c"The node's task has died, or a newer process took its id; close the node and \
+          open a new one.";
     Interrupted = -26, c"GOSSIP_ERR_INTERRUPTED", true,
-        c"Another call has ended the wait.";
+        c"The wait was interrupted by another call.";
     Observer = -27, c"GOSSIP_ERR_OBSERVER", false,
         c"The node is an observer: it reads the state of the cluster, but cannot change it.";
     Excluded = -28, c"GOSSIP_ERR_EXCLUDED", false,
-        c"This node is not in the roster, and cannot return: stop the work that needs the roster.";
+        c"This node is permanently excluded from the roster; stop all work that depends on \
+          the roster.";
     NotReady = -29, c"GOSSIP_ERR_NOT_READY", true,
         c"The node is not synced yet, or knows fewer owners than owners_min; try again later.";
 }

@@ -11,61 +11,61 @@ import "C"
 const (
 	// The call succeeded.
 	statusOK Status = C.GOSSIP_OK
-	// An argument is nil but must not be, is not UTF-8, or is out of range.
+	// A required argument is NULL, or an argument is not valid UTF-8 or is out of range.
 	ErrInvalidArgument Status = C.GOSSIP_ERR_INVALID_ARGUMENT
-	// The Node, Subscription or Consensus is a zero value, which no call has returned.
+	// The handle is 0, belongs to a different kind of object, or never existed.
 	ErrInvalidHandle Status = C.GOSSIP_ERR_INVALID_HANDLE
 	// The object was closed before or during the call.
 	ErrClosed Status = C.GOSSIP_ERR_CLOSED
-	// The timeout passed first.
+	// The call timed out.
 	ErrTimeout Status = C.GOSSIP_ERR_TIMEOUT
-	// No entry or object has this name.
+	// The entry or object was not found.
 	ErrNotFound Status = C.GOSSIP_ERR_NOT_FOUND
-	// No setting has that name.
+	// The setting does not exist.
 	ErrUnknownSetting Status = C.GOSSIP_ERR_UNKNOWN_SETTING
-	// The value does not fit the setting, or contradicts another setting.
+	// The value is invalid for this setting, or conflicts with another setting.
 	ErrBadSetting Status = C.GOSSIP_ERR_BAD_SETTING
 	// The setting cannot change while the node is open.
 	ErrNotLive Status = C.GOSSIP_ERR_NOT_LIVE
 	// Keys that begin with "cluster:" are reserved for the library.
 	ErrReservedKey Status = C.GOSSIP_ERR_RESERVED_KEY
-	// A key is 1 to 255 bytes of UTF-8.
+	// A key must be 1 to 255 bytes of UTF-8.
 	ErrInvalidKey Status = C.GOSSIP_ERR_INVALID_KEY
 	// The value is larger than max_value_size.
 	ErrValueTooLarge Status = C.GOSSIP_ERR_VALUE_TOO_LARGE
-	// The node's state would exceed max_keys_per_member or max_state_size_per_member.
+	// A size or count limit would be exceeded; the error message names the limit.
 	ErrLimit Status = C.GOSSIP_ERR_LIMIT
-	// Another goroutine takes from this subscription.
+	// Another thread is reading from this queue.
 	ErrBusy Status = C.GOSSIP_ERR_BUSY
-	// Does not occur in Go, because the library calls no function of the program.
+	// This blocking call would deadlock inside a callback; use the non-blocking variant.
 	ErrWouldDeadlock Status = C.GOSSIP_ERR_WOULD_DEADLOCK
-	// The node was opened before this process was forked.
+	// The handle was created before this process was forked.
 	ErrForked Status = C.GOSSIP_ERR_FORKED
 	// The address could not be bound.
 	ErrBind Status = C.GOSSIP_ERR_BIND
-	// No address was found at which other members reach this node; set advertise.
+	// The node found no address to advertise to other members; set advertise.
 	ErrAdvertise Status = C.GOSSIP_ERR_ADVERTISE
-	// A later process has taken over this node's member id.
+	// A newer process has taken over this node's member id.
 	ErrIDTaken Status = C.GOSSIP_ERR_ID_TAKEN
 	// The node has left the cluster.
 	ErrLeft Status = C.GOSSIP_ERR_LEFT
 	// The node is banned from the cluster.
 	ErrBanned Status = C.GOSSIP_ERR_BANNED
-	// The value has another type than requested.
+	// The value does not have the requested type.
 	ErrWrongType Status = C.GOSSIP_ERR_WRONG_TYPE
 	// This platform or build does not support the call.
 	ErrNotSupported Status = C.GOSSIP_ERR_NOT_SUPPORTED
 	// Memory, threads or file descriptors are exhausted.
 	ErrNoResources Status = C.GOSSIP_ERR_NO_RESOURCES
-	// The library caught a bug of its own; please report it.
+	// The library hit an internal error; please report this bug.
 	ErrPanic Status = C.GOSSIP_ERR_PANIC
-	// The node's task has died, or a later process has its id; close it and open a new one.
+	// The node's task has died, or a newer process took its id; close the node and open a new one.
 	ErrFailed Status = C.GOSSIP_ERR_FAILED
-	// Another call has ended the wait.
+	// The wait was interrupted by another call.
 	ErrInterrupted Status = C.GOSSIP_ERR_INTERRUPTED
 	// The node is an observer: it reads the state of the cluster, but cannot change it.
 	ErrObserver Status = C.GOSSIP_ERR_OBSERVER
-	// This node is not in the roster, and cannot return: stop the work that needs the roster.
+	// This node is permanently excluded from the roster; stop all work that depends on the roster.
 	ErrExcluded Status = C.GOSSIP_ERR_EXCLUDED
 	// The node is not synced yet, or knows fewer owners than owners_min; try again later.
 	ErrNotReady Status = C.GOSSIP_ERR_NOT_READY

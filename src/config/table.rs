@@ -38,400 +38,417 @@ const LEVELS: [Option<Level>; 6] = {
 };
 
 settings! {
-    "The first five" {
-        /// Name of the cluster. Nodes ignore packets from clusters with another name, also if they
-        /// share seeds; a node that receives one reports a warning. Give each application a name of
-        /// its own: two with the default name become one cluster as soon as a member of one gets
-        /// the address of a seed of the other.
+    "Essential settings" {
+        /// Name of the cluster. A node drops packets that carry a different cluster name and logs a
+        /// warning, even if the two clusters share seeds. Give each application its own name: two
+        /// applications that keep the default merge into one cluster as soon as a node of one
+        /// contacts a node of the other.
         0 cluster: String = "default", Text(parse::cluster) in "1 to 64 bytes", Fixed;
 
-        /// Address of this host for UDP and TCP, as :4711, 10.0.0.7:4711 or db1:4711; or an
-        /// interface or a subnet, as eth0:4711 or 10.0.0.0/8:4711. With a range of ports, as
-        /// :4711-4720, the node takes the first free one. Port 0, or no port: the system chooses
-        /// one. Empty, or a port alone: every address, IPv4 and IPv6; 0.0.0.0: IPv4 only. A host
-        /// name is looked up once, and opening the node waits for that. A seed needs a fixed port
-        /// or range.
+        /// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711. It
+        /// can also be an interface or a subnet, such as eth0:4711 or 10.0.0.0/8:4711. With a port
+        /// range, such as :4711-4720, the node takes the first free port. If the port is 0 or
+        /// missing, the operating system assigns one. An empty value or a bare :PORT listens on all
+        /// IPv4 and IPv6 addresses; 0.0.0.0 listens on IPv4 only. A host name is resolved once, and
+        /// opening the node blocks until then. Seed nodes need a fixed port or port range.
         3 bind: String = "",
             Address(parse::bind) in "IP, name, interface or subnet, and ports", Fixed;
 
-        /// Addresses of members through which this node joins the cluster. One running seed is
-        /// enough. A DNS name stands for all its addresses and is looked up repeatedly. Without a
-        /// port: the port or range of bind, or else 4711. dnssrv+NAME stands for the targets of SRV
-        /// records, file+PATH for the lines of a file, and lan+PORT for the members that multicast
-        /// finds. Empty: the node is a cluster of one until another node joins it. A node may be
-        /// its own seed, so all nodes can have the same list.
+        /// Addresses of existing members to contact when joining the cluster. One reachable seed is
+        /// enough. A DNS name expands to all of its addresses and is resolved again periodically. A
+        /// seed without a port uses the port or range of bind, or 4711 if bind has none. Use
+        /// dnssrv+NAME for SRV records, file+PATH for a file of addresses, and lan+PORT for
+        /// multicast discovery. With no seeds, the node runs as a single-node cluster until another
+        /// node joins it. A node can list itself, so all nodes can share one seed list.
         5 seeds: Vec<String> = "", SeedList in "up to 64 seeds", Live;
 
-        /// File with the keys of the cluster, one in each line, in place of keys. Lines that begin
-        /// with # do not count. The node reads it every 2 s and adopts changes. Keys that would cut
-        /// off another member have to wait until that member has them too, unless seal_force is on.
-        /// Empty: no file.
+        /// File that holds the cluster's encryption keys, one per line, as an alternative to keys.
+        /// Lines that start with # are ignored. The node rereads the file every 2 s. A change that
+        /// would disconnect another member is postponed until that member has the new keys too,
+        /// unless seal_force is on.
         48 keys_file: String = "", Text(parse::keys_file) in "path of a file", Fixed;
 
-        /// require: packets are encrypted and authenticated, and plain ones are dropped. accept:
-        /// the same with members that have a common key, and plain packets with others; this is a
-        /// step towards require, and protects against nobody. off: packets are plain. accept and
-        /// require need keys. An open node can only go from off to accept to require.
+        /// Encryption mode. With require, all packets are encrypted and authenticated, and
+        /// plaintext packets are dropped. With accept, the node encrypts traffic to members that
+        /// share a key and uses plaintext with the rest; this is a migration step and gives no
+        /// protection. With off, all packets are plaintext. Both accept and require need keys. A
+        /// running node can only move forward, from off to accept to require.
         47 seal: SealMode = "off", Choice(&SealMode::ALL) in "off accept require", Live;
     }
 
-    "This member" {
-        /// Member id of this node, unique in the cluster. Empty: 32 random hex digits, new at each
-        /// start. With a fixed id, other members see a restart as the same member. If two running
-        /// nodes have one id, the later one stays and the other ends with GOSSIP_ERR_ID_TAKEN.
+    "Node identity and behavior" {
+        /// Member ID of this node, which must be unique in the cluster. If empty, the node
+        /// generates 32 random hex digits at every start. With a fixed ID, other members recognize
+        /// a restarted process as the same member. If two running nodes have the same ID, the newer
+        /// node stays and the older node stops with GOSSIP_ERR_ID_TAKEN.
         1 id: String = "", Text(|text| parse::name(text, 255)) in "0 to 255 bytes", Fixed;
 
-        /// Name of this node for people. Logs, reports and metrics show it beside the beginning of
-        /// the member id. It need not be unique. Empty: host name and process id, as db1/4242.
+        /// Display name of this node. Logs, reports and metrics show it next to the short member
+        /// ID. It does not have to be unique. If empty, the node uses its host name and process ID,
+        /// such as db1/4242.
         45 name: String = "", Text(|text| parse::name(text, NAME_MAX)) in "0 to 64 bytes", Live;
 
-        /// Tags that all members see, as name=value,name=value: a role, a rack, a port. A name is 1
-        /// to 255 of A-Z a-z 0-9 _ . - / : and a value is up to 255 bytes without comma or control
-        /// character. Empty: no tags. Each update of this member carries them, so large tags cost
-        /// traffic; data that changes often belongs in the state.
+        /// Metadata that all members can see, written as name=value,name=value. Typical tags are a
+        /// role, a rack or a service port. A name is 1 to 255 characters from A-Z a-z 0-9 _ . - / :
+        /// and a value is up to 255 bytes with no commas or control characters. Tags are sent with
+        /// every membership update for this node, so keep them small and put frequently changing
+        /// data in entries.
         2 tags: Tags = "", TagList in "600 bytes in all", Live;
 
-        /// Name of the region or data center of this node. One copy of a new entry crosses to each
-        /// other zone, and spreads there. Members publish it as the tag zone, so that lists and
-        /// filters have it. Members without a zone form one. With more than 32 zones, rumors ignore
-        /// them. Empty: the tag zone, if there is one.
+        /// Region or data center of this node. A new entry is sent once to each other zone and then
+        /// spreads within that zone. The value is published as the tag zone, so member lists and
+        /// filters can use it. Members with no zone are treated as one zone. If the cluster has
+        /// more than 32 zones, dissemination ignores zones. If empty, the node uses its zone tag,
+        /// if any.
         52 zone: String = "", Text(parse::zone) in "0 to 64 bytes without comma", Live;
 
-        /// Address at which other members reach this node. Needed behind address translation or
-        /// port mapping. Without a port: the bound port. It may be a host name, an interface as
-        /// eth0 or a subnet as 10.0.0.0/8, and the node follows each to its new address. Empty: the
-        /// bound address; or, if the node is bound to every address, the source address of its
-        /// route to the seeds, IPv4 if possible. The node moves when its host loses that address or
-        /// gets a better one.
+        /// Address that other members use to reach this node. Set it behind NAT or port mapping.
+        /// The port defaults to the bound port. The value can be a host name, an interface such as
+        /// eth0 or a subnet such as 10.0.0.0/8, and the node follows changes of its address. If
+        /// empty, the node advertises its bound address. A node bound to all addresses advertises
+        /// the source address of its route to the seeds, preferring IPv4, and switches when the
+        /// host loses that address or gains a better one.
         4 advertise: String = "",
             Address(parse::advertise) in "IP, name, interface or subnet, and a port", Fixed;
 
-        /// on: this node reads the state and the events of the cluster, but is no member. Members
-        /// do not list, count or probe it, and it costs them next to nothing. It cannot set entries
-        /// or ban members, and it needs seeds.
+        /// Runs this node as a read-only observer instead of a member. An observer receives the
+        /// cluster's state and events. Members do not list, count or probe it, so it adds almost no
+        /// load. It needs seeds, and it cannot set entries or ban members.
         49 observer: bool = "off", Switch in "on off", Fixed;
 
-        /// Lowest level of the log lines made for subscriptions with GOSSIP_EVENT_LOG. Nothing is
-        /// ever printed. debug and trace cost time for each packet.
+        /// Minimum level of the log lines delivered to GOSSIP_EVENT_LOG subscriptions. The library
+        /// itself never prints anything. The debug level adds lease grants, ballots and handoffs.
+        /// The trace level logs every frame, which costs CPU time on each packet.
         42 log_level: Option<Level> = "warn",
             Choice(&LEVELS) in "off error warn info debug trace", Live;
 
-        /// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
-        /// given count in any order. lan: the documented defaults. local: for one host; crashes are
-        /// detected in half the time, for four times the idle traffic. wan: for round trips up to
-        /// 400 ms and outages of a few seconds; crashes are detected in three times the time, for
-        /// half the idle traffic.
+        /// Network profile that selects the default intervals and timeouts. Explicit settings
+        /// override the profile, in any order. The lan profile has the documented defaults. The
+        /// local profile is for a single host: it detects crashes in half the time, with four times
+        /// the idle traffic. The wan profile tolerates round trips of up to 400 ms and outages of a
+        /// few seconds: it takes three times as long to detect crashes, with half the idle traffic.
         53 profile: Profile = "lan", Choice(&Profile::ALL) in "local lan wan", Fixed;
     }
 
     "Joining and leaving" {
-        /// File in which this node keeps up to 32 addresses of members. At its next start it tries
-        /// them besides its seeds, so that a cluster forms again although the seeds are gone. The
-        /// directory must exist. Nodes of one cluster may share the file; an observer only reads
-        /// it. A file that cannot be used causes a warning. Empty: no file.
+        /// File in which this node caches up to 32 member addresses. After a restart the node tries
+        /// them in addition to its seeds, so the cluster can form again even if the seeds are gone.
+        /// The directory must exist. Nodes of the same cluster can share the file; observers only
+        /// read it. An unusable file causes a warning. If empty, no addresses are cached.
         55 state_file: String = "", Text(parse::path) in "path of a file", Fixed;
 
-        /// Time after which a node that is among its own seeds founds a cluster, if no other seed
-        /// answers. It is then synced, and merges with the others when they answer. Lower: the
-        /// first member is ready sooner, but so is one that is only cut off. 0: it waits until a
-        /// seed admits it.
+        /// How long a node that is in its own seed list waits for another seed before it bootstraps
+        /// a new cluster. The node then counts as synced, and merges with the other seeds when they
+        /// respond. A lower value makes the first member ready sooner, but also a member that is
+        /// merely partitioned. With 0, the node waits until a seed admits it.
         58 bootstrap_timeout: Duration = "10s", Time in "0ms..24h", Fixed;
 
-        /// Second name of the cluster, to rename it while it runs. The node takes packets with
-        /// either name, and sends with that of cluster. Make three rolling updates: set the new
-        /// name here, swap the two names, and remove this setting.
+        /// Alternative cluster name, used to rename a running cluster. The node accepts packets
+        /// with either name and sends packets with the name in cluster. Renaming takes three
+        /// rolling updates: set the new name here, swap the two names, then remove this setting.
         57 cluster_alias: String = "",
             Text(|text| parse::name(text, CLUSTER_MAX)) in "0 to 64 bytes", Fixed;
 
-        /// First pause before this node contacts a seed again that has not answered. Each further
-        /// pause is 1.6 times as long, up to join_retry_max. Lower: the node joins sooner if seeds
-        /// start at the same time, for more packets to absent seeds.
+        /// Initial delay before retrying a seed that did not respond. The delay grows by a factor
+        /// of 1.6 per attempt, up to join_retry_max. A lower value speeds up joining when seeds
+        /// start at the same time, but sends more packets to seeds that are down.
         29 join_retry: Duration = "50ms" (local "20ms", wan "400ms"), Time in "10ms..1m", Fixed;
 
-        /// Maximum pause before this node contacts a seed again that has not answered. Must not be
-        /// less than join_retry.
+        /// Maximum delay before retrying a seed that did not respond. Must be at least join_retry.
         30 join_retry_max: Duration = "5s", Time in "10ms..1h", Fixed;
 
-        /// Interval at which a joined node looks up and contacts its seeds again, which reunites a
-        /// split cluster. Lower: sooner, for more look-ups. A node that is cut off with few others
-        /// does so more often.
+        /// How often a node that has joined resolves and contacts its seeds again, which merges a
+        /// split cluster. A lower value merges sooner but causes more DNS lookups. A node in a
+        /// small partition contacts its seeds more often.
         31 seed_interval: Duration = "30s", Time in "100ms..24h", Live;
 
-        /// Maximum time that a leaving node waits for acknowledgements. 0: it announces its
-        /// departure once and does not wait; a member that misses the announcement sees a dead
-        /// node.
+        /// Maximum time a leaving node waits for acknowledgements. With 0, the node announces its
+        /// departure once and does not wait; members that miss the announcement see it as dead.
         32 leave_timeout: Duration = "1s" (local "1s", wan "3s"), Time in "0ms..10m", Live;
 
-        /// Number of members that must acknowledge the departure of this node; in a small cluster,
-        /// half of the members. 0: none. Higher: more certain that all members learn of it, for a
-        /// longer wait.
+        /// Number of members that must acknowledge this node's departure. In a small cluster, half
+        /// of the members are enough. With 0, no acknowledgement is required. A higher value makes
+        /// it more likely that every member hears of the departure, but leaving takes longer.
         33 leave_acks: usize = "3", Integer in "0..100", Live;
     }
 
-    "Sealing" {
-        /// Secret keys of the cluster, separated by commas, from gossip_key_new. The node seals
-        /// packets with the first that their receiver has, and opens them with all. Only processes
-        /// with a common key can take part; seal says whether others can. To replace a key without
-        /// an interruption, add the new one at the end at all members, then put it first, then
-        /// remove the old one. Empty: no keys.
+    "Encryption" {
+        /// Comma-separated encryption keys of the cluster, as generated by gossip_key_new. The node
+        /// encrypts with the first key that the recipient also has, and decrypts with any key. The
+        /// seal setting decides whether nodes without a shared key can take part. To rotate a key
+        /// without downtime, append the new key on all members, then move it to the front, then
+        /// remove the old key.
         46 keys: KeyRing = "", KeyList in "up to 8 keys of 44 characters", Live;
 
-        /// off: a change of keys or seal is refused if it would cut off a present member or an
-        /// observer. on: it is adopted at once, and members without a common key are lost. Use it
-        /// after a leak, if a member that you cannot reach keeps the others from removing the key,
-        /// and set it to off again.
+        /// Applies changes to keys or seal even if they disconnect other nodes. When off, a change
+        /// that would disconnect a live member or an observer is rejected. When on, the change
+        /// applies immediately and members without a shared key are lost. Use it after a key leak,
+        /// if a member that you cannot reach blocks removal of the key, and turn it off again
+        /// afterwards.
         51 seal_force: bool = "off", Switch in "on off", Live;
     }
 
     "Limits and memory" {
-        /// Maximum number of members that this node keeps, itself included. Further ones are
-        /// refused, counted and reported in a warning. Bounds memory against faulty or hostile
-        /// peers.
+        /// Maximum number of members that this node tracks, including itself. Additional members
+        /// are rejected, counted and reported in a warning. This bounds the memory that faulty or
+        /// hostile peers can consume.
         34 max_members: usize = "16384", Integer in "1..1000000", Live;
 
-        /// Maximum number of observers that this member serves. It sends further ones to other
-        /// members. 0: none.
+        /// Maximum number of observers that this member serves. Additional observers are redirected
+        /// to other members. With 0, this member serves no observers.
         50 max_observers: usize = "1000", Integer in "0..100000", Live;
 
-        /// Maximum number of keys of a member. Deleted keys do not count; at most about as many are
-        /// remembered. Setting another own key fails with GOSSIP_ERR_LIMIT. Another member's
-        /// further keys are not stored here; GOSSIP_EVENT_ENTRY_REFUSED reports them.
+        /// Maximum number of keys per member. Deleted keys do not count; at most about the same
+        /// number of them is remembered. A local write beyond the limit fails with
+        /// GOSSIP_ERR_LIMIT. Excess keys from other members are not stored on this node, and are
+        /// reported as GOSSIP_EVENT_ENTRY_REFUSED.
         35 max_keys_per_member: usize = "1000000", Integer in "1..100000000", Live;
 
-        /// Maximum size of a member's state: its keys, values and type URLs together. Setting an
-        /// own entry beyond it fails with GOSSIP_ERR_LIMIT. Another member's further entries are
-        /// not stored here; GOSSIP_EVENT_ENTRY_REFUSED reports them.
+        /// Maximum total size of one member's keys, values and type URLs. A local write beyond the
+        /// limit fails with GOSSIP_ERR_LIMIT. Excess entries from other members are not stored on
+        /// this node, and are reported as GOSSIP_EVENT_ENTRY_REFUSED.
         36 max_state_size_per_member: usize = "256MiB", Size in "1KiB..64GiB", Live;
 
-        /// Maximum memory for the entries of all members together, including deleted keys and about
-        /// 160 bytes for each entry. 0: a quarter of the memory of this host or container, at most
-        /// 1 GiB. Further entries of other members are not stored here; GOSSIP_EVENT_ENTRY_REFUSED
-        /// reports them. A quarter is reserved, in equal parts, for the members that are alive.
+        /// Memory limit for the entries of all members, including deleted keys and about 160 bytes
+        /// of overhead per entry. With 0, the limit is a quarter of the host's or container's
+        /// memory, up to 1 GiB. Excess entries from other members are not stored on this node, and
+        /// are reported as GOSSIP_EVENT_ENTRY_REFUSED. A quarter of the limit is reserved in equal
+        /// shares for the live members.
         37 max_state_size: usize = "0", Size in "0..1024GiB", Live;
 
-        /// Maximum size of a value. Setting a larger one fails with GOSSIP_ERR_VALUE_TOO_LARGE.
-        /// Another member's larger values are not stored here; GOSSIP_EVENT_ENTRY_REFUSED reports
-        /// them. A large value spreads slowly and is sent whole at each change. Must not exceed
-        /// max_state_size_per_member.
+        /// Maximum size of a value. Setting a larger value fails with GOSSIP_ERR_VALUE_TOO_LARGE.
+        /// Larger values from other members are not stored on this node, and are reported as
+        /// GOSSIP_EVENT_ENTRY_REFUSED. Large values propagate slowly and are sent in full on every
+        /// change. Must not exceed max_state_size_per_member.
         38 max_value_size: usize = "16MiB", Size in "1..256MiB", Live;
 
-        /// Time for which a deleted key is remembered. A member that was away for longer receives
-        /// the whole state of the key's owner again. Deleted keys are forgotten sooner if they are
-        /// more than 40,000 and need twice the memory of their owner's other keys. Higher: more
-        /// memory if many keys come and go.
+        /// How long the tombstone of a deleted key is kept. A member that was disconnected for
+        /// longer receives the full state of the key's owner again. Tombstones are dropped early if
+        /// there are more than 40,000 and they use twice as much memory as their owner's live keys.
+        /// A higher value uses more memory if keys are short-lived.
         39 tombstone_grace: Duration = "1h", Time in "10ms..720h", Fixed;
 
-        /// Time for which the state of a dead or departed member is kept, for GOSSIP_GET_DEPARTED
-        /// and for its return after a false alarm. Higher: more memory if members come and go.
+        /// How long the entries of a member are kept after it dies or leaves. They stay readable
+        /// with GOSSIP_GET_DEPARTED, and are reused if the member was wrongly declared dead and
+        /// returns. A higher value uses more memory under membership churn.
         40 departed_grace: Duration = "10m", Time in "10ms..720h", Fixed;
 
-        /// Time for which a departed member is remembered, so that a late packet or a member that
-        /// was cut off does not revive it. At least 4 times suspicion_stalled, even if this is
-        /// less. Must not be less than departed_grace.
+        /// How long a departed member is remembered, so that a late packet or a partitioned member
+        /// cannot revive it. The effective value is at least 4 times suspicion_stalled. Must be at
+        /// least departed_grace.
         41 departed_record: Duration = "24h", Time in "10ms..8760h", Fixed;
     }
 
-    "Detecting crashes" {
-        /// Interval at which this node probes its next member on the hash ring. Every member is
-        /// probed once in each interval, whatever the size of the cluster. A probe also compares
-        /// state, which finds lost updates. Lower: crashes are detected sooner, for more idle
-        /// traffic (about 80 bytes for each probe and its acknowledgement).
+    "Failure detection" {
+        /// How often this node probes its successor on the hash ring. Every member is probed once
+        /// per interval, regardless of cluster size. Probes also compare state, which detects lost
+        /// updates. A lower value detects crashes sooner but increases idle traffic (about 80 bytes
+        /// per probe and acknowledgement).
         12 probe_interval: Duration = "1s" (local "250ms", wan "2s"), Time in "100ms..1h", Live;
 
-        /// Interval at which this node probes one more member, in random order. It detects dead
-        /// members whose predecessors on the ring are dead or overloaded too. Lower: sooner, for
-        /// more idle traffic.
+        /// How often this node probes one additional member, chosen in random order. This detects
+        /// dead members whose predecessors on the ring are also dead or overloaded. A lower value
+        /// detects them sooner but increases idle traffic.
         13 probe_random_interval: Duration = "10s", Time in "100ms..24h", Live;
 
-        /// Timeout of a probe. After 4 round trips (200 to 400 ms, at most four fifths of the
-        /// timeout) the node also sends indirect probes and tries a TCP connection. Must not exceed
-        /// probe_interval. Lower: crashes are detected sooner, and slow networks cause more
-        /// suspicions.
+        /// How long to wait for a probe to be acknowledged. After 4 round trips (200 to 400 ms, and
+        /// at most four fifths of the timeout) the node also sends indirect probes and attempts a
+        /// TCP connection. Must not exceed probe_interval. A lower value detects crashes sooner but
+        /// causes more false suspicions on slow networks.
         14 probe_timeout: Duration = "500ms" (local "200ms", wan "1500ms"),
             Time in "50ms..1m", Live;
 
-        /// Number of members that are requested to probe a member that does not acknowledge a
-        /// direct probe. 0: none. Higher: packet loss causes fewer suspicions, for more packets
-        /// while a member does not answer.
+        /// Number of members asked to probe a member that did not acknowledge a direct probe. With
+        /// 0, indirect probes are disabled. A higher value causes fewer false suspicions under
+        /// packet loss, but sends more packets while a member is unresponsive.
         15 indirect_probes: usize = "3", Integer in "0..16", Live;
 
-        /// on: a TCP connection shows whether a silent member is stopped, has ended, or has lost
-        /// its host, unless the node notices a proxy on the way. off: connections count for
-        /// nothing, for proxies that it does not notice. A silent member is then dead as soon as a
-        /// lost host, unless its host answers an ICMP echo.
+        /// Uses a TCP connection to tell whether an unresponsive member is paused, has exited or
+        /// has lost its host. The result is ignored if the node detects a proxy on the path. Turn
+        /// this off behind a proxy that the node cannot detect. An unresponsive member is then
+        /// declared dead as quickly as a lost host, unless its host answers ICMP echo requests.
         56 tcp_probes: bool = "on", Switch in "on off", Live;
 
-        /// on: the extensions of Lifeguard. A node that is slow itself probes more slowly and
-        /// suspects later, and a suspicion ends sooner the more members confirm it. off: plain SWIM
-        /// with fixed timeouts, for comparison.
+        /// Enables the Lifeguard extensions to SWIM. An overloaded node probes less often and waits
+        /// longer before suspecting others, and each confirmation shortens a suspicion. When off,
+        /// the node runs plain SWIM with fixed timeouts, which is useful for comparisons.
         16 lifeguard: bool = "on", Switch in "on off", Live;
 
-        /// Maximum of this node's local health score. Each point adds the full length once more to
-        /// its probe intervals and timeouts. Higher: fewer false alarms from an overloaded node,
-        /// which in turn detects crashes later.
+        /// Upper bound of this node's local health score. Each point extends its probe intervals
+        /// and timeouts by their base length. With a higher value, an overloaded node raises fewer
+        /// false alarms but detects crashes later.
         17 health_max: usize = "8", Integer in "0..64", Live;
 
-        /// Number of members that are requested to probe a suspected member. 0: none, so that each
-        /// suspicion lasts for all of suspicion_silent. Higher: sooner and more reliable, for more
-        /// packets at each suspicion.
+        /// Number of members asked to probe a suspected member. With 0, every suspicion lasts for
+        /// the full suspicion_silent. A higher value makes detection faster and more reliable, but
+        /// sends more packets per suspicion.
         18 confirmers: usize = "5", Integer in "0..32", Live;
 
-        /// Number of members that must confirm a suspicion for it to end after suspicion_min. With
-        /// fewer it lasts longer, up to suspicion_silent. In a small cluster, all other members
-        /// suffice. Higher: fewer false alarms, and crashes are detected later.
+        /// Number of confirmations that shorten a suspicion to suspicion_min. With fewer
+        /// confirmations it lasts longer, up to suspicion_silent. In a small cluster, confirmation
+        /// by all other members is enough. A higher value causes fewer false alarms but detects
+        /// crashes later.
         19 confirmations: usize = "3", Integer in "1..32", Live;
 
-        /// Time between suspicion and death of a member whose host refuses connections, as after a
-        /// process was killed. Lower: killed processes are detected sooner. If a firewall refuses
-        /// TCP, a live member has only this time to refute.
+        /// How long a member stays suspect before it is declared dead, if its host refuses TCP
+        /// connections. This is what happens when a process is killed. A lower value detects killed
+        /// processes sooner. If a firewall rejects TCP, a live member has only this long to refute
+        /// the suspicion.
         20 suspicion_refused: Duration = "400ms" (local "200ms", wan "1500ms"),
             Time in "0ms..10m", Live;
 
-        /// Time between suspicion and death of a member if neither it nor its host answers and
-        /// enough members confirm it. Above 100 members it grows with the logarithm of their
-        /// number. Lower: crashed hosts are detected sooner, and short network failures cause false
-        /// deaths.
+        /// How long a member stays suspect before it is declared dead, if its host is unreachable
+        /// and enough members confirm it. Above 100 members, the time grows with the logarithm of
+        /// the cluster size. A lower value detects host failures sooner, but brief network outages
+        /// then cause false deaths.
         21 suspicion_min: Duration = "1s" (local "500ms", wan "4s"), Time in "10ms..10m", Live;
 
-        /// Like suspicion_min, but if no member confirms the suspicion. Must not be less than
-        /// suspicion_min.
+        /// How long a member stays suspect before it is declared dead, if its host is unreachable
+        /// and no member confirms it. Must be at least suspicion_min.
         22 suspicion_silent: Duration = "4s" (local "2s", wan "12s"), Time in "10ms..1h", Live;
 
-        /// Time between suspicion and death of a member whose host accepts connections while the
-        /// process does not answer: it is stopped, throttled or swapping. Lower: hanging processes
-        /// are declared dead sooner.
+        /// How long a member stays suspect before it is declared dead, if its host accepts
+        /// connections but the process does not respond. Such a process is paused, throttled or
+        /// swapping. A lower value declares hung processes dead sooner.
         23 suspicion_stalled: Duration = "15s", Time in "10ms..24h", Live;
 
-        /// Interval at which this node contacts one of the dead members, which may be alive behind
-        /// a partition that has healed. Lower: the cluster heals sooner, for more packets to dead
+        /// How often this node contacts one dead member, in case it is alive behind a partition
+        /// that has healed. A lower value heals the cluster sooner but sends more packets to dead
         /// hosts.
         24 dead_probe_interval: Duration = "10s", Time in "100ms..24h", Live;
     }
 
-    "Spreading entries" {
-        /// Maximum UDP payload in bytes. 1400 is safe on Ethernet, also through tunnels. Above the
-        /// path's limit the network splits datagrams into fragments, and loses the datagram with
-        /// any of them. Lower: more packets.
+    "State propagation" {
+        /// Maximum UDP payload in bytes. 1400 is safe on Ethernet, including most tunnels.
+        /// Datagrams larger than the path MTU are fragmented, and losing any fragment loses the
+        /// whole datagram. A lower value means more packets.
         6 max_packet: usize = "1400", Size in "508..65507", Fixed;
 
-        /// on: new entries are sent at once, along a tree of all members; the gossip interval
-        /// repairs losses. off: only the gossip interval sends them, to gossip_fanout members each
-        /// time. That takes fewer packets under constant change, and hundreds of milliseconds
-        /// instead of a few.
+        /// Pushes new entries to all members immediately, along a spanning tree. Periodic gossip
+        /// then only repairs losses. When off, entries spread by periodic gossip alone, to
+        /// gossip_fanout members per round. That needs fewer packets under constant writes, but
+        /// propagation takes hundreds of milliseconds instead of a few.
         11 rumors: bool = "on", Switch in "on off", Live;
 
-        /// Interval at which this node compares state with other members while anything is new:
-        /// with one partner that follows from the hash ring, and with random members after a
-        /// difference or with rumors=off. Lower: losses are repaired sooner, for more packets.
+        /// How often this node runs anti-entropy with other members while there are recent changes.
+        /// Each round compares state with one partner chosen from the hash ring, and also with
+        /// random members after a difference is found or with rumors=off. A lower value repairs
+        /// losses sooner but sends more packets.
         7 gossip_interval: Duration = "300ms" (local "100ms", wan "500ms"),
             Time in "10ms..1h", Live;
 
-        /// Number of random members contacted at each gossip interval while differences are found;
-        /// otherwise one partner is contacted. With rumors=off always this many. Higher: news
-        /// reaches all members in fewer intervals, for more redundant packets.
+        /// Number of random members contacted per gossip round while differences are being found.
+        /// Otherwise the node contacts one partner. With rumors=off, it always contacts this many.
+        /// A higher value spreads updates in fewer rounds but sends more redundant packets.
         8 gossip_fanout: usize = "3", Integer in "1..100", Live;
 
-        /// Maximum number of segments in a message over TCP; the rest follows in the next message.
-        /// A segment holds consecutive entries of one member. Lower: smaller messages, and a new
-        /// member catches up more slowly.
+        /// Maximum number of segments per TCP message. A segment holds consecutive entries of one
+        /// member, and remaining segments follow in the next message. A lower value makes messages
+        /// smaller, but new members catch up more slowly.
         9 gossip_max_send: usize = "50", Integer in "1..10000", Live;
 
-        /// Minimum age of a change before the gossip interval sends it, so that members already
-        /// being informed do not get it twice. 0: no delay. Never longer than gossip_interval.
+        /// Minimum age of a change before periodic gossip sends it. This avoids sending duplicates
+        /// of updates that are still in flight. With 0, there is no delay. The effective value is
+        /// at most gossip_interval.
         10 gossip_settle: Duration = "50ms" (local "20ms", wan "300ms"), Time in "0ms..10s", Live;
 
-        /// Interval in which this node compares the content of its whole state with other members,
-        /// in slices of about 16 MiB with one member each. (Sequence numbers are compared all the
-        /// time.) It counts and logs a difference, which faulty memory or a bug may cause, and
-        /// repairs it from the owner of the entry. Lower: found sooner, for more time spent on
-        /// hashing the state.
+        /// How often this node verifies the content of its whole state against other members. It
+        /// compares slices of about 16 MiB, each with one member; sequence numbers are compared
+        /// continuously anyway. A mismatch, which faulty memory or a bug can cause, is counted,
+        /// logged and repaired from the entry's owner. A lower value finds mismatches sooner but
+        /// spends more CPU time on hashing.
         44 content_interval: Duration = "10m", Time in "1s..8760h", Live;
     }
 
     "Heartbeats and topology" {
-        /// Minimum interval between two publications of the host's statistics under
-        /// cluster:heartbeat, if they have changed. With heartbeat_expiration they are published at
-        /// each interval. Lower: fresher statistics, for more traffic from each member to all.
+        /// Minimum time between updates of the application's statistics under cluster:heartbeat.
+        /// Statistics are published only when they change, or at every interval if
+        /// heartbeat_expiration is set. A lower value keeps them fresher but increases traffic from
+        /// every member to all others.
         25 heartbeat_interval: Duration = "10s", Time in "10ms..24h", Live;
 
-        /// Time without a heartbeat after which a member is banned until its next one. 0: never,
-        /// because probes detect dead members. For compatibility with Proto.Actor. Set it to the
-        /// same value at all members, to several times heartbeat_interval.
+        /// How long a member can go without a heartbeat before it is banned until its next
+        /// heartbeat. With 0, heartbeats never expire, because probes already detect dead members.
+        /// This setting exists for compatibility with Proto.Actor. Use the same value on all
+        /// members, several times heartbeat_interval.
         26 heartbeat_expiration: Duration = "0ms", Time in "0ms..24h", Live;
 
-        /// Whether this node bans a member after heartbeat_expiration. With off the host decides:
-        /// it gets one warning with the status GOSSIP_ERR_TIMEOUT for each expiry, and may ban the
-        /// member itself. Set it to the same value at all members.
+        /// Bans a member automatically after heartbeat_expiration. When off, the application
+        /// receives one warning with the status GOSSIP_ERR_TIMEOUT per expiry and can ban the
+        /// member itself. Use the same value on all members.
         27 heartbeat_bans: bool = "on", Switch in "on off", Live;
 
-        /// Maximum size of a cluster in which this node publishes a hash of the present members
-        /// under cluster:topology. It does so a second after the last change, plus a random delay
-        /// of up to 10 ms for each member. In a larger cluster it deletes the key. 0: never. Each
-        /// change costs a message from every member to every other, which does not suit large
-        /// clusters; GOSSIP_EVENT_TOPOLOGY informs the host at any size.
+        /// Largest cluster in which this node publishes a hash of the member list under
+        /// cluster:topology. It publishes the hash one second after the last membership change,
+        /// plus a random delay of up to 10 ms per member. In a larger cluster it deletes the key,
+        /// and with 0 it never publishes it. Each change costs a message from every member to every
+        /// other member, which does not scale; GOSSIP_EVENT_TOPOLOGY works at any cluster size.
         28 topology_members: usize = "50", Integer in "0..1000000", Live;
     }
 
-    "Owners and shared values" {
-        /// This member's share of the keys that have owners. 0: it owns none, because it is not
-        /// ready yet, drains, or is only a tool. Members publish another weight than 1 as the tag
-        /// cluster.weight, which replaces a tag of that name.
+    "Sharding and shared values" {
+        /// Relative share of the keys that this member owns when sharding. With 0, the member owns
+        /// no keys, which suits a member that is warming up, draining or only a tool. A weight
+        /// other than 1 is published as the tag cluster.weight, and replaces any tag of that name.
         64 weight: usize = "1", Integer in "0..100", Live;
 
-        /// Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
-        /// Higher: the first member of a start, or one that is cut off, does not take all keys. 0:
-        /// a key may have no owner.
+        /// Minimum number of eligible members for owner lookups. With fewer, lookups fail with
+        /// GOSSIP_ERR_NOT_READY. A higher value keeps the first member to start, or a partitioned
+        /// member, from taking all keys. With 0, a key may have no owner.
         65 owners_min: usize = "1", Integer in "0..1000000", Live;
 
-        /// Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for
-        /// each. Deleted keys count for departed_record. A write beyond it fails with
-        /// GOSSIP_ERR_LIMIT. Set it to the same value at all members.
+        /// Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes
+        /// per value. Deleted keys count until departed_record has passed. A write beyond the limit
+        /// fails with GOSSIP_ERR_LIMIT. Use the same value on all members.
         66 max_shared_size: usize = "16MiB", Size in "1KiB..1GiB", Live;
     }
 
-    "The roster" {
-        /// Key of the entry with which a member applies for the roster: the list of the members
-        /// that stay after a partition. The providers for Proto.Actor set it. Empty: this node has
-        /// no roster, and sends nothing for one.
+    "Split-brain resolver" {
+        /// Key of the entry that a member sets to apply for the roster (the split-brain resolver).
+        /// The roster lists the members that keep running after a network partition. The
+        /// Proto.Actor providers set this key for you. If empty, the roster is disabled on this
+        /// node and causes no traffic.
         59 roster_key: String = "", Text(parse::roster_key) in "0 to 255 bytes", Fixed;
 
-        /// Who stays in the roster. majority: the larger side of a partition; a member whose host
-        /// refuses connections goes at once, so a firewall that rejects them makes each side drop
-        /// the other. strict: such a member counts as out of reach, so a killed process is dropped
-        /// later, and only by a majority. local: each side stays and drops the other. Set it to the
-        /// same value at all members.
+        /// Strategy that decides which members stay in the roster after a partition. With majority,
+        /// the larger side stays. A member whose host refuses connections is removed immediately,
+        /// so a firewall that rejects connections makes each side remove the other. With strict,
+        /// such a member counts as unreachable, so a killed process is removed later and only by a
+        /// majority. With local, each side stays and removes the other. Use the same value on all
+        /// members.
         60 roster_rule: RosterRule = "majority",
             Choice(&RosterRule::ALL) in "majority strict local", Fixed;
 
-        /// Time without a majority after which this node is excluded from the roster. The majority
-        /// drops a silent member after 1.5 times as long. Lower: the work of a lost host moves
-        /// sooner, and shorter failures of the network end members. Set it to the same value at all
-        /// members.
+        /// How long this node can be without a majority before it is excluded from the roster. The
+        /// majority removes an unresponsive member after 1.5 times this value. A lower value fails
+        /// over a lost host's work sooner, but shorter network outages then stop members. Use the
+        /// same value on all members.
         61 roster_timeout: Duration = "10s", Time in "0ms..24h", Live;
 
-        /// Time from the start after which a node that is not admitted to the roster is excluded.
-        /// An observer, or a node with roster_rule=local, lists the members that it knows by then.
-        /// Admission waits until silent members are dropped, so this should be more than twice
-        /// roster_timeout. 0: no limit.
+        /// How long after startup a node can wait for admission to the roster before it is
+        /// excluded. An observer, or a node with roster_rule=local, instead lists the members that
+        /// it knows at that point. Admission waits until unresponsive members are removed, so use
+        /// more than twice roster_timeout. With 0, there is no limit.
         62 roster_join_timeout: Duration = "30s", Time in "0ms..24h", Live;
 
-        /// Number of newcomers, this node included, that must see each other before one of them
-        /// founds a roster. Set it to more than half of the most members that run at once: members
-        /// that start during a partition then found no second roster. A running roster admits
-        /// newcomers whatever its size.
+        /// Number of joining nodes, including this one, that must see each other to bootstrap a new
+        /// roster. Set it to a majority of your peak member count, so that members that start
+        /// during a partition cannot bootstrap a second roster. An existing roster admits new
+        /// members regardless of its size.
         63 roster_founders: usize = "1", Integer in "1..1000000", Live;
     }
 
-    "The process" {
-        /// Maximum number of threads that drive the nodes of this process. The first open node
-        /// decides. Each node uses one of them, so more than 2 helps only with hundreds of nodes
-        /// in one process.
+    "Threads and metrics" {
+        /// Maximum number of threads that run the nodes of this process. The first node to open
+        /// sets the value. Each node runs on one thread, so more than 2 helps only with hundreds of
+        /// nodes in one process.
         43 worker_threads: usize = "2", Integer in "1..64", Fixed;
 
-        /// Form of the metrics for Prometheus. off: families with labels, and histograms, as the
-        /// shipped alert rules and dashboard need them. on: one family for each name of the metrics
-        /// in JSON, as cluster_gossip_frames_sent_ping_total, with the member id as its only label,
-        /// member.
+        /// Exports Prometheus metrics under their flat names. When off, metrics are labeled
+        /// families and histograms, which the bundled alert rules and dashboard require. When on,
+        /// each JSON metric name becomes its own family, such as
+        /// cluster_gossip_frames_sent_ping_total, and the only label is member, which holds the
+        /// member ID.
         54 prometheus_flat: bool = "off", Switch in "on off", Live;
     }
 }

@@ -9,61 +9,61 @@ use crate::ffi::support::text::of_table;
 
 /// The call succeeded.
 pub const GOSSIP_OK: gossip_status = 0;
-/// An argument is NULL but must not be, is not UTF-8, or is out of range.
+/// A required argument is NULL, or an argument is not valid UTF-8 or is out of range.
 pub const GOSSIP_ERR_INVALID_ARGUMENT: gossip_status = -1;
-/// The id is 0, belongs to another kind of object, or never existed.
+/// The handle is 0, belongs to a different kind of object, or never existed.
 pub const GOSSIP_ERR_INVALID_HANDLE: gossip_status = -2;
 /// The object was closed before or during the call.
 pub const GOSSIP_ERR_CLOSED: gossip_status = -3;
-/// The timeout passed first.
+/// The call timed out.
 pub const GOSSIP_ERR_TIMEOUT: gossip_status = -4;
-/// No entry or object has this name.
+/// The entry or object was not found.
 pub const GOSSIP_ERR_NOT_FOUND: gossip_status = -5;
-/// No setting has that name.
+/// The setting does not exist.
 pub const GOSSIP_ERR_UNKNOWN_SETTING: gossip_status = -6;
-/// The value does not fit the setting, or contradicts another setting.
+/// The value is invalid for this setting, or conflicts with another setting.
 pub const GOSSIP_ERR_BAD_SETTING: gossip_status = -7;
 /// The setting cannot change while the node is open.
 pub const GOSSIP_ERR_NOT_LIVE: gossip_status = -8;
 /// Keys that begin with "cluster:" are reserved for the library.
 pub const GOSSIP_ERR_RESERVED_KEY: gossip_status = -9;
-/// A key is 1 to 255 bytes of UTF-8.
+/// A key must be 1 to 255 bytes of UTF-8.
 pub const GOSSIP_ERR_INVALID_KEY: gossip_status = -10;
 /// The value is larger than max_value_size.
 pub const GOSSIP_ERR_VALUE_TOO_LARGE: gossip_status = -11;
-/// The node's state would exceed max_keys_per_member or max_state_size_per_member.
+/// A size or count limit would be exceeded; the error message names the limit.
 pub const GOSSIP_ERR_LIMIT: gossip_status = -12;
-/// Another thread is taking from this queue.
+/// Another thread is reading from this queue.
 pub const GOSSIP_ERR_BUSY: gossip_status = -13;
-/// A blocking call inside a callback would wait for that callback; use the form that does not wait.
+/// This blocking call would deadlock inside a callback; use the non-blocking variant.
 pub const GOSSIP_ERR_WOULD_DEADLOCK: gossip_status = -14;
-/// The id was made before this process was forked.
+/// The handle was created before this process was forked.
 pub const GOSSIP_ERR_FORKED: gossip_status = -15;
 /// The address could not be bound.
 pub const GOSSIP_ERR_BIND: gossip_status = -16;
-/// No address was found at which other members reach this node; set advertise.
+/// The node found no address to advertise to other members; set advertise.
 pub const GOSSIP_ERR_ADVERTISE: gossip_status = -17;
-/// A later process has taken over this node's member id.
+/// A newer process has taken over this node's member id.
 pub const GOSSIP_ERR_ID_TAKEN: gossip_status = -18;
 /// The node has left the cluster.
 pub const GOSSIP_ERR_LEFT: gossip_status = -19;
 /// The node is banned from the cluster.
 pub const GOSSIP_ERR_BANNED: gossip_status = -20;
-/// The value has another type than requested.
+/// The value does not have the requested type.
 pub const GOSSIP_ERR_WRONG_TYPE: gossip_status = -21;
 /// This platform or build does not support the call.
 pub const GOSSIP_ERR_NOT_SUPPORTED: gossip_status = -22;
 /// Memory, threads or file descriptors are exhausted.
 pub const GOSSIP_ERR_NO_RESOURCES: gossip_status = -23;
-/// The library caught a bug of its own; please report it.
+/// The library hit an internal error; please report this bug.
 pub const GOSSIP_ERR_PANIC: gossip_status = -24;
-/// The node's task has died, or a later process has its id; close it and open a new one.
+/// The node's task has died, or a newer process took its id; close the node and open a new one.
 pub const GOSSIP_ERR_FAILED: gossip_status = -25;
-/// Another call has ended the wait.
+/// The wait was interrupted by another call.
 pub const GOSSIP_ERR_INTERRUPTED: gossip_status = -26;
 /// The node is an observer: it reads the state of the cluster, but cannot change it.
 pub const GOSSIP_ERR_OBSERVER: gossip_status = -27;
-/// This node is not in the roster, and cannot return: stop the work that needs the roster.
+/// This node is permanently excluded from the roster; stop all work that depends on the roster.
 pub const GOSSIP_ERR_EXCLUDED: gossip_status = -28;
 /// The node is not synced yet, or knows fewer owners than owners_min; try again later.
 pub const GOSSIP_ERR_NOT_READY: gossip_status = -29;

@@ -9,11 +9,13 @@ namespace ClusterGossip
         Ok = 0,
 
         /// <summary>
-        /// An argument is NULL but must not be, is not UTF-8, or is out of range.
+        /// A required argument is NULL, or an argument is not valid UTF-8 or is out of range.
         /// </summary>
         InvalidArgument = -1,
 
-        /// <summary>The id is 0, belongs to another kind of object, or never existed.</summary>
+        /// <summary>
+        /// The handle is 0, belongs to a different kind of object, or never existed.
+        /// </summary>
         InvalidHandle = -2,
 
         /// <summary>
@@ -22,16 +24,18 @@ namespace ClusterGossip
         /// </summary>
         Closed = -3,
 
-        /// <summary>The timeout passed first.</summary>
+        /// <summary>The call timed out.</summary>
         Timeout = -4,
 
-        /// <summary>No entry or object has this name.</summary>
+        /// <summary>The entry or object was not found.</summary>
         NotFound = -5,
 
-        /// <summary>No setting has that name.</summary>
+        /// <summary>The setting does not exist.</summary>
         UnknownSetting = -6,
 
-        /// <summary>The value does not fit the setting, or contradicts another setting.</summary>
+        /// <summary>
+        /// The value is invalid for this setting, or conflicts with another setting.
+        /// </summary>
         BadSetting = -7,
 
         /// <summary>The setting cannot change while the node is open.</summary>
@@ -40,38 +44,37 @@ namespace ClusterGossip
         /// <summary>Keys that begin with "cluster:" are reserved for the library.</summary>
         ReservedKey = -9,
 
-        /// <summary>A key is 1 to 255 bytes of UTF-8.</summary>
+        /// <summary>A key must be 1 to 255 bytes of UTF-8.</summary>
         InvalidKey = -10,
 
         /// <summary>The value is larger than max_value_size.</summary>
         ValueTooLarge = -11,
 
         /// <summary>
-        /// The node's state would exceed max_keys_per_member or max_state_size_per_member.
+        /// A size or count limit would be exceeded; the error message names the limit.
         /// </summary>
         Limit = -12,
 
-        /// <summary>Another thread is taking from this queue.</summary>
+        /// <summary>Another thread is reading from this queue.</summary>
         Busy = -13,
 
         /// <summary>
-        /// A blocking call inside a callback would wait for that callback; use the form that does
-        /// not wait.
+        /// This blocking call would deadlock inside a callback; use the non-blocking variant.
         /// </summary>
         WouldDeadlock = -14,
 
-        /// <summary>The id was made before this process was forked.</summary>
+        /// <summary>The handle was created before this process was forked.</summary>
         Forked = -15,
 
         /// <summary>The address could not be bound.</summary>
         Bind = -16,
 
         /// <summary>
-        /// No address was found at which other members reach this node; set advertise.
+        /// The node found no address to advertise to other members; set advertise.
         /// </summary>
         Advertise = -17,
 
-        /// <summary>A later process has taken over this node's member id.</summary>
+        /// <summary>A newer process has taken over this node's member id.</summary>
         IdTaken = -18,
 
         /// <summary>The node has left the cluster.</summary>
@@ -80,7 +83,7 @@ namespace ClusterGossip
         /// <summary>The node is banned from the cluster.</summary>
         Banned = -20,
 
-        /// <summary>The value has another type than requested.</summary>
+        /// <summary>The value does not have the requested type.</summary>
         WrongType = -21,
 
         /// <summary>This platform or build does not support the call.</summary>
@@ -89,15 +92,16 @@ namespace ClusterGossip
         /// <summary>Memory, threads or file descriptors are exhausted.</summary>
         NoResources = -23,
 
-        /// <summary>The library caught a bug of its own; please report it.</summary>
+        /// <summary>The library hit an internal error; please report this bug.</summary>
         Panic = -24,
 
         /// <summary>
-        /// The node's task has died, or a later process has its id; close it and open a new one.
+        /// The node's task has died, or a newer process took its id; close the node and open a new
+        /// one.
         /// </summary>
         Failed = -25,
 
-        /// <summary>Another call has ended the wait.</summary>
+        /// <summary>The wait was interrupted by another call.</summary>
         Interrupted = -26,
 
         /// <summary>
@@ -106,7 +110,8 @@ namespace ClusterGossip
         Observer = -27,
 
         /// <summary>
-        /// This node is not in the roster, and cannot return: stop the work that needs the roster.
+        /// This node is permanently excluded from the roster; stop all work that depends on the
+        /// roster.
         /// </summary>
         Excluded = -28,
 

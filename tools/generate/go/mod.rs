@@ -35,31 +35,28 @@ const NAMES: [(&str, &str); 5] = [
 const INITIALISMS: [&str; 5] = ["id", "json", "ms", "rtt", "url"];
 
 /// Phrases of the C interface and of the settings text, and what they are in Go.
-const PHRASES: [(&str, &str); 19] = [
-    ("is NULL but", "is nil but"),
+const PHRASES: [(&str, &str); 17] = [
+    ("is NULL, or", "is nil, or"),
     ("gossip_merge_queue", "[Node.MergedChanges]"),
-    (", separated by commas, from gossip_key_new", ", from [NewKey]"),
+    ("Comma-separated encryption", "Encryption"),
+    ("gossip_key_new", "[NewKey]"),
     ("GOSSIP_GET_DEPARTED", "[Departed]"),
-    ("subscriptions with GOSSIP_EVENT_LOG", "[Node.LogTo] and [KindLog]"),
-    ("Another thread is taking from this queue", "Another goroutine takes from this subscription"),
+    ("GOSSIP_EVENT_LOG subscriptions", "[Node.LogTo] and [KindLog]"),
+    ("thread is reading from this queue", "goroutine is reading from this subscription"),
     (
-        "A blocking call inside a callback would wait for that callback; use the form that does \
-         not wait.",
-        "Does not occur in Go, because the library calls no function of the program.",
+        "This blocking call would deadlock inside a callback; use the non-blocking variant.",
+        "Does not occur in Go, because the library never calls back into the application.",
     ),
     (
-        "The id is 0, belongs to another kind of object, or never existed.",
-        "The Node, Subscription or Consensus is a zero value, which no call has returned.",
+        "The handle is 0, belongs to a different kind of object, or never existed.",
+        "The Node, Subscription or Consensus is an uninitialized zero value.",
     ),
-    ("The id was made", "The node was opened"),
+    ("The handle was created", "The node was opened"),
     ("the event's text", "[Change.Text]"),
     ("; the text says", "; [Change.Text] says"),
     (" event", " change"),
     ("Events", "Changes"),
-    (", as name=value,name=value", ""),
-    ("On: ", "If true, "),
-    ("Off: ", "If false, "),
-    ("the host's statistics", "the program's statistics"),
+    (", written as name=value,name=value", ""),
     ("Default: on. Allowed: on off.", "Default: true."),
     ("Default: off. Allowed: on off.", "Default: false."),
 ];
