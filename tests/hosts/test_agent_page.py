@@ -1,4 +1,4 @@
-"""Runs the blocks of docs/agent.md as they stand.
+"""Runs the agent examples of docs/command.md as they stand.
 
 They use fixed ports, so they run in a network namespace that has only a loopback interface.
 """
@@ -19,7 +19,7 @@ import pytest
 from driver import LIMIT_SECONDS, ROOT, until
 from netns import lab
 
-PAGE = (ROOT / "docs" / "agent.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs" / "command.md").read_text(encoding="utf-8")
 BLOCKS = dict(re.findall(r"^```\w+ run=(\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
 ENVIRONMENT = {**os.environ, "PATH": f"{ROOT / 'target' / 'debug'}:{os.environ['PATH']}"}
 

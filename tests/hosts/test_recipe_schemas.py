@@ -13,7 +13,7 @@ from driver import ROOT
 
 DEPLOY = ROOT / "examples" / "deploy"
 KUBERNETES = [f"{ROOT}/build/venv-recipes/bin/kubernetes-validate", "--strict"]
-# The oldest version that docs/kubernetes.md names, and the newest that the tool knows.
+# The oldest version that docs/operations.md names, and the newest that the tool knows.
 VERSIONS = ["1.25", "1.37"]
 MANIFESTS = sorted(path.name for path in (DEPLOY / "kubernetes").iterdir())
 pytestmark = pytest.mark.slow
