@@ -11,9 +11,9 @@ import "C"
 const (
 	// The call succeeded.
 	statusOK Status = C.GOSSIP_OK
-	// A required argument is NULL, or an argument is not valid UTF-8 or is out of range.
+	// A required argument is nil, or an argument is not valid UTF-8 or is out of range.
 	ErrInvalidArgument Status = C.GOSSIP_ERR_INVALID_ARGUMENT
-	// The handle is 0, belongs to a different kind of object, or never existed.
+	// The Node, Subscription or Consensus is an uninitialized zero value.
 	ErrInvalidHandle Status = C.GOSSIP_ERR_INVALID_HANDLE
 	// The object was closed before or during the call.
 	ErrClosed Status = C.GOSSIP_ERR_CLOSED
@@ -35,11 +35,11 @@ const (
 	ErrValueTooLarge Status = C.GOSSIP_ERR_VALUE_TOO_LARGE
 	// A size or count limit would be exceeded; the error message names the limit.
 	ErrLimit Status = C.GOSSIP_ERR_LIMIT
-	// Another thread is reading from this queue.
+	// Another goroutine is reading from this subscription.
 	ErrBusy Status = C.GOSSIP_ERR_BUSY
-	// This blocking call would deadlock inside a callback; use the non-blocking variant.
+	// Does not occur in Go, because the library never calls back into the application.
 	ErrWouldDeadlock Status = C.GOSSIP_ERR_WOULD_DEADLOCK
-	// The handle was created before this process was forked.
+	// The node was opened before this process was forked.
 	ErrForked Status = C.GOSSIP_ERR_FORKED
 	// The address could not be bound.
 	ErrBind Status = C.GOSSIP_ERR_BIND

@@ -13,185 +13,174 @@ import "time"
 type Options struct {
 	// Name of the cluster. Default: default. Allowed: 1 to 64 bytes.
 	Cluster string `gossip:"cluster"`
-	// Member id of this node, unique in the cluster. Default: none. Allowed: 0 to 255 bytes.
+	// Member ID of this node, which must be unique in the cluster. Default: none. Allowed: 0 to 255
+	// bytes.
 	ID string `gossip:"id"`
-	// Tags that all members see: a role, a rack, a port. Default: none. Allowed: 600 bytes in all.
+	// Metadata that all members can see. Default: none. Allowed: 600 bytes in all.
 	Tags map[string]string `gossip:"tags"`
-	// Address of this host for UDP and TCP, as :4711, 10.0.0.7:4711 or db1:4711; or an interface or
-	// a subnet, as eth0:4711 or 10.0.0.0/8:4711. Default: none. Allowed: IP, name, interface or
-	// subnet, and ports.
+	// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711.
+	// Default: none. Allowed: IP, name, interface or subnet, and ports.
 	Bind string `gossip:"bind"`
-	// Address at which other members reach this node. Default: none. Allowed: IP, name, interface
-	// or subnet, and a port.
+	// Address that other members use to reach this node. Default: none. Allowed: IP, name,
+	// interface or subnet, and a port.
 	Advertise string `gossip:"advertise"`
-	// Addresses of members through which this node joins the cluster. Default: none. Allowed: up to
-	// 64 seeds.
+	// Addresses of existing members to contact when joining the cluster. Default: none. Allowed: up
+	// to 64 seeds.
 	Seeds []string `gossip:"seeds"`
 	// Maximum UDP payload in bytes. Default: 1400. Allowed: 508..65507.
 	MaxPacket int `gossip:"max_packet"`
-	// Interval at which this node compares state with other members while anything is new: with one
-	// partner that follows from the hash ring, and with random members after a difference or with
-	// rumors=off. Default: 300ms. Allowed: 10ms..1h.
+	// How often this node runs anti-entropy with other members while there are recent changes.
+	// Default: 300ms. Allowed: 10ms..1h.
 	GossipInterval time.Duration `gossip:"gossip_interval"`
-	// Number of random members contacted at each gossip interval while differences are found;
-	// otherwise one partner is contacted. Default: 3. Allowed: 1..100.
+	// Number of random members contacted per gossip round while differences are being found.
+	// Default: 3. Allowed: 1..100.
 	GossipFanout int `gossip:"gossip_fanout"`
-	// Maximum number of segments in a message over TCP; the rest follows in the next message.
-	// Default: 50. Allowed: 1..10000.
+	// Maximum number of segments per TCP message. Default: 50. Allowed: 1..10000.
 	GossipMaxSend int `gossip:"gossip_max_send"`
-	// Minimum age of a change before the gossip interval sends it, so that members already being
-	// informed do not get it twice. Default: 50ms. Allowed: 0ms..10s.
+	// Minimum age of a change before periodic gossip sends it. Default: 50ms. Allowed: 0ms..10s.
 	GossipSettle *time.Duration `gossip:"gossip_settle"`
-	// If true, new entries are sent at once, along a tree of all members; the gossip interval
-	// repairs losses. Default: true.
+	// Pushes new entries to all members immediately, along a spanning tree. Default: true.
 	Rumors *bool `gossip:"rumors"`
-	// Interval at which this node probes its next member on the hash ring. Default: 1s. Allowed:
-	// 100ms..1h.
+	// How often this node probes its successor on the hash ring. Default: 1s. Allowed: 100ms..1h.
 	ProbeInterval time.Duration `gossip:"probe_interval"`
-	// Interval at which this node probes one more member, in random order. Default: 10s. Allowed:
-	// 100ms..24h.
+	// How often this node probes one additional member, chosen in random order. Default: 10s.
+	// Allowed: 100ms..24h.
 	ProbeRandomInterval time.Duration `gossip:"probe_random_interval"`
-	// Timeout of a probe. Default: 500ms. Allowed: 50ms..1m.
+	// How long to wait for a probe to be acknowledged. Default: 500ms. Allowed: 50ms..1m.
 	ProbeTimeout time.Duration `gossip:"probe_timeout"`
-	// Number of members that are requested to probe a member that does not acknowledge a direct
-	// probe. Default: 3. Allowed: 0..16.
+	// Number of members asked to probe a member that did not acknowledge a direct probe. Default:
+	// 3. Allowed: 0..16.
 	IndirectProbes *int `gossip:"indirect_probes"`
-	// If true, the extensions of Lifeguard. Default: true.
+	// Enables the Lifeguard extensions to SWIM. Default: true.
 	Lifeguard *bool `gossip:"lifeguard"`
-	// Maximum of this node's local health score. Default: 8. Allowed: 0..64.
+	// Upper bound of this node's local health score. Default: 8. Allowed: 0..64.
 	HealthMax *int `gossip:"health_max"`
-	// Number of members that are requested to probe a suspected member. Default: 5. Allowed: 0..32.
+	// Number of members asked to probe a suspected member. Default: 5. Allowed: 0..32.
 	Confirmers *int `gossip:"confirmers"`
-	// Number of members that must confirm a suspicion for it to end after suspicion_min. Default:
-	// 3. Allowed: 1..32.
+	// Number of confirmations that shorten a suspicion to suspicion_min. Default: 3. Allowed:
+	// 1..32.
 	Confirmations int `gossip:"confirmations"`
-	// Time between suspicion and death of a member whose host refuses connections, as after a
-	// process was killed. Default: 400ms. Allowed: 0ms..10m.
+	// How long a member stays suspect before it is declared dead, if its host refuses TCP
+	// connections. Default: 400ms. Allowed: 0ms..10m.
 	SuspicionRefused *time.Duration `gossip:"suspicion_refused"`
-	// Time between suspicion and death of a member if neither it nor its host answers and enough
-	// members confirm it. Default: 1s. Allowed: 10ms..10m.
+	// How long a member stays suspect before it is declared dead, if its host is unreachable and
+	// enough members confirm it. Default: 1s. Allowed: 10ms..10m.
 	SuspicionMin time.Duration `gossip:"suspicion_min"`
-	// Like suspicion_min, but if no member confirms the suspicion. Default: 4s. Allowed: 10ms..1h.
+	// How long a member stays suspect before it is declared dead, if its host is unreachable and no
+	// member confirms it. Default: 4s. Allowed: 10ms..1h.
 	SuspicionSilent time.Duration `gossip:"suspicion_silent"`
-	// Time between suspicion and death of a member whose host accepts connections while the process
-	// does not answer: it is stopped, throttled or swapping. Default: 15s. Allowed: 10ms..24h.
+	// How long a member stays suspect before it is declared dead, if its host accepts connections
+	// but the process does not respond. Default: 15s. Allowed: 10ms..24h.
 	SuspicionStalled time.Duration `gossip:"suspicion_stalled"`
-	// Interval at which this node contacts one of the dead members, which may be alive behind a
-	// partition that has healed. Default: 10s. Allowed: 100ms..24h.
+	// How often this node contacts one dead member, in case it is alive behind a partition that has
+	// healed. Default: 10s. Allowed: 100ms..24h.
 	DeadProbeInterval time.Duration `gossip:"dead_probe_interval"`
-	// Minimum interval between two publications of the program's statistics under
-	// cluster:heartbeat, if they have changed. Default: 10s. Allowed: 10ms..24h.
+	// Minimum time between updates of the application's statistics under cluster:heartbeat.
+	// Default: 10s. Allowed: 10ms..24h.
 	HeartbeatInterval time.Duration `gossip:"heartbeat_interval"`
-	// Time without a heartbeat after which a member is banned until its next one. Default: 0ms.
-	// Allowed: 0ms..24h.
+	// How long a member can go without a heartbeat before it is banned until its next heartbeat.
+	// Default: 0ms. Allowed: 0ms..24h.
 	HeartbeatExpiration time.Duration `gossip:"heartbeat_expiration"`
-	// Whether this node bans a member after heartbeat_expiration. Default: true.
+	// Bans a member automatically after heartbeat_expiration. Default: true.
 	HeartbeatBans *bool `gossip:"heartbeat_bans"`
-	// Maximum size of a cluster in which this node publishes a hash of the present members under
+	// Largest cluster in which this node publishes a hash of the member list under
 	// cluster:topology. Default: 50. Allowed: 0..1000000.
 	TopologyMembers *int `gossip:"topology_members"`
-	// First pause before this node contacts a seed again that has not answered. Default: 50ms.
-	// Allowed: 10ms..1m.
+	// Initial delay before retrying a seed that did not respond. Default: 50ms. Allowed: 10ms..1m.
 	JoinRetry time.Duration `gossip:"join_retry"`
-	// Maximum pause before this node contacts a seed again that has not answered. Default: 5s.
-	// Allowed: 10ms..1h.
+	// Maximum delay before retrying a seed that did not respond. Default: 5s. Allowed: 10ms..1h.
 	JoinRetryMax time.Duration `gossip:"join_retry_max"`
-	// Interval at which a joined node looks up and contacts its seeds again, which reunites a split
+	// How often a node that has joined resolves and contacts its seeds again, which merges a split
 	// cluster. Default: 30s. Allowed: 100ms..24h.
 	SeedInterval time.Duration `gossip:"seed_interval"`
-	// Maximum time that a leaving node waits for acknowledgements. Default: 1s. Allowed: 0ms..10m.
+	// Maximum time a leaving node waits for acknowledgements. Default: 1s. Allowed: 0ms..10m.
 	LeaveTimeout *time.Duration `gossip:"leave_timeout"`
-	// Number of members that must acknowledge the departure of this node; in a small cluster, half
-	// of the members. Default: 3. Allowed: 0..100.
+	// Number of members that must acknowledge this node's departure. Default: 3. Allowed: 0..100.
 	LeaveAcks *int `gossip:"leave_acks"`
-	// Maximum number of members that this node keeps, itself included. Default: 16384. Allowed:
+	// Maximum number of members that this node tracks, including itself. Default: 16384. Allowed:
 	// 1..1000000.
 	MaxMembers int `gossip:"max_members"`
-	// Maximum number of keys of a member. Default: 1000000. Allowed: 1..100000000.
+	// Maximum number of keys per member. Default: 1000000. Allowed: 1..100000000.
 	MaxKeysPerMember int `gossip:"max_keys_per_member"`
-	// Maximum size of a member's state: its keys, values and type URLs together. Default: 256MiB.
-	// Allowed: 1KiB..64GiB.
+	// Maximum total size of one member's keys, values and type URLs. Default: 256MiB. Allowed:
+	// 1KiB..64GiB.
 	MaxStateSizePerMember int `gossip:"max_state_size_per_member"`
-	// Maximum memory for the entries of all members together, including deleted keys and about 160
-	// bytes for each entry. Default: 0. Allowed: 0..1024GiB.
+	// Memory limit for the entries of all members, including deleted keys and about 160 bytes of
+	// overhead per entry. Default: 0. Allowed: 0..1024GiB.
 	MaxStateSize int `gossip:"max_state_size"`
 	// Maximum size of a value. Default: 16MiB. Allowed: 1..256MiB.
 	MaxValueSize int `gossip:"max_value_size"`
-	// Time for which a deleted key is remembered. Default: 1h. Allowed: 10ms..720h.
+	// How long the tombstone of a deleted key is kept. Default: 1h. Allowed: 10ms..720h.
 	TombstoneGrace time.Duration `gossip:"tombstone_grace"`
-	// Time for which the state of a dead or departed member is kept, for [Departed] and for its
-	// return after a false alarm. Default: 10m. Allowed: 10ms..720h.
+	// How long the entries of a member are kept after it dies or leaves. Default: 10m. Allowed:
+	// 10ms..720h.
 	DepartedGrace time.Duration `gossip:"departed_grace"`
-	// Time for which a departed member is remembered, so that a late packet or a member that was
-	// cut off does not revive it. Default: 24h. Allowed: 10ms..8760h.
+	// How long a departed member is remembered, so that a late packet or a partitioned member
+	// cannot revive it. Default: 24h. Allowed: 10ms..8760h.
 	DepartedRecord time.Duration `gossip:"departed_record"`
-	// Lowest level of the log lines made for [Node.LogTo] and [KindLog]. Default: warn. Allowed:
-	// off error warn info debug trace.
+	// Minimum level of the log lines delivered to [Node.LogTo] and [KindLog]. Default: warn.
+	// Allowed: off error warn info debug trace.
 	LogLevel string `gossip:"log_level"`
-	// Maximum number of threads that drive the nodes of this process. Default: 2. Allowed: 1..64.
+	// Maximum number of threads that run the nodes of this process. Default: 2. Allowed: 1..64.
 	WorkerThreads int `gossip:"worker_threads"`
-	// Interval in which this node compares the content of its whole state with other members, in
-	// slices of about 16 MiB with one member each. Default: 10m. Allowed: 1s..8760h.
+	// How often this node verifies the content of its whole state against other members. Default:
+	// 10m. Allowed: 1s..8760h.
 	ContentInterval time.Duration `gossip:"content_interval"`
-	// Name of this node for people. Default: none. Allowed: 0 to 64 bytes.
+	// Display name of this node. Default: none. Allowed: 0 to 64 bytes.
 	Name string `gossip:"name"`
-	// Secret keys of the cluster, from [NewKey]. Default: none. Allowed: up to 8 keys of 44
-	// characters.
+	// Encryption keys of the cluster, as generated by [NewKey]. Default: none. Allowed: up to 8
+	// keys of 44 characters.
 	Keys []string `gossip:"keys"`
-	// Require: packets are encrypted and authenticated, and plain ones are dropped. Default: off.
-	// Allowed: off accept require.
+	// Encryption mode. Default: off. Allowed: off accept require.
 	Seal string `gossip:"seal"`
-	// File with the keys of the cluster, one in each line, in place of keys. Default: none.
-	// Allowed: path of a file.
+	// File that holds the cluster's encryption keys, one per line, as an alternative to keys.
+	// Default: none. Allowed: path of a file.
 	KeysFile string `gossip:"keys_file"`
-	// If true, this node reads the state and the changes of the cluster, but is no member. Default:
-	// false.
+	// Runs this node as a read-only observer instead of a member. Default: false.
 	Observer bool `gossip:"observer"`
 	// Maximum number of observers that this member serves. Default: 1000. Allowed: 0..100000.
 	MaxObservers *int `gossip:"max_observers"`
-	// If false, a change of keys or seal is refused if it would cut off a present member or an
-	// observer. Default: false.
+	// Applies changes to keys or seal even if they disconnect other nodes. Default: false.
 	SealForce bool `gossip:"seal_force"`
-	// Name of the region or data center of this node. Default: none. Allowed: 0 to 64 bytes without
-	// comma.
+	// Region or data center of this node. Default: none. Allowed: 0 to 64 bytes without comma.
 	Zone string `gossip:"zone"`
-	// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
-	// given count in any order. Default: lan. Allowed: local lan wan.
+	// Network profile that selects the default intervals and timeouts. Default: lan. Allowed: local
+	// lan wan.
 	Profile string `gossip:"profile"`
-	// Form of the metrics for Prometheus. Default: false.
+	// Exports Prometheus metrics under their flat names. Default: false.
 	PrometheusFlat bool `gossip:"prometheus_flat"`
-	// File in which this node keeps up to 32 addresses of members. Default: none. Allowed: path of
-	// a file.
+	// File in which this node caches up to 32 member addresses. Default: none. Allowed: path of a
+	// file.
 	StateFile string `gossip:"state_file"`
-	// If true, a TCP connection shows whether a silent member is stopped, has ended, or has lost
-	// its host, unless the node notices a proxy on the way. Default: true.
+	// Uses a TCP connection to tell whether an unresponsive member is paused, has exited or has
+	// lost its host. Default: true.
 	TcpProbes *bool `gossip:"tcp_probes"`
-	// Second name of the cluster, to rename it while it runs. Default: none. Allowed: 0 to 64
+	// Alternative cluster name, used to rename a running cluster. Default: none. Allowed: 0 to 64
 	// bytes.
 	ClusterAlias string `gossip:"cluster_alias"`
-	// Time after which a node that is among its own seeds founds a cluster, if no other seed
-	// answers. Default: 10s. Allowed: 0ms..24h.
+	// How long a node that is in its own seed list waits for another seed before it bootstraps a
+	// new cluster. Default: 10s. Allowed: 0ms..24h.
 	BootstrapTimeout *time.Duration `gossip:"bootstrap_timeout"`
-	// Key of the entry with which a member applies for the roster: the list of the members that
-	// stay after a partition. Default: none. Allowed: 0 to 255 bytes.
+	// Key of the entry that a member sets to apply for the roster (the split-brain resolver).
+	// Default: none. Allowed: 0 to 255 bytes.
 	RosterKey string `gossip:"roster_key"`
-	// Who stays in the roster. Default: majority. Allowed: majority strict local.
+	// Strategy that decides which members stay in the roster after a partition. Default: majority.
+	// Allowed: majority strict local.
 	RosterRule string `gossip:"roster_rule"`
-	// Time without a majority after which this node is excluded from the roster. Default: 10s.
-	// Allowed: 0ms..24h.
+	// How long this node can be without a majority before it is excluded from the roster. Default:
+	// 10s. Allowed: 0ms..24h.
 	RosterTimeout *time.Duration `gossip:"roster_timeout"`
-	// Time from the start after which a node that is not admitted to the roster is excluded.
+	// How long after startup a node can wait for admission to the roster before it is excluded.
 	// Default: 30s. Allowed: 0ms..24h.
 	RosterJoinTimeout *time.Duration `gossip:"roster_join_timeout"`
-	// Number of newcomers, this node included, that must see each other before one of them founds a
+	// Number of joining nodes, including this one, that must see each other to bootstrap a new
 	// roster. Default: 1. Allowed: 1..1000000.
 	RosterFounders int `gossip:"roster_founders"`
-	// This member's share of the keys that have owners. Default: 1. Allowed: 0..100.
+	// Relative share of the keys that this member owns when sharding. Default: 1. Allowed: 0..100.
 	Weight *int `gossip:"weight"`
-	// Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
-	// Default: 1. Allowed: 0..1000000.
+	// Minimum number of eligible members for owner lookups. Default: 1. Allowed: 0..1000000.
 	OwnersMin *int `gossip:"owners_min"`
-	// Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for each.
-	// Default: 16MiB. Allowed: 1KiB..1GiB.
+	// Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes per
+	// value. Default: 16MiB. Allowed: 1KiB..1GiB.
 	MaxSharedSize int `gossip:"max_shared_size"`
 }

@@ -26,7 +26,8 @@ def test_facts_of_release_hold(release, kind):
         lines.append(f"was: {fact}")
         lines += [f" is: {each}" for each in difflib.get_close_matches(fact, today - released, 1)]
     if lost:
-        pytest.fail("\n".join([*lines, "Change the product: docs/upgrading.md"]), pytrace=False)
+        advice = "Change the product: docs/internals/compatibility.md"
+        pytest.fail("\n".join([*lines, advice]), pytrace=False)
 
 
 @pytest.mark.slow

@@ -16,7 +16,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Member id of this node, unique in the cluster. Default: none. Allowed: 0 to 255 bytes.
+        /// Member ID of this node, which must be unique in the cluster. Default: none. Allowed: 0
+        /// to 255 bytes.
         /// </summary>
         public string? Id
         {
@@ -25,8 +26,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Tags that all members see, as name=value,name=value: a role, a rack, a port. Default:
-        /// none. Allowed: 600 bytes in all.
+        /// Metadata that all members can see, written as name=value,name=value. Default: none.
+        /// Allowed: 600 bytes in all.
         /// </summary>
         public IDictionary<string, string>? Tags
         {
@@ -35,9 +36,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Address of this host for UDP and TCP, as :4711, 10.0.0.7:4711 or db1:4711; or an
-        /// interface or a subnet, as eth0:4711 or 10.0.0.0/8:4711. Default: none. Allowed: IP,
-        /// name, interface or subnet, and ports.
+        /// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711.
+        /// Default: none. Allowed: IP, name, interface or subnet, and ports.
         /// </summary>
         public string? Bind
         {
@@ -46,7 +46,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Address at which other members reach this node. Default: none. Allowed: IP, name,
+        /// Address that other members use to reach this node. Default: none. Allowed: IP, name,
         /// interface or subnet, and a port.
         /// </summary>
         public string? Advertise
@@ -56,8 +56,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Addresses of members through which this node joins the cluster. Default: none. Allowed:
-        /// up to 64 seeds.
+        /// Addresses of existing members to contact when joining the cluster. Default: none.
+        /// Allowed: up to 64 seeds.
         /// </summary>
         public IEnumerable<string>? Seeds
         {
@@ -73,9 +73,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval at which this node compares state with other members while anything is new:
-        /// with one partner that follows from the hash ring, and with random members after a
-        /// difference or with rumors=off. Default: 300ms. Allowed: 10ms..1h.
+        /// How often this node runs anti-entropy with other members while there are recent changes.
+        /// Default: 300ms. Allowed: 10ms..1h.
         /// </summary>
         public TimeSpan? GossipInterval
         {
@@ -84,8 +83,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Number of random members contacted at each gossip interval while differences are found;
-        /// otherwise one partner is contacted. Default: 3. Allowed: 1..100.
+        /// Number of random members contacted per gossip round while differences are being found.
+        /// Default: 3. Allowed: 1..100.
         /// </summary>
         public int? GossipFanout
         {
@@ -94,8 +93,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum number of segments in a message over TCP; the rest follows in the next message.
-        /// Default: 50. Allowed: 1..10000.
+        /// Maximum number of segments per TCP message. Default: 50. Allowed: 1..10000.
         /// </summary>
         public int? GossipMaxSend
         {
@@ -104,8 +102,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Minimum age of a change before the gossip interval sends it, so that members already
-        /// being informed do not get it twice. Default: 50ms. Allowed: 0ms..10s.
+        /// Minimum age of a change before periodic gossip sends it. Default: 50ms. Allowed:
+        /// 0ms..10s.
         /// </summary>
         public TimeSpan? GossipSettle
         {
@@ -114,8 +112,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// On: new entries are sent at once, along a tree of all members; the gossip interval
-        /// repairs losses. Default: on. Allowed: on off.
+        /// Pushes new entries to all members immediately, along a spanning tree. Default: on.
+        /// Allowed: on off.
         /// </summary>
         public bool? Rumors
         {
@@ -124,8 +122,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval at which this node probes its next member on the hash ring. Default: 1s.
-        /// Allowed: 100ms..1h.
+        /// How often this node probes its successor on the hash ring. Default: 1s. Allowed:
+        /// 100ms..1h.
         /// </summary>
         public TimeSpan? ProbeInterval
         {
@@ -134,7 +132,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval at which this node probes one more member, in random order. Default: 10s.
+        /// How often this node probes one additional member, chosen in random order. Default: 10s.
         /// Allowed: 100ms..24h.
         /// </summary>
         public TimeSpan? ProbeRandomInterval
@@ -143,7 +141,9 @@ namespace ClusterGossip
             set => this["probe_random_interval"] = value;
         }
 
-        /// <summary>Timeout of a probe. Default: 500ms. Allowed: 50ms..1m.</summary>
+        /// <summary>
+        /// How long to wait for a probe to be acknowledged. Default: 500ms. Allowed: 50ms..1m.
+        /// </summary>
         public TimeSpan? ProbeTimeout
         {
             get => Typed<TimeSpan?>("probe_timeout");
@@ -151,8 +151,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Number of members that are requested to probe a member that does not acknowledge a
-        /// direct probe. Default: 3. Allowed: 0..16.
+        /// Number of members asked to probe a member that did not acknowledge a direct probe.
+        /// Default: 3. Allowed: 0..16.
         /// </summary>
         public int? IndirectProbes
         {
@@ -160,7 +160,9 @@ namespace ClusterGossip
             set => this["indirect_probes"] = value;
         }
 
-        /// <summary>On: the extensions of Lifeguard. Default: on. Allowed: on off.</summary>
+        /// <summary>
+        /// Enables the Lifeguard extensions to SWIM. Default: on. Allowed: on off.
+        /// </summary>
         public bool? Lifeguard
         {
             get => Typed<bool?>("lifeguard");
@@ -168,7 +170,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum of this node's local health score. Default: 8. Allowed: 0..64.
+        /// Upper bound of this node's local health score. Default: 8. Allowed: 0..64.
         /// </summary>
         public int? HealthMax
         {
@@ -177,8 +179,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Number of members that are requested to probe a suspected member. Default: 5. Allowed:
-        /// 0..32.
+        /// Number of members asked to probe a suspected member. Default: 5. Allowed: 0..32.
         /// </summary>
         public int? Confirmers
         {
@@ -187,8 +188,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Number of members that must confirm a suspicion for it to end after suspicion_min.
-        /// Default: 3. Allowed: 1..32.
+        /// Number of confirmations that shorten a suspicion to suspicion_min. Default: 3. Allowed:
+        /// 1..32.
         /// </summary>
         public int? Confirmations
         {
@@ -197,8 +198,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time between suspicion and death of a member whose host refuses connections, as after a
-        /// process was killed. Default: 400ms. Allowed: 0ms..10m.
+        /// How long a member stays suspect before it is declared dead, if its host refuses TCP
+        /// connections. Default: 400ms. Allowed: 0ms..10m.
         /// </summary>
         public TimeSpan? SuspicionRefused
         {
@@ -207,8 +208,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time between suspicion and death of a member if neither it nor its host answers and
-        /// enough members confirm it. Default: 1s. Allowed: 10ms..10m.
+        /// How long a member stays suspect before it is declared dead, if its host is unreachable
+        /// and enough members confirm it. Default: 1s. Allowed: 10ms..10m.
         /// </summary>
         public TimeSpan? SuspicionMin
         {
@@ -217,8 +218,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Like suspicion_min, but if no member confirms the suspicion. Default: 4s. Allowed:
-        /// 10ms..1h.
+        /// How long a member stays suspect before it is declared dead, if its host is unreachable
+        /// and no member confirms it. Default: 4s. Allowed: 10ms..1h.
         /// </summary>
         public TimeSpan? SuspicionSilent
         {
@@ -227,9 +228,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time between suspicion and death of a member whose host accepts connections while the
-        /// process does not answer: it is stopped, throttled or swapping. Default: 15s. Allowed:
-        /// 10ms..24h.
+        /// How long a member stays suspect before it is declared dead, if its host accepts
+        /// connections but the process does not respond. Default: 15s. Allowed: 10ms..24h.
         /// </summary>
         public TimeSpan? SuspicionStalled
         {
@@ -238,8 +238,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval at which this node contacts one of the dead members, which may be alive behind
-        /// a partition that has healed. Default: 10s. Allowed: 100ms..24h.
+        /// How often this node contacts one dead member, in case it is alive behind a partition
+        /// that has healed. Default: 10s. Allowed: 100ms..24h.
         /// </summary>
         public TimeSpan? DeadProbeInterval
         {
@@ -248,8 +248,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Minimum interval between two publications of the host's statistics under
-        /// cluster:heartbeat, if they have changed. Default: 10s. Allowed: 10ms..24h.
+        /// Minimum time between updates of the application's statistics under cluster:heartbeat.
+        /// Default: 10s. Allowed: 10ms..24h.
         /// </summary>
         public TimeSpan? HeartbeatInterval
         {
@@ -258,8 +258,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time without a heartbeat after which a member is banned until its next one. Default:
-        /// 0ms. Allowed: 0ms..24h.
+        /// How long a member can go without a heartbeat before it is banned until its next
+        /// heartbeat. Default: 0ms. Allowed: 0ms..24h.
         /// </summary>
         public TimeSpan? HeartbeatExpiration
         {
@@ -268,8 +268,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Whether this node bans a member after heartbeat_expiration. Default: on. Allowed: on
-        /// off.
+        /// Bans a member automatically after heartbeat_expiration. Default: on. Allowed: on off.
         /// </summary>
         public bool? HeartbeatBans
         {
@@ -278,8 +277,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum size of a cluster in which this node publishes a hash of the present members
-        /// under cluster:topology. Default: 50. Allowed: 0..1000000.
+        /// Largest cluster in which this node publishes a hash of the member list under
+        /// cluster:topology. Default: 50. Allowed: 0..1000000.
         /// </summary>
         public int? TopologyMembers
         {
@@ -288,8 +287,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// First pause before this node contacts a seed again that has not answered. Default: 50ms.
-        /// Allowed: 10ms..1m.
+        /// Initial delay before retrying a seed that did not respond. Default: 50ms. Allowed:
+        /// 10ms..1m.
         /// </summary>
         public TimeSpan? JoinRetry
         {
@@ -298,8 +297,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum pause before this node contacts a seed again that has not answered. Default: 5s.
-        /// Allowed: 10ms..1h.
+        /// Maximum delay before retrying a seed that did not respond. Default: 5s. Allowed:
+        /// 10ms..1h.
         /// </summary>
         public TimeSpan? JoinRetryMax
         {
@@ -308,7 +307,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval at which a joined node looks up and contacts its seeds again, which reunites a
+        /// How often a node that has joined resolves and contacts its seeds again, which merges a
         /// split cluster. Default: 30s. Allowed: 100ms..24h.
         /// </summary>
         public TimeSpan? SeedInterval
@@ -318,8 +317,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum time that a leaving node waits for acknowledgements. Default: 1s. Allowed:
-        /// 0ms..10m.
+        /// Maximum time a leaving node waits for acknowledgements. Default: 1s. Allowed: 0ms..10m.
         /// </summary>
         public TimeSpan? LeaveTimeout
         {
@@ -328,8 +326,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Number of members that must acknowledge the departure of this node; in a small cluster,
-        /// half of the members. Default: 3. Allowed: 0..100.
+        /// Number of members that must acknowledge this node's departure. Default: 3. Allowed:
+        /// 0..100.
         /// </summary>
         public int? LeaveAcks
         {
@@ -338,7 +336,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum number of members that this node keeps, itself included. Default: 16384.
+        /// Maximum number of members that this node tracks, including itself. Default: 16384.
         /// Allowed: 1..1000000.
         /// </summary>
         public int? MaxMembers
@@ -348,7 +346,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum number of keys of a member. Default: 1000000. Allowed: 1..100000000.
+        /// Maximum number of keys per member. Default: 1000000. Allowed: 1..100000000.
         /// </summary>
         public int? MaxKeysPerMember
         {
@@ -357,8 +355,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum size of a member's state: its keys, values and type URLs together. Default:
-        /// 256MiB. Allowed: 1KiB..64GiB.
+        /// Maximum total size of one member's keys, values and type URLs. Default: 256MiB. Allowed:
+        /// 1KiB..64GiB.
         /// </summary>
         public long? MaxStateSizePerMember
         {
@@ -367,8 +365,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum memory for the entries of all members together, including deleted keys and about
-        /// 160 bytes for each entry. Default: 0. Allowed: 0..1024GiB.
+        /// Memory limit for the entries of all members, including deleted keys and about 160 bytes
+        /// of overhead per entry. Default: 0. Allowed: 0..1024GiB.
         /// </summary>
         public long? MaxStateSize
         {
@@ -384,7 +382,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time for which a deleted key is remembered. Default: 1h. Allowed: 10ms..720h.
+        /// How long the tombstone of a deleted key is kept. Default: 1h. Allowed: 10ms..720h.
         /// </summary>
         public TimeSpan? TombstoneGrace
         {
@@ -393,8 +391,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time for which the state of a dead or departed member is kept, for GOSSIP_GET_DEPARTED
-        /// and for its return after a false alarm. Default: 10m. Allowed: 10ms..720h.
+        /// How long the entries of a member are kept after it dies or leaves. Default: 10m.
+        /// Allowed: 10ms..720h.
         /// </summary>
         public TimeSpan? DepartedGrace
         {
@@ -403,8 +401,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time for which a departed member is remembered, so that a late packet or a member that
-        /// was cut off does not revive it. Default: 24h. Allowed: 10ms..8760h.
+        /// How long a departed member is remembered, so that a late packet or a partitioned member
+        /// cannot revive it. Default: 24h. Allowed: 10ms..8760h.
         /// </summary>
         public TimeSpan? DepartedRecord
         {
@@ -413,7 +411,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Lowest level of the log lines made for subscriptions with GOSSIP_EVENT_LOG. Default:
+        /// Minimum level of the log lines delivered to GOSSIP_EVENT_LOG subscriptions. Default:
         /// warn. Allowed: off error warn info debug trace.
         /// </summary>
         public GossipLogLevel? LogLevel
@@ -423,7 +421,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum number of threads that drive the nodes of this process. Default: 2. Allowed:
+        /// Maximum number of threads that run the nodes of this process. Default: 2. Allowed:
         /// 1..64.
         /// </summary>
         public int? WorkerThreads
@@ -433,8 +431,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Interval in which this node compares the content of its whole state with other members,
-        /// in slices of about 16 MiB with one member each. Default: 10m. Allowed: 1s..8760h.
+        /// How often this node verifies the content of its whole state against other members.
+        /// Default: 10m. Allowed: 1s..8760h.
         /// </summary>
         public TimeSpan? ContentInterval
         {
@@ -442,7 +440,7 @@ namespace ClusterGossip
             set => this["content_interval"] = value;
         }
 
-        /// <summary>Name of this node for people. Default: none. Allowed: 0 to 64 bytes.</summary>
+        /// <summary>Display name of this node. Default: none. Allowed: 0 to 64 bytes.</summary>
         public string? Name
         {
             get => Typed<string?>("name");
@@ -450,8 +448,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Secret keys of the cluster, separated by commas, from gossip_key_new. Default: none.
-        /// Allowed: up to 8 keys of 44 characters.
+        /// Comma-separated encryption keys of the cluster, as generated by gossip_key_new. Default:
+        /// none. Allowed: up to 8 keys of 44 characters.
         /// </summary>
         public IEnumerable<string>? Keys
         {
@@ -459,10 +457,7 @@ namespace ClusterGossip
             set => this["keys"] = value;
         }
 
-        /// <summary>
-        /// Require: packets are encrypted and authenticated, and plain ones are dropped. Default:
-        /// off. Allowed: off accept require.
-        /// </summary>
+        /// <summary>Encryption mode. Default: off. Allowed: off accept require.</summary>
         public string? Seal
         {
             get => Typed<string?>("seal");
@@ -470,8 +465,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// File with the keys of the cluster, one in each line, in place of keys. Default: none.
-        /// Allowed: path of a file.
+        /// File that holds the cluster's encryption keys, one per line, as an alternative to keys.
+        /// Default: none. Allowed: path of a file.
         /// </summary>
         public string? KeysFile
         {
@@ -480,8 +475,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// On: this node reads the state and the events of the cluster, but is no member. Default:
-        /// off. Allowed: on off.
+        /// Runs this node as a read-only observer instead of a member. Default: off. Allowed: on
+        /// off.
         /// </summary>
         public bool? Observer
         {
@@ -499,8 +494,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Off: a change of keys or seal is refused if it would cut off a present member or an
-        /// observer. Default: off. Allowed: on off.
+        /// Applies changes to keys or seal even if they disconnect other nodes. Default: off.
+        /// Allowed: on off.
         /// </summary>
         public bool? SealForce
         {
@@ -509,8 +504,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Name of the region or data center of this node. Default: none. Allowed: 0 to 64 bytes
-        /// without comma.
+        /// Region or data center of this node. Default: none. Allowed: 0 to 64 bytes without comma.
         /// </summary>
         public string? Zone
         {
@@ -519,8 +513,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Kind of network, which chooses the defaults of intervals and timeouts; settings that are
-        /// given count in any order. Default: lan. Allowed: local lan wan.
+        /// Network profile that selects the default intervals and timeouts. Default: lan. Allowed:
+        /// local lan wan.
         /// </summary>
         public string? Profile
         {
@@ -528,7 +522,9 @@ namespace ClusterGossip
             set => this["profile"] = value;
         }
 
-        /// <summary>Form of the metrics for Prometheus. Default: off. Allowed: on off.</summary>
+        /// <summary>
+        /// Exports Prometheus metrics under their flat names. Default: off. Allowed: on off.
+        /// </summary>
         public bool? PrometheusFlat
         {
             get => Typed<bool?>("prometheus_flat");
@@ -536,8 +532,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// File in which this node keeps up to 32 addresses of members. Default: none. Allowed:
-        /// path of a file.
+        /// File in which this node caches up to 32 member addresses. Default: none. Allowed: path
+        /// of a file.
         /// </summary>
         public string? StateFile
         {
@@ -546,8 +542,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// On: a TCP connection shows whether a silent member is stopped, has ended, or has lost
-        /// its host, unless the node notices a proxy on the way. Default: on. Allowed: on off.
+        /// Uses a TCP connection to tell whether an unresponsive member is paused, has exited or
+        /// has lost its host. Default: on. Allowed: on off.
         /// </summary>
         public bool? TcpProbes
         {
@@ -556,8 +552,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Second name of the cluster, to rename it while it runs. Default: none. Allowed: 0 to 64
-        /// bytes.
+        /// Alternative cluster name, used to rename a running cluster. Default: none. Allowed: 0 to
+        /// 64 bytes.
         /// </summary>
         public string? ClusterAlias
         {
@@ -566,8 +562,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time after which a node that is among its own seeds founds a cluster, if no other seed
-        /// answers. Default: 10s. Allowed: 0ms..24h.
+        /// How long a node that is in its own seed list waits for another seed before it bootstraps
+        /// a new cluster. Default: 10s. Allowed: 0ms..24h.
         /// </summary>
         public TimeSpan? BootstrapTimeout
         {
@@ -576,8 +572,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Key of the entry with which a member applies for the roster: the list of the members
-        /// that stay after a partition. Default: none. Allowed: 0 to 255 bytes.
+        /// Key of the entry that a member sets to apply for the roster (the split-brain resolver).
+        /// Default: none. Allowed: 0 to 255 bytes.
         /// </summary>
         public string? RosterKey
         {
@@ -586,7 +582,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Who stays in the roster. Default: majority. Allowed: majority strict local.
+        /// Strategy that decides which members stay in the roster after a partition. Default:
+        /// majority. Allowed: majority strict local.
         /// </summary>
         public string? RosterRule
         {
@@ -595,8 +592,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time without a majority after which this node is excluded from the roster. Default: 10s.
-        /// Allowed: 0ms..24h.
+        /// How long this node can be without a majority before it is excluded from the roster.
+        /// Default: 10s. Allowed: 0ms..24h.
         /// </summary>
         public TimeSpan? RosterTimeout
         {
@@ -605,8 +602,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Time from the start after which a node that is not admitted to the roster is excluded.
-        /// Default: 30s. Allowed: 0ms..24h.
+        /// How long after startup a node can wait for admission to the roster before it is
+        /// excluded. Default: 30s. Allowed: 0ms..24h.
         /// </summary>
         public TimeSpan? RosterJoinTimeout
         {
@@ -615,8 +612,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Number of newcomers, this node included, that must see each other before one of them
-        /// founds a roster. Default: 1. Allowed: 1..1000000.
+        /// Number of joining nodes, including this one, that must see each other to bootstrap a new
+        /// roster. Default: 1. Allowed: 1..1000000.
         /// </summary>
         public int? RosterFounders
         {
@@ -625,7 +622,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// This member's share of the keys that have owners. Default: 1. Allowed: 0..100.
+        /// Relative share of the keys that this member owns when sharding. Default: 1. Allowed:
+        /// 0..100.
         /// </summary>
         public int? Weight
         {
@@ -634,8 +632,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Questions for owners fail with GOSSIP_ERR_NOT_READY while fewer members can own a key.
-        /// Default: 1. Allowed: 0..1000000.
+        /// Minimum number of eligible members for owner lookups. Default: 1. Allowed: 0..1000000.
         /// </summary>
         public int? OwnersMin
         {
@@ -644,8 +641,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum size of all shared values: their keys, values and type URLs, and 64 bytes for
-        /// each. Default: 16MiB. Allowed: 1KiB..1GiB.
+        /// Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes
+        /// per value. Default: 16MiB. Allowed: 1KiB..1GiB.
         /// </summary>
         public long? MaxSharedSize
         {
