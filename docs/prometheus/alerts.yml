@@ -7,7 +7,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has lost most members: a partition, or its own network"
+          summary: "{{ $labels.instance }} cannot reach most members: network partition or outage"
       - alert: GossipMembersDisagree
         expr: >-
           max by (job) (cluster_gossip_members{status="alive"})
@@ -15,18 +15,18 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "members of {{ $labels.job }} see different numbers of members"
+          summary: "members of {{ $labels.job }} report different member counts"
       - alert: GossipNodeNotJoined
         expr: cluster_gossip_state{state=~"starting|failed"} == 1
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} is {{ $labels.state }}: it has no cluster"
+          summary: "{{ $labels.instance }} is {{ $labels.state }} and is not part of a cluster"
       - alert: GossipMemberLost
         expr: max by (job) (increase(cluster_gossip_members_lost_total[10m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "a member of {{ $labels.job }} has crashed, hangs or is cut off"
+          summary: "a member of {{ $labels.job }} has crashed, hung or become unreachable"
       - alert: GossipMemberBanned
         expr: >-
           max by (job) (cluster_gossip_members{status="banned"}) > 0
@@ -39,18 +39,18 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not reach a living member by UDP or by TCP"
+          summary: "{{ $labels.instance }} cannot reach a live member directly over UDP or TCP"
       - alert: GossipNotSealed
         expr: cluster_gossip_keys_unenforced == 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has keys, but takes plain packets: anybody can join"
+          summary: "{{ $labels.instance }} has keys but accepts plaintext: anyone can join"
       - alert: GossipMembersFlap
         expr: increase(cluster_gossip_refutations_total[10m]) > 5
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is suspected again and again, although it runs"
+          summary: "{{ $labels.instance }} is repeatedly suspected although it is running"
       - alert: GossipTimersLate
         expr: >-
           histogram_quantile(0.9,
@@ -67,9 +67,9 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} drops packets ({{ $labels.reason }}): wrong settings"
+          summary: "{{ $labels.instance }} is dropping packets ({{ $labels.reason }})"
       - alert: GossipEntriesRefused
         expr: increase(cluster_gossip_entries_total{result="refused"}[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not keep entries of others: a limit is reached"
+          summary: "{{ $labels.instance }} has reached a limit and is rejecting entries"
