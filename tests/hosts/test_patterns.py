@@ -1,13 +1,17 @@
-"""The recipes of docs/patterns.md, run as they stand in clusters on the loopback interface."""
+"""The recipes of the guides and of docs/redis-etcd.md, run as printed in loopback clusters."""
 
 from __future__ import annotations
 
 import contextlib
 import re
 import socket
+import sqlite3
+import threading
 import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,8 +21,9 @@ from driver import LIMIT_SECONDS, ROOT, until
 # The driver has put the binding on the path.
 from cluster_gossip import GossipError, Node, NotReadyError
 
-TEXT = (ROOT / "docs" / "patterns.md").read_text(encoding="utf-8")
-RECIPES = dict(re.findall(r"(?ms)^## ([^\n]+)\n(?:(?!^## ).)*?^```python\n(.*?)^```$", TEXT))
+PAGES = ("state", "shared", "pubsub", "owners", "leader", "agreement", "redis-etcd")
+TEXT = "".join((ROOT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in PAGES)
+RECIPES = dict(re.findall(r"(?ms)^```python name=(\S+)\n(.*?)^```$", TEXT))
 JOBS = {f"job {number}" for number in range(30)}
 Open = Callable[..., Node]
 
@@ -44,21 +49,25 @@ def cluster_of(open_node: Open, *names: str) -> list[Node]:
     return nodes
 
 
-def run(title: str, node: Node) -> dict[str, Any]:
+def run(title: str, node: Node, **given: object) -> dict[str, Any]:
     """Returns the names of a recipe. `lines` has what it prints."""
     lines: list[str] = []
     names = {"node": node, "lines": lines, "print": lambda *words: lines.append(" ".join(words))}
+    names.update(given)
     exec(RECIPES[title], names)  # noqa: S102 (the page is the code under test)
     return names
 
 
 def test_each_recipe_is_tested() -> None:
-    assert TEXT.count("```python") == len(RECIPES) == 5
+    assert "```python\n" not in TEXT, "give each recipe a name"
+    tested = set(re.findall(r'\brun\("([\w-]+)"', Path(__file__).read_text(encoding="utf-8")))
+    # The Python binding's test_journals.py runs these two.
+    assert set(RECIPES) == tested | {"merged", "fold"}
 
 
 def test_registry_follows_services(open_node: Open) -> None:
     client, server = cluster_of(open_node, "client", "server")
-    names = run("Registry of services", client)
+    names = run("registry", client)
     assert names["addresses"] == ["http://10.0.0.5:8080"]
     server.set("service:orders", "first")
     until("it connects", lambda: "connect to first" in names["lines"])
@@ -71,7 +80,7 @@ def test_registry_follows_services(open_node: Open) -> None:
 
 def done_by(node: Node) -> set[str]:
     """The jobs that the recipe does at this node, if all are open."""
-    names = run("Division of work", node)
+    names = run("jobs", node)
     until("its first jobs are done", lambda: not any(map(node.owns, [*names["jobs"]])))
     names["jobs"].update(JOBS)
     names["work"]()
@@ -96,7 +105,7 @@ def test_no_job_is_lost_with_a_member_that_goes_or_drains(
     open_node: Open, go: Callable[[Node], None]
 ) -> None:
     node = open_node("a")
-    names = run("Division of work", node)
+    names = run("jobs", node)
     until("the first jobs are done", lambda: not names["jobs"])
     visitor = open_node("b", node.address)
     node.wait_for_members(2, LIMIT_SECONDS)
@@ -109,7 +118,7 @@ def test_no_job_is_lost_with_a_member_that_goes_or_drains(
 
 def test_another_member_cleans_up_when_the_leader_goes(open_node: Open) -> None:
     nodes = cluster_of(open_node, "a", "b", "c")
-    recipes = {node: run("Leader", node) for node in nodes}
+    recipes = {node: run("singleton", node) for node in nodes}
 
     def terms() -> dict[int, Node]:
         lines = [(line, node) for node in nodes for line in recipes[node]["lines"]]
@@ -118,7 +127,7 @@ def test_another_member_cleans_up_when_the_leader_goes(open_node: Open) -> None:
     with ThreadPoolExecutor(len(nodes)) as pool, contextlib.ExitStack() as stack:
         for node in nodes:
             stack.callback(node.close)
-        loops = [pool.submit(names["clean_up_for_ever"]) for names in recipes.values()]
+        loops = [pool.submit(names["clean_up_forever"]) for names in recipes.values()]
         until("one cleans up", terms)
         term, first = max(terms().items())
         first.close()
@@ -128,7 +137,7 @@ def test_another_member_cleans_up_when_the_leader_goes(open_node: Open) -> None:
 
 def test_flag_outlives_its_writer(open_node: Open) -> None:
     node, writer = cluster_of(open_node, "a", "b")
-    is_on = run("Feature flags", node)["is_on"]
+    is_on = run("feature-flags", node)["is_on"]
     assert is_on("new-checkout")
     assert not is_on("other")
     writer.wait_held(writer.share("flag:other", value=True), timeout=LIMIT_SECONDS)
@@ -141,11 +150,11 @@ def test_flag_outlives_its_writer(open_node: Open) -> None:
 
 def test_roll_out_is_done_when_all_use_the_version(open_node: Open) -> None:
     node, other = cluster_of(open_node, "a", "b")
-    assert not run("Roll-out of a configuration", node)["is_done"]
+    assert not run("rollout", node)["is_done"]
     other.set_and_wait("config:used", "6.9", timeout=LIMIT_SECONDS)
-    assert not run("Roll-out of a configuration", node)["is_done"]
+    assert not run("rollout", node)["is_done"]
     other.set_and_wait("config:used", "7.0", timeout=LIMIT_SECONDS)
-    assert run("Roll-out of a configuration", node)["is_done"]
+    assert run("rollout", node)["is_done"]
 
 
 def test_node_with_late_seed_gives_no_answer_until_it_is_synced(open_node: Open) -> None:
@@ -153,14 +162,165 @@ def test_node_with_late_seed_gives_no_answer_until_it_is_synced(open_node: Open)
     with socket.socket(type=socket.SOCK_DGRAM) as silent:
         silent.bind(("127.0.0.1", 0))
         node = open_node("a", f"127.0.0.1:{silent.getsockname()[1]}")
-        division = run("Division of work", node)
+        division = run("jobs", node)
         division["jobs"].update(JOBS)
         division["work"]()
         assert not division["lines"]
         with pytest.raises(NotReadyError):
-            run("Roll-out of a configuration", node)
+            run("rollout", node)
         node.reconfigure(seeds=[open_node("b").address])
         node.wait_synced(LIMIT_SECONDS)
         until("its jobs are done", lambda: not any(map(node.owns, [*division["jobs"]])))
         assert division["lines"]
         assert division["jobs"], "the others are left to the seed"
+
+
+def test_tags_select_members(open_node: Open) -> None:
+    node, other, _ = cluster_of(open_node, "a", "b", "c")
+    assert run("tags", other)["web_servers"] == ["b"]
+    until("a sees both tags", lambda: run("tags", node)["web_servers"] == ["a", "b"])
+
+
+def test_subscriber_resumes_at_its_saved_position(open_node: Open) -> None:
+    node, publisher = cluster_of(open_node, "a", "b")
+    stored: dict[str, int] = {}
+    handled: list[str] = []
+
+    def save_and_stop(positions: dict[str, int]) -> None:
+        stored.update(positions)
+        raise InterruptedError
+
+    for order in ("first", "second"):
+        publisher.append("orders", order)
+    for reader in (node, publisher):
+        with pytest.raises(InterruptedError):
+            run("resume", reader, load=stored.copy, save=save_and_stop, handle=handled.append)
+    assert handled == ["first", "second"]
+
+
+def test_fencing_rejects_the_previous_leader(open_node: Open) -> None:
+    node = open_node("a")
+    save_progress = run("fencing", node)["save_progress"]
+    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+        db.execute("CREATE TABLE jobs AS SELECT 'cron' AS name, 0 AS position, 0 AS term")
+        with node.leading("cron", timeout=LIMIT_SECONDS) as previous:
+            assert save_progress(db, previous, 1)
+        with node.leading("cron", timeout=LIMIT_SECONDS) as current:
+            assert save_progress(db, current, 2)
+            assert not save_progress(db, previous, 3)
+        assert db.execute("SELECT position FROM jobs").fetchall() == [(2,)]
+
+
+def test_quorum_write_is_readable_on_three_members(open_node: Open) -> None:
+    nodes = cluster_of(open_node, "a", "b", "c")
+    run("quorum", nodes[0])
+    assert [node.get("a", "config").value for node in nodes] == ["new"] * 3
+
+
+def test_global_key_is_overwritten_deleted_and_expired(open_node: Open) -> None:
+    a, b = (run("keys", node) for node in cluster_of(open_node, "a", "b"))
+    a["put"]("color", "red")
+    until("b reads it", lambda: b["get"]("color") == "red")
+    b["put"]("color", "blue")
+    until("a reads the new value", lambda: a["get"]("color") == "blue")
+    a["delete"]("color")
+    a["delete"]("missing")
+    until("it is deleted", lambda: b["get"]("color") is None)
+    a["put"]("color", "green")
+    until("b reads it again", lambda: b["get"]("color") == "green")
+    a["put"]("color", "green", ttl=0.05)
+    until("it expires", lambda: b["get"]("color") is None)
+
+
+def test_watch_mirrors_a_prefix(open_node: Open) -> None:
+    node, writer = cluster_of(open_node, "a", "b")
+    writer.wait_held(writer.share("config/size", 1), timeout=LIMIT_SECONDS)
+    config = run("watch", node)["config"]
+    until("it has the existing value", lambda: config == {"config/size": 1})
+    writer.share("other", 0)
+    writer.share("config/size", 2)
+    until("it has the new value", lambda: config == {"config/size": 2})
+    writer.unshare("config/size")
+    until("the key is removed", lambda: not config)
+
+
+def test_invalidation_evicts_one_key_on_every_member(open_node: Open) -> None:
+    a, b = (run("invalidation", node) for node in cluster_of(open_node, "a", "b"))
+    for names in (a, b):
+        names["cache"].update(stale=1, fresh=2)
+    a["invalidate"]("stale")
+    assert a["cache"] == {"fresh": 2}
+    until("b evicts the key", lambda: b["cache"] == {"fresh": 2})
+
+
+def test_missed_invalidations_clear_the_cache(open_node: Open) -> None:
+    node = open_node("a")
+    names = run("invalidation", node)
+    names["cache"].update(first=1, missed=2)
+    names["invalidate"]("first")
+    # All callbacks share one thread, so blocking it makes the subscriber fall behind.
+    blocked, release = threading.Event(), threading.Event()
+    node.on_change(lambda _: (blocked.set(), release.wait(LIMIT_SECONDS)), key="block")
+    node.set("block", 1)
+    assert blocked.wait(LIMIT_SECONDS)
+    node.append("invalidate", "missed")
+    for number in range(1000):
+        names["invalidate"](f"key {number}")
+    assert names["cache"] == {"missed": 2}
+    release.set()
+    until("the cache is cleared", lambda: not names["cache"])
+
+
+def test_counter_adds_up_the_present_members(open_node: Open) -> None:
+    nodes = cluster_of(open_node, "a", "b")
+    a, b = (run("counter", node) for node in nodes)
+    assert a["total"]("connections") == 0
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda names: names["increment"]("connections"), [a, a, b] * 100))
+    until("no increment is lost", lambda: a["total"]("connections") == 300)
+    nodes[1].close()
+    until("b's count drops out", lambda: a["total"]("connections") == 200)
+
+
+def test_rate_limit_counts_requests_on_all_members(open_node: Open) -> None:
+    nodes = cluster_of(open_node, "a", "b")
+    a, b = (run("rate-limit", node) for node in nodes)
+    a["time"] = b["time"] = clock = SimpleNamespace(time=lambda: 0)
+    assert all(a["allow"]("ada", 3, window=3600) for _ in range(2))
+    until("b has a's count", lambda: [it.value for it in nodes[1].entries("rate:")] == [2])
+    assert [b["allow"]("ada", 3, window=3600) for _ in range(2)] == [True, False]
+    assert b["allow"]("bob", 3, window=3600)
+    clock.time = lambda: 3600
+    assert b["allow"]("ada", 3, window=3600)
+
+
+def test_presence_drops_the_users_of_a_crashed_member(open_node: Open) -> None:
+    nodes = cluster_of(open_node, "a", "b")
+    a, b = (run("presence", node) for node in nodes)
+    assert a["online_users"]() == set()
+    a["publish_users"]({"ada", "bob"})
+    b["publish_users"]({"bob", "eve"})
+    until("all are online", lambda: a["online_users"]() == {"ada", "bob", "eve"})
+    nodes[1].kill()
+    until("eve is offline", lambda: a["online_users"]() == {"ada", "bob"})
+
+
+def test_replicated_write_survives_a_crash_of_its_writer(open_node: Open) -> None:
+    node, writer = cluster_of(open_node, "a", "b")
+    put_replicated = run("replicated", writer)["put_replicated"]
+    with pytest.raises(TimeoutError):
+        put_replicated("mode", "unconfirmed", copies=3, timeout=0.05)
+    put_replicated("mode", "safe", timeout=LIMIT_SECONDS)
+    writer.kill()
+    until("the writer is dead", lambda: len(node.members()) == 1)
+    assert node.get_shared("mode").value == "safe"
+
+
+def test_barrier_opens_when_all_members_have_reached_it(open_node: Open) -> None:
+    a, b = (run("barrier", node)["barrier"] for node in cluster_of(open_node, "a", "b"))
+    with pytest.raises(TimeoutError):
+        a("loaded", 2, timeout=0.05)
+    b("loaded", 2, timeout=LIMIT_SECONDS)
+    a("loaded", 2, timeout=LIMIT_SECONDS)
+    with pytest.raises(TimeoutError):
+        a("loaded", 3, timeout=0.05)

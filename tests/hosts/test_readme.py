@@ -20,7 +20,7 @@ import urllib.parse
 
 import pytest
 
-from driver import INCLUDE, LIMIT_SECONDS, LINK, RELEASE, ROOT
+from driver import INCLUDE, LIMIT_SECONDS, LINK, RELEASE, ROOT, until
 from terminals import Desk, free_ports
 
 import cluster_gossip
@@ -31,9 +31,16 @@ LANGUAGES = {"c", "cpp", "python", "go", "csharp", "rust"}
 README = ROOT / "README.md"
 TEXT = README.read_text(encoding="utf-8")
 PROGRAM = re.compile(r"^```(\w+) file=(\S+)\n(.*?)^```$", re.M | re.S)
-START = (ROOT / "docs" / "start.md").read_text(encoding="utf-8")
+# The page with the quick start of each language, Python first.
+STARTS = {"python": "docs/start.md"}
+STARTS.update({name: f"bindings/{name}/README.md" for name in sorted(LANGUAGES - {"python"})})
 # Alice's program in all languages.
-PROGRAMS = [program for program in PROGRAM.findall(START) if "greeting" in program[2]]
+PROGRAMS = [
+    program
+    for page in STARTS.values()
+    for program in PROGRAM.findall((ROOT / page).read_text(encoding="utf-8"))
+    if "greeting" in program[2]
+]
 # Ends a build that hangs.
 BUILD_SECONDS = 3600
 # They answer the readiness probes of Kubernetes.
@@ -144,7 +151,7 @@ def desk(tmp_path):
 
 def built(page, language, file):
     """Compiles a program of a page, and returns the command that runs it."""
-    path = BUILD / language / file
+    path = BUILD / language / file.partition(".")[0] / file
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(page.blocks[file], encoding="utf-8")
     return compiled(language, path)
@@ -153,12 +160,14 @@ def built(page, language, file):
 def play_readme(desk, page):
     ((command, lines),) = page.transcript("load")
     first = desk.start(command)
-    first.shows(lines[:1])
-    second = desk.start(command)
-    second.shows(lines[:2])
     first.shows(lines[:2])
+    second = desk.start(command)
+    second.shows(lines[:3])
+    first.shows(lines[:3])
     second.press_ctrl_c()
     first.shows(lines)
+    second.ends()
+    assert b"Traceback" not in second.output
 
 
 def test_readme_program_runs_in_two_terminals(desk):
@@ -179,6 +188,19 @@ def test_readme_installs_what_its_program_needs(desk):
     desk.start(page.blocks["install"]).ends(BUILD_SECONDS)
     play_readme(desk, page)
     desk.start("venv/bin/cluster-gossip --version").ends()
+
+
+def test_readme_c_program_joins_the_python_one(desk):
+    page = desk.open("README.md")
+    command = built(page, "c", "load.c")
+    python = desk.start(page.transcript("load")[0][0])
+    # The file stands for the Enter key.
+    program = desk.start(f"until [ -e enter ]; do sleep 0.05; done | {command}")
+    program.prints("ID has 0.7")
+    python.prints("ADDED ID 0.5")
+    (desk.folder / "enter").touch()
+    program.ends()
+    python.prints("REMOVED ID 0.5")
 
 
 @pytest.mark.slow
@@ -210,7 +232,7 @@ def test_two_terminals_print_what_the_page_shows(desk):
 def test_program_of_each_language_joins(desk, language, file, code):
     page = desk.open("docs/start.md")
     alice = desk.begin(page, "alice")
-    carol = desk.start(f"{built(page, language, file)} carol")
+    carol = desk.start(f"{built(desk.open(STARTS[language]), language, file)} carol")
     alice.prints("carol says hello")
     carol.shows(["alice says hello", "carol says hello"], in_order=False)
     alice.press_ctrl_c()
@@ -220,7 +242,7 @@ def test_program_of_each_language_joins(desk, language, file, code):
 @pytest.mark.slow
 @pytest.mark.parametrize("language, file", [program[:2] for program in PROGRAMS[1:]])
 def test_commands_of_each_language_build_its_program(desk, language, file):
-    page = desk.open("docs/start.md")
+    page, own = desk.open("docs/start.md"), desk.open(STARTS[language])
     prefix, folder = desk.folder / "prefix", desk.folder / "empty"
     folder.mkdir()
     shutil.copy(desk.folder / file, folder)
@@ -251,7 +273,7 @@ def test_commands_of_each_language_build_its_program(desk, language, file):
         no_sources = "<configuration><packageSources><clear /></packageSources></configuration>"
         (folder / "NuGet.Config").write_text(no_sources)
     alice, bob = desk.begin(page, "alice"), desk.begin(page, "bob")
-    carol = desk.start(f"cd empty; unset CLUSTER_GOSSIP_LIBRARY\n{page.blocks[language]}")
+    carol = desk.start(f"cd empty; unset CLUSTER_GOSSIP_LIBRARY\n{own.blocks[language]}")
     carol.prints("carol says hello", BUILD_SECONDS)
     carol.prints("bob says hello")
     bob.send(signal.SIGKILL)
@@ -279,7 +301,7 @@ def test_settings_come_from_file_and_variables(desk):
 
 
 def test_broadcast_reaches_early_and_late_subscribers(desk):
-    page = desk.open("docs/broadcast.md")
+    page = desk.open("docs/pubsub.md")
     ((command, lines),) = page.transcript("subscribe")
     early = desk.start(command)
     desk.play(page, "publish")
@@ -295,8 +317,66 @@ def test_subscription_without_initial_leaves_out_kept_messages():
         assert [message.value for message in messages.take(LIMIT_SECONDS)] == ["new"]
 
 
-def test_events_come_as_their_page_shows(desk):
-    desk.play(desk.open("docs/events.md"), "events")
+@pytest.mark.parametrize(
+    "page, name",
+    [
+        ("state", "state"),
+        ("shared", "flags"),
+        ("events", "events"),
+        ("owners", "shards"),
+        ("agreement", "converge"),
+    ],
+)
+def test_first_program_of_a_guide_prints_what_the_page_shows(desk, page, name):
+    desk.play(desk.open(f"docs/{page}.md"), name)
+
+
+@pytest.mark.slow
+def test_election_program_fails_over(desk):
+    desk.open("docs/leader.md")
+    running = {name: desk.start(f"venv/bin/python elect.py {name}") for name in "abc"}
+
+    def leaders():
+        return [name for name, it in running.items() if b"is the leader" in it.output]
+
+    until("a leader is elected", leaders)
+    leader = running.pop(leaders()[0])
+    leader.press_ctrl_c()
+    leader.ends()
+    until("another candidate takes over", leaders)
+
+
+@pytest.mark.slow
+def test_roster_program_lists_both_workers(desk):
+    command = built(desk.open("docs/roster.md"), "go", "roster.go")
+    for terminal in [desk.start(f"{command} {name}") for name in "ab"]:
+        terminal.prints("workers: 2")
+
+
+@pytest.mark.parametrize(
+    "column, sources",
+    list(
+        enumerate(
+            [
+                "bindings/python/src/cluster_gossip/*.py",
+                "bindings/go/*.go",
+                "bindings/csharp/ClusterGossip/*.cs",
+                "bindings/cpp/cluster_gossip/*.hpp",
+                "src/**/*.rs",
+                "include/cluster_gossip.h",
+            ]
+        )
+    ),
+)
+def test_api_table_names_exist_in_their_language(column, sources):
+    code = "".join(path.read_text(encoding="utf-8") for path in ROOT.glob(sources))
+    known = set(re.findall(r"\w+", code))
+    if sources.startswith("include"):
+        known = {name.removeprefix("gossip_") for name in known if name.lower()[:7] == "gossip_"}
+    rows = [line.split("|")[2:-1] for line in prose(ROOT / "docs" / "api.md").splitlines()]
+    cells = " ".join(row[column] for row in rows if len(row) == len(LANGUAGES))
+    names = set(re.findall(r"\w+", " ".join(re.findall(r"`(.*?)`", cells))))
+    assert names and not names - known
 
 
 def test_page_of_events_has_each_kind_by_the_rule_of_each_language():

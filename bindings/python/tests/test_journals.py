@@ -175,8 +175,9 @@ def test_any_with_the_type_of_json_must_be_json(node: Node) -> None:
 
 
 def test_examples_of_the_page_on_merged_values_print_results(node: Node) -> None:
-    page = Path(__file__).parents[3] / "docs" / "merged-values.md"
-    merges, fold = re.findall(r"^```python\n(.*?)^```", page.read_text("utf-8"), re.M | re.S)
+    page = Path(__file__).parents[3] / "docs" / "state.md"
+    block = r"^```python name=(?:merged|fold)\n(.*?)^```"
+    merges, fold = re.findall(block, page.read_text("utf-8"), re.M | re.S)
     printed: List[object] = []
 
     def note(*words: object) -> None:
