@@ -392,6 +392,9 @@ gossip_status gossip_key_new(gossip_bytes **out);
 // Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of
 // the wait ends the term too.
 #define GOSSIP_WAIT_TERM_END 6
+// Value of `wait`: the shared values that the node held when the watch began are in its
+// shared_file, as in gossip_wait_saved.
+#define GOSSIP_WAIT_SAVED 8
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 // Waits for a look-up only if the setting `bind` has a host name.
@@ -399,8 +402,8 @@ gossip_status gossip_key_new(gossip_bytes **out);
 // Use gossip_state or gossip_wait_synced to see when it has joined. End the node with gossip_leave
 // and gossip_close. You still own the configuration; later changes of it do not affect the node.
 //
-// GOSSIP_ERR_BAD_SETTING (settings contradict each other), GOSSIP_ERR_BIND, GOSSIP_ERR_ADVERTISE,
-// GOSSIP_ERR_NO_RESOURCES; errbuf has the details.
+// GOSSIP_ERR_BAD_SETTING (settings contradict each other, or shared_file cannot be used),
+// GOSSIP_ERR_BIND, GOSSIP_ERR_ADVERTISE, GOSSIP_ERR_NO_RESOURCES; errbuf has the details.
 gossip_status gossip_open(gossip_config config, gossip_node *out, char *errbuf, size_t errbuf_len);
 
 // Opens a node like gossip_open, with settings from a text that ends at its NUL.
@@ -1777,8 +1780,14 @@ gossip_status gossip_leader(gossip_node node,
 
 /* ---- shared values: they belong to the cluster, and stay when their writer is gone ---- */
 
+// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write
+// or deletion of the key, earlier or later. Does nothing if the key has a value or was deleted.
+// A node that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0.
+// *seq is 0 unless the call has published the value.
+#define GOSSIP_SHARE_DEFAULT 2
+
 // Writes a shared value; the arguments are those of gossip_set_with. Any member may replace it,
-// and the last writer wins. docs/shared.md has the rules.
+// and the last writer wins. flags may also have GOSSIP_SHARE_DEFAULT. See docs/shared.md.
 //
 // The key has 1 to 246 bytes, and is of another space than those of gossip_set. Read with
 // GOSSIP_GET_SHARED and GOSSIP_SUB_SHARED: the member of such an entry is its writer, and its
@@ -1820,6 +1829,17 @@ gossip_status gossip_unshare(gossip_node node,
                              uint64_t *seq,
                              char *errbuf,
                              size_t errbuf_len);
+
+// Waits until the shared values that this node holds now are in its shared_file, and on disk.
+// Without this call, the node saves shortly after each change, and when it leaves or closes.
+//
+// timeout_ms as in gossip_wait_synced. GOSSIP_ERR_TIMEOUT, GOSSIP_ERR_NO_RESOURCES (the save has
+// failed, as on a full disk; the node retries), GOSSIP_ERR_BAD_SETTING (the node has no file, or
+// another file has taken its place); errbuf has the details.
+gossip_status gossip_wait_saved(gossip_node node,
+                                int32_t timeout_ms,
+                                char *errbuf,
+                                size_t errbuf_len);
 
 
 /* ---- tables: rows of texts and a number ---- */

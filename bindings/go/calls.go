@@ -196,6 +196,8 @@ package clustergossip
 // #cgo nocallback shim_share_plain
 // #cgo noescape shim_unshare
 // #cgo nocallback shim_unshare
+// #cgo noescape shim_wait_saved
+// #cgo nocallback shim_wait_saved
 // #include "shim.h"
 import "C"
 
@@ -907,4 +909,10 @@ func gossip_unshare(node nodeID, key string) (uint64, error) {
 	var seq C.uint64_t
 	result := C.shim_unshare(node.c(), chars(key), C.size_t(len(key)), &seq)
 	return uint64(seq), failure(&result)
+}
+
+// Waits until the shared values that this node holds now are in its shared_file, and on disk.
+func gossip_wait_saved(node nodeID, timeoutMS int32) error {
+	result := C.shim_wait_saved(node.c(), C.int32_t(timeoutMS))
+	return failure(&result)
 }

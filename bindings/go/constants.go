@@ -50,6 +50,10 @@ const waitRoster = C.GOSSIP_WAIT_ROSTER
 // wait ends the term too.
 const waitTermEnd = C.GOSSIP_WAIT_TERM_END
 
+// Value of `wait`: the shared values that the node held when the watch began are in its
+// shared_file, as in gossip_wait_saved.
+const waitSaved = C.GOSSIP_WAIT_SAVED
+
 // Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 // is kept for departed_grace.
 const getDeparted = C.GOSSIP_GET_DEPARTED
@@ -163,3 +167,9 @@ const leaderBegun = C.GOSSIP_LEADER_BEGUN
 
 // Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
 const leaderEnded = C.GOSSIP_LEADER_ENDED
+
+// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
+// deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node
+// that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0
+// unless the call has published the value.
+const shareDefault = C.GOSSIP_SHARE_DEFAULT

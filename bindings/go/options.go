@@ -183,4 +183,7 @@ type Options struct {
 	// Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes per
 	// value. Default: 16MiB. Allowed: 1KiB..1GiB.
 	MaxSharedSize int `gossip:"max_shared_size"`
+	// File in which this node saves the shared values, so that they survive a restart of all
+	// members. Default: none. Allowed: path of a file.
+	SharedFile string `gossip:"shared_file"`
 }

@@ -1142,4 +1142,15 @@ static inline shim_result shim_unshare(gossip_node node, const char *key, size_t
     return result;
 }
 
+static inline shim_result shim_wait_saved(gossip_node node, int32_t timeout_ms)
+{
+    shim_result result = {0};
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_wait_saved(node, timeout_ms, errbuf, sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
 #endif

@@ -12,7 +12,8 @@ use crate::options::Access;
 use crate::sources::{self, has_keys, is_option};
 
 /// The settings that make a service what it is, besides the port of `bind`.
-const IDENTITY: [&str; 7] = ["id", "name", "tags", "zone", "weight", "advertise", "state_file"];
+const IDENTITY: [&str; 8] =
+    ["id", "name", "tags", "zone", "weight", "advertise", "state_file", "shared_file"];
 
 /// The settings of a visit.
 pub struct Guest {

@@ -18,8 +18,8 @@ const AFTER_HELP: &str = "\
 Settings of a node come from --config, then from environment variables such as
 CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_KEYS_FILE, then from the options above.
 A later one replaces an earlier one. Only `agent` takes id, name, tags, zone,
-weight, port, advertise and state_file from the first two: they belong to a
-service.
+weight, port, advertise, state_file and shared_file from the first two: they
+belong to a service.
 
 A TIME has a unit, as in 500ms, 5s or 1h30m. A bare number is seconds.
 

@@ -51,6 +51,11 @@ impl Settings {
         self.departed_record.max(self.suspicion_stalled * RECORD_STALLED_MIN)
     }
 
+    /// Whether the node keeps its shared values in a file. Observers ignore `shared_file`.
+    pub fn saves_shared(&self) -> bool {
+        !self.shared_file.is_empty() && !self.observer
+    }
+
     /// What the node's record states about sealing.
     pub fn sealing(&self) -> Sealing {
         Sealing { mode: self.seal, keys: self.keys.ids() }

@@ -398,9 +398,15 @@ settings! {
         65 owners_min: usize = "1", Integer in "0..1000000", Live;
 
         /// Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes
-        /// per value. Deleted keys count until departed_record has passed. A write beyond the limit
-        /// fails with GOSSIP_ERR_LIMIT. Use the same value on all members.
+        /// per value. A write beyond the limit fails with GOSSIP_ERR_LIMIT. Deleted and expired
+        /// keys have a separate budget of the same size. Use the same value on all members.
         66 max_shared_size: usize = "16MiB", Size in "1KiB..1GiB", Live;
+
+        /// File in which this node saves the shared values, so that they survive a restart of all
+        /// members. The directory must exist and be writable. Workers on one host can use the same
+        /// path. The file is not encrypted. Observers ignore this setting. If empty, shared values
+        /// are kept only in memory.
+        67 shared_file: String = "", Text(parse::path) in "path of a file", Fixed;
     }
 
     "Split-brain resolver" {

@@ -58,6 +58,9 @@ pub const GOSSIP_WAIT_ROSTER: i32 = 5;
 /// Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of
 /// the wait ends the term too.
 pub const GOSSIP_WAIT_TERM_END: i32 = 6;
+/// Value of `wait`: the shared values that the node held when the watch began are in its
+/// shared_file, as in gossip_wait_saved.
+pub const GOSSIP_WAIT_SAVED: i32 = 8;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.
 pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
@@ -69,6 +72,7 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
         GOSSIP_WAIT_TOPOLOGY => Ok(Goal::Topology(number)),
         GOSSIP_WAIT_ROSTER => Ok(Goal::Roster(number)),
         GOSSIP_WAIT_TERM_END => Ok(Goal::TermEnd(number)),
+        GOSSIP_WAIT_SAVED => Ok(Goal::Saved),
         _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),
     }
 }
@@ -79,8 +83,8 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
 /// Use gossip_state or gossip_wait_synced to see when it has joined. End the node with gossip_leave
 /// and gossip_close. You still own the configuration; later changes of it do not affect the node.
 ///
-/// GOSSIP_ERR_BAD_SETTING (settings contradict each other), GOSSIP_ERR_BIND, GOSSIP_ERR_ADVERTISE,
-/// GOSSIP_ERR_NO_RESOURCES; errbuf has the details.
+/// GOSSIP_ERR_BAD_SETTING (settings contradict each other, or shared_file cannot be used),
+/// GOSSIP_ERR_BIND, GOSSIP_ERR_ADVERTISE, GOSSIP_ERR_NO_RESOURCES; errbuf has the details.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_open(
     config: gossip_config,

@@ -6,11 +6,32 @@ use super::objects::NodeObject;
 use super::state::{plain, set_options};
 use super::types::{gossip_node, gossip_status};
 use crate::error::Result;
-use crate::ffi::support::guard::guard_err_quick;
+use crate::ffi::support::guard::{guard_err, guard_err_quick};
 use crate::ffi::support::handle;
-use crate::ffi::support::input::{SHORT_TEXT_MAX, bytes, key, optional_text};
+use crate::ffi::support::input::{SHORT_TEXT_MAX, bytes, key, optional_text, timeout};
 use crate::runtime::api::node::Node;
 use crate::wire::value;
+
+/// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write
+/// or deletion of the key, earlier or later. Does nothing if the key has a value or was deleted.
+/// A node that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0.
+/// *seq is 0 unless the call has published the value.
+pub const GOSSIP_SHARE_DEFAULT: u32 = 2;
+
+/// Writes a value or a default, as the flags say.
+fn share(
+    node: &Node,
+    key: &str,
+    (type_url, value): (&str, &[u8]),
+    ttl_ms: i64,
+    flags: u32,
+) -> Result<u64> {
+    let options = set_options(ttl_ms, flags & !GOSSIP_SHARE_DEFAULT)?;
+    if flags & GOSSIP_SHARE_DEFAULT == 0 {
+        return node.share_encoded(key, type_url, value, options);
+    }
+    node.share_default_encoded(key, type_url, value, options).map(Option::unwrap_or_default)
+}
 
 /// Makes a write, and gives its sequence number to the caller.
 ///
@@ -33,7 +54,7 @@ unsafe fn write(
 }
 
 /// Writes a shared value; the arguments are those of gossip_set_with. Any member may replace it,
-/// and the last writer wins. docs/shared.md has the rules.
+/// and the last writer wins. flags may also have GOSSIP_SHARE_DEFAULT. See docs/shared.md.
 ///
 /// The key has 1 to 246 bytes, and is of another space than those of gossip_set. Read with
 /// GOSSIP_GET_SHARED and GOSSIP_SUB_SHARED: the member of such an entry is its writer, and its
@@ -60,10 +81,8 @@ pub unsafe extern "C" fn gossip_share(
     unsafe {
         guard_err_quick(errbuf, errbuf_len, || {
             let type_url = optional_text("type_url", type_url, SHORT_TEXT_MAX)?.unwrap_or("");
-            let (value, options) = (bytes("value", value, value_len)?, set_options(ttl_ms, flags)?);
-            write(node, (key, key_len), seq, |n, key| {
-                n.share_encoded(key, type_url, value, options)
-            })
+            let value = (type_url, bytes("value", value, value_len)?);
+            write(node, (key, key_len), seq, |n, key| share(n, key, value, ttl_ms, flags))
         })
     }
 }
@@ -87,8 +106,7 @@ pub unsafe extern "C" fn gossip_share_plain(
     unsafe {
         guard_err_quick(errbuf, errbuf_len, || {
             let (url, value) = value::encode(plain(value_kind, bytes("value", value, value_len)?)?);
-            let options = set_options(ttl_ms, flags)?;
-            write(node, (key, key_len), seq, |n, key| n.share_encoded(key, url, &value, options))
+            write(node, (key, key_len), seq, |n, key| share(n, key, (url, &value), ttl_ms, flags))
         })
     }
 }
@@ -108,5 +126,26 @@ pub unsafe extern "C" fn gossip_unshare(
     // SAFETY: as in gossip_share.
     unsafe {
         guard_err_quick(errbuf, errbuf_len, || write(node, (key, key_len), seq, Node::unshare))
+    }
+}
+
+/// Waits until the shared values that this node holds now are in its shared_file, and on disk.
+/// Without this call, the node saves shortly after each change, and when it leaves or closes.
+///
+/// timeout_ms as in gossip_wait_synced. GOSSIP_ERR_TIMEOUT, GOSSIP_ERR_NO_RESOURCES (the save has
+/// failed, as on a full disk; the node retries), GOSSIP_ERR_BAD_SETTING (the node has no file, or
+/// another file has taken its place); errbuf has the details.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_wait_saved(
+    node: gossip_node,
+    timeout_ms: i32,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes an errbuf with room for errbuf_len bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            handle::get::<NodeObject>(node.id)?.node.wait_saved(timeout(timeout_ms)?)
+        })
     }
 }

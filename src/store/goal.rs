@@ -29,13 +29,17 @@ pub(crate) enum Goal {
     Roster(u64),
     /// The node does not lead in this term.
     TermEnd(u64),
+    /// The shared values that the node held when the wait began are in its file.
+    Saved,
 }
 
 impl Goal {
     /// Result of a wait, if the goal is reached or cannot be reached any more. Never `Timeout`.
-    fn look(self, store: &Store) -> Option<Result<()>> {
+    /// `save` has the number of the save that the wait needs, once it is requested.
+    fn look(self, store: &Store, save: &OnceLock<u64>) -> Option<Result<()>> {
         let is_reached = match self {
             Goal::Left => return store.departure(),
+            Goal::Saved => return store.save_result(*save.get_or_init(|| store.request_save())),
             Goal::Members(count) => store.members.present() >= count,
             Goal::Synced => store.is_synced(),
             Goal::Topology(version) => store.members.version() != version,
@@ -53,18 +57,19 @@ impl Goal {
 #[derive(Debug)]
 pub(crate) struct GoalWatch {
     pub(crate) goal: Goal,
+    save: OnceLock<u64>,
     result: OnceLock<Result<()>>,
 }
 
 impl GoalWatch {
     /// A watch that learns its result only by [`GoalWatch::look`], until [`Store::add_goal`].
     pub(crate) fn new(goal: Goal) -> Arc<GoalWatch> {
-        Arc::new(GoalWatch { goal, result: OnceLock::new() })
+        Arc::new(GoalWatch { goal, save: OnceLock::new(), result: OnceLock::new() })
     }
 
     /// The result; `None` while the goal can still be reached.
     pub(crate) fn look(&self, store: &Store) -> Option<Result<()>> {
-        if let Some(result) = self.goal.look(store) {
+        if let Some(result) = self.goal.look(store, &self.save) {
             // Fails if there is an earlier result.
             let _ = self.result.set(result);
         }

@@ -58,6 +58,8 @@ pub trait Waker: Send + Sync {
     fn wake_engine(&self);
     /// Reports a change that a caller may wait for: state, members, synced, the end of leaving.
     fn progress(&self);
+    /// Reports that shared values need a save, or that a caller waits for one.
+    fn wake_saver(&self) {}
 }
 
 #[derive(Debug)]
@@ -294,6 +296,7 @@ impl Store {
             let index = self.shared.index.read();
             return self.hub.subscribe(filter, queue, sub, tag, &mut |offer| {
                 let all = index.find(key.as_deref().unwrap_or(""), is_prefix || key.is_none());
+                let all = all.take_while(|_| !self.is_hiding_shared());
                 offer(&all.filter(|entry| !entry.head().deleted).cloned().collect::<Vec<_>>());
             });
         }
@@ -349,7 +352,20 @@ impl Store {
         if self.is_frozen() {
             return;
         }
+        self.warn_if_last_holder();
+        if self.has_saver() {
+            self.change_state(NodeState::Left, why, None);
+            return self.report_left_when_saved(acknowledged);
+        }
         self.change_state(NodeState::Left, why, Some(acknowledged));
+        self.hub.finish(Status::Left, format!("the node has left the cluster: {why}"));
+    }
+
+    /// The rest of [`Store::set_left`] for a node that had to save its shared values first.
+    fn report_left(&self, acknowledged: bool) {
+        self.progress.lock().leave = Some(acknowledged);
+        self.check_goals();
+        let why = self.state_and_why().1;
         self.hub.finish(Status::Left, format!("the node has left the cluster: {why}"));
     }
 
@@ -399,6 +415,7 @@ impl Store {
 
     /// Notes that the node is synced, and reports it if it was not.
     pub fn set_synced(&self) {
+        self.finish_shared_startup();
         if self.hub.set_synced(true) {
             self.hub.synced();
             self.on_synced_changed();

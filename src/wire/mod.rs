@@ -15,4 +15,5 @@ mod records;
 pub mod sealed;
 pub mod segment;
 pub mod shared;
+pub mod shared_file;
 pub mod value;

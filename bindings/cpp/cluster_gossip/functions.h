@@ -172,6 +172,7 @@
     X(gossip_share) \
     X(gossip_share_plain) \
     X(gossip_unshare) \
+    X(gossip_wait_saved) \
     X(gossip_table_len) \
     X(gossip_table_text) \
     X(gossip_table_number) \

@@ -297,6 +297,11 @@ public:
     result<void> try_max_shared_size(std::uint64_t value) {
         return put("max_shared_size", setting_text(value));
     }
+    /// File in which this node saves the shared values, so that they survive a restart of all
+    /// members. Default: none. Allowed: path of a file.
+    result<void> try_shared_file(std::string_view value) {
+        return put("shared_file", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -403,6 +408,7 @@ public:
     C &weight(std::uint64_t value) { return checked(try_weight(value)); }
     C &owners_min(std::uint64_t value) { return checked(try_owners_min(value)); }
     C &max_shared_size(std::uint64_t value) { return checked(try_max_shared_size(value)); }
+    C &shared_file(std::string_view value) { return checked(try_shared_file(value)); }
 #endif
 
 private:

@@ -649,5 +649,15 @@ namespace ClusterGossip
             get => Typed<long?>("max_shared_size");
             set => this["max_shared_size"] = value;
         }
+
+        /// <summary>
+        /// File in which this node saves the shared values, so that they survive a restart of all
+        /// members. Default: none. Allowed: path of a file.
+        /// </summary>
+        public string? SharedFile
+        {
+            get => Typed<string?>("shared_file");
+            set => this["shared_file"] = value;
+        }
     }
 }

@@ -167,6 +167,7 @@ impl Log {
         // Without a tombstone an even older value could return.
         let old = store.entry(key, owner).filter(|old| !old.head().deleted);
         if let Some(old) = old.filter(is_outdated) {
+            store.note_outdated(now, &old);
             self.drop_outdated(&old, store, now);
         }
     }
@@ -214,6 +215,7 @@ impl Log {
             if let Some(old) = old {
                 self.drop_outdated(&old, store, now);
             }
+            store.note_refused(now, to.life, wire.key, wire.value);
             self.insert_stub(wire.seq, wire.key);
             done.refused.push((wire.key.to_owned(), reason));
             return;

@@ -45,6 +45,12 @@ pub(super) fn refuse(cx: &mut Context, requests: &mut Requests, sender: LifeId, 
         // The size may exceed the address space.
         let size = usize::try_from(part.total).unwrap_or(usize::MAX);
         apply(cx, requests, sender, &part.segment, size);
+        // The segment lacks the value, whose first bytes name the version of a shared value.
+        if let (0, Some(entry)) = (part.offset, part.segment.entries().next())
+            && let Some(member) = cx.members.get(owner).filter(|_| owner != cx.me())
+        {
+            cx.store.note_refused(cx.now, &member.claim.life, entry.key, part.bytes);
+        }
     } else if cx.may_repeat(owner, RepeatKey::Numbers) {
         request_from_owner(cx, owner);
     }

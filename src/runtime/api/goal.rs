@@ -28,6 +28,10 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
         }
         Goal::Roster(_) => format!("the roster is the same{after}"),
         Goal::TermEnd(term) => format!("this node still leads in term {term}{after}"),
+        Goal::Saved => {
+            let path = &shared.store.settings().shared_file;
+            format!("the shared values are still being saved to {path:?}{after}")
+        }
         Goal::Synced => {
             let present = shared.store.members.present();
             format!(

@@ -17,6 +17,8 @@ pub(crate) mod chosen;
 pub(crate) mod clock;
 #[allow(unsafe_code)] // link sections
 pub(crate) mod exit;
+#[allow(unsafe_code)] // flock
+pub(crate) mod file_lock;
 #[allow(unsafe_code)] // fesetenv
 pub(crate) mod floats;
 #[allow(unsafe_code)] // pthread_atfork

@@ -72,6 +72,10 @@ async fn end_node(shared: Arc<Shared>, tasks: Arc<Tasks>) {
     if let Ok(Some(write)) = caught(|| shared.remember()) {
         let _ = timeout(state_file::DISK_WAIT, write.ended()).await;
     }
+    if let Some(file) = &shared.shared_file {
+        file.supervise(&shared.store, &file.save(&shared.store)).await;
+    }
+    let _ = caught(|| shared.store.warn_if_last_holder());
     tasks.end().await;
     // An engine that panicked may panic again while it is dropped.
     let core = shared.core.lock().take();

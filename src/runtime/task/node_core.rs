@@ -25,6 +25,7 @@ use crate::runtime::net::inbox::Input;
 use crate::runtime::net::io::Net;
 use crate::runtime::net::stats::Stats;
 use crate::runtime::task::dispatcher::{AtEnd, Dispatcher};
+use crate::runtime::task::shared_file::{SAVE_WAIT, SharedFile};
 use crate::runtime::task::state_file::{self, StateFile};
 use crate::runtime::task::tracer::Tracer;
 use crate::runtime::task::wait::Signals;
@@ -211,6 +212,7 @@ pub(crate) struct Shared {
     /// The address to which the sockets are bound.
     pub local: SocketAddr,
     pub keeper: Arc<Keeper>,
+    pub shared_file: Option<Arc<SharedFile>>,
     phase: AtomicU8,
     /// The last handle was dropped while the node was open.
     is_dropped: AtomicBool,
@@ -227,10 +229,13 @@ pub(crate) struct Shared {
 
 impl Shared {
     /// An open node, whose task is still to be started.
-    pub(crate) fn new(parts: Parts) -> Arc<Shared> {
+    pub(crate) fn new(parts: Parts, shared_file: Option<Arc<SharedFile>>) -> Arc<Shared> {
         let Parts { member, settings, store, signals, stats, tracer, core, local, pool } = parts;
         let keeper = pool.keeper();
         keeper.allow_at_exit(settings.leave_timeout);
+        if shared_file.is_some() {
+            keeper.allow_at_exit(SAVE_WAIT);
+        }
         Arc::new(Shared {
             member,
             epoch: fork::epoch(),
@@ -243,6 +248,7 @@ impl Shared {
             core: Mutex::new(Some(core)),
             local,
             keeper,
+            shared_file,
             phase: AtomicU8::new(OPEN),
             is_dropped: AtomicBool::new(false),
             is_close_logged: AtomicBool::new(false),
@@ -466,9 +472,15 @@ impl Shared {
 
 impl Tenant for Shared {
     fn on_exit(&self) {
+        // Starts before the departure, which may use up the time that an exit waits.
+        let save = || self.shared_file.as_ref().map(|file| file.save(&self.store));
+        save();
         self.depart();
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);
+        }
+        if let Some(save) = save() {
+            save.wait(SAVE_WAIT);
         }
     }
 

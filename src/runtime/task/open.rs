@@ -29,6 +29,7 @@ use crate::runtime::net::udp::Udp;
 use crate::runtime::task::driver::Driver;
 use crate::runtime::task::keys_file;
 use crate::runtime::task::node_core::{Core, Parts, Shared, TARGET};
+use crate::runtime::task::shared_file::SharedFile;
 use crate::runtime::task::state_file::Opened;
 use crate::runtime::task::tracer::{self, Tracer};
 use crate::runtime::task::wait::Signals;
@@ -112,6 +113,7 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
         let (name, advertised) = (&settings.name, address.address());
         format!("open: {name}, member id {member}, bound to {local}, advertised as {advertised}")
     });
+    let shared_file = SharedFile::open(&store, nonce.0)?;
     let state_file = opened.start(&store, &net);
     let mut engine = Engine::with_hints(settings, identity, store.clone(), clock::now(), &nearby);
     engine.set_family(family);
@@ -128,15 +130,23 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
         backlog_since: None,
     };
     let parts = Parts { member, settings: given, store, signals, stats, tracer, core, local, pool };
-    let shared = Shared::new(parts);
+    let shared = Shared::new(parts, shared_file);
     address.start(&tasks, inbox);
+    follow_files(&shared, &tasks);
+    seat.start(Box::new(Driver { shared: shared.clone(), udp, tasks, inbox: incoming }));
+    shared.keeper.add(shared.clone());
+    Ok(shared)
+}
+
+/// Starts the tasks that read the keys file and save the shared values.
+fn follow_files(shared: &Arc<Shared>, tasks: &Tasks) {
     let keys_file = shared.settings.lock().keys_file.clone();
     if !keys_file.is_empty() {
         tasks.spawn(keys_file::follow(shared.clone(), keys_file));
     }
-    seat.start(Box::new(Driver { shared: shared.clone(), udp, tasks, inbox: incoming }));
-    shared.keeper.add(shared.clone());
-    Ok(shared)
+    if let Some(file) = shared.shared_file.clone() {
+        tasks.spawn(file.follow(shared.store.clone(), shared.signals.clone()));
+    }
 }
 
 /// A listener for streams, which a forked child closes.

@@ -29,6 +29,8 @@ pub(crate) struct Signals {
     /// Number of async callers, and whether the task is to wake them.
     async_callers: AtomicUsize,
     wakes_async: AtomicBool,
+    /// Wakes the task that saves the shared values.
+    saver: Notify,
 }
 
 /// Counts an async caller until it is dropped.
@@ -51,6 +53,7 @@ impl Signals {
             stepped_async: Notify::new(),
             async_callers: AtomicUsize::new(0),
             wakes_async: AtomicBool::new(false),
+            saver: Notify::new(),
         }
     }
 
@@ -117,6 +120,13 @@ impl Signals {
         }
     }
 
+    /// Completes when `is_due` holds. Only for the task that saves the shared values.
+    pub(crate) async fn wait_as_saver(&self, is_due: impl Fn() -> bool) {
+        while !is_due() {
+            self.saver.notified().await;
+        }
+    }
+
     /// Completes when `look` returns a value. May be dropped at any time.
     pub(crate) async fn wait_async<T>(&self, mut look: impl FnMut() -> Option<T>) -> T {
         self.async_callers.fetch_add(1, Ordering::Relaxed);
@@ -144,6 +154,10 @@ impl Waker for Signals {
         if !self.dirty.swap(true, Ordering::AcqRel) {
             signals::uncancelled(|| self.wake_task());
         }
+    }
+
+    fn wake_saver(&self) {
+        signals::uncancelled(|| self.saver.notify_one());
     }
 
     fn progress(&self) {

@@ -6,15 +6,21 @@ use crate::model::keys::{SHARED_PREFIX, shared_key};
 use crate::model::{Life, LifeRef, MemberId};
 use crate::store::Store;
 use crate::store::entries::entry::Entry;
-use crate::store::shared::index::rank;
-use crate::store::shared::{Changes, Draft};
+use crate::store::shared::index::{Rank, carried_rank, is_placeholder, rank, yields_to};
+use crate::store::shared::{Changes, Draft, tombstones};
 use crate::time::Time;
 use crate::wire::codec::{Decoded, Malformed};
-use crate::wire::shared::Head;
+use crate::wire::shared::{Head, Writer};
 
 /// The index holds up to this multiple of `max_shared_size`. Writers check the limit, but the sides
 /// of a partition may each fill it.
 const SLACK: usize = 4;
+
+/// The writer of the version with this head, in an entry of `carrier`.
+pub(super) fn writer_of(head: &Head<'_>, carrier: &LifeRef) -> Decoded<LifeRef> {
+    let Some(Writer { nonce, generation, id }) = head.writer else { return Ok(carrier.clone()) };
+    Ok(LifeRef::new(Life { id: MemberId::new(id).ok_or(Malformed)?, generation, nonce }))
+}
 
 impl Store {
     /// The version in an entry of a carrier, unless it is no higher than the winner.
@@ -24,27 +30,33 @@ impl Store {
         let carried = entry.head();
         let has_expired = !head.is_deleted && carried.expires <= now;
         let is_deleted = head.is_deleted || has_expired;
-        let record = self.settings().record_time();
+        let forgotten = |deleted| tombstones::expiry(&self.settings(), deleted);
         let expires = match (has_expired, is_deleted) {
-            (true, _) => carried.expires + record,
-            (false, true) => carried.expires.min(now + record),
+            (true, _) => forgotten(carried.expires),
+            (false, true) if self.settings().saves_shared() => Time::NEVER,
+            (false, true) => carried.expires.min(forgotten(now)),
             (false, false) => carried.expires,
         };
         let nonce = head.writer.map_or(carried.life.nonce, |writer| writer.nonce);
-        let winner = self.shared.index.read().get(key).map(rank);
-        if expires <= now || winner >= Some((head.stamp, nonce, is_deleted)) {
+        if expires <= now || !self.is_new_winner(now, key, (head.stamp, nonce, is_deleted)) {
             return Ok(None);
         }
-        let writer = match head.writer {
-            Some(writer) => {
-                let id = MemberId::new(writer.id).ok_or(Malformed)?;
-                LifeRef::new(Life { id, generation: writer.generation, nonce })
-            }
-            None => carried.life.clone(),
-        };
+        let (writer, stamp) = (writer_of(&head, &carried.life)?, head.stamp);
         let value = (!is_deleted).then(|| (entry.type_url(), value));
-        let (stamp, written) = (head.stamp, carried.written());
+        let written = if has_expired { carried.expires } else { carried.written() };
         Ok(Some(self.version_of(now, Draft { key, writer, stamp, value, written, expires })))
+    }
+
+    fn is_new_winner(&self, now: Time, key: &str, candidate: Rank) -> bool {
+        let index = self.shared.index.read();
+        let winner = index.get(key);
+        if winner.is_some() || !index.has_trimmed {
+            return yields_to(winner, candidate);
+        }
+        // A tombstone that the index had no room for still counts while a member carries it.
+        let is_higher = |copy: &Entry| carried_rank(copy, now) > Some(candidate);
+        let is_banned = |copy: &Entry| self.members.is_banned(copy.head().life.nonce);
+        !self.shared_copies(key).iter().any(|copy| is_higher(copy) && !is_banned(copy))
     }
 
     /// Takes the version in an entry of another member if it wins. Does nothing for other entries,
@@ -62,21 +74,20 @@ impl Store {
         let room = self.settings().max_shared_size.saturating_mul(SLACK);
         let mut index = self.shared.index.write();
         // A host may have written meanwhile.
-        if index.get(key).map(rank) >= Some(rank(&version)) {
+        if !yields_to(index.get(key), rank(&version)) {
             return;
         }
-        if index.size_with(&version).1 <= room.max(index.size().1) {
+        if index.value_size_with(&version).1 <= room.max(index.value_size().1) {
             return self.put_shared(&mut index, &version);
         }
         self.shared.changes.lock().refused += 1;
-        // Readers get no value rather than a wrong one.
-        let former = index.remove(key);
-        self.report_forgotten(now, former);
+        self.put_placeholder(&mut index, now, key, (version.seq(), &version.head().life));
     }
 
-    fn report_forgotten(&self, now: Time, former: Option<Entry>) {
+    pub(super) fn report_forgotten(&self, now: Time, former: Option<Entry>) {
         if let Some(former) = former.filter(|former| !former.head().deleted) {
-            self.hub.shared(&self.without_value(now, &former), Some(&former));
+            self.report_shared(&self.without_value(now, &former), Some(&former));
+            self.note_unsaved();
         }
     }
 
@@ -84,7 +95,7 @@ impl Store {
     fn without_value(&self, now: Time, version: &Entry) -> Entry {
         let end = version.head().expires.min(now);
         let (key, writer, stamp) = (version.key(), version.head().life.clone(), version.seq());
-        let expires = end + self.settings().record_time();
+        let expires = tombstones::expiry(&self.settings(), end);
         self.version_of(now, Draft { key, writer, stamp, value: None, written: end, expires })
     }
 
@@ -92,6 +103,7 @@ impl Store {
     /// version ends.
     pub(crate) fn expire_shared(&self, now: Time) -> Time {
         let mut index = self.shared.index.write();
+        self.trim_tombstones(&mut index, now, None);
         while let Some(version) = index.first_to_end().cloned() {
             if version.head().expires > now {
                 return version.head().expires;
@@ -123,7 +135,7 @@ impl Store {
 
     /// The winning version of a key, which may be deleted.
     pub fn shared_version(&self, key: &str) -> Option<Entry> {
-        self.shared.index.read().get(key).cloned()
+        self.shared.index.read().get(key).filter(|version| !is_placeholder(version)).cloned()
     }
 
     /// The entries with which members of any status carry versions of a key.
@@ -134,10 +146,13 @@ impl Store {
         found
     }
 
-    /// Makes this node a carrier of the winner of a key.
+    /// Makes this node a carrier of the winner of a key. The entry has the age of the version.
     pub(crate) fn carry(&self, now: Time, key: &str) -> Result<()> {
         let index = self.shared.index.write();
-        index.get(key).map_or(Ok(()), |version| self.publish_version(now, version).map(drop))
+        let Some(version) = index.get(key).filter(|one| !is_placeholder(one)) else {
+            return Ok(());
+        };
+        self.publish_version(version.head().written().min(now), version).map(drop)
     }
 
     /// Deletes an entry with which this node carries a version, unless a host has replaced it.

@@ -16,6 +16,12 @@ use crate::wire::shared::{Head, Writer};
 /// Bytes that a version counts besides its key, value and type URL: about those of its head.
 pub(super) const OVERHEAD: usize = 64;
 
+/// The stamp of a default. Every release gives a real write or deletion a higher one.
+pub(super) const DEFAULT_STAMP: u64 = 0;
+
+/// The type URL of a placeholder. A real tombstone has none.
+pub(super) const PLACEHOLDER: &str = "refused";
+
 /// Orders the versions of a key: stamp, writer, and whether it is deleted. So an expired value
 /// beats its copies that have not expired yet.
 pub type Rank = (u64, LifeId, bool);
@@ -23,6 +29,21 @@ pub type Rank = (u64, LifeId, bool);
 /// The rank of a version.
 pub fn rank(version: &Entry) -> Rank {
     (version.seq(), version.head().life.nonce, version.head().deleted)
+}
+
+/// Whether this stands for a version that the node's limits have refused. It hides older versions
+/// as a tombstone does, but is never published or saved.
+pub(super) fn is_placeholder(version: &Entry) -> bool {
+    version.head().deleted && !version.type_url().is_empty()
+}
+
+/// Whether a version of the rank `other` replaces `winner`. A placeholder also yields to the
+/// version that it stands for.
+pub(super) fn yields_to(winner: Option<&Entry>, other: Rank) -> bool {
+    winner.is_none_or(|winner| {
+        let own = rank(winner);
+        if is_placeholder(winner) { (own.0, own.1) <= (other.0, other.1) } else { own < other }
+    })
 }
 
 /// The rank of the version in a carrier's entry. `None` if the entry has ended or is malformed.
@@ -51,7 +72,13 @@ pub(in crate::store) struct Index {
     versions: BTreeMap<Arc<str>, Entry>,
     /// The keys whose versions expire.
     ends: BTreeSet<(Time, Arc<str>)>,
+    /// The deleted keys, by stamp.
+    tombstones: BTreeSet<(u64, Arc<str>)>,
     bytes: usize,
+    tombstone_bytes: usize,
+    placeholders: usize,
+    /// A tombstone was dropped before it expired.
+    pub(super) has_trimmed: bool,
 }
 
 impl Index {
@@ -71,16 +98,27 @@ impl Index {
         rest.take_while(move |(found, _)| is_it(found)).map(|(_, version)| version)
     }
 
-    /// Number of keys and their bytes, deleted ones included.
+    /// Number of keys that the node could carry, and the bytes of all keys, deleted ones included.
     pub(super) fn size(&self) -> (usize, usize) {
-        (self.versions.len(), self.bytes)
+        (self.versions.len() - self.placeholders, self.bytes)
     }
 
-    /// The size if `version` were put in.
-    pub(super) fn size_with(&self, version: &Entry) -> (usize, usize) {
-        let old = self.get(version.key());
-        let keys = self.versions.len() + usize::from(old.is_none());
-        (keys, self.bytes - old.map_or(0, size) + size(version))
+    /// Number of deleted keys and their bytes.
+    pub(super) fn tombstone_size(&self) -> (usize, usize) {
+        (self.tombstones.len(), self.tombstone_bytes)
+    }
+
+    /// Number of keys that have a value, and their bytes.
+    pub(super) fn value_size(&self) -> (usize, usize) {
+        (self.versions.len() - self.tombstones.len(), self.bytes - self.tombstone_bytes)
+    }
+
+    /// [`Index::value_size`] if `version` were put in.
+    pub(super) fn value_size_with(&self, version: &Entry) -> (usize, usize) {
+        let part = |one: &Entry| if one.head().deleted { (0, 0) } else { (1, size(one)) };
+        let (old, new) = (self.get(version.key()).map_or((0, 0), part), part(version));
+        let (keys, bytes) = self.value_size();
+        (keys - old.0 + new.0, bytes - old.1 + new.1)
     }
 
     /// Returns the version that it replaces.
@@ -89,6 +127,11 @@ impl Index {
         if version.head().expires != Time::NEVER {
             self.ends.insert((version.head().expires, key.clone()));
         }
+        if version.head().deleted {
+            self.tombstones.insert((version.seq(), key.clone()));
+            self.tombstone_bytes += size(&version);
+            self.placeholders += usize::from(is_placeholder(&version));
+        }
         self.bytes += size(&version);
         self.versions.insert(key, version);
         old
@@ -96,9 +139,19 @@ impl Index {
 
     pub(super) fn remove(&mut self, key: &str) -> Option<Entry> {
         let (key, old) = self.versions.remove_entry(key)?;
+        if old.head().deleted {
+            self.tombstones.remove(&(old.seq(), key.clone()));
+            self.tombstone_bytes -= size(&old);
+            self.placeholders -= usize::from(is_placeholder(&old));
+        }
         self.ends.remove(&(old.head().expires, key));
         self.bytes -= size(&old);
         Some(old)
+    }
+
+    /// The tombstone with the lowest stamp.
+    pub(super) fn oldest_tombstone(&self) -> Option<&Entry> {
+        self.get(&self.tombstones.first()?.1)
     }
 
     /// The version that expires first.

@@ -2,7 +2,8 @@
 //!
 //! A version travels as an ordinary entry of its *carrier*. This room keeps the winner of each key
 //! ([`index`]), and has the reads and writes of hosts. [`carrying`] is what the engine needs to
-//! keep one carrier for each winner.
+//! keep one carrier for each winner. [`snapshot`] and [`saving`] are what the runtime needs to keep
+//! the winners in a file.
 //!
 //! Locks: the index, under which the writer's lock may be taken and changes are offered. No other
 //! lock is taken under that of the changed keys.
@@ -10,12 +11,18 @@
 mod carrying;
 pub mod index;
 pub(crate) mod mark;
+mod refusal;
+mod saving;
+pub(crate) mod snapshot;
+mod startup;
+mod tombstones;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::{Mutex, RwLock};
+use crate::model::event::Level;
 use crate::model::keys::{check_shared, shared_key};
 use crate::model::{LifeRef, MemberStatus};
 use crate::store::entries::entry::{Entry, EntryHead, EntryView, Origin};
@@ -25,13 +32,15 @@ use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::frame::COUNTER_LIMIT;
 use crate::wire::shared::Head;
-use index::Index;
+use index::{DEFAULT_STAMP, Index};
 
 /// The shared values of a node.
 #[derive(Default)]
 pub(super) struct Shared {
     pub(super) index: RwLock<Index>,
     changes: Mutex<Changes>,
+    startup: startup::Startup,
+    saving: saving::Saving,
 }
 
 /// What has happened since the engine's last look.
@@ -57,27 +66,44 @@ struct Draft<'a> {
 }
 
 impl Store {
-    fn version_of(&self, now: Time, draft: Draft<'_>) -> Entry {
-        let (type_url, value) = draft.value.unwrap_or_default();
-        let head = EntryHead {
-            life: draft.writer,
-            type_url: self.type_url(type_url),
+    fn head_of(&self, now: Time, draft: &Draft<'_>) -> EntryHead {
+        EntryHead {
+            life: draft.writer.clone(),
+            type_url: self.type_url(draft.value.unwrap_or_default().0),
             seq: draft.stamp,
             received: now,
             origin: Origin::received(draft.written),
             expires: draft.expires,
             key_len: draft.key.len() as u8,
             deleted: draft.value.is_none(),
-        };
-        Entry::new(head, draft.key, value)
+        }
+    }
+
+    fn version_of(&self, now: Time, draft: Draft<'_>) -> Entry {
+        Entry::new(self.head_of(now, &draft), draft.key, draft.value.unwrap_or_default().1)
     }
 
     /// Makes a version the winner, and notifies subscriptions.
     fn put_shared(&self, index: &mut Index, version: &Entry) {
         let former = index.put(version.clone()).filter(|former| !former.head().deleted);
         if former.is_some() || !version.head().deleted {
-            self.hub.shared(version, former.as_ref());
+            self.report_shared(version, former.as_ref());
         }
+        if version.head().deleted {
+            self.trim_tombstones(index, version.head().received, Some(version));
+        }
+        self.note_unsaved();
+    }
+
+    /// Offers the version that replaces the value `former`. The caller holds the index's lock.
+    fn report_shared(&self, version: &Entry, former: Option<&Entry>) {
+        if !self.is_hiding_shared() {
+            self.hub.shared(version, former);
+        }
+    }
+
+    fn warn_shared(&self, cause: &str, status: Status, text: &str) {
+        self.warn(cause, Level::Warn, status, "store", text);
     }
 
     /// Lets the engine look at a shared key.
@@ -125,12 +151,16 @@ impl Store {
         key: &str,
         request: SetRequest<'_>,
     ) -> Result<u64> {
+        self.check_shared_request(key, &request)?;
+        self.write_shared((now, wall_us), key, Some(request))
+    }
+
+    fn check_shared_request(&self, key: &str, request: &SetRequest<'_>) -> Result<()> {
         check_shared(key)?;
         // Members with the same limit must accept the value also with the head of an heir.
         let head = Head::SIZE_MAX + self.own_life().id.as_str().len();
         let limit = self.settings().max_value_size.saturating_sub(head);
-        check_request(key, &request, (limit, "max_value_size less the head of a shared value"))?;
-        self.write_shared((now, wall_us), key, Some(request))
+        check_request(key, request, (limit, "max_value_size less the head of a shared value"))
     }
 
     /// Deletes a shared value. Returns a sequence number as [`Store::share`] does.
@@ -157,8 +187,11 @@ impl Store {
                 let text = format!("there is no shared value {} to delete", shown(key));
                 return Err(Error::new(Status::NotFound, text));
             }
-            // Only an entry of this node lets the host wait for a proof of delivery.
-            (Some(old), Some(new)) if new.if_changed && new.is_equal(old) => {
+            // Only an entry of this node lets the host wait for a proof of delivery. A default is
+            // overwritten even by its own value, or another default could still replace it.
+            (Some(old), Some(new))
+                if new.if_changed && new.is_equal(old) && old.seq() != DEFAULT_STAMP =>
+            {
                 let seq = self.publish_version(now, old)?;
                 // The host has confirmed it, so it does not count as old.
                 index.put(old.received_at(now));
@@ -171,19 +204,26 @@ impl Store {
             let text = format!("the stamp of {} cannot grow any more; use another key", shown(key));
             return Err(Error::new(Status::Limit, text));
         }
-        let ttl = request.map_or(Some(self.settings().record_time()), |request| request.ttl);
+        let expires = match request {
+            Some(request) => request.ttl.map_or(Time::NEVER, |ttl| now + ttl),
+            None => tombstones::expiry(&self.settings(), now),
+        };
         let draft = Draft {
             key,
             writer: self.own_life(),
             stamp,
             value: request.map(|request| (request.type_url, request.value)),
             written: now,
-            expires: ttl.map_or(Time::NEVER, |ttl| now + ttl),
+            expires,
         };
-        let version = self.version_of(now, draft);
-        self.check_room(&index, &version)?;
-        let seq = self.publish_version(now, &version)?;
-        self.put_shared(&mut index, &version);
+        self.put_own(&mut index, &self.version_of(now, draft))
+    }
+
+    /// Publishes a version that this node has written, and makes it the winner.
+    fn put_own(&self, index: &mut Index, version: &Entry) -> Result<u64> {
+        self.check_room(index, version)?;
+        let seq = self.publish_version(version.head().received, version)?;
+        self.put_shared(index, version);
         Ok(seq)
     }
 
@@ -191,7 +231,7 @@ impl Store {
     /// always allowed, so that hosts can shrink them.
     fn check_room(&self, index: &Index, version: &Entry) -> Result<()> {
         let (settings, before, (keys, bytes)) =
-            (self.settings(), index.size(), index.size_with(version));
+            (self.settings(), index.value_size(), index.value_size_with(version));
         let limits = [
             (bytes, before.1, "bytes", settings.max_shared_size, "max_shared_size"),
             (
@@ -206,8 +246,7 @@ impl Store {
         for (after, before, unit, max, name) in limits {
             if after > before && after > max {
                 let text = format!(
-                    "with {} the shared values would have {after} {unit}; {name} is {max}. Deleted \
-                     keys count for departed_record",
+                    "with {} the shared values would have {after} {unit}; {name} is {max}",
                     shown(version.key())
                 );
                 return Err(Error::new(Status::Limit, text));
@@ -216,12 +255,13 @@ impl Store {
         Ok(())
     }
 
-    /// Makes this node a carrier of a version. The caller holds the lock of the index.
-    fn publish_version(&self, now: Time, version: &Entry) -> Result<u64> {
+    /// Makes this node a carrier of a version, with an entry whose age counts from `written`. The
+    /// caller holds the lock of the index.
+    fn publish_version(&self, written: Time, version: &Entry) -> Result<u64> {
         let (value, expires) = (index::carried_value(version, self.own), version.head().expires);
-        let left = || expires.since(now).max(Duration::from_micros(1));
+        let left = || expires.since(written).max(Duration::from_micros(1));
         let ttl = (expires != Time::NEVER).then(left);
         let request = SetRequest { ttl, ..SetRequest::if_changed(version.type_url(), &value) };
-        self.set_reserved(now, &shared_key(version.key()), request)
+        self.set_reserved(written, &shared_key(version.key()), request)
     }
 }

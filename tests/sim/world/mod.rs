@@ -33,7 +33,7 @@ pub use balancer::{Balancer, Balancers};
 pub use network::{Cuts, Dns, Jitter, Latency, Network};
 use pairs::Pairs;
 use process::SOCKET_BUFFER;
-pub use process::{SimNode, Start};
+pub use process::{Disk, SimNode, Start};
 pub use proxy::{Carries, Proxy};
 pub use regions::Regions;
 

@@ -211,6 +211,9 @@ impl SimNode {
     }
 }
 
+/// The content of a `shared_file`.
+pub type Disk = Vec<cluster_gossip::wire::shared_file::Record>;
+
 /// Parameters of a process start.
 #[derive(Clone, Debug, Default)]
 pub struct Start {
@@ -247,6 +250,34 @@ impl World {
         nearby: &Nearby,
         change: impl FnOnce(&mut Settings),
     ) -> usize {
+        self.spawn_with(start, (nearby, Vec::new()), change)
+    }
+
+    /// What the `shared_file` of a node would hold if it saved now.
+    pub fn disk(&self, node: usize) -> Disk {
+        let node = &self.nodes[node];
+        node.store.snapshot_shared(self.now, node.clocks(self.now).wall_us)
+    }
+
+    /// Like [`World::spawn`], for a process whose `shared_file` holds `disk`.
+    pub fn spawn_from_disk(
+        &mut self,
+        start: Start,
+        disk: Disk,
+        change: impl FnOnce(&mut Settings),
+    ) -> usize {
+        self.spawn_with(start, (&Nearby::default(), disk), |settings| {
+            settings.shared_file = "shared".into();
+            change(settings);
+        })
+    }
+
+    fn spawn_with(
+        &mut self,
+        start: Start,
+        (nearby, disk): (&Nearby, Disk),
+        change: impl FnOnce(&mut Settings),
+    ) -> usize {
         let number = self.nodes.len();
         let fresh =
             SocketAddr::from(([10, (number >> 16) as u8, (number >> 8) as u8, number as u8], 4000));
@@ -274,6 +305,8 @@ impl World {
             flags.clone(),
             self.contacts.clone(),
         ));
+        let wall_us = (WALL_START_MS - start.back_ms) * 1000;
+        store.restore_shared(self.now, wall_us + self.now.since(START).as_micros() as u64, disk);
         let mut engine =
             Engine::with_hints(settings.clone(), identity, store.clone(), self.now, nearby);
         engine.set_tuning(self.tuning);

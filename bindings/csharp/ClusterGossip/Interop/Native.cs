@@ -71,6 +71,12 @@ namespace ClusterGossip.Interop
         internal const int WaitTermEnd = 6;
 
         /// <summary>
+        /// Value of `wait`: the shared values that the node held when the watch began are in its
+        /// shared_file, as in gossip_wait_saved.
+        /// </summary>
+        internal const int WaitSaved = 8;
+
+        /// <summary>
         /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members,
         /// whose state is kept for departed_grace.
         /// </summary>
@@ -183,6 +189,14 @@ namespace ClusterGossip.Interop
         /// more.
         /// </summary>
         internal const int LeaderEnded = 2;
+
+        /// <summary>
+        /// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real
+        /// write or deletion of the key, earlier or later. Does nothing if the key has a value or
+        /// was deleted. A node that is not synced yet accepts the default, and writes it when it
+        /// is. ttl_ms must be 0. *seq is 0 unless the call has published the value.
+        /// </summary>
+        internal const int ShareDefault = 2;
     }
 
     /// <summary>
@@ -1154,6 +1168,14 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_unshare(
             ulong node, byte* key, UIntPtr keyLen, ulong* seq, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Waits until the shared values that this node holds now are in its shared_file, and on
+        /// disk.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_wait_saved(
+            ulong node, int timeoutMs, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>Returns the number of rows; 0 for NULL.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

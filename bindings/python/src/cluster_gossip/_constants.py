@@ -99,6 +99,9 @@ WAIT_ROSTER = 5
 #: Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of the
 #: wait ends the term too.
 WAIT_TERM_END = 6
+#: Value of `wait`: the shared values that the node held when the watch began are in its
+#: shared_file, as in gossip_wait_saved.
+WAIT_SAVED = 8
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
 GET_DEPARTED = 0x1
@@ -179,6 +182,11 @@ OWNERS_ZONES = 0x1
 LEADER_BEGUN = 1
 #: Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
 LEADER_ENDED = 2
+#: Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
+#: deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node
+#: that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0
+#: unless the call has published the value.
+SHARE_DEFAULT = 2
 
 
 class NodeState(OpenEnum):

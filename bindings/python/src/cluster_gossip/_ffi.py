@@ -599,6 +599,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         c_int32,
         (c_uint64, c_char_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
     ),
+    # Waits until the shared values that this node holds now are in its shared_file, and on disk.
+    "gossip_wait_saved": (c_int32, (c_uint64, c_int32, c_void_p, c_size_t)),
     # Returns the number of rows; 0 for NULL.
     "gossip_table_len": (c_size_t, (c_void_p,)),
     # Returns a text of a row, or NULL past the end.

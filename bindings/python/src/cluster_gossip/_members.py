@@ -9,7 +9,7 @@ from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional, Tuple
 
 from . import _constants, _heartbeat, _packed, errors
-from ._constants import WAIT_MEMBERS, WAIT_SYNCED, WAIT_TOPOLOGY
+from ._constants import WAIT_MEMBERS, WAIT_SAVED, WAIT_SYNCED, WAIT_TOPOLOGY
 from ._dispatch import Callback, Subscription, dispatcher
 from ._feeds import AsyncChanges, Changes
 from ._leader import Lead
@@ -111,6 +111,20 @@ class Members(State):
     async def wait_synced_async(self, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_synced`, for asyncio."""
         await goal(self, WAIT_SYNCED).wait_once_async(timeout)
+
+    def wait_saved(self, timeout: Optional[Seconds] = None) -> None:
+        """Waits until the shared values that this node holds now are in its ``shared_file``.
+
+        Without this call, the node saves shortly after each change, and when it leaves or closes.
+        Raises :class:`NoResourcesError` if the save fails, as on a full disk, and
+        :class:`BadSettingError` if the node has no file. ``timeout`` is as in
+        :meth:`wait_for_members`.
+        """
+        goal(self, WAIT_SAVED).wait_once(timeout)
+
+    async def wait_saved_async(self, timeout: Optional[Seconds] = None) -> None:
+        """Like :meth:`wait_saved`, for asyncio."""
+        await goal(self, WAIT_SAVED).wait_once_async(timeout)
 
     def topology(self) -> Topology:
         """Reads the present members as one set, with a version and a hash.

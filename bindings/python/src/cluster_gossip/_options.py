@@ -187,6 +187,9 @@ class Settings(TypedDict, total=False):
     #: Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes per
     #: value. Default: 16MiB. Allowed: 1KiB..1GiB.
     max_shared_size: Optional[Union[int, str]]
+    #: File in which this node saves the shared values, so that they survive a restart of all
+    #: members. Default: none. Allowed: path of a file.
+    shared_file: Optional[str]
 
 
 class LiveSettings(TypedDict, total=False):

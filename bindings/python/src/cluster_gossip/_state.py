@@ -220,11 +220,23 @@ class State(Subscribing):
         self, key: Key, value: Value, ttl: Optional[Seconds] = None, if_changed: bool = False
     ) -> int:
         """Like :meth:`set`, for a value that outlives its writer. Any synced member may write."""
+        flags = _constants.SET_IF_CHANGED if if_changed else 0
+        return self._share(key, value, 0 if ttl is None else ttl_in_ms(ttl), flags)
+
+    def share_default(self, key: Key, value: Value) -> Optional[int]:
+        """Writes a default: a shared value that loses to every real write or deletion of the key.
+
+        Does nothing if the key has a value or was deleted. Never waits, so it also suits asyncio:
+        a node that is not synced yet accepts the default, and writes it when it is. Returns a
+        sequence number for :meth:`wait_held` if the call has published the value, or else None.
+        """
+        return self._share(key, value, 0, _constants.SHARE_DEFAULT) or None
+
+    def _share(self, key: Key, value: Value, ttl_ms: int, flags: int) -> int:
         name, (plain, data, url), seq = key_bytes(key), _encoding.encode(value), c_uint64()
         write = self._library.gossip_share_plain if url is None else self._library.gossip_share
         content = (plain if url is None else url, data, len(data))
-        how = (0 if ttl is None else ttl_in_ms(ttl), _constants.SET_IF_CHANGED if if_changed else 0)
-        self._open_call(write, self._id, name, len(name), *content, *how, byref(seq))
+        self._open_call(write, self._id, name, len(name), *content, ttl_ms, flags, byref(seq))
         return seq.value
 
     def unshare(self, key: Key) -> int:

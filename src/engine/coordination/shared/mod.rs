@@ -157,7 +157,8 @@ impl Carrier {
 
     /// Stops carrying old values before they reach the other side, which may have deleted them.
     fn begin_doubt(&mut self, cx: &mut Context, before: Time) {
-        if cx.store.shared_size().0 > 0 {
+        // A node with a file never doubts: its values may be the only copies.
+        if cx.store.shared_size().0 > 0 && !cx.settings.saves_shared() {
             self.doubt = Some(Doubt::new(cx.now, before));
             self.review_all(cx);
             self.look(cx, &mut Look { awaited: None, heirs: None, is_last: false }, usize::MAX);

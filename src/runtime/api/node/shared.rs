@@ -1,11 +1,14 @@
 //! Shared values: written, deleted and read at a node.
 
+use std::time::Duration;
+
 use super::{Node, SetOptions};
 use crate::error::{Error, Result};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::clock;
 use crate::store::SetRequest;
+use crate::store::goal::Goal;
 
 /// Shared values.
 impl Node {
@@ -55,6 +58,64 @@ impl Node {
         let request =
             SetRequest { type_url, value, ttl: options.ttl, if_changed: options.if_changed };
         self.store()?.share(clock::now(), clock::wall_us(), key, request)
+    }
+
+    /// Writes a default: a shared value that loses to every real write or deletion of the key,
+    /// earlier or later. Does nothing if the key has a value or was deleted. Of concurrent
+    /// defaults, all members keep the same one.
+    ///
+    /// A node that is not synced yet accepts the default, and writes it when it is. Returns a
+    /// sequence number for [`Node::wait_held`] if the call has published the value.
+    ///
+    /// ```
+    /// # use cluster_gossip::{Config, Node};
+    /// # let node = Node::open(&Config::new().bind("127.0.0.1:0"))?;
+    /// node.share("limits/rate", 20)?;
+    /// node.share_default("limits/rate", 10)?;
+    /// assert_eq!(node.get_shared("limits/rate")?.and_then(|e| e.value()), Some(20.into()));
+    /// # Ok::<(), cluster_gossip::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Those of [`Node::share`] but `NotReady`.
+    pub fn share_default(
+        &self,
+        key: &str,
+        value: impl TryInto<Value, Error: Into<Error>>,
+    ) -> Result<Option<u64>> {
+        let (value, options) = (Value::checked(value)?, SetOptions::default());
+        value.encoded(|type_url, bytes| self.share_default_encoded(key, type_url, bytes, options))
+    }
+
+    pub(crate) fn share_default_encoded(
+        &self,
+        key: &str,
+        type_url: &str,
+        value: &[u8],
+        options: SetOptions,
+    ) -> Result<Option<u64>> {
+        check_encoded(type_url, value)?;
+        let request = SetRequest { type_url, value, ttl: options.ttl, if_changed: false };
+        self.store()?.share_default(clock::now(), key, request)
+    }
+
+    /// Waits until the shared values that this node holds now are in its
+    /// [`shared_file`](crate::Config::shared_file), and on disk. Without this call, the node saves
+    /// shortly after each change, and when it leaves or closes.
+    ///
+    /// # Errors
+    /// `Timeout`. `NoResources`: the save has failed, as on a full disk; the node retries.
+    /// `BadSetting`: the node has no file, or another file has taken its place. `Closed`.
+    pub fn wait_saved(&self, timeout: Option<Duration>) -> Result<()> {
+        self.wait_explained(Goal::Saved, timeout)
+    }
+
+    /// [`Node::wait_saved`] without blocking the thread.
+    ///
+    /// # Errors
+    /// Those of [`Node::wait_saved`] but `Timeout`.
+    pub async fn wait_saved_async(&self) -> Result<()> {
+        self.wait_async(Goal::Saved).await
     }
 
     /// Deletes a shared value, whoever has written it. Returns a sequence number as

@@ -5,7 +5,7 @@
 
 #![allow(clippy::disallowed_methods, reason = "repeats a write that has failed")]
 
-mod disk;
+pub(super) mod disk;
 mod format;
 
 use std::path::PathBuf;

@@ -1,0 +1,134 @@
+//! The files behind `shared_file`: the data, its lock, its temporary copy and corrupt originals.
+//!
+//! The data file is only ever replaced by a rename, so readers need no lock.
+
+#![allow(clippy::disallowed_methods, reason = "polls for a lock that another process holds")]
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use crate::runtime::host::clock;
+use crate::runtime::host::file_lock::{FileLock, private_file};
+use crate::runtime::task::state_file::disk::{behind_links, read};
+use crate::wire::shared_file::{self, Content, Unreadable};
+
+/// Maximum wait for the lock. Its holder may be a stopped process.
+pub(super) const LOCK_WAIT: Duration = Duration::from_secs(5);
+
+/// Interval between attempts to take the lock.
+const LOCK_POLL: Duration = Duration::from_millis(2);
+
+/// The location of a data file.
+#[derive(Debug)]
+pub(super) struct Disk {
+    /// Absolute, because the process may change its directory, and with symbolic links resolved, so
+    /// that all workers use the same lock.
+    pub path: PathBuf,
+}
+
+impl Disk {
+    pub(super) fn new(given: &str) -> Disk {
+        Disk { path: behind_links(&std::path::absolute(given).unwrap_or_else(|_| given.into())) }
+    }
+
+    fn sibling(&self, suffix: &str) -> PathBuf {
+        let mut name = self.path.clone().into_os_string();
+        name.push(suffix);
+        name.into()
+    }
+
+    /// Reads the file; `None` if it does not exist.
+    pub(super) fn read(&self) -> io::Result<Option<Result<Content, Unreadable>>> {
+        let Some(header) = read(&self.path, shared_file::HEADER_SIZE)? else { return Ok(None) };
+        if let Err(why) = shared_file::check_header(&header) {
+            return Ok(Some(Err(why)));
+        }
+        Ok(read(&self.path, usize::MAX)?.map(|bytes| shared_file::decode(&bytes)))
+    }
+
+    /// Checks that saves are permitted, without waiting for the lock. No other process may use
+    /// `unique` at the same time.
+    pub(super) fn probe(&self, unique: u64) -> io::Result<()> {
+        // A rename would also replace a file that its owner has made read-only.
+        match File::options().write(true).open(&self.path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+        let probe = self.sibling(&format!(".{unique:016x}.tmp"));
+        File::create_new(&probe)?;
+        fs::remove_file(probe)?;
+        self.try_lock().map(drop)
+    }
+
+    fn try_lock(&self) -> io::Result<Option<FileLock>> {
+        let lock = FileLock::try_new(&self.sibling(".lock"))?;
+        Ok(lock.inspect(|lock| self.copy_access(&lock.file)))
+    }
+
+    /// Takes the lock that every change needs.
+    pub(super) fn lock(&self) -> io::Result<FileLock> {
+        let deadline = clock::now() + LOCK_WAIT;
+        while clock::now() < deadline {
+            if let Some(lock) = self.try_lock()? {
+                return Ok(lock);
+            }
+            std::thread::sleep(LOCK_POLL);
+        }
+        let text =
+            format!("another process has held {:?} for {LOCK_WAIT:?}", self.sibling(".lock"));
+        Err(io::Error::new(io::ErrorKind::TimedOut, text))
+    }
+
+    /// Gives a file the owner and mode of the data file, so that one run as root does not lock the
+    /// service out. Best effort: it needs privileges, and some file systems have no owners.
+    fn copy_access(&self, file: &File) {
+        let Ok(data) = fs::metadata(&self.path) else { return };
+        #[cfg(unix)]
+        {
+            use std::os::unix::fs::{MetadataExt, fchown};
+            let _ = fchown(file, Some(data.uid()), Some(data.gid()));
+        }
+        if !data.permissions().readonly() {
+            let _ = file.set_permissions(data.permissions());
+        }
+    }
+
+    /// Replaces the file atomically and durably. A failure leaves the old file intact.
+    pub(super) fn replace(&self, _lock: &FileLock, content: &Content) -> io::Result<()> {
+        // One fixed name, so that killed workers leave at most one such file behind.
+        let temporary = self.sibling(".tmp");
+        let write = || {
+            let _ = fs::remove_file(&temporary);
+            let mut file = private_file().create_new(true).open(&temporary)?;
+            self.copy_access(&file);
+            file.write_all(&shared_file::encode(content))?;
+            file.sync_all()
+        };
+        let result = write().and_then(|()| fs::rename(&temporary, &self.path));
+        result.inspect_err(|_| _ = fs::remove_file(&temporary))?;
+        self.sync_directory()
+    }
+
+    /// Makes a rename survive a power failure, where the file system supports that.
+    pub(super) fn sync_directory(&self) -> io::Result<()> {
+        let Some(directory) = self.path.parent().filter(|_| cfg!(unix)) else { return Ok(()) };
+        let unsupported = [io::ErrorKind::InvalidInput, io::ErrorKind::Unsupported];
+        match File::open(directory).and_then(|directory| directory.sync_all()) {
+            Err(error) if unsupported.contains(&error.kind()) => Ok(()),
+            result => result,
+        }
+    }
+
+    /// Renames a corrupt file, and returns its new path. Never replaces an earlier one.
+    pub(super) fn set_aside(&self, _lock: &FileLock) -> io::Result<PathBuf> {
+        let is_taken = |path: &Path| fs::symlink_metadata(path).is_ok();
+        let (mut target, mut number) = (self.sibling(".broken"), 1);
+        while is_taken(&target) {
+            number += 1;
+            target = self.sibling(&format!(".broken.{number}"));
+        }
+        fs::rename(&self.path, &target).map(|()| target)
+    }
+}

@@ -1,0 +1,251 @@
+//! The shared values file: loads it when a node opens, and saves changes on a thread of their own.
+//!
+//! Several workers may use one path, so each save locks the file, reads it, and merges into it.
+
+#![allow(clippy::disallowed_methods, reason = "paces the saves")]
+
+mod disk;
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use crate::config::settings::Settings;
+use crate::error::{Error, Result, Status, shown};
+use crate::lock::Mutex;
+use crate::model::event::Level;
+use crate::runtime::host::blocking::Job;
+use crate::runtime::host::clock;
+use crate::runtime::host::file_lock::FileLock;
+use crate::runtime::task::wait::Signals;
+use crate::store::Store;
+use crate::store::shared::snapshot::{self, Baseline};
+use crate::wire::shared_file::{Content, Record, Unreadable, VERSION};
+use disk::Disk;
+
+/// Part of the library that the log lines name.
+const TARGET: &str = "runtime";
+
+/// Delay between a change and its save, so that a burst of writes costs one save.
+const DELAY: Duration = Duration::from_millis(100);
+
+/// The pause after a save is this many times as long as the save, which bounds the CPU and disk
+/// share of saving.
+const PAUSE_FACTOR: u32 = 10;
+
+/// Maximum of that pause, because a crash loses the changes made during it.
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+
+/// Minimum pause before a failed save is retried.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// Time after which a save counts as hanging. Callers, and the end of a node, wait no longer.
+pub(crate) const SAVE_WAIT: Duration = disk::LOCK_WAIT.saturating_mul(2);
+
+/// The shared values file of one node.
+#[derive(Debug)]
+pub(crate) struct SharedFile {
+    disk: Disk,
+    /// Locked during a save.
+    baseline: Mutex<Baseline>,
+}
+
+impl SharedFile {
+    /// Loads the file of the store's settings, if they name one. No other process may use `unique`
+    /// at the same time.
+    ///
+    /// # Errors
+    /// `BadSetting`: the file is not this cluster's, cannot be read or written, or exceeds a limit.
+    pub(crate) fn open(store: &Store, unique: u64) -> Result<Option<Arc<SharedFile>>> {
+        let settings = store.settings();
+        if !settings.saves_shared() {
+            return Ok(None);
+        }
+        let file =
+            SharedFile { disk: Disk::new(&settings.shared_file), baseline: Mutex::default() };
+        let found = file.read(&settings)?;
+        if let Found::Content(content) = &found {
+            file.check_limits(content, &settings)?;
+        }
+        // A full disk is no mistake in the settings. The node runs, and its first save warns.
+        if let Some(error) = file.disk.probe(unique).err().filter(|error| !is_full(error)) {
+            let advice = "choose a path in an existing directory that this process may write to";
+            let why = format!("cannot be written: {error}; {advice}");
+            return Err(file.error(Status::BadSetting, &why).caused_by(error));
+        }
+        let content = match found {
+            Found::Content(content) => Some(content),
+            Found::Missing => None,
+            // Another worker may have replaced it by now. Without the lock, a save tries again.
+            Found::Corrupt => match file.disk.lock() {
+                Ok(lock) => file.read_locked(&lock, store)?,
+                Err(_) => None,
+            },
+        };
+        let records = content.map(|content| content.records).unwrap_or_default();
+        store.log(Level::Info, TARGET, || {
+            format!("shared_file: loaded {} keys from {:?}", records.len(), file.disk.path)
+        });
+        *file.baseline.lock() = Baseline::of(&records);
+        store.restore_shared(clock::now(), clock::wall_us(), records);
+        store.attach_saver();
+        Ok(Some(Arc::new(file)))
+    }
+
+    fn error(&self, status: Status, why: &str) -> Error {
+        Error::new(status, format!("shared_file: {:?} {why}", self.disk.path))
+    }
+
+    fn save_error(&self, error: io::Error) -> Error {
+        let why = format!("cannot be saved: {error}; the node keeps its values and retries");
+        self.error(Status::NoResources, &why).caused_by(error)
+    }
+
+    /// Reads the file. An error means that it must be left alone.
+    fn read(&self, settings: &Settings) -> Result<Found> {
+        let why = match self.disk.read() {
+            Ok(None) => return Ok(Found::Missing),
+            Ok(Some(Err(Unreadable::Corrupt))) => return Ok(Found::Corrupt),
+            Ok(Some(Ok(content))) if settings.cluster_names().any(|n| n == content.cluster) => {
+                return Ok(Found::Content(content));
+            }
+            Ok(Some(Ok(content))) => format!(
+                "belongs to the cluster {}, not {}; choose another path, or set cluster_alias if \
+                 the cluster was renamed",
+                shown(&content.cluster),
+                shown(&settings.cluster)
+            ),
+            Ok(Some(Err(Unreadable::Foreign))) => {
+                "is not a shared values file; choose another path".to_owned()
+            }
+            Ok(Some(Err(Unreadable::Version(version)))) => format!(
+                "has format version {version}, but this release reads version {VERSION}; upgrade \
+                 the library, or choose another path"
+            ),
+            Err(error) => {
+                let why = format!("cannot be read: {error}; check the path and its permissions");
+                return Err(self.error(Status::BadSetting, &why).caused_by(error));
+            }
+        };
+        Err(self.error(Status::BadSetting, &why))
+    }
+
+    /// Reads the file, and sets it aside if it is corrupt.
+    fn read_locked(&self, lock: &FileLock, store: &Store) -> Result<Option<Content>> {
+        match self.read(&store.settings())? {
+            Found::Content(content) => Ok(Some(content)),
+            Found::Missing => Ok(None),
+            Found::Corrupt => {
+                let aside = self.disk.set_aside(lock).map_err(|error| self.save_error(error))?;
+                let why = format!(
+                    "is truncated or corrupt, and was renamed to {aside:?}; the node continues \
+                     with the values that running members hold"
+                );
+                let text = self.error(Status::BadSetting, &why);
+                store.warn("shared_file", Level::Warn, text.status(), TARGET, text.message());
+                Ok(None)
+            }
+        }
+    }
+
+    /// Fails if a limit was lowered below what the file holds. The sides of a partition can
+    /// together exceed a limit, and the file that they leave must open with the same settings.
+    fn check_limits(&self, content: &Content, settings: &Settings) -> Result<()> {
+        let (used, max) = (snapshot::usage(&content.records), snapshot::limits(settings));
+        let former = content.limits;
+        let total = match settings.max_shared_size <= settings.max_state_size_per_member {
+            true => "max_shared_size",
+            false => "max_state_size_per_member",
+        };
+        for (used, max, former, unit, name) in [
+            (used.bytes, max.bytes, former.bytes, "bytes of values", total),
+            (used.keys, max.keys, former.keys, "keys", "max_keys_per_member"),
+            (used.value, max.value, former.value, "bytes in one value", "max_value_size"),
+        ] {
+            if used > max && former > max {
+                let why = format!("holds {used} {unit}, but {name} is {max}; raise that limit");
+                return Err(self.error(Status::BadSetting, &why));
+            }
+        }
+        Ok(())
+    }
+
+    /// Merges `held` into the file, and writes it if that changes it.
+    fn write(&self, store: &Store, held: Vec<Record>, baseline: &Baseline) -> Result<()> {
+        let lock = self.disk.lock().map_err(|error| self.save_error(error))?;
+        let (old, settings) =
+            (self.read_locked(&lock, store)?.unwrap_or_default(), store.settings());
+        let (records, has_changed) = snapshot::merge(old.records, held, baseline, &settings);
+        let (cluster, limits) = (settings.cluster.clone(), snapshot::limits(&settings));
+        let result = if has_changed || cluster != old.cluster || limits != old.limits {
+            self.disk.replace(&lock, &Content { cluster, limits, records })
+        } else {
+            // The worker that wrote the file may have been killed right after its rename.
+            self.disk.sync_directory()
+        };
+        result.map_err(|error| self.save_error(error))
+    }
+
+    /// Starts a save, which does nothing if all changes are saved. The store gets the result.
+    pub(crate) fn save(self: &Arc<Self>, store: &Arc<Store>) -> Job<bool> {
+        let (file, store) = (self.clone(), store.clone());
+        Job::start(move || {
+            let mut baseline = file.baseline.lock();
+            if !store.needs_save() {
+                return Ok(true);
+            }
+            let held = store.begin_save(clock::now(), clock::wall_us());
+            let next = Baseline::of(&held);
+            let result = file.write(&store, held, &baseline);
+            let is_saved = result.is_ok();
+            if is_saved {
+                *baseline = next;
+            }
+            store.end_save(result);
+            Ok(is_saved)
+        })
+    }
+
+    /// Waits for a save for a limited time, and reports if it hangs or could not run. Returns
+    /// whether it has succeeded.
+    pub(crate) async fn supervise(&self, store: &Store, save: &Job<bool>) -> bool {
+        let why = match timeout(SAVE_WAIT, save.ended()).await {
+            Ok(Ok(is_saved)) => return is_saved,
+            Ok(Err(why)) => why,
+            Err(_) => format!("the disk has not responded for {SAVE_WAIT:?}"),
+        };
+        store.fail_saves(u64::MAX, self.save_error(io::Error::other(why)));
+        false
+    }
+
+    /// Saves changes until the node ends.
+    pub(crate) async fn follow(self: Arc<Self>, store: Arc<Store>, signals: Arc<Signals>) {
+        let mut resume = clock::now();
+        loop {
+            signals.wait_as_saver(|| store.needs_save()).await;
+            let delay = resume.since(clock::now()).max(DELAY);
+            let _ = timeout(delay, signals.wait_as_saver(|| store.is_save_awaited())).await;
+            let (began, save) = (clock::now(), self.save(&store));
+            let is_saved = self.supervise(&store, &save).await;
+            // Waits for a save that hangs, so that threads do not pile up.
+            if save.ended().await.is_err() {
+                tokio::time::sleep(RETRY).await;
+            }
+            let pause = (clock::now().since(began) * PAUSE_FACTOR).min(PAUSE_MAX);
+            resume = clock::now() + if is_saved { pause } else { pause.max(RETRY) };
+        }
+    }
+}
+
+/// A file that this node may replace.
+enum Found {
+    Content(Content),
+    Missing,
+    Corrupt,
+}
+
+fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+}

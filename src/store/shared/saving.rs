@@ -1,0 +1,161 @@
+//! Tracks which changes of shared values are on disk. The runtime does the saves; each has a
+//! number, and a caller waits for the number of the save that covers its changes.
+//!
+//! Locks: that of the progress is taken under the index and under the table of goals.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use crate::error::{Error, Result, Status};
+use crate::lock::Mutex;
+use crate::store::Store;
+use crate::store::shared::snapshot;
+use crate::time::Time;
+use crate::wire::shared_file::Record;
+
+#[derive(Debug, Default)]
+pub(super) struct Saving {
+    /// The index has changed since the last save began.
+    is_dirty: AtomicBool,
+    /// The host was warned that its values end with this node.
+    has_warned: AtomicBool,
+    progress: Mutex<Progress>,
+}
+
+#[derive(Debug, Default)]
+struct Progress {
+    /// Numbers of the last save that has begun, that has succeeded, and that a caller waits for.
+    begun: u64,
+    saved: u64,
+    awaited: u64,
+    /// The last failure since a success, and the number of the last save that it ends.
+    failure: Option<(u64, Error)>,
+    /// A runtime does the saves. The simulator only takes snapshots.
+    has_saver: bool,
+    /// The result of leaving, and the number of the save that it waits for.
+    leave: Option<(bool, u64)>,
+}
+
+impl Store {
+    /// Notes that a task does the saves from now on.
+    pub(crate) fn attach_saver(&self) {
+        self.shared.saving.progress.lock().has_saver = true;
+    }
+
+    pub(in crate::store) fn has_saver(&self) -> bool {
+        self.shared.saving.progress.lock().has_saver
+    }
+
+    /// Reports the result of leaving after the next save, because the process may end right then.
+    /// A failed save has its own warning.
+    pub(in crate::store) fn report_left_when_saved(&self, acknowledged: bool) {
+        let number = self.request_save();
+        self.shared.saving.progress.lock().leave = Some((acknowledged, number));
+        self.report_saves();
+    }
+
+    fn report_saves(&self) {
+        self.check_goals();
+        let leave = self.shared.saving.progress.lock().leave;
+        if let Some((acknowledged, _)) = leave.filter(|(_, at)| self.save_result(*at).is_some()) {
+            self.report_left(acknowledged);
+        }
+    }
+
+    /// Notes a change of the index, whose write lock the caller holds.
+    pub(super) fn note_unsaved(&self) {
+        let is_dirty = &self.shared.saving.is_dirty;
+        if !is_dirty.load(Ordering::Relaxed) {
+            is_dirty.store(true, Ordering::SeqCst);
+            self.waker.wake_saver();
+        }
+    }
+
+    /// Whether another save is needed: values have changed, or the last save has failed.
+    pub(crate) fn needs_save(&self) -> bool {
+        let progress = self.shared.saving.progress.lock();
+        self.shared.saving.is_dirty.load(Ordering::SeqCst) || progress.failure.is_some()
+    }
+
+    /// Whether a caller waits for a save that has not begun.
+    pub(crate) fn is_save_awaited(&self) -> bool {
+        let progress = self.shared.saving.progress.lock();
+        progress.awaited > progress.begun
+    }
+
+    /// Returns the number of the save that covers all present versions, and has it start at once.
+    pub(crate) fn request_save(&self) -> u64 {
+        let mut progress = self.shared.saving.progress.lock();
+        if !self.shared.saving.is_dirty.load(Ordering::SeqCst) && progress.failure.is_none() {
+            return progress.begun;
+        }
+        progress.awaited = progress.begun + 1;
+        self.waker.wake_saver();
+        progress.awaited
+    }
+
+    /// The result of the save with this number, or of a later one. `None` until there is one.
+    pub(crate) fn save_result(&self, number: u64) -> Option<Result<()>> {
+        if !self.settings().saves_shared() {
+            let text = "this node does not save shared values; set shared_file on a member";
+            return Some(Err(Error::new(Status::BadSetting, text)));
+        }
+        let progress = self.shared.saving.progress.lock();
+        let failure = progress.failure.as_ref().filter(|(last, _)| number <= *last);
+        (number <= progress.saved).then_some(Ok(())).or(failure.map(|(_, why)| Err(why.clone())))
+    }
+
+    /// Begins a save, and returns what to save. Saves must not overlap.
+    pub(crate) fn begin_save(&self, now: Time, wall_us: u64) -> Vec<Record> {
+        let versions = {
+            let index = self.shared.index.read();
+            let mut progress = self.shared.saving.progress.lock();
+            self.shared.saving.is_dirty.store(false, Ordering::SeqCst);
+            progress.begun += 1;
+            drop(progress);
+            snapshot::versions(&index)
+        };
+        versions.iter().map(|version| snapshot::record(version, now, wall_us)).collect()
+    }
+
+    /// Ends the save that has begun last.
+    pub(crate) fn end_save(&self, result: Result<()>) {
+        let mut progress = self.shared.saving.progress.lock();
+        let number = progress.begun;
+        match result {
+            Ok(()) => (progress.saved, progress.failure) = (number, None),
+            Err(error) => {
+                drop(progress);
+                return self.fail_saves(number, error);
+            }
+        }
+        drop(progress);
+        self.report_saves();
+    }
+
+    /// Ends the waits for all saves up to the number `last` with an error, and warns if the error
+    /// is new. If a save hangs, `last` is `u64::MAX`, because no later save can begin.
+    pub(crate) fn fail_saves(&self, last: u64, error: Error) {
+        let former = self.shared.saving.progress.lock().failure.replace((last, error.clone()));
+        if former.is_none_or(|(_, former)| former != error) {
+            self.warn_shared("shared_file", error.status(), error.message());
+        }
+        self.report_saves();
+    }
+
+    /// Warns once if this node stops, and shared values end with it.
+    pub(crate) fn warn_if_last_holder(&self) {
+        let settings = self.settings();
+        let count = self.shared.index.read().value_size().0;
+        if count == 0 || settings.observer || settings.saves_shared() {
+            return;
+        }
+        let has_peer = self.members.find_address(|_| true).is_some();
+        if !has_peer && !self.shared.saving.has_warned.swap(true, Ordering::Relaxed) {
+            let text = format!(
+                "this node is the last member that holds {count} shared values, and they are lost \
+                 when it stops; set shared_file to keep them"
+            );
+            self.warn_shared("shared_file", Status::BadSetting, &text);
+        }
+    }
+}
