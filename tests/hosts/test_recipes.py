@@ -21,7 +21,8 @@ import cluster_gossip
 
 DEPLOY = ROOT / "examples" / "deploy"
 SERVICE = [sys.executable, DEPLOY / "shop.py"]
-PAGES = "".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "docs").glob("*.md")))
+PATHS = [*sorted((ROOT / "docs").glob("*.md")), ROOT / "bindings" / "python" / "servers.md"]
+PAGES = "".join(path.read_text(encoding="utf-8") for path in PATHS)
 # A fenced block such as ```yaml from=compose.yaml shows that file, or whole lines of it.
 SHOWN = re.findall(r"^```\w+ from=(\S+)\n(.*?)^```$", PAGES, re.MULTILINE | re.DOTALL)
 
@@ -38,7 +39,7 @@ def test_pages_show_the_text_of_the_recipes() -> None:
 def test_pages_link_each_recipe() -> None:
     files = [*DEPLOY.glob("kubernetes/*"), *DEPLOY.glob("shop.*"), *DEPLOY.glob("compose.*")]
     files += (ROOT / "examples" / "servers").glob("*.py")
-    assert [file.name for file in files if f"(../{file.relative_to(ROOT)})" not in PAGES] == []
+    assert [file.name for file in files if f"../{file.relative_to(ROOT)})" not in PAGES] == []
 
 
 def test_mesh_adds_only_annotations_to_the_deployment() -> None:

@@ -70,7 +70,7 @@ _BUILTINS: Dict[str, Type[Exception]] = {
 _FORKED = (
     "The node was opened before this process was forked, and belongs to the parent. Open a node in "
     "each worker, after the fork: in post_worker_init of gunicorn, the lifespan of an ASGI app, or "
-    "the target or initializer of multiprocessing. See docs/python-servers.md."
+    "the target or initializer of multiprocessing. See bindings/python/servers.md."
 )
 
 
