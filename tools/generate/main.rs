@@ -69,6 +69,10 @@ fn files() -> Vec<(&'static str, String)> {
         ("bindings/python/src/cluster_gossip/_constants.py", python::constants(&api)),
         ("bindings/python/src/cluster_gossip/_ffi.py", python::declarations(&api)),
         ("bindings/python/src/cluster_gossip/_packed.py", python::packed::decoders(&api)),
+        (
+            "bindings/python/src/cluster_gossip/_packed_members.py",
+            python::packed::member_decoders(),
+        ),
         ("bindings/go/enums.go", go::enums(&api)),
         ("bindings/go/constants.go", go::constants(&api)),
         ("bindings/go/shim.h", go::calls::shims(&api)),

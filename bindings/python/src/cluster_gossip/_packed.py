@@ -8,7 +8,9 @@ from __future__ import annotations
 import struct
 
 from ._constants import Kind, MemberStatus
-from ._records import Change, Entry, Member, ReadValue, read_tags, read_value
+from ._member_record import Member, read_tags
+from ._packed_members import members as members  # noqa: PLC0414
+from ._records import Change, Entry, ReadValue, read_value
 
 _new = tuple.__new__
 _DOUBLE = struct.Struct("<d")
@@ -180,87 +182,6 @@ def entries(packed: bytes) -> list[Entry]:
                 code == 1,
             ),
         )
-        append(item)
-        at += size
-    return out
-
-
-_HEAD_OF_MEMBERS = struct.Struct("<II4xi8x8x8x8x8xQqqi4xIIIII4x")
-
-
-def members(packed: bytes) -> list[Member]:
-    """Decodes the members of a packed list."""
-    out: list[Member] = []
-    append, unpack = out.append, _HEAD_OF_MEMBERS.unpack_from
-    at, end = 0, len(packed)
-    while at < end:
-        (
-            size,
-            head,
-            status,
-            generation,
-            age_ms,
-            number,
-            code,
-            member_len,
-            key_len,
-            type_url_len,
-            value_len,
-            text_len,
-        ) = unpack(packed, at)
-        # Without this check, a record of size 0 would cause an endless loop.
-        if size < head:
-            raise ValueError("packed record is shorter than its head")
-        texts_at = at + head
-        member_end = texts_at + member_len
-        member = packed[texts_at:member_end].decode()
-        key_end = member_end + key_len
-        key = packed[member_end:key_end].decode()
-        type_url_end = key_end + type_url_len
-        value_end = type_url_end + value_len
-        value = packed[type_url_end:value_end]
-        if text_len:
-            text_end = value_end + text_len
-            text = packed[value_end:text_end].decode()
-        else:
-            text, text_end = "", value_end
-        item = _new(
-            Member,
-            (
-                member,
-                generation,
-                text,
-                _STATUSES.get(status) or MemberStatus(status),
-                code == 1,
-                age_ms / 1e3,
-                number / 1e6 if number >= 0 else None,
-                read_tags(value),
-                key,
-            ),
-        )
-        append(item)
-        at += size
-    return out
-
-
-_HEAD_OF_KINDS = struct.Struct("<III4x8x8x8x8x8x8x8x8x4x4x4x4x4x4x4x4x")
-
-
-def kinds(packed: bytes) -> list[int]:
-    """Decodes the kinds of a packed list."""
-    out: list[int] = []
-    append, unpack = out.append, _HEAD_OF_KINDS.unpack_from
-    at, end = 0, len(packed)
-    while at < end:
-        (
-            size,
-            head,
-            kind,
-        ) = unpack(packed, at)
-        # Without this check, a record of size 0 would cause an endless loop.
-        if size < head:
-            raise ValueError("packed record is shorter than its head")
-        item = kind
         append(item)
         at += size
     return out

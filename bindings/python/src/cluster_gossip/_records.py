@@ -1,4 +1,4 @@
-"""Entries, members and changes, and the conversions for their decoders in ``_packed.py``.
+"""Entries, bans and changes, and the conversions for their decoders in ``_packed.py``.
 
 All are named tuples: immutable, without an instance dictionary, and created by a single call. This
 keeps the cost of a change low.
@@ -10,9 +10,10 @@ import json
 from typing import Any as AnyType
 from typing import Dict, List, NamedTuple, Optional, Type, TypeVar, Union
 
-from . import _constants, errors
+from . import _constants, _packed_members, errors
 from ._constants import ConsensusChange, Kind, MemberStatus, NodeState, ViewChange
 from ._constants import VALUE_BOOL, VALUE_INT, VALUE_JSON, VALUE_TEXT
+from ._member_record import Member as Member
 
 
 class Any(NamedTuple):
@@ -84,25 +85,6 @@ class Entry(NamedTuple):
         if the value has another type or a digit would be lost.
         """
         return _as_type(self.key, self.value, wanted)
-
-
-class Member(NamedTuple):
-    """A member of the cluster, as this node saw it at the time of the read."""
-
-    id: str
-    generation: int
-    #: Address at which other members reach it: ``"10.0.0.7:4711"``, ``"[::1]:4711"``.
-    address: str
-    status: MemberStatus
-    #: True if the member is the node from which it was read.
-    is_self: bool
-    #: Seconds for which this node had seen the member with its status.
-    status_age: float
-    #: Smoothed round-trip time in seconds; None if none was measured.
-    rtt: Optional[float]
-    tags: Dict[str, str]
-    #: Name for people, for example ``"db1/4242"`` (setting ``name``). Not unique, and may be empty.
-    name: str = ""
 
 
 class Ban(NamedTuple):
@@ -215,10 +197,8 @@ class Change(NamedTuple):
         """The present members, in changes of kind ``TOPOLOGY``; otherwise None."""
         if not self.kind & Kind.TOPOLOGY:
             return None
-        from . import _packed  # not at the top, because it imports this module
-
         # The kind of each member says what has happened to it.
-        found = list(zip(_packed.kinds(self.raw), _packed.members(self.raw)))
+        found = list(zip(_packed_members.kinds(self.raw), _packed_members.members(self.raw)))
         lists = [[member for kind, member in found if kind in kinds] for kinds in _OF_TOPOLOGY]
         return Topology(self.seq, self.text, *lists)
 
@@ -260,13 +240,3 @@ def read_value(kind: int, number: int, plain_off: int, type_url: str, raw: bytes
         except (ValueError, RecursionError):
             pass  # not written by the library, which checks it
     return Any(type_url, raw)
-
-
-def read_tags(lines: bytes) -> Dict[str, str]:
-    """Reads lines of ``name=value``."""
-    tags: Dict[str, str] = {}
-    for line in lines.decode().split("\n"):
-        tag, sign, value = line.partition("=")
-        if sign:
-            tags[tag] = value
-    return tags

@@ -5,7 +5,17 @@ from __future__ import annotations
 from abc import abstractmethod
 from contextlib import suppress
 from types import TracebackType
-from typing import TYPE_CHECKING, ItemsView, Iterator, KeysView, Mapping, Tuple, TypeVar, ValuesView
+from typing import (
+    ItemsView,
+    Iterator,
+    KeysView,
+    Mapping,
+    Protocol,
+    Tuple,
+    TypeVar,
+    ValuesView,
+    overload,
+)
 
 from . import errors
 from ._constants import ViewChange
@@ -13,11 +23,34 @@ from ._dispatch import Callback, Subscription, check_callback
 from ._native import Key, Unique, key_bytes
 from ._records import Change, Entry
 
-if TYPE_CHECKING:
-    from ._state import State
-
 K = TypeVar("K")
 _RESERVED = "cluster:"
+
+
+class _Source(Protocol):
+    """The methods of a node that views call."""
+
+    @overload
+    def get(self, key: Key, /) -> dict[str, Entry]: ...
+
+    @overload
+    def get(self, member: str, key: Key, /) -> Entry | None: ...
+
+    def entries(self, prefix: Key) -> list[Entry]: ...
+
+    def get_shared(self, key: Key) -> Entry | None: ...
+
+    def shared_entries(self, prefix: Key) -> list[Entry]: ...
+
+    def on_change(
+        self,
+        callback: Callback,
+        *,
+        key: Key | None = None,
+        prefix: Key | None = None,
+        view: bool = False,
+        shared: bool = False,
+    ) -> Subscription: ...
 
 
 class View(Unique, Mapping[K, Entry]):
@@ -32,7 +65,7 @@ class View(Unique, Mapping[K, Entry]):
     Its callbacks end with :meth:`close`, with a ``with`` block, or when the node is closed.
     """
 
-    def __init__(self, node: State, key: Key) -> None:
+    def __init__(self, node: _Source, key: Key) -> None:
         self._node = node
         self._key = key_bytes(key)
         self._subscription: Subscription | None = None
