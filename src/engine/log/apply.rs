@@ -44,6 +44,10 @@ impl Log {
         let is_newer = head.reset && self.held.end() < head.floor;
         let corrects = is_repair || is_newer;
         for wire in segment.entries() {
+            if !is_repair && self.was_superseded(wire.seq) {
+                done.known += 1;
+                continue;
+            }
             // A held number without an entry was overwritten or deleted. Behind the floor only a
             // reset shows what is left.
             let is_outdated = self.held.has(wire.seq)

@@ -36,6 +36,7 @@ use item::Item;
 use limits::Limits;
 use partial::PartialValue;
 use pieces::Relabel;
+pub(crate) use quarantine::Known;
 use quarantine::Quarantine;
 use reset::{Doubts, Reset};
 use stubs::Stubs;

@@ -3,9 +3,16 @@
 //! Its log was dropped, tombstones included, and a peer that resends its entries may be older than
 //! what was known. Readers would see values again that were replaced or deleted. So entries up to
 //! the last known number stay hidden until all of them have arrived.
+//!
+//! That alone is not enough. B has seen A's key `k` at number 15, and C still has it at number 9.
+//! A returns and writes `k` again, at 17. B gets number 9 from C, and then the numbers up to 15
+//! from A, where `k` no longer is. If 17 is in a later packet, B would show the value of number 9.
+//! So B also remembers which numbers had been superseded, and never accepts those again.
 
 use std::collections::HashMap;
 use std::ops::Bound::{Excluded, Unbounded};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use crate::engine::log::Log;
 use crate::engine::log::pieces::PIECE;
@@ -14,11 +21,39 @@ use crate::store::Store;
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
 
+/// Number of the latest entries of a removed owner whose numbers are remembered. An outdated peer
+/// has usually missed only the last few writes. This bounds a departed record to 2 kB more.
+const REMEMBERED_MAX: usize = 256;
+
+/// What this node knew of a log that it has dropped.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Known {
+    /// The highest sequence number, or 0.
+    pub highest: u64,
+    tail: Option<Arc<Tail>>,
+}
+
+/// The end of a log that was held without gaps.
+#[derive(Debug)]
+struct Tail {
+    numbers: RangeInclusive<u64>,
+    /// The numbers that still had an entry, descending. All others were overwritten or deleted.
+    current: Box<[u64]>,
+}
+
+impl Known {
+    /// Knows only the highest number.
+    pub(crate) fn up_to(highest: u64) -> Known {
+        Known { highest, tail: None }
+    }
+}
+
 /// Hidden entries of one owner.
 #[derive(Debug)]
 pub(super) struct Quarantine {
     /// Entries up to this number are hidden.
     until: u64,
+    tail: Option<Arc<Tail>>,
     /// Entries up to this number were released.
     released: u64,
     /// Number of the hidden entry of each key.
@@ -40,10 +75,18 @@ impl Quarantine {
 
 impl Log {
     /// Starts a quarantine: the owner has returned, and numbers up to `known` were known before.
-    pub(crate) fn quarantine_up_to(&mut self, known: u64) {
-        let quarantine =
-            || Box::new(Quarantine { until: known, released: 0, seqs: HashMap::new() });
-        self.quarantine = (known > 0).then(quarantine);
+    pub(crate) fn quarantine_up_to(&mut self, known: Known) {
+        let Known { highest: until, tail } = known;
+        let quarantine = || Box::new(Quarantine { until, tail, released: 0, seqs: HashMap::new() });
+        self.quarantine = (until > 0).then(quarantine);
+    }
+
+    /// Whether the entry with this number was overwritten or deleted before the owner's removal.
+    pub(super) fn was_superseded(&self, seq: u64) -> bool {
+        let tail = self.quarantine.as_ref().and_then(|quarantine| quarantine.tail.as_ref());
+        tail.is_some_and(|tail| {
+            tail.numbers.contains(&seq) && tail.current.binary_search_by(|n| seq.cmp(n)).is_err()
+        })
     }
 
     /// Whether some entries are hidden.
@@ -62,11 +105,24 @@ impl Log {
         self.quarantine.as_ref().is_some_and(|quarantine| quarantine.hides(entry))
     }
 
-    /// Highest number that was ever known of this owner.
-    pub(crate) fn known(&self) -> u64 {
+    /// What to remember of this log when its owner is removed.
+    pub(crate) fn known(&self) -> Known {
         let last = self.items.last_key().unwrap_or(0);
         let hidden = self.quarantine.as_ref().map_or(0, |quarantine| quarantine.until);
-        self.held.end().max(last).max(hidden)
+        let earlier = self.quarantine.as_ref().and_then(|quarantine| quarantine.tail.clone());
+        let earlier = earlier.filter(|tail| *tail.numbers.end() >= self.held.watermark);
+        let tail = earlier.or_else(|| self.tail().map(Arc::new));
+        Known { highest: self.held.end().max(last).max(hidden), tail }
+    }
+
+    /// Returns `None` if no number at the end of the log is superseded.
+    fn tail(&self) -> Option<Tail> {
+        let end = self.held.watermark;
+        let below = |seq: &u64| self.items.last_key_to(seq.checked_sub(1)?);
+        let current = std::iter::successors(self.items.last_key_to(end), below);
+        let current: Box<[u64]> = current.take(REMEMBERED_MAX).collect();
+        let start = current.get(REMEMBERED_MAX - 1).copied().unwrap_or(1);
+        (end >= start + current.len() as u64).then_some(Tail { numbers: start..=end, current })
     }
 
     /// Notes the last number that the owner itself states. A higher known number was wrong. Returns
@@ -74,6 +130,7 @@ impl Log {
     pub(crate) fn note_end(&mut self, end: u64, store: &Store, now: Time) -> bool {
         let Some(quarantine) = &mut self.quarantine else { return false };
         quarantine.until = quarantine.until.min(end);
+        quarantine.tail.take_if(|tail| *tail.numbers.end() > end);
         self.release_quarantine(store, now)
     }
 

@@ -246,7 +246,7 @@ proptest! {
         ops in vec(op(), 1..60),
         (stale, gone) in (any::<prop::sample::Index>(), any::<prop::sample::Index>()),
         room in 60usize..400,
-        ends in any::<bool>(),
+        newest_first in any::<bool>(),
     ) {
         let mut owner = Owner::new();
         let (gone, last) = (gone.index(ops.len()), at(ops.len() as u64));
@@ -261,10 +261,11 @@ proptest! {
             }
             if i == gone {
                 receiver.take_all(&owner, at(i as u64));
-                (known, before) = (receiver.log.known(), receiver.state(at(i as u64)));
+                let dropped = receiver.log.known();
+                (known, before) = (dropped.highest, receiver.state(at(i as u64)));
                 receiver.log.clear(&receiver.store);
                 prop_assert!(receiver.state(at(i as u64)).is_empty());
-                receiver.log.quarantine_up_to(known);
+                receiver.log.quarantine_up_to(dropped);
             }
         }
         let right = |receiver: &Receiver| receiver.state(last).iter().all(|(key, shown)| {
@@ -275,13 +276,14 @@ proptest! {
             prop_assert!(right(&receiver), "{:?} is shown, {:?} was known: \
                 {:?}", receiver.state(last), before, receiver.log);
         }
-        if ends {
-            // The newest segments arrive first, as with rumors.
-            for body in segments(&owner.log, &receiver.log, room, last).iter().rev() {
-                receiver.apply(body, last);
-                prop_assert!(right(&receiver), "{:?} is shown, {:?} was known: \
-                    {:?}", receiver.state(last), before, receiver.log);
-            }
+        let mut bodies = segments(&owner.log, &receiver.log, room, last);
+        if newest_first {
+            bodies.reverse(); // as with rumors
+        }
+        for body in &bodies {
+            receiver.apply(body, last);
+            prop_assert!(right(&receiver), "{:?} is shown, {:?} was known: \
+                {:?}", receiver.state(last), before, receiver.log);
         }
         receiver.take_all(&owner, last);
         let mut newcomer = Receiver { store: store(), log: Log::default() };
@@ -733,9 +735,24 @@ fn quarantine_ends_at_owners_last_number() {
 }
 
 #[test]
+fn superseded_entry_of_a_returned_owner_is_never_shown_again() {
+    let mut receiver = Receiver { store: store(), log: Log::default() };
+    receiver.apply(&of_entries(0, 15, &[("kept", 3), ("k", 15)]), at(1));
+    let known = receiver.log.known();
+    let mut receiver = Receiver { store: store(), log: Log::default() };
+    receiver.log.quarantine_up_to(known);
+    receiver.apply(&of_entries(0, 9, &[("kept", 3), ("k", 9)]), at(2));
+    receiver.apply(&of_entries(9, 15, &[]), at(3));
+    assert!(receiver.store.entry("kept", OWNER).is_some());
+    assert!(receiver.store.entry("k", OWNER).is_none());
+    receiver.apply(&of_entries(15, 17, &[("k", 17)]), at(4));
+    assert_eq!(receiver.state(at(4)).len(), 2);
+}
+
+#[test]
 fn hidden_entries_that_are_gone_are_forgotten() {
     let mut receiver = Receiver { store: store(), log: Log::default() };
-    receiver.log.quarantine_up_to(10_000);
+    receiver.log.quarantine_up_to(Known::up_to(10_000));
     for seq in (1..5000).step_by(2) {
         let key = format!("k{seq}");
         let mut builder = SegmentBuilder::new(OWNER, 0, seq - 1, false);
@@ -751,7 +768,7 @@ fn hidden_entries_that_are_gone_are_forgotten() {
 #[test]
 fn hidden_reserved_keys_do_not_count() {
     let mut receiver = Receiver { store: store(), log: Log::default() };
-    receiver.log.quarantine_up_to(10);
+    receiver.log.quarantine_up_to(Known::up_to(10));
     let limits = Limits { keys: 1, ..LIMITS };
     let body = of_entries(0, 10, &[(keys::key::TOPOLOGY, 1), (keys::key::HEARTBEAT, 2), ("k1", 5)]);
     let applied = receiver

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::collections::roster::{HasClaim, Roster};
+use crate::engine::log::Known;
 use crate::model::{Claim, ClaimRef, LifeId};
 use crate::time::Time;
 
@@ -12,8 +13,8 @@ use crate::time::Time;
 pub(crate) struct DepartedLife {
     /// The last claim about it.
     pub claim: ClaimRef,
-    /// Highest sequence number that was known of its entries.
-    pub known: u64,
+    /// What was known of its entries.
+    pub known: Known,
     /// Whether it was a member here, so that its address is proven. Others may have made it up.
     pub is_proven: bool,
 }
@@ -78,13 +79,14 @@ impl Departed {
     pub(crate) fn insert(
         &mut self,
         claim: ClaimRef,
-        known: u64,
+        known: Known,
         role: DepartedRole,
         is_proven: bool,
     ) {
         let (life, since) = (claim.nonce, claim.since);
         let before = self.lives.get(life);
-        let known = known.max(before.map_or(0, |before| before.known));
+        let higher = before.filter(|before| before.known.highest > known.highest);
+        let known = higher.map_or(known, |before| before.known.clone());
         let is_same =
             |before: &DepartedLife| before.is_proven && before.claim.address == claim.address;
         let is_proven = is_proven || before.is_some_and(is_same);

@@ -11,6 +11,7 @@ use crate::engine::address::proofs;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
+use crate::engine::log::Known;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
@@ -284,7 +285,7 @@ pub(crate) fn merge_new_life(
     let Some(mut claim) = Claim::from_record(record, &cx.store.contacts, cx.now) else {
         return MergeOutcome::Stale;
     };
-    let returned = cx.members.departed.get(record.nonce).map(|d| d.known);
+    let returned = cx.members.departed.get(record.nonce).map(|d| d.known.clone());
     if returned.is_some() {
         claim.since = cx.now;
     }
@@ -304,7 +305,7 @@ pub(crate) fn merge_new_life(
         } else {
             // No process competes for the id. This node only has to exceed the generation.
             cx.effects.push(Effect::GenerationSeen(claim.life.generation));
-            removal::remember(cx, claim, 0, DepartedRole::Reported);
+            removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
         }
         return MergeOutcome::Stale;
     }
@@ -320,7 +321,7 @@ pub(crate) fn merge_new_life(
         if let Some(former) = known.filter(|_| runs.is_none()) {
             removal::end_former_life(cx, former);
         }
-        removal::remember(cx, claim, 0, DepartedRole::Reported);
+        removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
         // Anybody can make up a life that has ended, so it does not end the present one. That one
         // raises its generation when it knows of the other.
         if let Some(to) = runs

@@ -3,6 +3,7 @@
 use crate::engine::address::proofs;
 use crate::engine::context::{Context, TARGET};
 use crate::engine::effects::Effect;
+use crate::engine::log::Known;
 use crate::engine::membership::{orphans, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
@@ -10,7 +11,7 @@ use crate::model::{Claim, LifeId, NodeState};
 
 /// Adds a newcomer, or the later life of `former`. `returned`: highest known number of its entries,
 /// if it had departed.
-pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, returned: Option<u64>) {
+pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, returned: Option<Known>) {
     let (life, address) = (claim.nonce, claim.address);
     orphans::give_way(cx, &claim);
     if returned.is_some() {
@@ -32,7 +33,7 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     }
     cx.members.insert(claim);
     proofs::on_added(cx, life, address);
-    if let Some(known) = returned.filter(|known| *known > 0)
+    if let Some(known) = returned.filter(|known| known.highest > 0)
         && let Some(member) = cx.members.get_mut(life)
     {
         member.log.get_or_alloc().quarantine_up_to(known);

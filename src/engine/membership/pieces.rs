@@ -2,10 +2,11 @@
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::log::Known;
 use crate::engine::members::member::Member;
 use crate::engine::membership::state::Backlog;
 use crate::engine::timers::Timer;
-use crate::model::LifeId;
+use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 
 /// Plans the next pieces of a member's log, if there are any.
@@ -16,10 +17,12 @@ pub(crate) fn add(cx: &mut Context, life: LifeId) {
     }
 }
 
-/// Removes the entries of a removed member from the store. Returns the highest number that was
-/// known of them.
-pub(crate) fn clear(cx: &mut Context, member: &mut Member) -> u64 {
-    let known = member.log.known();
+/// Removes the entries of a removed member from the store. Returns what was known of them.
+pub(crate) fn clear(cx: &mut Context, member: &mut Member) -> Known {
+    let mut known = member.log.known();
+    if member.claim.status == MemberStatus::Left {
+        known = Known::up_to(known.highest); // It never returns, so this saves memory.
+    }
     if let Some(mut log) = member.log.take()
         && !log.clear(&cx.store)
     {

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::log::Known;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
 use crate::engine::membership::{pieces, update};
@@ -58,7 +59,7 @@ pub(crate) fn end_former_life(cx: &mut Context, life: LifeId) {
     {
         // It stays the latest life that hosts have seen, so a newcomer must exceed its generation.
         if let Some(claim) = cx.members.claim(life).cloned() {
-            remember(cx, claim, 0, DepartedRole::Member);
+            remember(cx, claim, Known::default(), DepartedRole::Member);
         }
         view.status = MemberStatus::Dead;
         cx.store.member_changed(kind::MEMBER_REMOVED, &view);
@@ -107,8 +108,8 @@ fn forget_at_peers(cx: &mut Context, gone: &[LifeId]) {
     }
 }
 
-/// Remembers a departed life. `known`: highest number that was known of its entries.
-pub(crate) fn remember(cx: &mut Context, claim: Claim, known: u64, role: DepartedRole) {
+/// Remembers a departed life. `known`: what was known of its entries.
+pub(crate) fn remember(cx: &mut Context, claim: Claim, known: Known, role: DepartedRole) {
     let life = claim.nonce;
     let is_proven = role != DepartedRole::Reported;
     let role = if later_life(cx, &claim).is_some() { DepartedRole::Former } else { role };
@@ -298,7 +299,7 @@ mod tests {
         for (life, id, role) in lives {
             cx.now += Duration::from_secs(1);
             let claim = claim(cx, life, id);
-            remember(cx, claim, 0, role);
+            remember(cx, claim, Known::default(), role);
         }
         let mut evict = |max| cx.members.departed.evict(max).map(|(d, _)| d.claim.nonce.0);
         let evicted: Vec<u64> = (0..5).rev().filter_map(&mut evict).collect();
@@ -341,7 +342,7 @@ mod tests {
             let record = record(LifeId(life), 1, MemberStatus::Dead);
             let claim = Claim::from_record(&record, &cx.store.contacts, cx.now).unwrap();
             assert!(!cx.warnings.has_sent("departed") || life > DEPARTED_SPARE as u64);
-            remember(cx, claim, 0, DepartedRole::Member);
+            remember(cx, claim, Known::default(), DepartedRole::Member);
         }
         assert!(cx.warnings.has_sent("departed"));
         assert_eq!(cx.members.departed.len(), DEPARTED_SPARE + 2);
