@@ -50,6 +50,8 @@ pub(super) struct Exchange {
     agreed: u64,
     /// Head of the change log at the last gossip interval.
     last_head: u64,
+    /// Without rumors, the number of further intervals in which the last change is offered.
+    rounds_left: u32,
     /// End of bootstrapping.
     bootstrap_until: Time,
     /// The peer from which many records are requested, and until when.
@@ -64,9 +66,25 @@ impl Exchange {
             has_differed: false,
             agreed: 0,
             last_head: 0,
+            rounds_left: 0,
             bootstrap_until: now,
             supplier: (LifeId::NONE, now),
         }
+    }
+
+    /// Counts a round of a node without rumors. Returns whether another one must follow, even if
+    /// this one finds no difference.
+    ///
+    /// If nodes stopped at their first equal peers, A and B could pick each other and both stop,
+    /// and C would wait for a probe. When each of n nodes offers a change for 2 log2(n) rounds,
+    /// some node is missed with a probability of about 1/n², even with a fanout of 1.
+    fn has_rounds_left(&mut self, cx: &Context, head: u64) -> bool {
+        if std::mem::replace(&mut self.last_head, head) != head {
+            self.rounds_left = 2 * (cx.members.peer_count() + 1).next_power_of_two().ilog2();
+        }
+        self.rounds_left = self.rounds_left.saturating_sub(1);
+        let mut peers = cx.members.others().filter(|(_, member)| member.is_present());
+        self.rounds_left > 0 && peers.any(|(_, member)| member.peer.contact().proven < head)
     }
 
     /// Returns whether a number of records may be requested from a peer, and notes the request.
@@ -97,6 +115,9 @@ impl Sync {
             let fanout = cx.settings.gossip_fanout;
             for peer in cx.members.pick_peers(&mut cx.rng, fanout, is_behind) {
                 self.request(cx, peer);
+            }
+            if !cx.settings.rumors && self.exchange.has_rounds_left(cx, head) {
+                cx.timers.hasten(Timer::Exchange, cx.now + cx.settings.gossip_interval);
             }
             return;
         }
