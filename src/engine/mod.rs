@@ -522,6 +522,8 @@ impl Engine {
         pieces::check_invariants(cx)?;
         proofs::check_invariants(cx)?;
         self.sync.check_invariants(cx)?;
+        self.leases.check_invariants(cx)?;
+        self.roster.iter().try_for_each(|roster| roster.check_invariants(cx))?;
         if self.observes() {
             return Ok(()); // the other rooms are not in use
         }

@@ -23,6 +23,7 @@ impl Claim {
         (office, numbers): (&mut Office, &mut Numbers),
         field: &Field<'_>,
     ) -> Time {
+        debug_assert_eq!(office.options.quorum, 0, "only an election without a quorum has claims");
         let (now, rival) = (cx.clocks.steady, leader_of(&field.others));
         self.highest = self.highest.max(rival.map_or(0, |rival| rival.term));
         if let Some(tenure) = office.tenure {

@@ -112,6 +112,10 @@ impl Granter {
         if !is_renewal && self.is_outdated(term, from) {
             return Some(LeaseVerdict::Outdated);
         }
+        debug_assert!(
+            self.grant.is_none_or(|other| other.to == from || other.until <= now),
+            "a candidate grants to one instance at a time"
+        );
         self.note_term(term, from);
         self.grant = Some(grant);
         Some(LeaseVerdict::Granted)

@@ -253,6 +253,25 @@ impl Leases {
         self.schedule(cx);
     }
 
+    /// Checks the state of each candidacy, and that a timer is set for its next step.
+    pub(crate) fn check_invariants(&self, cx: &Context) -> std::result::Result<(), String> {
+        for (name, Candidacy { office, rule, is_entered, next }) in &self.all {
+            let checked = if office.tenure.is_some() && !is_entered {
+                Err("the leader has not published its candidacy")
+            } else if office.tenure.is_some_and(|tenure| *next > tenure.until) {
+                Err("the lease would end before the next step")
+            } else if *next != Time::NEVER && cx.timers.get(Timer::Leases) == Time::NEVER {
+                Err("a step is planned, and no timer is set")
+            } else if let Rule::Vote(vote) = rule {
+                vote.check_invariants(office)
+            } else {
+                Ok(())
+            };
+            checked.map_err(|why| format!("election {}: {why}", shown(name)))?;
+        }
+        Ok(())
+    }
+
     /// Why this node does not lead under a name.
     pub(crate) fn explain(&self, cx: &Context, name: &str) -> String {
         let Some(Candidacy { office, rule, .. }) = self.all.get(name) else {

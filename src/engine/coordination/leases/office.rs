@@ -53,6 +53,12 @@ impl Office {
     /// Begins or extends a tenure. It lasts nine tenths of a lease from `since`. The rest is for
     /// clocks that differ, and for hosts to stop their work.
     pub(super) fn hold(&mut self, cx: &mut Context, term: u64, since: Time) {
+        debug_assert!(term > 0, "term 0 means that a candidate does not lead");
+        debug_assert!(since <= cx.clocks.steady, "a lease counts from a time that has passed");
+        debug_assert!(
+            self.tenure.is_none_or(|tenure| tenure.term == term),
+            "a renewal keeps the term"
+        );
         let lease = self.options.lease;
         let tenure = Tenure { term, until: since + lease * 9 / 10 };
         self.renew_at = since + round_time(lease);

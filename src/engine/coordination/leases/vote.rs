@@ -10,6 +10,8 @@ use crate::engine::context::Context;
 use crate::engine::coordination::leases::field::{Field, TURN};
 use crate::engine::coordination::leases::granter::{Granter, Request, round_time};
 use crate::engine::coordination::leases::office::{Numbers, Office};
+use crate::error::shown;
+use crate::model::event::Level;
 use crate::model::{LifeId, MemberStatus};
 use crate::store::leaders::Candidate;
 use crate::time::Time;
@@ -53,6 +55,14 @@ fn lease_frame(office: &Office, step: LeaseStep, round: u64, term: u64) -> Frame
     Frame::Lease(Lease { name: office.seat.name.clone(), step, round, term, quorum, lease_ms })
 }
 
+fn log(cx: &Context, office: &Office, text: impl FnOnce() -> String) {
+    cx.log(Level::Debug, || format!("election {}: {}", shown(&office.seat.name), text()));
+}
+
+fn label(cx: &Context, life: LifeId) -> String {
+    cx.members.view(life).map_or_else(|| format!("{life:?}"), |view| view.label().to_string())
+}
+
 impl Vote {
     pub(super) fn new(now: Time, lease: Duration) -> Vote {
         Vote { granter: Granter::new(now, lease), round: None, unreleased: None, release_at: None }
@@ -60,7 +70,9 @@ impl Vote {
 
     /// Handles `LEASE` of a candidate with the same options.
     pub(super) fn on_lease(&mut self, cx: &mut Context, office: &Office, from: LifeId, of: &Lease) {
+        debug_assert_eq!(of.quorum, office.options.quorum as u64, "candidates share the quorum");
         if of.step == LeaseStep::Release {
+            log(cx, office, || format!("{} releases round {}", label(cx, from), of.round));
             return self.granter.on_release(cx.clocks.steady, from, of.round);
         }
         let is_renewal = of.step == LeaseStep::Renewal;
@@ -77,6 +89,10 @@ impl Vote {
 
     fn answer(&mut self, cx: &mut Context, office: &Office, request: Request) {
         if let Some(verdict) = self.granter.on_request(cx.clocks.steady, request) {
+            log(cx, office, || {
+                let Request { from, round, term, .. } = request;
+                format!("answering round {round}, term {term} of {}: {verdict:?}", label(cx, from))
+            });
             let (name, term) = (office.seat.name.clone(), self.granter.highest());
             let answer = LeaseAnswer { name, verdict, round: request.round, term };
             send(cx, request.from, &Frame::LeaseAnswer(answer));
@@ -96,6 +112,7 @@ impl Vote {
 
     /// Gives back all grants. The host must not rely on a lease any more.
     pub(super) fn release(&mut self, cx: &mut Context, office: &Office, field: &Field<'_>) {
+        debug_assert!(office.tenure.is_none(), "a leader never releases the grants of its lease");
         (self.round, self.release_at) = (None, None);
         let Some(round) = self.unreleased.take() else { return };
         self.granter.on_release(cx.clocks.steady, cx.me(), round);
@@ -116,6 +133,7 @@ impl Vote {
         (office, numbers): (&mut Office, &mut Numbers),
         field: &Field<'_>,
     ) -> Time {
+        debug_assert!(office.options.quorum > 0, "only an election with a quorum has rounds");
         let now = cx.clocks.steady;
         field.others.iter().for_each(|other| self.granter.note_term(other.term, other.life()));
         if office.tenure.is_some_and(|tenure| tenure.until <= now) {
@@ -157,6 +175,11 @@ impl Vote {
         let is_won = self.tally(office, field).is_some_and(|(has, needs)| has >= needs);
         let is_open = |round: &mut Round| cx.clocks.steady < round.sent + office.options.lease / 2;
         if let Some(round) = self.round.take_if(|round| is_won && is_open(round)) {
+            debug_assert!(round.granted.len() >= office.options.quorum, "a lease needs a quorum");
+            log(cx, office, || {
+                let Request { round: number, term, .. } = round.request;
+                format!("won round {number}, term {term} with {} grants", round.granted.len())
+            });
             office.hold(cx, round.request.term, round.sent);
         }
     }
@@ -207,6 +230,7 @@ impl Vote {
         };
         let is_granted = self.granter.on_request(now, request) == Some(LeaseVerdict::Granted);
         let granted = is_granted.then_some(cx.me()).into_iter().collect();
+        log(cx, office, || format!("starting round {}, term {term}", request.round));
         self.unreleased = Some(request.round);
         self.round =
             Some(Round { request, sent: now, repeat_at: now, granted, starting: BTreeSet::new() });
@@ -226,6 +250,21 @@ impl Vote {
             open.for_each(|other| send(cx, other.life(), &frame));
         }
         Some(round.repeat_at.min(round.sent + time))
+    }
+
+    /// Checks the open round and the grants against the leadership.
+    pub(super) fn check_invariants(&self, office: &Office) -> Result<(), &'static str> {
+        let term = office.tenure.map(|tenure| tenure.term);
+        let request = self.round.as_ref().map(|round| round.request);
+        if request.is_some_and(|request| request.is_renewal.then_some(request.term) != term) {
+            Err("a round must renew the leader's term, and only a leader renews")
+        } else if request.is_some_and(|request| self.unreleased != Some(request.round)) {
+            Err("the grants of the open round could not be released")
+        } else if term.is_some() && (self.unreleased.is_none() || self.release_at.is_some()) {
+            Err("the leader's grants are released, or about to be")
+        } else {
+            Ok(())
+        }
     }
 
     /// Why this node does not lead, if there are enough candidates and none leads.

@@ -77,6 +77,11 @@ impl Decision {
 
     /// Takes all steps that are possible. Returns the voters of the next roll once it is decided.
     pub(super) fn advance(&mut self, own: &mut Vote, at: &Situation<'_>) -> Option<Vec<LifeId>> {
+        debug_assert!(at.voters.contains(&at.me), "only a voter takes part in a decision");
+        debug_assert!(
+            at.excused.is_sorted() && at.going.is_sorted() && at.coming.is_sorted(),
+            "the lists are searched by bisection"
+        );
         let promised = own.promised;
         answer(own, at);
         // An accepted roll may be decided. It must not lie there and take effect much later.
@@ -89,6 +94,7 @@ impl Decision {
             self.applicants.clone_from(&at.coming);
         }
         self.propose(own, at);
+        debug_assert!(own.promised >= promised, "a voter never withdraws a promise");
         let (ballot, lives) = own.accepted.as_ref()?;
         let has_accepted = |vote: &Vote| vote.accepted.as_ref().is_some_and(|(b, _)| b == ballot);
         at.is_quorum(|life| at.states(life, has_accepted)).then(|| lives.clone())

@@ -39,7 +39,7 @@ use crate::wire::value::{self, Plain};
 use decision::{Decision, Situation};
 use list::{List, entry_of};
 use peers::{Peers, takes_part};
-use vote::{Roll, Version, Vote};
+use vote::{Ballot, Roll, Version, Vote};
 
 /// Time for which a change waits for further ones. All voters answer a ballot at once, and each
 /// look reads all votes.
@@ -181,6 +181,7 @@ impl Roster {
 
     /// The steps of a voter, or of a newcomer. An error says why this node is excluded.
     fn take_part(&mut self, cx: &Context) -> Result<(), String> {
+        debug_assert!(!self.own.is_excluded, "an excluded member never votes again");
         check_ban(cx)?;
         self.learn(cx)?;
         self.apply(cx);
@@ -271,6 +272,13 @@ impl Roster {
 
     /// Makes a roll the present one. Voters of another origin stay listed, because they follow.
     fn adopt(&mut self, cx: &Context, roll: Roll) {
+        debug_assert!(roll.has(cx.me()) || !votes(cx), "a voter is in each roll that it adopts");
+        debug_assert!(
+            self.own.roll.as_ref().is_none_or(|own| {
+                own.version.origin != roll.version.origin || own.version.epoch <= roll.version.epoch
+            }),
+            "the epoch of a roster never decreases"
+        );
         match self.own.roll.take().filter(|own| own.version.origin == roll.version.origin) {
             Some(former) => {
                 let dropped = former.lives.into_iter().filter(|life| !roll.has(*life));
@@ -333,9 +341,48 @@ impl Roster {
             alive: voters().filter(|life| is_alive(*life)).collect(),
             patience: cx.settings.probe_timeout,
         };
-        let lives = self.decision.advance(&mut self.own, &at)?;
+        let before = self.own.ballots();
+        let decided = self.decision.advance(&mut self.own, &at);
+        if self.own.ballots() != before {
+            cx.log(Level::Debug, || self.describe_ballots(cx, roll.version));
+        }
+        let lives = decided?;
         let epoch = roll.version.epoch.saturating_add(1);
         Some(Roll { version: Version { epoch, ..roll.version }, lives })
+    }
+
+    fn describe_ballots(&self, cx: &Context, version: Version) -> String {
+        let ballot = |ballot: Ballot| match cx.members.claim(ballot.by) {
+            Some(claim) => format!("ballot {} of {:?}", ballot.round, claim.life.id.as_str()),
+            None => format!("ballot {} of {:?}", ballot.round, ballot.by),
+        };
+        let promised = self.own.promised.map_or("nothing".to_owned(), ballot);
+        let accepted = self.own.accepted.as_ref().map_or("nothing".to_owned(), |(by, lives)| {
+            format!("{} with {} voters", ballot(*by), lives.len())
+        });
+        format!("roster epoch {}: promised {promised}, accepted {accepted}", version.epoch)
+    }
+
+    /// Checks this node's vote, and that a timer is set while it waits.
+    pub(crate) fn check_invariants(&self, cx: &Context) -> Result<(), String> {
+        let (promised, accepted) = self.own.ballots();
+        let is_waiting = !self.is_ready || self.decision.is_open();
+        let why = if accepted > promised {
+            "it has accepted a ballot above its promise"
+        } else if promised.is_some() && self.own.roll.is_none() {
+            "it has promised a ballot without being a voter"
+        } else if votes(cx) && self.own.roll.as_ref().is_some_and(|roll| !roll.has(cx.me())) {
+            "it is missing from its own roll"
+        } else if self.own.is_excluded || !cx.is_staying() {
+            return Ok(());
+        } else if votes(cx) && self.is_ready != self.own.roll.is_some() {
+            "a voter must be ready exactly when it has a roll"
+        } else if is_waiting && cx.timers.get(Timer::Roster) == Time::NEVER {
+            "it waits, and no timer is set"
+        } else {
+            return Ok(());
+        };
+        Err(format!("roster: {why}"))
     }
 
     fn publish(&self, cx: &mut Context) {

@@ -55,6 +55,11 @@ pub(super) struct Vote {
 }
 
 impl Vote {
+    /// The promised ballot and the accepted one.
+    pub(super) fn ballots(&self) -> (Option<Ballot>, Option<Ballot>) {
+        (self.promised, self.accepted.as_ref().map(|(ballot, _)| *ballot))
+    }
+
     pub(super) fn encode(&self) -> Vec<u8> {
         let numbers = |lives: &[LifeId]| lives.iter().map(|life| life.0).collect();
         let roll = |Version { origin, epoch }, lives: &[LifeId]| proto::Roll {
