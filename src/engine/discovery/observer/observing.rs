@@ -14,6 +14,7 @@ use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::first_request::send_join;
 use crate::engine::discovery::joining::join::Joining;
+use crate::engine::discovery::observer::mirror::Mirror;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
@@ -87,6 +88,7 @@ pub(crate) struct Observing {
     lacking: HashMap<LifeId, (Arrived, Time)>,
     /// The member to which this node has turned although it has a server.
     wanted: LifeId,
+    mirror: Mirror,
 }
 
 impl Observing {
@@ -133,6 +135,7 @@ impl Observing {
         follow::set_server(cx, from.nonce);
         (self.pause, self.wanted) = (INTERVAL_MIN, LifeId::NONE);
         self.lacking.clear();
+        self.mirror = Mirror::default();
         cx.outbox.routes.learn(first.address, from.address, cx.members.len());
         cx.timers.set(Timer::Observe, cx.now + self.pause);
         true
@@ -167,6 +170,7 @@ impl Observing {
         cx.request_records(to, &doubted);
         sync.request(cx, server);
         self.turn_to_owner(cx, sync);
+        self.mirror.step(cx, sync.is_receiving(cx));
         self.pause = Backoff::new(INTERVAL_MIN).up_to(INTERVAL).after(self.pause);
         let pause = if is_waiting { REPEAT_INTERVAL.min(self.pause) } else { self.pause };
         cx.timers.set(Timer::Observe, cx.now + pause);
