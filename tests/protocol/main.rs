@@ -23,6 +23,7 @@ mod observers;
 mod observing;
 mod operators;
 mod paths;
+mod pauses;
 mod proxies;
 mod renaming;
 mod rumor;

@@ -287,10 +287,11 @@ impl Engine {
         self.finish();
     }
 
-    /// Handles a suspension of the host during which the clock of `now` stood still.
+    /// Handles a suspension of the machine. Unlike late timers, this also reveals a short one.
     pub fn handle_sleep(&mut self, now: Time, slept: Duration) {
         self.cx.now = now;
-        self.on_pause(slept);
+        let late = now.since(self.next_timeout().max(self.cx.pace.health.woke()));
+        self.on_pause(slept.max(late));
         self.finish();
     }
 

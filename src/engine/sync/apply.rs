@@ -88,6 +88,9 @@ pub(super) fn apply(
     if owner == cx.me() {
         return Arrived::default(); // Only this node writes its entries.
     }
+    if may_have_expired_in_socket(cx, segment) {
+        return Arrived::default();
+    }
     let more = segment.bytes().len() + segment.count() * ENTRY_OVERHEAD;
     let max = cx.settings.state_size_max();
     let limits = Limits {
@@ -136,6 +139,16 @@ pub(super) fn apply(
     }
     report(cx, owner, applied);
     arrived
+}
+
+/// Whether a segment has an entry whose TTL may have run out while this process was paused. TTLs
+/// travel as remaining time, so applying it would revive the entry. The comparisons that follow a
+/// pause of `suspicion_min` fetch the segment again, with current TTLs.
+fn may_have_expired_in_socket(cx: &Context, segment: &Segment<'_>) -> bool {
+    let queued = cx.pace.health.queued_time(cx.now);
+    let is_at_risk = |ttl_ms: u64| (1..=queued.as_millis()).contains(&u128::from(ttl_ms));
+    queued >= cx.settings.suspicion_min
+        && segment.entries().any(|entry| entry.ttl_ms.is_some_and(is_at_risk))
 }
 
 fn report(cx: &mut Context, owner: LifeId, applied: Applied) {

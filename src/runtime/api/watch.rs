@@ -134,7 +134,7 @@ impl Node {
             return Err(Error::new(Status::InvalidArgument, "this watch is not for a leader"));
         };
         let is_running = self.store().is_ok_and(|store| store.why_over().is_none());
-        Ok(is_running.then(|| seat.leads(clock::steady).ok()?).flatten())
+        Ok(is_running.then(|| seat.leads(clock::now).ok()?).flatten())
     }
 
     /// Watches until the node reaches a goal.
@@ -189,7 +189,7 @@ impl Node {
                 None => store.why_over().map(Err),
             },
             Condition::Goal(goal) => Some(goal.look(store)?.map(|()| (0, None))),
-            Condition::Leader(seat) => match seat.leads(clock::steady) {
+            Condition::Leader(seat) => match seat.leads(clock::now) {
                 Err(error) => Some(Err(error)),
                 Ok(lead) => store.why_over().map(Err).or(lead.map(|(term, _)| Ok((term, None)))),
             },

@@ -19,21 +19,18 @@ use crate::time::Time;
 /// The clock's first reading: 35 years, so that ages can reach back to before the process began.
 const ORIGIN_MICROS: u64 = 1 << 50;
 
-fn origin() -> Instant {
-    static ORIGIN: PerProcess<Instant> = PerProcess::new();
-    *ORIGIN.get(Instant::now)
-}
-
-/// The time on this process's monotonic clock (`CLOCK_MONOTONIC` on Linux).
+/// The time on a monotonic clock that keeps running while the machine sleeps (`CLOCK_BOOTTIME` on
+/// Linux). TTLs therefore count sleep, and the engine handles it like any other pause.
 pub(crate) fn now() -> Time {
-    let origin = origin();
-    let elapsed = Instant::now().saturating_duration_since(origin);
-    Time::from_micros(
-        ORIGIN_MICROS + elapsed.as_secs() * 1_000_000 + u64::from(elapsed.subsec_micros()),
-    )
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    if let Some(total) = read(CLOCKS[1]) {
+        return Time::from_micros(ORIGIN_MICROS) + total;
+    }
+    static ORIGIN: PerProcess<Instant> = PerProcess::new();
+    Time::from_micros(ORIGIN_MICROS) + ORIGIN.get(Instant::now).elapsed()
 }
 
-/// The clock of [`now`], and one that differs from it only by going on while the host sleeps.
+/// A clock that stops while the machine sleeps, and the clock of [`now`].
 #[cfg(target_os = "linux")]
 const CLOCKS: [libc::clockid_t; 2] = [libc::CLOCK_MONOTONIC, libc::CLOCK_BOOTTIME];
 #[cfg(target_os = "macos")]
@@ -51,20 +48,11 @@ fn read(clock: libc::clockid_t) -> Option<Duration> {
     (!failed).then(|| Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or(0)) + nanos)
 }
 
-/// Total time that the host has been asleep, while the clock of [`now`] stood still.
+/// Total time that the machine has been asleep.
 #[cfg(any(target_os = "linux", target_os = "macos"))]
 pub(crate) fn asleep() -> Duration {
     let [awake, total] = CLOCKS.map(|clock| read(clock).unwrap_or_default());
     total.saturating_sub(awake)
-}
-
-/// The time on a clock that goes on while the host sleeps. It has another origin than [`now`].
-pub(crate) fn steady() -> Time {
-    #[cfg(any(target_os = "linux", target_os = "macos"))]
-    if let Some(total) = read(CLOCKS[1]) {
-        return Time::from_micros(ORIGIN_MICROS) + total;
-    }
-    now()
 }
 
 /// The wall clock, in microseconds since 1970 in UTC; 0 if it is earlier.
@@ -75,10 +63,10 @@ pub(crate) fn wall_us() -> u64 {
 
 /// Reads the clocks that leases need.
 pub(crate) fn clocks() -> Clocks {
-    Clocks { steady: steady(), wall_us: wall_us() }
+    Clocks { steady: now(), wall_us: wall_us() }
 }
 
-/// Always zero. On Windows the clock of [`now`] goes on during sleep, so late timers show it.
+/// Always zero. Other systems have no such pair of clocks, so only late timers show a sleep.
 #[cfg(not(any(target_os = "linux", target_os = "macos")))]
 pub(crate) fn asleep() -> Duration {
     Duration::ZERO

@@ -175,7 +175,7 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
             event.entry = Some(EntryView { entry, status, read_at: now, gap: false });
         }
         MarkKind::Row(named) => put_row(&mut event, pending.take_row(&named, now)),
-        MarkKind::Shared(mark) => put_row(&mut event, pending.take_shared(*mark)),
+        MarkKind::Shared(mark) => put_row(&mut event, pending.take_shared(*mark, now)),
         MarkKind::Member(member) => {
             event.kind = member.kind;
             event.member = Some(member.view);

@@ -181,6 +181,8 @@ pub(super) struct Pending {
     departures: usize,
     /// What was delivered of each journal.
     pub(super) followed: Followed,
+    /// Shared keys whose value expired before it was taken, with the value that the host knows.
+    expired_shared: HashMap<Box<str>, Option<Entry>>,
     /// Merged values, if the subscription reports them.
     pub(super) merged: Option<Box<MergedView>>,
     /// The rows, if the subscription is a view.
@@ -222,6 +224,7 @@ impl Pending {
             gone: GoneLives::default(),
             departures: 0,
             followed: Followed::default(),
+            expired_shared: HashMap::default(),
             merged,
             view,
             withheld: HashMap::default(),

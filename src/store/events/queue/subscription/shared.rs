@@ -7,6 +7,7 @@ use crate::model::event::{kind, view_change};
 use crate::store::entries::entry::Entry;
 use crate::store::events::queue::mark::{MarkKind, SharedMark};
 use crate::store::events::queue::subscription::{Lists, Pending};
+use crate::time::Time;
 
 impl Pending {
     /// Offers the version that replaces the value `former`.
@@ -21,7 +22,11 @@ impl Pending {
         }
         let is_it = |what: &MarkKind| matches!(what, MarkKind::Shared(mark) if mark.latest.key_bytes() == latest.key_bytes());
         let Some(at) = self.find(lists.slab, hash, is_it) else {
-            let mark = SharedMark { known: former.cloned(), latest: latest.clone() };
+            let known = self.expired_shared.remove(latest.key()).unwrap_or_else(|| former.cloned());
+            if known.is_none() && latest.head().deleted {
+                return;
+            }
+            let mark = SharedMark { known, latest: latest.clone() };
             self.push_indexed(lists, hash, 1, MarkKind::Shared(Box::new(mark)));
             return;
         };
@@ -37,10 +42,16 @@ impl Pending {
 
     /// Kind, code and entry of the event that a mark becomes; `None` if it is not wanted.
     pub(in crate::store::events::queue) fn take_shared(
-        &self,
+        &mut self,
         SharedMark { known, latest }: SharedMark,
+        now: Time,
     ) -> Option<(u32, i32, Entry)> {
         let is_set = !latest.head().deleted;
+        if is_set && !latest.is_visible(now) {
+            // After a pause the reader can run before the engine, which will offer the expiry.
+            self.expired_shared.insert(latest.key().into(), known);
+            return None;
+        }
         let kind = if is_set { kind::ENTRY_CHANGED } else { kind::ENTRY_DELETED };
         let (code, entry) = match known {
             _ if !self.subscriber.view => (0, latest),
