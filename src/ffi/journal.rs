@@ -17,8 +17,9 @@ use crate::wire::value::encode;
 ///
 /// Members keep the newest `keep` entries, up to 65536; 0 stands for 1000. Further ones are cut
 /// off, the oldest first. Only new entries are sent. Each kept entry counts as a key of this node.
-/// A journal's key has at most 240 bytes. A journal and an entry under the same key do not affect
-/// each other.
+/// At max_keys_per_member or max_state_size_per_member, the oldest entries are evicted early, with
+/// a warning. A journal's key has at most 240 bytes. A journal and an entry under the same key do
+/// not affect each other.
 ///
 /// *position (may be NULL) receives the position of the entry, below 2^63. Follow a journal with a
 /// subscription to GOSSIP_EVENT_APPENDED. Never waits for the network. Fails like gossip_set.

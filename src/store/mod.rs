@@ -92,7 +92,7 @@ pub struct Store {
     types: interner::Interner,
     writer: Mutex<writer::Writer>,
     /// Held while an entry is appended to an own journal. Taken before the writer's lock.
-    appends: Mutex<entries::ends::Deleted>,
+    appends: Mutex<entries::eviction::OwnJournals>,
     /// The host's statistics.
     pub statistics: statistics::Statistics,
     settings: RwLock<Arc<Settings>>,

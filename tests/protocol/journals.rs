@@ -2,12 +2,17 @@
 
 use std::time::Duration;
 
+use cluster_gossip::ErrorKind;
+use cluster_gossip::model::event::kind;
+use cluster_gossip::store::SetRequest;
 use gossip_sim::checks::journals::Follower;
 use gossip_sim::faults::forge::Forger;
 use gossip_sim::faults::lies::Lie;
 use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, World};
 use rand::Rng;
+
+use crate::helpers::{has, listen, texts_of};
 
 /// Lets followers take events until everything has come.
 fn catch_up(world: &mut World, seed: u64, followers: &mut [Follower]) {
@@ -107,6 +112,61 @@ fn newcomer_gets_what_journal_still_holds() {
         catch_up(&mut world, seed, &mut followers);
         assert_eq!(followers[0].missed, 150, "seed {seed}: after the restart");
     }
+}
+
+#[test]
+fn full_journal_evicts_its_oldest_entries_and_starves_no_write() {
+    for seed in seeds(4) {
+        let mut world = World::new(seed, Network::default());
+        let limit = ["max_state_size_per_member", "max_keys_per_member"][seed as usize % 2];
+        match seed % 2 {
+            0 => world.base.max_state_size_per_member = 64 << 10,
+            _ => world.base.max_keys_per_member = 80,
+        }
+        cluster(&mut world, 3);
+        converge(&mut world, seed, 60 * SECOND);
+        let warnings = listen(&world, 0, kind::WARNING);
+        let mut followers = [Follower::new(&world, 1), Follower::new(&world, 2)];
+        for step in 0..1000 {
+            let size = world.rng.random_range(8..2000);
+            assert!(world.append(0, 1000, size).is_some(), "seed {seed}, step {step}");
+            if step % 50 == 49 {
+                world.set(0, &format!("k{step}"), &[0; 1000], None);
+            }
+            world.run(10 * MS);
+            must(seed, followers[0].take(&world, 0));
+        }
+        catch_up(&mut world, seed, &mut followers);
+        assert_eq!(followers[0].missed, 0, "seed {seed}");
+        assert!((920..990).contains(&followers[1].missed), "seed {seed}");
+        assert!((49..1000).step_by(50).all(|step| has(&world, 2, "m0", &format!("k{step}"))));
+        let texts = texts_of(&world, &warnings);
+        assert!(matches!(&texts[..], [text] if text.contains(limit)), "seed {seed}: {texts:?}");
+    }
+}
+
+#[test]
+fn eviction_spares_other_journals_and_does_nothing_for_a_write_that_cannot_fit() {
+    let mut world = World::new(0, Network::default());
+    world.base.max_state_size_per_member = 10_500;
+    cluster(&mut world, 1);
+    let (now, store) = (world.now, &world.nodes[0].store);
+    let append = |journal, size| store.append(now, journal, SetRequest::bytes(&vec![0; size]), 0);
+    let set = |size| store.set(now, "k", SetRequest::bytes(&vec![0; size]));
+    let lengths = || ["a", "b", "c"].map(|key| store.read_journal(now, "m0", key, 0, 99).len());
+    (0..7).for_each(|_| _ = append("a", 1000).unwrap());
+    (0..50).for_each(|_| _ = append("b", 1000).unwrap());
+    assert_eq!(lengths(), [7, 3, 0]);
+    // A new journal and an ordinary entry take their room from the largest journal.
+    append("c", 1000).unwrap();
+    set(2000).unwrap();
+    assert_eq!(lengths(), [4, 3, 1]);
+    for result in [set(9000), append("b", 9000)] {
+        assert_eq!(result.unwrap_err().kind(), ErrorKind::Limit);
+    }
+    assert_eq!(lengths(), [4, 3, 1]);
+    append("b", 6000).unwrap();
+    assert_eq!(lengths(), [1, 1, 1]);
 }
 
 /// One member appends, without loss. Prints what that costs.

@@ -34,7 +34,7 @@ impl Store {
             return Err(Error::new(Status::InvalidArgument, message));
         }
         allocation::check(2 * request.value.len())?;
-        let mut deleted = self.appends.lock();
+        let mut own = self.appends.lock();
         let life = self.writer.lock().life.nonce;
         let (count, mut surplus) = self.hub.journals().surplus(life, journal, keep - 1);
         // A slot is free only while the journal grows.
@@ -43,19 +43,24 @@ impl Store {
             (count..JOURNAL_MAX).chain(0..count).map(|slot| journal_slot(journal, slot));
         let slot = match surplus.pop() {
             Some(oldest) => oldest.key().to_owned(),
-            None => slots.find(is_free).unwrap_or_else(|| journal_slot(journal, 0)),
+            None => {
+                let emptied = own.free_slot(journal, is_free);
+                emptied.or_else(|| slots.find(is_free)).unwrap_or_else(|| journal_slot(journal, 0))
+            }
         };
         let mut value = Vec::with_capacity(request.value.len() + 5);
         let newest = self.hub.journals().newest(life, journal);
-        value.put_varint(if count == 0 { deleted.end(journal) } else { newest });
+        value.put_varint(if count == 0 { own.deleted.end(journal) } else { newest });
         value.extend_from_slice(request.value);
         let request = SetRequest { value: &value, ..request };
-        let seq = self.write(now, &slot, Write::Set(request))?;
+        let seq = self.set_evicting(now, &slot, request, &mut own)?;
         if count == 0 {
-            deleted.forget(journal);
+            own.deleted.forget(journal);
         }
-        // Only after the bound was lowered.
-        for entry in surplus {
+        // Only after the bound was lowered. Eviction may have taken some of them.
+        let is_kept =
+            |old: &&Entry| self.entry(old.key(), life).is_some_and(|e| e.seq() == old.seq());
+        for entry in surplus.iter().filter(is_kept) {
             self.write(now, entry.key(), Write::Delete)?;
         }
         Ok(position(life, seq))
@@ -65,14 +70,15 @@ impl Store {
     /// deletion.
     pub fn delete_journal(&self, now: Time, journal: &str) -> Result<u64> {
         check_journal(journal)?;
-        let mut deleted = self.appends.lock();
+        let mut own = self.appends.lock();
         let life = self.writer.lock().life.nonce;
         let (_, entries) = self.hub.journals().surplus(life, journal, 0);
         let Some(last) = entries.last() else {
             let message = format!("this node has no journal {} to delete", shown(journal));
             return Err(Error::new(Status::NotFound, message));
         };
-        deleted.note(journal, last.seq());
+        own.deleted.note(journal, last.seq());
+        own.free_slots.remove(journal);
         entries.iter().try_fold(0, |_, entry| self.write(now, entry.key(), Write::Delete))
     }
 

@@ -10,6 +10,7 @@
 //!
 //! Its locks are the last in the store's order: that of the lives, then one of the others.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
@@ -94,6 +95,8 @@ struct Journal {
     entries: SeqMap<Entry>,
     /// Number of the entries.
     count: usize,
+    /// Their size, as `max_state_size_per_member` counts it.
+    bytes: usize,
     /// Sequence number of the last entry of which readers were notified.
     notified: u64,
 }
@@ -113,8 +116,10 @@ struct OfLife {
 impl OfLife {
     fn remove(&mut self, journal: &str, seq: u64) {
         self.news.remove(&seq);
-        if let Some(Journal { entries, count, .. }) = self.journals.get_mut(journal) {
-            *count -= usize::from(entries.remove(&seq).is_some());
+        if let Some(Journal { entries, count, bytes, .. }) = self.journals.get_mut(journal) {
+            if let Some(removed) = entries.remove(&seq) {
+                (*count, *bytes) = (*count - 1, *bytes - removed.size());
+            }
             if entries.is_empty() {
                 self.journals.remove(journal);
             }
@@ -160,10 +165,12 @@ impl Journals {
         let name = known.unwrap_or_else(|| journal.into());
         let new = || {
             let notified = self.ends.lock().seq(life, journal).unwrap_or(0);
-            Journal { entries: SeqMap::new(), count: 0, notified }
+            Journal { entries: SeqMap::new(), count: 0, bytes: 0, notified }
         };
         let kept = of_life.journals.entry(name.clone()).or_insert_with(new);
-        kept.count += usize::from(!kept.entries.contains_key(&entry.seq()));
+        let replaced = kept.entries.get(&entry.seq()).map(Entry::size);
+        kept.count += usize::from(replaced.is_none());
+        kept.bytes = kept.bytes + entry.size() - replaced.unwrap_or(0);
         kept.entries.insert(entry.seq(), entry.clone());
         if old.is_none_or(|old| old.seq() != entry.seq()) {
             of_life.news.insert(entry.seq(), name);
@@ -353,6 +360,37 @@ impl Journals {
         let Some(Journal { entries, count, .. }) = entries else { return (0, Vec::new()) };
         let surplus = count.saturating_sub(keep);
         (*count, entries.values().take(surplus).cloned().collect())
+    }
+
+    /// The oldest entries whose removal frees `keys` and `bytes` for a write to `key`; `None` if
+    /// there are too few. If `key` is a slot, its own journal gives way first. Then the other
+    /// journals do, the largest first. Each keeps its newest entry, which shows readers the gap.
+    pub(in crate::store) fn evictable(
+        &self,
+        life: LifeId,
+        key: &str,
+        (keys, bytes): (usize, usize),
+    ) -> Option<Vec<Entry>> {
+        let (lives, name) = (self.lives.read(), journal_of(key));
+        let journals = &lives.get(&life)?.journals;
+        let own = name.and_then(|name| journals.get(name));
+        let own = own.into_iter().flat_map(|own| own.entries.values()).filter(|e| e.key() != key);
+        // Lazy, because a full journal usually makes its own room.
+        let others = std::iter::once_with(|| {
+            let others = journals.iter().filter(|(other, _)| Some(&***other) != name);
+            let mut others: Vec<&Journal> = others.map(|(_, journal)| journal).collect();
+            others.sort_by_key(|other| Reverse(if keys > 0 { other.count } else { other.bytes }));
+            others
+        });
+        let others =
+            others.flatten().flat_map(|other| other.entries.values().take(other.count - 1));
+        let (mut candidates, mut victims, mut freed) = (own.chain(others), Vec::new(), 0);
+        while victims.len() < keys || freed < bytes {
+            let victim = candidates.next()?;
+            freed += victim.size();
+            victims.push(victim.clone());
+        }
+        Some(victims)
     }
 }
 

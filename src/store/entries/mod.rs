@@ -10,6 +10,7 @@ mod append;
 pub mod dirty;
 pub(in crate::store) mod ends;
 pub mod entry;
+pub(in crate::store) mod eviction;
 pub(in crate::store) mod interner;
 pub mod journals;
 mod prefixes;

@@ -110,6 +110,11 @@ impl<'a> SetRequest<'a> {
 }
 
 impl SetRequest<'_> {
+    /// The bytes that the entry counts against `max_state_size_per_member`.
+    fn size(&self, key: &str) -> usize {
+        key.len() + self.value.len() + self.type_url.len()
+    }
+
     /// Whether the write would change nothing: same type and value, and no time to live before or
     /// after.
     pub(in crate::store) fn is_equal(&self, entry: &Entry) -> bool {
@@ -167,7 +172,23 @@ impl Store {
     /// If `request.if_changed` prevents the write, returns the present sequence number.
     pub fn set(&self, now: Time, key: &str, request: SetRequest<'_>) -> Result<u64> {
         check_user_key(key)?;
-        self.write(now, key, Write::Set(request))
+        match self.write(now, key, Write::Set(request)) {
+            Err(error) if error.status() == Status::Limit => {
+                self.set_evicting(now, key, request, &mut self.appends.lock())
+            }
+            result => result,
+        }
+    }
+
+    /// The number of keys and bytes that must be freed before a write passes [`Usage::check`].
+    pub(super) fn excess(&self, key: &str, request: &SetRequest<'_>) -> (usize, usize) {
+        let (settings, writer) = (self.settings(), self.writer.lock());
+        let old = self.shards.get(key, writer.life.nonce).filter(|old| !old.head().deleted);
+        let after = writer.usage.replace(old.as_ref(), Some(request.size(key)));
+        (
+            after.keys.saturating_sub(settings.max_keys_per_member.max(writer.usage.keys)),
+            after.bytes.saturating_sub(settings.max_state_size_per_member.max(writer.usage.bytes)),
+        )
     }
 
     /// Sets an entry under a reserved key.
@@ -233,8 +254,7 @@ impl Store {
             }
         };
         if !reserved {
-            let size = key.len() + request.value.len() + request.type_url.len();
-            let usage = writer.usage.replace(live, (!deleted).then_some(size));
+            let usage = writer.usage.replace(live, (!deleted).then_some(request.size(key)));
             if !deleted {
                 usage.check(&writer.usage, key, &settings)?;
             }

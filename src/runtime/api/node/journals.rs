@@ -36,7 +36,8 @@ impl Node {
     /// under the same key do not affect each other.
     ///
     /// Members keep the newest `keep` entries, up to 65,536. 0 stands for 1,000. Each of them
-    /// counts as a key of this node.
+    /// counts as a key of this node. At `max_keys_per_member` or `max_state_size_per_member`, the
+    /// oldest entries are evicted early, with a warning.
     ///
     /// # Errors
     /// Those of [`Node::set`]. The key of a journal has at most 240 bytes.
