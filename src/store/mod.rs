@@ -286,12 +286,13 @@ impl Store {
     pub fn subscribe(
         &self,
         now: Time,
-        filter: hub::Filter,
+        mut filter: hub::Filter,
         queue: &Arc<queue::Queue>,
         sub: u64,
         tag: u64,
     ) -> Result<(), hub::SubscribeError> {
         let (key, is_prefix) = (filter.key.clone(), filter.prefix);
+        filter.since = self.is_synced().then_some(now);
         if filter.shared {
             let index = self.shared.index.read();
             return self.hub.subscribe(filter, queue, sub, tag, &mut |offer| {

@@ -10,7 +10,7 @@ use gossip_sim::checks::journals::JOURNAL;
 use gossip_sim::run::{MS, SECOND, at_rest, converge, seeds};
 use gossip_sim::world::{Network, World};
 
-use crate::helpers::{lossy, settled, taken};
+use crate::helpers::{listen, lossy, settled, taken};
 
 /// Appends entries, and returns the position of the last one.
 fn append(world: &mut World, node: usize, count: usize) -> u64 {
@@ -96,7 +96,7 @@ fn burst_beyond_the_bound_leaves_a_gap_without_initial_events() {
     let mut world = at_rest(1, Network::default(), 2);
     world.append(0, 2, 8);
     world.run(SECOND);
-    let queue = crate::helpers::listen(&world, 1, kind::APPENDED);
+    let queue = listen(&world, 1, kind::APPENDED);
     world.partition(&[1]);
     (0..4).for_each(|_| _ = world.append(0, 2, 8));
     world.run(100 * MS);
@@ -198,4 +198,45 @@ fn newcomer_gets_no_journal_of_a_banned_writer() {
     let late = world.start("late", &[1], |_| ());
     world.run(2 * SECOND);
     assert_eq!([read(&world, early, 0), read(&world, late, 0)], [""; 2]);
+}
+
+#[test]
+fn synced_subscriber_without_initial_gets_no_history_of_a_departed_writer() {
+    for (seed, leaves) in seeds(3).into_iter().flat_map(|s| [(s, true), (s, false)]) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        (0..100).for_each(|_| _ = world.append(0, 100, 4000));
+        world.run(SECOND);
+        if leaves {
+            world.leave(0)
+        } else {
+            world.kill(0)
+        }
+        world.run(20 * SECOND);
+        let late = world.start("late", &[1], |_| ());
+        let store = world.nodes[late].store.clone();
+        assert!(world.run_until(10 * SECOND, MS / 20, |_| store.is_synced()), "seed {seed}");
+        let (live, all) = (listen(&world, late, kind::APPENDED), follow(&world, late, 0));
+        world.run(10 * SECOND);
+        assert_eq!(take(&world, &all).split(' ').count(), 100, "seed {seed}");
+        append(&mut world, 1, 1);
+        world.run(SECOND);
+        assert_eq!(take(&world, &live), "1", "seed {seed}");
+    }
+}
+
+#[test]
+fn late_entries_of_a_departed_writer_are_new_only_if_appended_after_subscribing() {
+    let mut world = at_rest(1, Network::default(), 3);
+    world.partition(&[2]);
+    append(&mut world, 0, 2);
+    world.run(SECOND);
+    let queue = listen(&world, 2, kind::APPENDED);
+    world.run(SECOND);
+    append(&mut world, 0, 2);
+    world.run(100 * MS);
+    world.leave(0);
+    world.run(30 * SECOND);
+    world.heal();
+    world.run(120 * SECOND);
+    assert_eq!([take(&world, &queue), read(&world, 2, 0)], ["3 4", "1 2 3 4"]);
 }

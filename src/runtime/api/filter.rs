@@ -248,6 +248,7 @@ impl Filter {
             watch,
             shared,
             owners,
+            since: None,
         }
     }
 }

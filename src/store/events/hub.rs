@@ -371,6 +371,7 @@ impl Hub {
             journals: registry.journals.clone(),
             ages: registry.ages.clone(),
             positions: std::mem::take(&mut filter.positions),
+            since: filter.since,
             merge: filter.merge,
             key: filter.key.clone().unwrap_or_default().into(),
             is_synced: registry.is_synced.clone(),

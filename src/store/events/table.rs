@@ -17,6 +17,7 @@ use crate::store::entries::journals::Appended;
 use crate::store::events::queue::{End, Queue, Ticket};
 use crate::store::members::owners::check_tag;
 use crate::store::merge::Merge;
+use crate::time::Time;
 
 /// Kinds that a change of an entry may cause.
 pub(super) const CHANGES: u32 = kind::ENTRY_CHANGED | kind::ENTRY_DELETED;
@@ -50,6 +51,8 @@ pub struct Filter {
     pub shared: bool,
     /// Report when owners may have changed, and no other event. `key` is the tag of the members.
     pub owners: bool,
+    /// When the subscription was made, if the node was synced then. The store sets it.
+    pub since: Option<Time>,
 }
 
 impl Filter {

@@ -183,6 +183,13 @@ impl Members {
         self.table.read().status(nonce).unwrap_or(MemberStatus::Left)
     }
 
+    /// How and when a life has departed; `None` if it is present or unknown.
+    pub(in crate::store) fn departure(&self, nonce: LifeId) -> Option<(MemberStatus, Time)> {
+        let orphan = || self.orphans.get(nonce).map(|claim| (claim.status, claim.since));
+        let known = self.get(nonce).map(|member| (member.status, member.since)).or_else(orphan);
+        known.filter(|(status, _)| matches!(status, MemberStatus::Dead | MemberStatus::Left))
+    }
+
     /// Whether the entries of a life are hidden because it is banned.
     pub fn is_banned(&self, nonce: LifeId) -> bool {
         self.table.read().banned.contains(&nonce)

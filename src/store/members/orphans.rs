@@ -34,6 +34,11 @@ impl Orphans {
         self.has_any.load(Ordering::Acquire) && self.claims.read().contains_key(&life)
     }
 
+    /// The claim about a life.
+    pub fn get(&self, life: LifeId) -> Option<ClaimRef> {
+        self.claims.read().get(&life).cloned()
+    }
+
     /// All lives. For the simulator.
     pub fn lives(&self) -> Vec<LifeId> {
         self.claims.read().keys().copied().collect()

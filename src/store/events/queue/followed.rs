@@ -33,7 +33,29 @@ impl Pending {
                 Place { life: appended.life.clone(), has_missed, after, mark: None, until: 0 };
             self.followed.places.insert(id.clone(), place);
         }
-        self.mark_journal(lists, &id);
+        if self.skip_history(&id, appended) {
+            self.mark_journal(lists, &id);
+        }
+    }
+
+    /// Skips what a departed member appended before the subscription was made. Being synced covers
+    /// only present members, so such entries can arrive later. Returns whether any may be left.
+    fn skip_history(&mut self, id: &JournalId, Appended { life, journal, .. }: &Appended) -> bool {
+        let Subscriber { journals, members, positions, initial, since, .. } = &self.subscriber;
+        let wants_history = *initial || positions.contains_key(life.id.as_str());
+        let Some(since) = since.filter(|_| !wants_history) else { return true };
+        let Some((status, departed)) = members.departure(life.nonce) else { return true };
+        let Some(place) = self.followed.places.get_mut(id) else { return true };
+        // Write times appear later by the duration of their transfer, so the departure is the
+        // better proof. But a member that is considered dead may still be appending.
+        let had_left = status == MemberStatus::Left && departed < since;
+        while let Some(entry) = journals.next(life.nonce, journal, place.after) {
+            if !had_left && entry.head().written() >= since {
+                return true;
+            }
+            (place.after, place.has_missed) = (entry.seq(), false);
+        }
+        false
     }
 
     /// Gives a journal a mark, unless one waits.

@@ -140,6 +140,8 @@ pub(in crate::store::events) struct Subscriber {
     pub ages: Arc<Mutex<Histogram>>,
     /// Positions by member id, behind which events of journals begin.
     pub positions: BTreeMap<String, u64>,
+    /// When the subscription was made, if the node was synced then.
+    pub since: Option<Time>,
     /// Reports the merged value of `key`, not the changes of entries and members.
     pub merge: Option<Merge>,
     /// The key that is merged.

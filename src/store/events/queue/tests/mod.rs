@@ -732,6 +732,7 @@ fn members_that_change_while_the_table_is_read() {
         journals: Arc::default(),
         ages: Arc::default(),
         positions: Default::default(),
+        since: None,
         merge: None,
         key: "".into(),
         is_synced: Arc::default(),
