@@ -166,6 +166,9 @@ impl Engine {
         if self.work.read() > STRANGER_MAX && !cx.members.contains(head.sender) {
             return identify(cx, sender);
         }
+        if !cx.members.contains(head.sender) {
+            self.joining.on_stranger_packet(head.sender, frames.clone());
+        }
         let is_expected = cx.members.role().joins() && self.revival.on_packet(cx, back);
         let mut touched = Touched::default();
         for frame in frames {

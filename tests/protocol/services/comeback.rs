@@ -9,7 +9,7 @@ use gossip_sim::faults::swarm::key;
 use gossip_sim::run::{MS, SECOND, cluster, converge, seeds};
 use gossip_sim::world::{Start, World};
 
-use crate::helpers::{address_of, deployment, forged, start_with, until_whole};
+use crate::helpers::{address_of, deployment, forged, start_with, until_whole, warnings};
 
 fn three(seed: u64) -> World {
     three_named(seed, "default")
@@ -53,6 +53,25 @@ fn crashed_member_comes_back_without_seeds() {
                 converge(&mut world, seed, 5 * SECOND);
             }
         }
+    }
+}
+
+#[test]
+fn rejoin_by_address_warns_on_both_sides_without_a_cluster_name_or_keys() {
+    // With an odd seed the cluster is encrypted.
+    for (seed, name, seeds, is_warned) in [
+        (0, "default", &[][..], true),
+        (0, "default", &["10.0.0.0:4000", "10.0.0.1:4000"], false),
+        (0, "shop", &[], false),
+        (1, "default", &[], false),
+    ] {
+        let mut world = three_named(seed, name);
+        world.kill(2);
+        world.run(5 * SECOND);
+        let node = restart(&mut world, "other", seeds, |_| ());
+        until_whole(&mut world, seed, 15 * SECOND);
+        let warns = |n| warnings(&world, n).iter().any(|text| text.ends_with("#default_cluster"));
+        assert_eq!([warns(node), warns(0) || warns(1)], [is_warned; 2], "{seed} {name} {seeds:?}");
     }
 }
 

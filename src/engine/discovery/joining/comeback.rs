@@ -18,10 +18,11 @@ use crate::engine::context::Context;
 use crate::engine::discovery::joining::first_request::send_join;
 use crate::engine::discovery::joining::seeds::Seeds;
 use crate::engine::link::outbox::Target;
+use crate::error::Status;
 use crate::model::event::Level;
 use crate::model::{LifeId, NodeState};
 use crate::time::Time;
-use crate::wire::frame::{Frame, kind};
+use crate::wire::frame::{Frame, Record, kind};
 use crate::wire::packet::Frames;
 
 /// Maximum number of members whose proof is awaited, the latest ones. One proof is enough to join.
@@ -36,6 +37,8 @@ pub(in crate::engine::discovery) struct Comeback {
     callers: Recent<Target, CALLERS_MAX>,
     /// The last one that has got a `JOIN`, and when.
     contacted: Option<(SocketAddr, Time)>,
+    /// The other side: processes at a former member's address that are about to join here.
+    successors: Recent<LifeId, CALLERS_MAX>,
 }
 
 impl Comeback {
@@ -75,12 +78,49 @@ impl Comeback {
             });
             self.contacted = Some((address, cx.now));
             send_join(cx, address);
+            warn_if_anonymous(cx, || {
+                format!("joining the cluster of {address}, which lost a member at this address")
+            });
+        }
+    }
+
+    /// Notes the sender of a packet if it is the answer of step 1.
+    pub(in crate::engine::discovery) fn on_answer(&mut self, from: LifeId, frames: Frames<'_>) {
+        let kinds = frames.map_while(Result::ok).map(|(kind, _)| kind);
+        if kinds.take(2).eq([kind::WRONG_TARGET, kind::PROVE]) {
+            self.successors.retain(|life| *life != from);
+            self.successors.push(from);
+        }
+    }
+
+    /// Handles a proven `JOIN`. Warns if only a former member's address has led its sender here.
+    pub(in crate::engine::discovery) fn on_join(&mut self, cx: &mut Context, record: &Record) {
+        if self.successors.take(|life| *life == record.nonce).is_some() {
+            warn_if_anonymous(cx, || {
+                let Record { id, address, .. } = record;
+                format!(
+                    "{id:?} is joining because it started at {address}, a lost member's address"
+                )
+            });
         }
     }
 
     /// Whether the last `JOIN` went to this address.
     pub(in crate::engine::discovery) fn has_contacted(&self, address: SocketAddr) -> bool {
         self.contacted.is_some_and(|(contacted, _)| contacted == address)
+    }
+}
+
+/// Without a cluster name or keys, a restarted member looks like an unrelated application.
+fn warn_if_anonymous(cx: &mut Context, event: impl FnOnce() -> String) {
+    if cx.settings.is_anonymous() {
+        cx.warn("default_cluster", Status::BadSetting, || {
+            format!(
+                "{}. With the default cluster name and no required encryption, this can merge \
+                 unrelated applications; give each application its own cluster name",
+                event()
+            )
+        });
     }
 }
 

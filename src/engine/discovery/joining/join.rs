@@ -147,6 +147,7 @@ impl Joining {
             return acknowledge_departure(cx, join.record);
         }
         cx.counters.joins_accepted += 1;
+        self.comeback.on_join(cx, &join.record);
         if let Some(source) = self.take_confirmation(cx.now, sender) {
             // Another member has admitted this life. It only confirms its record.
             let (record, proof, senders) = (join.record, ClaimSource::Own, Vec::new());
@@ -330,6 +331,11 @@ impl Joining {
         if !cx.answer_all(from, &answer) && answer.len() > 1 {
             cx.answer(from, &answer[0]);
         }
+    }
+
+    /// Looks at a packet from a node that is not a member, before its frames are handled.
+    pub(crate) fn on_stranger_packet(&mut self, from: LifeId, frames: Frames<'_>) {
+        self.comeback.on_answer(from, frames);
     }
 
     /// Handles `PROOF`.
