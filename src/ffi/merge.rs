@@ -20,7 +20,7 @@ use crate::store::merge::Merge;
 /// boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order of
 /// names does not count.
 pub const GOSSIP_MERGE_UNION: i32 = 1;
-/// Merges integers: the highest one.
+/// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
 pub const GOSSIP_MERGE_MAX: i32 = 2;
 /// Merges integers: the lowest one.
 pub const GOSSIP_MERGE_MIN: i32 = 3;
@@ -32,18 +32,25 @@ pub const GOSSIP_MERGE_COUNT: i32 = 5;
 /// members support. There is no result until every present member has set a version. A warning
 /// names a value that is no version.
 pub const GOSSIP_MERGE_VERSION: i32 = 6;
+/// Merges finite numbers, integer or floating-point: the highest one, as a floating-point number.
+pub const GOSSIP_MERGE_MAX_REAL: i32 = 7;
+/// Merges finite numbers, integer or floating-point: the lowest one, as a floating-point number.
+pub const GOSSIP_MERGE_MIN_REAL: i32 = 8;
+/// Merges finite numbers, integer or floating-point: their sum, as a floating-point number. It is
+/// rounded only once, so all nodes get the same result.
+pub const GOSSIP_MERGE_SUM_REAL: i32 = 9;
 
 fn merge(number: i32) -> Result<Merge> {
     let index = usize::try_from(number).ok().and_then(|number| number.checked_sub(1));
-    let found = index.and_then(|index| Merge::ALL.get(index)).copied();
+    let found = index.and_then(|index| Merge::ALL.into_iter().chain(Merge::REAL).nth(index));
     found.ok_or_else(|| invalid(format!("{number} is no GOSSIP_MERGE_*")))
 }
 
 /// Merges the values that all present members have under a key. `merge` is one of GOSSIP_MERGE_*.
 ///
 /// The result is an entry of this node. The list is empty if there is no result: the node is not
-/// synced, or no member has a value that can be merged so. Other values are ignored. Free *out with
-/// gossip_entries_free.
+/// synced, or no member has a value that can be merged so. Other values are skipped, with a warning
+/// except in a union. Free *out with gossip_entries_free.
 ///
 /// GOSSIP_ERR_INVALID_KEY.
 #[unsafe(no_mangle)]

@@ -263,7 +263,7 @@ impl Store {
         for view in self.get(now, None, key, false) {
             merged.set(&view.entry.head().life.id, Some(&view.entry));
         }
-        self.hub.name_strays(&merged.take_strays());
+        self.hub.name_strays(merge, &merged.take_strays().1);
         // Members may go right after the node has lost its view.
         let outcome = Some(merged.result(self.members.present()).filter(|_| self.is_synced())?);
         if self.members.version() != version && merged.lacks_one_of(&self.members) {

@@ -97,3 +97,38 @@ fn message_with_the_type_of_json_must_be_json() {
     }
     node.set("k", message(b"{}")).unwrap();
 }
+
+#[test]
+fn real_kinds_merge_fractions_and_integer_kinds_warn_about_them() {
+    let a = open("merged-real", "a", None);
+    let [b, c] = ["b", "c"].map(|id| open("merged-real", id, Some(&a)));
+    let mut warnings = a.changes(Filter::new(EventKinds::WARNING)).unwrap();
+    let mut warned = || {
+        let all = std::iter::from_fn(|| warnings.next_timeout(Duration::ZERO));
+        Vec::from_iter(all.map(|event| format!("{event:?}")).filter(|text| text.contains("#merge")))
+    };
+    let mut sums = a.changes(Filter::merged("load", Merge::SumReal)).unwrap();
+    let mut wait_for = |sum: f64| while next_result(&mut sums) != Some(sum.into()) {};
+    a.set("load", 1).unwrap();
+    b.set("load", 7.5).unwrap();
+    wait_for(8.5);
+    assert_eq!(a.merged("load", Merge::MaxReal), Ok(Some(7.5.into())));
+    assert_eq!(a.merged("load", Merge::MinReal), Ok(Some(1.0.into())));
+    assert_eq!(warned(), [""; 0]);
+
+    for merge in [Merge::Sum, Merge::Max, Merge::Min, Merge::Count] {
+        assert_eq!(a.merged("load", merge), Ok(Some(1.into())), "{merge}");
+    }
+    let lines = warned();
+    let is_helpful =
+        |line: &str| line.contains("b has the number 7.5") && line.contains("SUM_REAL");
+    assert!(matches!(&lines[..], [line] if is_helpful(line)), "{lines:?}");
+
+    // A running total would lose 8.5 to rounding here, and NaN would stay in it for good.
+    c.set("load", 1e300).unwrap();
+    wait_for(1e300);
+    c.set("load", f64::NAN).unwrap();
+    wait_for(8.5);
+    let lines = warned();
+    assert!(matches!(&lines[..], [line] if line.contains("c has the number NaN")), "{lines:?}");
+}

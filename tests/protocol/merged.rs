@@ -27,7 +27,7 @@ fn merged_views_agree_with_their_parts_after_faults() {
                 2 if world.nodes[node].running() => {
                     let sub = |merge: Merge| 100 + 10 * step + merge as u64;
                     let new = |merge| MergedView::new(&world, node, sub(merge), merge);
-                    views.extend(Merge::ALL.map(new));
+                    views.extend(Merge::ALL.into_iter().chain(Merge::REAL).map(new));
                 }
                 _ => {
                     let merged = ["n", "other"][usize::from(world.rng.random_bool(0.2))];

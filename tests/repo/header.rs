@@ -179,6 +179,9 @@ fn header_constants_match_library() {
         ("GOSSIP_MERGE_SUM", ffi::merge::GOSSIP_MERGE_SUM),
         ("GOSSIP_MERGE_COUNT", ffi::merge::GOSSIP_MERGE_COUNT),
         ("GOSSIP_MERGE_VERSION", ffi::merge::GOSSIP_MERGE_VERSION),
+        ("GOSSIP_MERGE_MAX_REAL", ffi::merge::GOSSIP_MERGE_MAX_REAL),
+        ("GOSSIP_MERGE_MIN_REAL", ffi::merge::GOSSIP_MERGE_MIN_REAL),
+        ("GOSSIP_MERGE_SUM_REAL", ffi::merge::GOSSIP_MERGE_SUM_REAL),
     ] {
         put(name, merge.into());
     }

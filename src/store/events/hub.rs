@@ -24,6 +24,7 @@ use crate::store::events::registry::Registry;
 pub use crate::store::events::table::Filter;
 use crate::store::events::table::{CHANGES, Sub};
 use crate::store::members::{MemberView, Members};
+use crate::store::merge::Merge;
 use crate::store::merge::strays::Warner;
 use crate::time::Time;
 
@@ -327,9 +328,9 @@ impl Hub {
         self.registry.warn(cause, level, status, target, text);
     }
 
-    /// Warns of values that are no versions.
-    pub(in crate::store) fn name_strays(&self, entries: &[Entry]) {
-        self.registry.name_strays(entries);
+    /// Warns of values that a merge cannot use.
+    pub(in crate::store) fn name_strays(&self, merge: Merge, entries: &[Entry]) {
+        self.registry.name_strays(merge, entries);
     }
 
     /// Sets the least severe level that is logged; `None`: nothing is.

@@ -18,6 +18,7 @@ use crate::store::events::lines::{Backlog, Line, LineSink};
 use crate::store::events::queue::{Change, Note, Queue, Subscriptions};
 use crate::store::events::table::{CHANGES, Sub, SubTable};
 use crate::store::members::{MemberView, Members};
+use crate::store::merge::Merge;
 use crate::store::merge::strays::{Strays, Warner};
 use crate::time::Time;
 
@@ -181,11 +182,11 @@ impl Registry {
 }
 
 impl Warner for Registry {
-    fn name_strays(&self, entries: &[Entry]) {
+    fn name_strays(&self, merge: Merge, entries: &[Entry]) {
         if entries.is_empty() {
             return;
         }
-        let Some(text) = self.strays.lock().warning(entries) else { return };
+        let Some(text) = self.strays.lock().warning(merge, entries) else { return };
         let level = Some(Level::Warn).filter(|level| self.logs(*level));
         self.warn("merge", level, Status::WrongType, "store", &text);
     }

@@ -6,9 +6,11 @@
 //! [`Values`] notes what changes, which takes no longer for large values, because writers wait for
 //! it. [`Merged`] reads and counts the values when a host takes the result.
 
+mod exact_sum;
 pub(super) mod strays;
 mod version;
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use xxhash_rust::xxh3::Xxh3;
@@ -19,6 +21,7 @@ use crate::store::entries::entry::Entry;
 use crate::store::members::Members;
 use crate::wire::json;
 use crate::wire::value::{Plain, encode, read};
+use exact_sum::ExactSum;
 use version::Version;
 
 /// How the values of all members under one key become one value. There is no result while the node
@@ -41,18 +44,29 @@ pub enum Merge {
     Max,
     /// The lowest integer.
     Min,
-    /// The sum of all integers.
+    /// The sum of all integers. For fractions, use [`Merge::SumReal`].
     Sum,
     /// Number of members that have an integer.
     Count,
     /// The lowest version by Semantic Versioning, once every present member has one.
     Version,
+    /// The highest finite number, as a floating-point number.
+    MaxReal,
+    /// The lowest finite number, as a floating-point number.
+    MinReal,
+    /// The sum of all finite numbers, as a floating-point number. It is rounded only once, so all
+    /// nodes get the same result.
+    SumReal,
 }
 
 impl Merge {
-    /// All of them, by their number in the C header from 1.
+    /// The kinds for lists, integers and versions, by their number in the C header from 1.
+    /// [`Merge::REAL`] has the others.
     pub const ALL: [Merge; 6] =
         [Merge::Union, Merge::Max, Merge::Min, Merge::Sum, Merge::Count, Merge::Version];
+
+    /// The kinds for real numbers, which follow [`Merge::ALL`] in the C header.
+    pub const REAL: [Merge; 3] = [Merge::MaxReal, Merge::MinReal, Merge::SumReal];
 
     /// What a value contributes.
     fn items(self, value: Plain<'_>) -> Vec<Item> {
@@ -71,7 +85,12 @@ impl Merge {
                 };
                 version.map(Item::Version).into_iter().collect()
             }
-            _ => value.as_int().map(Item::Number).into_iter().collect(),
+            Merge::MaxReal | Merge::MinReal | Merge::SumReal => {
+                Real::of(value).map(Item::Real).into_iter().collect()
+            }
+            Merge::Max | Merge::Min | Merge::Sum | Merge::Count => {
+                value.as_int().map(Item::Number).into_iter().collect()
+            }
         }
     }
 }
@@ -89,10 +108,39 @@ fn as_json(value: Plain<'_>) -> Option<String> {
     }
 }
 
+/// A finite number other than -0.0, so that `==` agrees with the total order.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Real(f64);
+
+impl Real {
+    fn of(value: Plain<'_>) -> Option<Real> {
+        match value {
+            Plain::Int(number) => Some(Real(number as f64)),
+            Plain::Double(number) if number.is_finite() => Some(Real(number + 0.0)),
+            _ => None,
+        }
+    }
+}
+
+impl Eq for Real {}
+
+impl Ord for Real {
+    fn cmp(&self, other: &Real) -> Ordering {
+        self.0.total_cmp(&other.0)
+    }
+}
+
+impl PartialOrd for Real {
+    fn partial_cmp(&self, other: &Real) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
 /// A part of a member's value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Item {
     Number(i64),
+    Real(Real),
     Json(json::Item),
     Version(Version),
 }
@@ -171,15 +219,16 @@ pub struct Merged {
     /// All items, with the number of members that have them.
     items: BTreeMap<Item, usize>,
     sum: i128,
-    /// Entries that are no versions, since the last [`Merged::take_strays`].
+    real_sum: ExactSum,
+    /// Entries that were skipped since the last [`Merged::take_strays`].
     strays: Vec<Entry>,
 }
 
 impl Merged {
     /// Nothing yet.
     pub fn new(merge: Merge) -> Merged {
-        let (values, items) = Default::default();
-        Merged { merge, values, items, sum: 0, strays: Vec::new() }
+        let (values, items, real_sum) = Default::default();
+        Merged { merge, values, items, sum: 0, real_sum, strays: Vec::new() }
     }
 
     /// Replaces what a member contributes; `None`: nothing.
@@ -188,7 +237,7 @@ impl Merged {
             self.merge.items(read(entry.type_url(), entry.value(), entry.head().deleted))
         };
         let new = entry.map_or_else(Vec::new, value);
-        if self.merge == Merge::Version && new.is_empty() {
+        if self.merge != Merge::Union && new.is_empty() {
             self.strays.extend(entry.cloned());
         }
         let old = self.values.remove(member).unwrap_or_default();
@@ -204,9 +253,9 @@ impl Merged {
         }
     }
 
-    /// The entries that were set since the last call and are no versions, if versions are merged.
-    pub fn take_strays(&mut self) -> Vec<Entry> {
-        std::mem::take(&mut self.strays)
+    /// The kind of merge, and the entries that it has skipped since the last call.
+    pub fn take_strays(&mut self) -> (Merge, Vec<Entry>) {
+        (self.merge, std::mem::take(&mut self.strays))
     }
 
     /// Whether the result needs a value of each present member, and one is missing. The counts that
@@ -239,8 +288,10 @@ impl Merged {
 
     fn add(&mut self, items: &[Item]) {
         for item in items {
-            if let Item::Number(number) = item {
-                self.sum += i128::from(*number);
+            match item {
+                Item::Number(number) => self.sum += i128::from(*number),
+                Item::Real(Real(number)) => self.real_sum.add(*number),
+                Item::Json(_) | Item::Version(_) => {}
             }
             *self.items.entry(item.clone()).or_default() += 1;
         }
@@ -248,8 +299,10 @@ impl Merged {
 
     fn subtract(&mut self, items: &[Item]) {
         for item in items {
-            if let Item::Number(number) = item {
-                self.sum -= i128::from(*number);
+            match item {
+                Item::Number(number) => self.sum -= i128::from(*number),
+                Item::Real(Real(number)) => self.real_sum.add(-number),
+                Item::Json(_) | Item::Version(_) => {}
             }
             if let Some(count) = self.items.get_mut(item) {
                 *count -= 1;
@@ -265,12 +318,14 @@ impl Merged {
     pub fn result(&self, present: usize) -> Option<(&'static str, Vec<u8>)> {
         let number = |item: Option<(&Item, &usize)>| match item {
             Some((Item::Number(number), _)) => Some(encode(Plain::Int(*number))),
+            Some((Item::Real(Real(number)), _)) => Some(encode(Plain::Double(*number))),
             _ => None,
         };
         match self.merge {
             _ if self.values.is_empty() => None,
-            Merge::Max => number(self.items.last_key_value()),
-            Merge::Min => number(self.items.first_key_value()),
+            Merge::Max | Merge::MaxReal => number(self.items.last_key_value()),
+            Merge::Min | Merge::MinReal => number(self.items.first_key_value()),
+            Merge::SumReal => Some(encode(Plain::Double(self.real_sum.rounded()))),
             Merge::Sum => Some(encode(match i64::try_from(self.sum) {
                 Ok(sum) => Plain::Int(sum),
                 Err(_) => Plain::Double(self.sum as f64),

@@ -1,5 +1,5 @@
-//! *Strays*: values that are no versions, under a key whose versions a host merges. One stray
-//! leaves the merge without a result, so a warning names it, but not each time that a host looks.
+//! *Strays*: values that a merge cannot use, such as 0.7 in an integer sum. They change or prevent
+//! the result, so a warning names them, but not on every read.
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -7,6 +7,7 @@ use crate::collections::hash::HashMap;
 use crate::error::shown;
 use crate::model::LifeId;
 use crate::store::entries::entry::Entry;
+use crate::store::merge::Merge;
 use crate::wire::value::{Plain, read};
 
 /// Maximum number of values that are named for one key of one life. A member that writes ever new
@@ -24,17 +25,32 @@ const REMEMBERED_MAX: usize = 1 << 16;
 pub(in crate::store) trait Warner: Send + Sync {
     /// Warns of those entries of one key that were not named yet. The caller holds no lock of a
     /// queue.
-    fn name_strays(&self, entries: &[Entry]);
+    fn name_strays(&self, merge: Merge, entries: &[Entry]);
 }
 
-/// The strays that a node has named: hashes of the values, by life and hash of the key.
+/// The strays that a node has named: hashes of the values, by life and hash of the key and of
+/// the problem.
 #[derive(Debug, Default)]
 pub(in crate::store) struct Strays(HashMap<(LifeId, u64), Vec<u64>>);
 
 impl Strays {
     /// The warning for those entries of one key that were not named yet.
-    pub(in crate::store) fn warning(&mut self, entries: &[Entry]) -> Option<String> {
-        let mut new: Vec<&Entry> = entries.iter().filter(|entry| self.note(entry)).collect();
+    pub(in crate::store) fn warning(&mut self, merge: Merge, entries: &[Entry]) -> Option<String> {
+        let (problem, remedy) = match merge {
+            Merge::Version => (
+                "has no result because a value is not a version",
+                "set a string such as \"1.12.3\"",
+            ),
+            Merge::MaxReal | Merge::MinReal | Merge::SumReal => {
+                ("skips values that are not finite numbers", "set a number")
+            }
+            _ => (
+                "skips values that are not integers",
+                "for fractions, merge with SUM_REAL, MIN_REAL or MAX_REAL",
+            ),
+        };
+        let mut new: Vec<&Entry> =
+            entries.iter().filter(|entry| self.note(entry, problem)).collect();
         new.sort_by(|a, b| a.head().life.id.cmp(&b.head().life.id));
         let key = shown(new.first()?.key());
         let has =
@@ -43,20 +59,17 @@ impl Strays {
         if new.len() > NAMED_MAX {
             named += &format!(", and {} more members", new.len() - NAMED_MAX);
         }
-        Some(format!(
-            "the versions under {key} have no result, because a value is no version: {named}; set \
-             a text such as \"1.12.3\""
-        ))
+        Some(format!("the merge of {key} {problem}: {named}; {remedy}"))
     }
 
     /// Returns whether the entry is to be named.
-    fn note(&mut self, entry: &Entry) -> bool {
+    fn note(&mut self, entry: &Entry, problem: &str) -> bool {
         if self.0.len() >= REMEMBERED_MAX {
             self.0.clear();
         }
         let value = xxh3_64_with_seed(entry.value(), xxh3_64(entry.type_url().as_bytes()));
-        let named =
-            self.0.entry((entry.head().life.nonce, xxh3_64(entry.key_bytes()))).or_default();
+        let key = xxh3_64_with_seed(entry.key_bytes(), xxh3_64(problem.as_bytes()));
+        let named = self.0.entry((entry.head().life.nonce, key)).or_default();
         let is_new = named.len() < VALUES_MAX && !named.contains(&value);
         named.extend(is_new.then_some(value));
         is_new

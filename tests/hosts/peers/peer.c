@@ -382,6 +382,9 @@ static gossip_status count(gossip_node node, const word *key)
 
 static int32_t merge_of(const char *how)
 {
+    if (strcmp(how, "max_real") == 0) return GOSSIP_MERGE_MAX_REAL;
+    if (strcmp(how, "min_real") == 0) return GOSSIP_MERGE_MIN_REAL;
+    if (strcmp(how, "sum_real") == 0) return GOSSIP_MERGE_SUM_REAL;
     return strcmp(how, "union") == 0   ? GOSSIP_MERGE_UNION
            : strcmp(how, "max") == 0   ? GOSSIP_MERGE_MAX
            : strcmp(how, "min") == 0   ? GOSSIP_MERGE_MIN

@@ -258,7 +258,9 @@ answer count(const cg::node &node, const string &key) {
 
 const std::map<string, cg::merge> merges = {
     {"union", cg::merge::set_union}, {"max", cg::merge::max},     {"min", cg::merge::min},
-    {"sum", cg::merge::sum},         {"count", cg::merge::count}, {"version", cg::merge::version}};
+    {"sum", cg::merge::sum},         {"count", cg::merge::count}, {"version", cg::merge::version},
+    {"max_real", cg::merge::max_real}, {"min_real", cg::merge::min_real},
+    {"sum_real", cg::merge::sum_real}};
 
 answer merged(const cg::node &node, const string &key, const string &how) {
     const auto entry = node.try_merged(key, merges.at(how));

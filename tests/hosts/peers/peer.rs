@@ -201,8 +201,8 @@ fn coordinate(node: &Node, verb: &str, words: &[&str]) -> Answer {
 }
 
 fn merge(how: &str) -> Result<Merge, &'static str> {
-    let is_named = |merge: &Merge| format!("{merge:?}").eq_ignore_ascii_case(how);
-    Merge::ALL.into_iter().find(is_named).ok_or("a way to merge")
+    let is_named = |merge: &Merge| merge.to_string() == how;
+    Merge::ALL.into_iter().chain(Merge::REAL).find(is_named).ok_or("a way to merge")
 }
 
 fn fold(node: &Node, key: &str) -> cluster_gossip::Result<(Subscription, Receiver<i64>)> {

@@ -112,9 +112,9 @@ impl Unmerged {
             merging.merged.set(member, entry.as_ref());
         }
         let Source { members, is_synced, warner, own, key } = &self.source;
-        let strays = merging.merged.take_strays();
+        let (merge, strays) = merging.merged.take_strays();
         if let Some(warner) = warner.upgrade() {
-            warner.name_strays(&strays);
+            warner.name_strays(merge, &strays);
         }
         let mut outcome = if *is_synced { merging.merged.result(self.present) } else { None };
         let is_new = |outcome: &Outcome| merging.delivered.as_ref() != Some(outcome);

@@ -281,7 +281,7 @@ internal static class Peer
 
     private static Merge ParseMerge(string word)
     {
-        return (Merge)Enum.Parse(typeof(Merge), word, ignoreCase: true);
+        return (Merge)Enum.Parse(typeof(Merge), word.Replace("_", ""), ignoreCase: true);
     }
 
     private static object Parse(string kind, string word)

@@ -38,6 +38,7 @@ var (
 var merges = map[string]cg.Merge{
 	"max": cg.MergeMax, "min": cg.MergeMin, "sum": cg.MergeSum, "count": cg.MergeCount,
 	"version": cg.MergeVersion, "union": cg.MergeUnion,
+	"max_real": cg.MergeMaxReal, "min_real": cg.MergeMinReal, "sum_real": cg.MergeSumReal,
 }
 
 // must ends the peer if a command is malformed. The library's errors are answers instead.

@@ -710,7 +710,7 @@ fn a_subscription_with_initial_is_told_once_what_exists() {
 struct NoOwner;
 
 impl crate::store::merge::strays::Warner for NoOwner {
-    fn name_strays(&self, _: &[Entry]) {}
+    fn name_strays(&self, _: crate::store::merge::Merge, _: &[Entry]) {}
 }
 
 impl Subscriptions for NoOwner {
