@@ -867,8 +867,9 @@ int32_t gossip_entry_member_status(const gossip_entry *entry);
 //
 // Members keep the newest `keep` entries, up to 65536; 0 stands for 1000. Further ones are cut
 // off, the oldest first. Only new entries are sent. Each kept entry counts as a key of this node.
-// A journal's key has at most 240 bytes. A journal and an entry under the same key do not affect
-// each other.
+// At max_keys_per_member or max_state_size_per_member, the oldest entries are evicted early, with
+// a warning. A journal's key has at most 240 bytes. A journal and an entry under the same key do
+// not affect each other.
 //
 // *position (may be NULL) receives the position of the entry, below 2^63. Follow a journal with a
 // subscription to GOSSIP_EVENT_APPENDED. Never waits for the network. Fails like gossip_set.
@@ -939,7 +940,7 @@ gossip_status gossip_journal_delete_seq(gossip_node node,
 // boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order of
 // names does not count.
 #define GOSSIP_MERGE_UNION 1
-// Merges integers: the highest one.
+// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
 #define GOSSIP_MERGE_MAX 2
 // Merges integers: the lowest one.
 #define GOSSIP_MERGE_MIN 3
@@ -951,12 +952,19 @@ gossip_status gossip_journal_delete_seq(gossip_node node,
 // members support. There is no result until every present member has set a version. A warning
 // names a value that is no version.
 #define GOSSIP_MERGE_VERSION 6
+// Merges finite numbers, integer or floating-point: the highest one, as a floating-point number.
+#define GOSSIP_MERGE_MAX_REAL 7
+// Merges finite numbers, integer or floating-point: the lowest one, as a floating-point number.
+#define GOSSIP_MERGE_MIN_REAL 8
+// Merges finite numbers, integer or floating-point: their sum, as a floating-point number. It is
+// rounded only once, so all nodes get the same result.
+#define GOSSIP_MERGE_SUM_REAL 9
 
 // Merges the values that all present members have under a key. `merge` is one of GOSSIP_MERGE_*.
 //
 // The result is an entry of this node. The list is empty if there is no result: the node is not
-// synced, or no member has a value that can be merged so. Other values are ignored. Free *out with
-// gossip_entries_free.
+// synced, or no member has a value that can be merged so. Other values are skipped, with a warning
+// except in a union. Free *out with gossip_entries_free.
 //
 // GOSSIP_ERR_INVALID_KEY.
 gossip_status gossip_merge(gossip_node node,

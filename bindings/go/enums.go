@@ -233,7 +233,7 @@ const (
 	// or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
 	// of names does not count.
 	MergeUnion Merge = C.GOSSIP_MERGE_UNION
-	// Merges integers: the highest one.
+	// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
 	MergeMax Merge = C.GOSSIP_MERGE_MAX
 	// Merges integers: the lowest one.
 	MergeMin Merge = C.GOSSIP_MERGE_MIN
@@ -245,6 +245,14 @@ const (
 	// all members support. There is no result until every present member has set a version. A
 	// warning names a value that is no version.
 	MergeVersion Merge = C.GOSSIP_MERGE_VERSION
+	// Merges finite numbers, integer or floating-point: the highest one, as a floating-point
+	// number.
+	MergeMaxReal Merge = C.GOSSIP_MERGE_MAX_REAL
+	// Merges finite numbers, integer or floating-point: the lowest one, as a floating-point number.
+	MergeMinReal Merge = C.GOSSIP_MERGE_MIN_REAL
+	// Merges finite numbers, integer or floating-point: their sum, as a floating-point number. It
+	// is rounded only once, so all nodes get the same result.
+	MergeSumReal Merge = C.GOSSIP_MERGE_SUM_REAL
 )
 
 var mergeNames = map[Merge]string{
@@ -254,6 +262,9 @@ var mergeNames = map[Merge]string{
 	MergeSum:     "sum",
 	MergeCount:   "count",
 	MergeVersion: "version",
+	MergeMaxReal: "max_real",
+	MergeMinReal: "min_real",
+	MergeSumReal: "sum_real",
 }
 
 // MarshalText returns the name; a number for a value without one.

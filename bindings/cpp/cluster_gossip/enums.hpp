@@ -71,7 +71,8 @@ enum class merge : std::int32_t {
     /// or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
     /// of names does not count.
     set_union = GOSSIP_MERGE_UNION,
-    /// Merges integers: the highest one.
+    /// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and
+    /// warn.
     max = GOSSIP_MERGE_MAX,
     /// Merges integers: the lowest one.
     min = GOSSIP_MERGE_MIN,
@@ -83,6 +84,15 @@ enum class merge : std::int32_t {
     /// all members support. There is no result until every present member has set a version. A
     /// warning names a value that is no version.
     version = GOSSIP_MERGE_VERSION,
+    /// Merges finite numbers, integer or floating-point: the highest one, as a floating-point
+    /// number.
+    max_real = GOSSIP_MERGE_MAX_REAL,
+    /// Merges finite numbers, integer or floating-point: the lowest one, as a floating-point
+    /// number.
+    min_real = GOSSIP_MERGE_MIN_REAL,
+    /// Merges finite numbers, integer or floating-point: their sum, as a floating-point number. It
+    /// is rounded only once, so all nodes get the same result.
+    sum_real = GOSSIP_MERGE_SUM_REAL,
 };
 
 /// Kinds of change, one bit each: combine them with | to a mask.

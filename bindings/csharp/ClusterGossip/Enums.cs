@@ -232,7 +232,10 @@ namespace ClusterGossip
         /// </summary>
         Union = 1,
 
-        /// <summary>Merges integers: the highest one.</summary>
+        /// <summary>
+        /// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and
+        /// warn.
+        /// </summary>
         Max = 2,
 
         /// <summary>Merges integers: the lowest one.</summary>
@@ -252,6 +255,24 @@ namespace ClusterGossip
         /// version. A warning names a value that is no version.
         /// </summary>
         Version = 6,
+
+        /// <summary>
+        /// Merges finite numbers, integer or floating-point: the highest one, as a floating-point
+        /// number.
+        /// </summary>
+        MaxReal = 7,
+
+        /// <summary>
+        /// Merges finite numbers, integer or floating-point: the lowest one, as a floating-point
+        /// number.
+        /// </summary>
+        MinReal = 8,
+
+        /// <summary>
+        /// Merges finite numbers, integer or floating-point: their sum, as a floating-point number.
+        /// It is rounded only once, so all nodes get the same result.
+        /// </summary>
+        SumReal = 9,
     }
 
     /// <summary>The level of a log line.</summary>

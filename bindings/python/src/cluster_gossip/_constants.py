@@ -235,7 +235,7 @@ class Merge(OpenEnum):
     #: or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
     #: of names does not count.
     UNION = 1
-    #: Merges integers: the highest one.
+    #: Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
     MAX = 2
     #: Merges integers: the lowest one.
     MIN = 3
@@ -247,6 +247,14 @@ class Merge(OpenEnum):
     #: all members support. There is no result until every present member has set a version. A
     #: warning names a value that is no version.
     VERSION = 6
+    #: Merges finite numbers, integer or floating-point: the highest one, as a floating-point
+    #: number.
+    MAX_REAL = 7
+    #: Merges finite numbers, integer or floating-point: the lowest one, as a floating-point number.
+    MIN_REAL = 8
+    #: Merges finite numbers, integer or floating-point: their sum, as a floating-point number. It
+    #: is rounded only once, so all nodes get the same result.
+    SUM_REAL = 9
 
 
 class Kind(IntFlag):
