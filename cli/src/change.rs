@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use clap::Args;
 use cluster_gossip::{BanOptions, EventKinds, Node, Value};
 use serde_json::json;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -11,12 +12,49 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use crate::access::{member, witness};
 use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
-use crate::options::{Kind, NewBan, NewEntry, Options, Target};
+use crate::options::{Kind, Options, duration};
 use crate::output::{Output, ban_text};
 use crate::text::escape;
 
 /// Interval at which `set` looks for a signal.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The member of `ban` and `unban`.
+#[derive(Args, Debug)]
+pub struct Target {
+    /// Name, id or short id of the member.
+    pub member: String,
+    /// MEMBER is a whole id, even if no member has it now.
+    #[arg(long)]
+    pub exact_id: bool,
+}
+
+/// The entry of `set`.
+#[derive(Args, Debug)]
+pub struct NewEntry {
+    pub key: String,
+    #[arg(allow_hyphen_values = true)]
+    pub value: String,
+    /// Type of the value, as programs in all languages read it.
+    #[arg(short = 't', long = "type", value_enum, default_value = "text")]
+    pub kind: Kind,
+    /// End after this time, such as 90s or 1h.
+    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
+    pub time: Option<Duration>,
+}
+
+/// The ban of `ban`.
+#[derive(Args, Debug)]
+pub struct NewBan {
+    #[command(flatten)]
+    pub target: Target,
+    /// A text for people, which all members can read.
+    #[arg(long, value_name = "TEXT")]
+    pub reason: Option<String>,
+    /// End the ban after this time, such as 90s or 1h.
+    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
+    pub time: Option<Duration>,
+}
 
 /// Reads an argument as a value of a type.
 pub fn value(kind: Kind, text: &str) -> Outcome<Value> {

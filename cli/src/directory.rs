@@ -7,8 +7,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use cluster_gossip::{Event, Member, MemberStatus, Node};
 
 use crate::failure::{Failure, Outcome};
-use crate::members::fits;
-use crate::text::escape;
+use crate::text::{escape, fits};
 
 /// Number of digits of a short id, as in log lines, unless more are needed to make it unique.
 const SHORT_DIGITS: usize = 8;

@@ -3,6 +3,7 @@
 use std::io::{IsTerminal, stdout};
 use std::path::Path;
 
+use clap::Args;
 use cluster_gossip::{Entry, Event, EventKinds, Filter, Node, Query};
 use serde_json::json;
 
@@ -11,11 +12,30 @@ use crate::directory::{Directory, nobody};
 use crate::events;
 use crate::failure::{Failure, Outcome};
 use crate::members::order;
-use crate::options::{Options, Selection};
+use crate::options::Options;
 use crate::output::{
     Output, accusation_json, age, ban_json, ban_text, entry_json, member_json, note, show, time,
 };
 use crate::text::{escape_metrics, json_text};
+
+/// Which entries.
+#[derive(Args, Debug)]
+pub struct Selection {
+    /// Key of the entries. Without it: all.
+    pub key: Option<String>,
+    /// All keys that begin with KEY.
+    #[arg(long, requires = "key")]
+    pub prefix: bool,
+    /// Only entries of the member with this name, id or short id.
+    #[arg(short, long)]
+    pub member: Option<String>,
+    /// MEMBER is a whole id, even if no member has it now.
+    #[arg(long, requires = "member")]
+    pub exact_id: bool,
+    /// Shared values instead of entries. Each is shown with its last writer.
+    #[arg(long, conflicts_with = "member")]
+    pub shared: bool,
+}
 
 /// The id of the member whose entries are selected.
 fn owner(directory: &Directory, selection: &Selection) -> Outcome<Option<String>> {

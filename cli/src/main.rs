@@ -9,6 +9,7 @@ mod activity;
 mod agent;
 mod change;
 mod check;
+mod commands;
 mod directory;
 mod elections;
 mod events;
@@ -34,13 +35,13 @@ use clap::{CommandFactory, Parser};
 use cluster_gossip::{Config, new_key};
 use serde_json::json;
 
+use commands::{Cli, Command};
 use failure::{Failure, Outcome};
-use options::{Command, Options};
 use output::Output;
 
 fn main() -> ExitCode {
-    let options = || Options::try_parse().unwrap_or_else(|error| output::refuse(&error));
-    match lead::run_helper().unwrap_or_else(|| run(&options())) {
+    let cli = || Cli::try_parse().unwrap_or_else(|error| output::refuse(&error));
+    match lead::run_helper().unwrap_or_else(|| run(&cli())) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if let Some(text) = failure.text() {
@@ -51,9 +52,9 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(options: &Options) -> Outcome {
+fn run(Cli { options, command }: &Cli) -> Outcome {
     let mut out = Output::new(options.json);
-    match &options.command {
+    match command {
         Command::Members(filter) => members::members(options, &mut out, filter),
         Command::Get(selection) => look::get(options, &mut out, selection),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
@@ -79,12 +80,12 @@ fn run(options: &Options) -> Outcome {
         }
         Command::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Options::command(), "cluster-gossip", &mut script);
+            clap_complete::generate(*shell, &mut Cli::command(), "cluster-gossip", &mut script);
             out.bytes(&script)
         }
         Command::Man => {
             let mut page = Vec::new();
-            clap_mangen::Man::new(Options::command()).render(&mut page).map_err(Failure::output)?;
+            clap_mangen::Man::new(Cli::command()).render(&mut page).map_err(Failure::output)?;
             out.bytes(&page)
         }
     }

@@ -13,6 +13,7 @@ use crate::directory::{Directory, nobody};
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::{Output, accusation_json, member_json, time};
+use crate::text::fits;
 
 /// The statuses that a member can have.
 pub const STATUSES: [&str; 5] = ["alive", "suspect", "dead", "left", "banned"];
@@ -82,19 +83,6 @@ impl MemberFilter {
         let texts = [&self.name, &self.zone, &self.member];
         !self.status.is_empty() || !self.tag.is_empty() || texts.iter().any(|text| text.is_some())
     }
-}
-
-/// Whether a text fits a pattern, in which `*` stands for any text.
-pub fn fits(pattern: &str, text: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
-    let skip = |text| {
-        middle
-            .split('*')
-            .try_fold(text, |text: &str, part| Some(&text[text.find(part)? + part.len()..]))
-    };
-    between.and_then(skip).is_some()
 }
 
 /// A row of the list.
@@ -213,19 +201,4 @@ pub fn members(options: &Options, out: &mut Output, filter: &MemberFilter) -> Ou
         return Err(Failure::NotFound(text.into()));
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn star_stands_for_any_text() {
-        for pattern in ["web-10", "web*", "*10", "*", "w*b*1*", "web-*10"] {
-            assert!(fits(pattern, "web-10"), "{pattern}");
-        }
-        for pattern in ["web-1", "*1", "web-1*10", "w*1*b*", ""] {
-            assert!(!fits(pattern, "web-10"), "{pattern}");
-        }
-    }
 }

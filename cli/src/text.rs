@@ -1,4 +1,4 @@
-//! Makes the texts of others safe to show.
+//! Makes the texts of others safe to show, and matches wildcard patterns.
 
 use std::fmt::Write;
 
@@ -68,6 +68,19 @@ pub fn clip(text: &str, max: usize) -> String {
     }
 }
 
+/// Whether a text fits a pattern, in which `*` stands for any text.
+pub fn fits(pattern: &str, text: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
+    let skip = |text| {
+        middle
+            .split('*')
+            .try_fold(text, |text: &str, part| Some(&text[text.find(part)? + part.len()..]))
+    };
+    between.and_then(skip).is_some()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -88,5 +101,15 @@ mod tests {
         let text = json_text(&value);
         assert!(!text.chars().any(is_unsafe), "{text:?}");
         assert_eq!(serde_json::from_str::<serde_json::Value>(&text).unwrap(), value);
+    }
+
+    #[test]
+    fn star_stands_for_any_text() {
+        for pattern in ["web-10", "web*", "*10", "*", "w*b*1*", "web-*10"] {
+            assert!(fits(pattern, "web-10"), "{pattern}");
+        }
+        for pattern in ["web-1", "*1", "web-1*10", "w*1*b*", ""] {
+            assert!(!fits(pattern, "web-10"), "{pattern}");
+        }
     }
 }

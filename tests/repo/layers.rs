@@ -1,5 +1,6 @@
 //! Reads the imports of `src/`. Fails on an import from a higher layer, on an import from a higher
-//! room of a layer, and on files that import each other in a circle.
+//! room of a layer, and on files that import each other in a circle. The last rule also applies to
+//! `cli/src/`.
 //!
 //! Imports of test modules do not count. A re-exported item counts as one of the file that defines
 //! it. A file may import the type that it implements from a `mod.rs` above it, because the methods
@@ -119,7 +120,7 @@ fn read_sources(dir: &Path, module: &Names, sources: &mut BTreeMap<Names, String
         let name = entry.file_stem().and_then(|name| name.to_str()).expect("UTF-8").to_string();
         let child = match name.as_str() {
             "tests" | "testing" => continue,
-            "mod" | "lib" => module.clone(),
+            "mod" | "lib" | "main" => module.clone(),
             _ => [&module[..], &[name]].concat(),
         };
         if entry.is_dir() {
@@ -133,8 +134,12 @@ fn read_sources(dir: &Path, module: &Names, sources: &mut BTreeMap<Names, String
 
 /// The code of each module of `src/`, without tests and comments.
 pub(crate) fn sources() -> BTreeMap<Names, String> {
+    sources_in("src")
+}
+
+fn sources_in(dir: &str) -> BTreeMap<Names, String> {
     let mut files = BTreeMap::new();
-    read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &Vec::new(), &mut files);
+    read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join(dir), &Vec::new(), &mut files);
     files
 }
 
@@ -146,8 +151,8 @@ struct Sources {
 }
 
 impl Sources {
-    fn read() -> Sources {
-        let mut sources = Sources { files: sources(), origins: BTreeMap::new() };
+    fn read(dir: &str) -> Sources {
+        let mut sources = Sources { files: sources_in(dir), origins: BTreeMap::new() };
         for (module, code) in &sources.files {
             for statement in code.split("pub use ").skip(1) {
                 let end = statement.find(';').expect("the end of a use");
@@ -223,7 +228,7 @@ fn show(imports: &Imports) -> String {
 
 /// Fails if an import leads to a lower rank, that is upward. Modules without a rank do not count.
 fn assert_only_downward(rank: impl Fn(&Names) -> Option<usize>) {
-    let mut upward = Sources::read().imports();
+    let mut upward = Sources::read("src").imports();
     for (from, all) in &mut upward {
         all.retain(|to| rank(from).zip(rank(to)).is_some_and(|(from, to)| to < from));
         if *from == ["engine", "context"] {
@@ -254,7 +259,7 @@ fn rooms_import_only_lower_rooms() {
 #[test]
 fn each_part_of_the_engine_has_a_rank() {
     let (_, rooms) = ROOMS.iter().find(|(layer, _)| *layer == "engine").expect("in ROOMS");
-    for module in Sources::read().files.keys() {
+    for module in Sources::read("src").files.keys() {
         if let [layer, part, ..] = &module[..]
             && layer == "engine"
         {
@@ -266,8 +271,18 @@ fn each_part_of_the_engine_has_a_rank() {
 
 #[test]
 fn files_import_each_other_in_no_circle() {
-    let mut left = Sources::read().imports();
-    assert!(left.values().map(BTreeSet::len).sum::<usize>() > 500, "the imports were not found");
+    assert_no_cycles("src");
+}
+
+#[test]
+fn cli_has_no_import_cycles() {
+    assert_no_cycles("cli/src");
+}
+
+fn assert_no_cycles(dir: &str) {
+    let mut left = Sources::read(dir).imports();
+    let count = left.values().map(BTreeSet::len).sum::<usize>();
+    assert!(count > 2 * left.len(), "the imports of {dir} were not found");
     // Remove files that import no other, and files that no other imports, until only circles
     // remain.
     loop {

@@ -5,7 +5,7 @@ use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::LOOK_INTERVAL;
+use super::signals::LOOK_INTERVAL;
 
 /// Time between SIGTERM and SIGKILL.
 #[cfg(unix)]

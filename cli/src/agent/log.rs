@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Changes, Event, Filter, Node};
 use serde_json::{Value, json};
 
-use super::LOOK_INTERVAL;
+use super::signals::LOOK_INTERVAL;
 use crate::directory::Directory;
 use crate::events::{self, now};
 use crate::failure::{Failure, Outcome};

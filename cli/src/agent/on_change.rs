@@ -14,7 +14,8 @@ use serde_json::json;
 
 use super::children::Shell;
 use super::log::Notes;
-use super::{Agent, LOOK_INTERVAL};
+use super::options::Agent;
+use super::signals::LOOK_INTERVAL;
 use crate::directory::Directory;
 use crate::events;
 use crate::failure::{Failure, Outcome};

@@ -3,11 +3,15 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 
 use crate::failure::{Failure, Outcome};
+
+/// Interval at which threads look for signals, notes and the end.
+pub const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct Signals {
     /// SIGTERM or SIGINT has come.

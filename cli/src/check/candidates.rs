@@ -2,7 +2,7 @@
 
 use cluster_gossip::{Election, LeaderOptions, Member};
 
-use super::{Finding, NAMES_MAX, names};
+use super::finding::{Finding, NAMES_MAX, names};
 use crate::elections::{common_options, options_text};
 
 /// The problem of an election, if it has one.

@@ -4,6 +4,7 @@
 //! accused members itself, each with an observer of its own.
 
 mod candidates;
+mod finding;
 mod paths;
 
 use std::collections::BTreeSet;
@@ -18,22 +19,7 @@ use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options};
 use crate::output::{Output, ban_text};
 use crate::text::escape;
-
-/// Maximum number of accused members to visit, because each visit reads the whole state.
-const VISITS_MAX: usize = 8;
-
-/// Maximum number of members that a finding names.
-const NAMES_MAX: usize = 5;
-
-/// A problem of the cluster.
-struct Finding {
-    /// One word for scripts.
-    kind: &'static str,
-    /// Member id, address of a seed, or name of an election.
-    subject: String,
-    text: String,
-    remedy: String,
-}
+use finding::{Finding, VISITS_MAX, first_of, names};
 
 /// Prints all problems. Fails if there is one.
 pub fn check(options: &Options, out: &mut Output) -> Outcome {
@@ -183,19 +169,5 @@ fn of_ban(directory: &Directory, ban: &Ban) -> Finding {
         subject: ban.member.clone(),
         text: format!("{}, so its entries are hidden", ban_text(directory, ban)),
         remedy: "The command `unban` lifts the ban.".to_owned(),
-    }
-}
-
-/// The first members of a list, and the number of the others.
-fn names(members: &[Member]) -> String {
-    let names = members.iter().map(|m| if m.name().is_empty() { m.id() } else { m.name() });
-    first_of(&names.collect::<Vec<_>>())
-}
-
-fn first_of(all: &[&str]) -> String {
-    let names = &all[..all.len().min(NAMES_MAX)];
-    match all.len() - names.len() {
-        0 => names.join(", "),
-        more => format!("{} and {more} more", names.join(", ")),
     }
 }

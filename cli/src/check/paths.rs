@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use cluster_gossip::{Member, MemberStatus, Node, Value};
 
-use super::{Finding, VISITS_MAX, names};
+use super::finding::{Finding, VISITS_MAX, names};
 use crate::access::visit;
 use crate::failure::Outcome;
 use crate::options::Access;

@@ -7,8 +7,9 @@ use std::time::Duration;
 use cluster_gossip::{Changes, ErrorKind, Event, EventKinds, LeaderOptions, Node};
 use serde_json::json;
 
+use super::job::Job;
 use super::signals::Signals;
-use super::{Job, guard, launch, program};
+use super::{guard, launch, program};
 use crate::access::resident;
 use crate::events;
 use crate::failure::{Failure, Outcome};

@@ -11,8 +11,9 @@ use rustix::process::{
 };
 
 use super::guard::{self, Guard};
+use super::job::Job;
+use super::launch;
 use super::signals::Signals;
-use super::{Job, launch};
 
 /// The variable with the term. With the prefix of settings, a node in the program would refuse it.
 const TERM_VARIABLE: &str = "LEADER_TERM";

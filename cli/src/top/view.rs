@@ -7,7 +7,7 @@ use ratatui::style::{Color, Stylize};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::Paragraph;
 
-use super::Screen;
+use super::screen::Screen;
 use super::table::fitted;
 use crate::elections::rules_text;
 use crate::events;
