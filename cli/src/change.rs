@@ -24,7 +24,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Target {
     /// Name, id or short id of the member.
     pub member: String,
-    /// MEMBER is a whole id, even if no member has it now.
+    /// Treat MEMBER as a full id, even if no current member has that id.
     #[arg(long)]
     pub exact_id: bool,
 }
@@ -32,13 +32,15 @@ pub struct Target {
 /// The entry of `set`.
 #[derive(Args, Debug)]
 pub struct NewEntry {
+    /// Key of the entry.
     pub key: String,
+    /// Value to write, parsed according to --type.
     #[arg(allow_hyphen_values = true)]
     pub value: String,
-    /// Type of the value, as programs in all languages read it.
+    /// Type of the value, as applications will read it.
     #[arg(short = 't', long = "type", value_enum, default_value = "text")]
     pub kind: Kind,
-    /// End after this time, such as 90s or 1h.
+    /// Exit after this duration, such as 90s or 1h.
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub time: Option<Duration>,
 }
@@ -48,10 +50,10 @@ pub struct NewEntry {
 pub struct NewBan {
     #[command(flatten)]
     pub target: Target,
-    /// A text for people, which all members can read.
+    /// Human-readable reason, visible to all members.
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
-    /// End the ban after this time, such as 90s or 1h.
+    /// Lift the ban after this duration, such as 90s or 1h.
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub time: Option<Duration>,
 }

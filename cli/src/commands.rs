@@ -17,21 +17,22 @@ use crate::owners::Question;
 use crate::share::NewValue;
 
 const AFTER_HELP: &str = "\
-Settings of a node come from --config, then from environment variables such as
+Node settings are read from --config, then from environment variables such as
 CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_KEYS_FILE, then from the options above.
-A later one replaces an earlier one. Only `agent` takes id, name, tags, zone,
-weight, port, advertise, state_file and shared_file from the first two: they
-belong to a service.
+Later sources override earlier ones. Only `agent` takes its identity (id, name,
+tags, zone, weight, port, advertise, state_file and shared_file) from the file
+or the environment, so other commands can safely reuse a service's settings.
 
-A TIME has a unit, as in 500ms, 5s or 1h30m. A bare number is seconds.
+A TIME takes a unit, as in 500ms, 5s or 1h30m. A bare number means seconds.
 
-Exit status: 0 success, 1 nothing found, 2 wrong arguments or settings,
-3 no access to the cluster, 4 another failure, 5 `check` has found a problem.
-`lead` ends with the status of its program.";
+Exit status: 0 success, 1 nothing found, 2 invalid arguments or settings,
+3 cannot connect to the cluster, 4 any other failure, 5 `check` found a problem.
+`lead` exits with the status of its program.";
 
-/// Looks into a running Cluster Gossip cluster, or runs a member of one.
+/// Inspect and manage a running Cluster Gossip cluster, or run a standalone member.
 ///
-/// The address of one member is enough. The command reads as an observer, which no member notices.
+/// Pass the address of any one member with --address. Read-only commands connect as an observer, so
+/// they do not appear in the member list.
 #[derive(Debug, Parser)]
 #[command(name = "cluster-gossip", version, after_help = AFTER_HELP)]
 pub struct Cli {
@@ -43,90 +44,98 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Find crashed, stopped, separated and banned members, and name the remedy.
+    /// Diagnose problems in the cluster and suggest fixes.
     ///
-    /// Also show leaders and shared values, and find elections that can have two leaders or none.
-    /// With several addresses, also check that they belong to one cluster.
+    /// Reports crashed, stalled, partitioned and banned members, and elections that can have two
+    /// leaders or none. Also lists leaders and shared values. If you pass several addresses, checks
+    /// that they belong to the same cluster.
     Check,
-    /// List the members, ordered by name.
+    /// List members, sorted by name.
     Members(MemberFilter),
-    /// Print entries, or shared values.
+    /// Print entries or shared values.
     Get(Selection),
-    /// Print entries, and then each change of them and of the members.
+    /// Print entries, then stream entry changes and membership events.
     Watch {
         #[command(flatten)]
         selection: Selection,
-        /// End after this number of lines.
+        /// Exit after printing N lines.
         #[arg(long, value_name = "N")]
         count: Option<usize>,
     },
-    /// List the members that own a key, the first one first.
+    /// List the members that own a sharded key, primary first.
     Owners(Question),
-    /// Print the member that leads under a name. Without one, the status is 1.
+    /// Print the leader of an election. Exits with status 1 if there is none.
     Leader {
         /// Name of the election.
         name: String,
     },
-    /// Show members, leaders, changing entries and events, live in the terminal.
+    /// Show members, leaders, entries and events in a live terminal display.
     Top,
-    /// Serve a page about the cluster, metrics and a health check over HTTP.
+    /// Serve a web UI, metrics and a health check over HTTP.
     ///
-    /// Everything is read-only and without a password: who reaches the port can read the state.
+    /// The server is read-only and has no authentication: anyone who can connect to it can read the
+    /// cluster's state.
     Serve {
-        /// Address to listen at.
+        /// Address to listen on.
         #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:4780")]
         listen: SocketAddr,
     },
-    /// Print a page about the cluster: members, their entries, bans.
+    /// Print a report on members, their entries, and bans.
     Describe,
-    /// Print the metrics of this observer in the text format of Prometheus.
+    /// Print this observer's metrics in the Prometheus text format.
     Metrics,
-    /// Write the whole state as a protobuf message (`cluster.gossip.GossipState`), or as JSON.
+    /// Export the members' entries as protobuf or JSON. Shared values are not included.
+    ///
+    /// The protobuf message is `cluster.gossip.GossipState`. To export shared values, use
+    /// `cluster-gossip get --shared --json`.
     Snapshot {
-        /// Where to write it. Without it: the standard output.
+        /// Output file. Defaults to standard output.
         file: Option<PathBuf>,
     },
-    /// Join as a member, set an entry, and keep it until interrupted.
+    /// Join as a member and publish an entry until interrupted.
     ///
-    /// An entry belongs to the member that has set it, and goes with it.
+    /// An entry exists only as long as the member that set it. Use `share` for a value that remains
+    /// after the CLI exits.
     Set(NewEntry),
-    /// Write a shared value, which stays when this command has ended.
+    /// Write a shared value, which remains after the CLI exits.
     ///
-    /// It ends when a majority of the members holds the value, and one of them can inherit it.
+    /// Succeeds once a majority of the members has the value, including at least one member that
+    /// can keep it after the CLI leaves.
     Share(NewValue),
-    /// Delete a shared value, whoever has written it.
+    /// Delete a shared value, regardless of which member wrote it.
     Unshare {
-        /// Key of the value.
+        /// Key of the shared value.
         key: String,
     },
-    /// Run a program on one host only: while this command leads.
+    /// Run a program on only one host at a time, using leader election.
     ///
-    /// If the lease is not renewed, the program's process group gets SIGTERM, and SIGKILL before
-    /// the lease ends. The command then stands again. When the program ends by itself, the command
-    /// resigns and ends with its status. Signals are passed on.
+    /// The program runs while this process is the leader. If the lease is not renewed, the
+    /// program's process group gets SIGTERM and then SIGKILL before the lease expires, and `lead`
+    /// campaigns again. When the program exits on its own, `lead` resigns and exits with the same
+    /// status. Signals are forwarded to the program.
     Lead(Job),
-    /// Ban a member, for a time or until the ban is lifted.
+    /// Ban a member, temporarily or until the ban is lifted.
     Ban(NewBan),
-    /// Lift the ban of a member.
+    /// Lift a member's ban.
     Unban(Target),
-    /// Run a member without a program: as a seed, or beside a program in any language.
+    /// Run a standalone member, as a seed node or as a sidecar for an application.
     ///
-    /// It listens at port 4711 unless the setting bind has another, and needs no address. It logs
-    /// events, reloads its settings on SIGHUP, and leaves on SIGTERM and SIGINT.
+    /// The agent listens on port 4711 unless you set `bind`, and does not require --address. It
+    /// logs events, reloads its settings on SIGHUP, and leaves the cluster on SIGTERM or SIGINT.
     Agent(Agent),
-    /// List the settings, with their defaults.
+    /// List node settings and their defaults.
     Settings {
-        /// Only this one.
+        /// Show only this setting.
         name: Option<String>,
     },
-    /// Make a key for a sealed cluster.
+    /// Generate an encryption key.
     Keygen,
-    /// Print the completions for a shell.
+    /// Print a shell completion script.
     Completions {
-        /// Name of the shell.
+        /// Shell to generate completions for.
         shell: Shell,
     },
-    /// Print the manual page.
+    /// Print the man page.
     Man,
 }
 

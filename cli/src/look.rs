@@ -21,18 +21,18 @@ use crate::text::{escape_metrics, json_text};
 /// Which entries.
 #[derive(Args, Debug)]
 pub struct Selection {
-    /// Key of the entries. Without it: all.
+    /// Key to select. Defaults to all keys.
     pub key: Option<String>,
-    /// All keys that begin with KEY.
+    /// Select all keys that start with KEY.
     #[arg(long, requires = "key")]
     pub prefix: bool,
-    /// Only entries of the member with this name, id or short id.
+    /// Select only the entries of the member with this name, id or short id.
     #[arg(short, long)]
     pub member: Option<String>,
-    /// MEMBER is a whole id, even if no member has it now.
+    /// Treat MEMBER as a full id, even if no current member has that id.
     #[arg(long, requires = "member")]
     pub exact_id: bool,
-    /// Shared values instead of entries. Each is shown with its last writer.
+    /// Select shared values instead of entries. Each is shown with its last writer.
     #[arg(long, conflicts_with = "member")]
     pub shared: bool,
 }

@@ -21,22 +21,22 @@ pub const STATUSES: [&str; 5] = ["alive", "suspect", "dead", "left", "banned"];
 /// Which members. A member must pass all filters.
 #[derive(Args, Debug, Default)]
 pub struct MemberFilter {
-    /// Also banned members, and those that have died lately.
+    /// Include banned and recently dead members.
     #[arg(long)]
     pub all: bool,
-    /// Only members with this status. May be repeated.
+    /// Filter by status. Can be repeated.
     #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(STATUSES))]
     pub status: Vec<String>,
-    /// Only members with this tag. May be repeated, and then all must fit.
+    /// Filter by tag. Repeat the option to require several tags.
     #[arg(long, value_name = "NAME[=VALUE]")]
     pub tag: Vec<String>,
-    /// Only members with this name, in which * stands for any text.
+    /// Filter by name, with * as a wildcard.
     #[arg(long, value_name = "PATTERN")]
     pub name: Option<String>,
-    /// Only members in this zone.
+    /// Filter by zone.
     #[arg(long)]
     pub zone: Option<String>,
-    /// Only the member with this name, id or short id, whatever its status.
+    /// Show only the member with this name, id or short id, regardless of its status.
     #[arg(short, long)]
     pub member: Option<String>,
 }

@@ -11,7 +11,7 @@ use cluster_gossip::Config;
 pub struct Options {
     #[command(flatten)]
     pub access: Access,
-    /// Print JSON: one value, or one in each line for `watch`, `agent` and `lead`.
+    /// Print JSON. `watch`, `agent` and `lead` print one value per line.
     #[arg(long, global = true)]
     pub json: bool,
 }
@@ -19,22 +19,22 @@ pub struct Options {
 /// How to reach the cluster.
 #[derive(Args, Debug)]
 pub struct Access {
-    /// Address of a member, or another form of a seed such as dnssrv+NAME. May be repeated.
+    /// Address of a member, or any other seed such as dnssrv+NAME. Can be repeated.
     #[arg(short, long, visible_alias = "seeds", value_name = "HOST:PORT", global = true)]
     pub address: Vec<String>,
-    /// Name of the cluster. Without it, the member is asked, unless the cluster is sealed.
+    /// Cluster name. Detected automatically, unless the cluster is encrypted.
     #[arg(short, long, value_name = "NAME", global = true)]
     pub cluster: Option<String>,
-    /// File with the keys of a sealed cluster.
+    /// File with the cluster's encryption keys.
     #[arg(long, value_name = "FILE", global = true)]
     pub keys_file: Option<String>,
-    /// File with settings, one NAME=VALUE in each line.
+    /// Settings file, with one NAME=VALUE per line.
     #[arg(long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
-    /// Any other setting; `cluster-gossip settings` lists them.
+    /// Override a node setting. Can be repeated; see `cluster-gossip settings`.
     #[arg(short = 'o', long = "setting", value_name = "NAME=VALUE", global = true)]
     pub settings: Vec<String>,
-    /// Give up after this time without progress.
+    /// Give up after this long without progress.
     #[arg(long, value_name = "TIME", default_value = "10", value_parser = duration)]
     #[arg(global = true)]
     pub timeout: Duration,
@@ -56,7 +56,7 @@ pub enum Kind {
     Int,
     Double,
     Bool,
-    /// Bytes without a type.
+    /// Raw bytes.
     Bytes,
 }
 

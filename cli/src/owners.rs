@@ -12,16 +12,16 @@ use crate::output::{Output, member_json};
 /// The options of `owners`.
 #[derive(Args, Debug)]
 pub struct Question {
-    /// Any text, such as the name of a job. It needs no entry.
+    /// Any string, such as a job name. It does not have to be the key of an entry.
     key: String,
-    /// Number of owners. There are fewer if there are fewer members.
+    /// Number of owners to list, if the cluster has that many members.
     #[arg(long, value_name = "N", default_value = "1", allow_negative_numbers = true)]
     #[arg(value_parser = count)]
     count: usize,
-    /// Only members with this tag own keys.
+    /// Consider only members with this tag.
     #[arg(long, value_name = "NAME=VALUE", value_parser = tag)]
     tag: Option<(String, String)>,
-    /// No zone gets a second owner before each has one.
+    /// Spread the owners evenly across zones.
     #[arg(long)]
     zones: bool,
 }

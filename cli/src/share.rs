@@ -29,14 +29,15 @@ const HEIR_TIMEOUT: Duration = Duration::from_secs(1);
 /// The options of `share`.
 #[derive(Args, Debug)]
 pub struct NewValue {
-    /// Key of the value. Shared values have other keys than entries.
+    /// Key of the shared value. Shared values and entries have separate key spaces.
     key: String,
+    /// Value to write, parsed according to --type.
     #[arg(allow_hyphen_values = true)]
     value: String,
-    /// Type of the value, as programs in all languages read it.
+    /// Type of the value, as applications will read it.
     #[arg(short = 't', long = "type", value_enum, default_value = "text")]
     kind: Kind,
-    /// Delete the value after this time, such as 90s or 1h.
+    /// Time to live (TTL) of the value, such as 90s or 1h.
     #[arg(long = "for", visible_alias = "ttl", value_name = "TIME", value_parser = duration)]
     time: Option<Duration>,
 }

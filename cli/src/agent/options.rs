@@ -10,26 +10,29 @@ use crate::options::duration;
 /// The options of `agent`.
 #[derive(Args, Debug)]
 pub struct Agent {
-    /// Publish this text while the agent runs. May be repeated.
+    /// Publish a string entry while the agent runs. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_and_value)]
     pub(super) set: Vec<(String, String)>,
-    /// Publish lines of the standard input, as {"key":"load","value":0.7}. Leave at its end.
+    /// Publish entries from JSON lines on standard input, and leave when the input closes.
+    ///
+    /// Each line is an object such as {"key":"load","value":0.7}. A null value deletes the entry.
+    /// The optional fields are "type", and "ttl" in seconds.
     #[arg(long)]
     pub(super) stdin: bool,
-    /// Run this line of the shell for each change. It reads the change as a line of JSON.
+    /// Run a shell command on every change, with the change as a JSON line on standard input.
     #[arg(long, value_name = "COMMAND")]
     pub(super) on_change: Option<String>,
-    /// End a run of that command after this time. 0: never.
+    /// Kill the --on-change command after this duration. 0 disables the timeout.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     #[arg(requires = "on_change")]
     pub(super) on_change_timeout: Duration,
-    /// Log only entries with this key, and run the command only for them.
+    /// Log only entries with this key, and run --on-change only for them.
     #[arg(long, group = "selection")]
     pub(super) key: Option<String>,
-    /// The same for all keys that begin with PREFIX.
+    /// Like --key, for all keys that start with PREFIX.
     #[arg(long, group = "selection")]
     pub(super) prefix: Option<String>,
-    /// Log no entries, and run the command only for changes of members.
+    /// Do not log entries, and run --on-change only for membership events.
     #[arg(long, group = "selection")]
     no_entries: bool,
 }

@@ -11,18 +11,18 @@ use crate::options::duration;
 #[derive(Args, Debug)]
 #[cfg_attr(not(unix), allow(dead_code))]
 pub struct Job {
-    /// Name of the election. All candidates under it need the same quorum and lease.
+    /// Name of the election. All of its candidates must use the same quorum and lease.
     pub(super) name: String,
-    /// Number of candidates that must agree: more than half of all that ever run at once.
+    /// Number of candidates that must agree. Use a majority of your peak candidate count.
     ///
-    /// With 0 there is no vote, and each side of a partition runs the program.
+    /// With 0 there is no vote, so each side of a network partition runs the program.
     #[arg(long, value_name = "N", default_value = "0", allow_negative_numbers = true)]
     #[arg(value_parser = quorum)]
     pub(super) quorum: usize,
-    /// Time after which a silent leader is replaced: 500ms to 60s.
+    /// Time after which an unresponsive leader is replaced, from 500ms to 60s.
     #[arg(long, value_name = "TIME", default_value = "3s", value_parser = duration)]
     pub(super) lease: Duration,
-    /// The program and its arguments. The variable LEADER_TERM has the term.
+    /// Program to run, and its arguments. It gets the term (a fencing token) in $LEADER_TERM.
     #[arg(last = true, required = true)]
     pub(super) program: Vec<OsString>,
 }

@@ -174,13 +174,13 @@ async function readTable(path, noteIfCut = "") {
 
 function readShared() {
   const query = new URLSearchParams({ limit: ENTRIES_MAX, prefix: element("shared-prefix").value });
-  return readTable(`api/shared?${query}`, `Only the first ${ENTRIES_MAX} values.`);
+  return readTable(`api/shared?${query}`, `Showing the first ${ENTRIES_MAX} values.`);
 }
 
 function readEntries() {
   const query = new URLSearchParams({ limit: ENTRIES_MAX, prefix: element("prefix").value });
   if (element("member").value) query.set("member", element("member").value);
-  return readTable(`api/entries?${query}`, `Only the ${ENTRIES_MAX} entries that change most.`);
+  return readTable(`api/entries?${query}`, `Showing the ${ENTRIES_MAX} most active entries.`);
 }
 
 // `trouble` says why the answers are only what was known last.
@@ -192,7 +192,7 @@ function show([cluster, known, entries, spread, leaders, shared], trouble) {
   document.title = element("cluster").textContent = safe(cluster.cluster);
   document.body.className = trouble ? "stale" : "";
   const count = members.filter((member) => member.status === "alive").length;
-  if (trouble) showState(`${trouble}: this is what was known last`, "failed");
+  if (trouble) showState(`${trouble}: showing the last known state`, "failed");
   else showState(`${cluster.state}, ${count} members alive`, cluster.state);
   showRing(cluster, members);
   showAccused(cluster.accused, labelOf);
@@ -226,9 +226,9 @@ async function run() {
       readTable("api/leaders"),
       readShared(),
     ]);
-    if (answers[0].state !== "joined") trouble = "no member answers";
+    if (answers[0].state !== "joined") trouble = "no member responds";
   } catch (error) {
-    trouble = `no answer from the command (${error.message})`;
+    trouble = `no response from cluster-gossip serve (${error.message})`;
   }
   // The answers to an earlier input may come later.
   if (number !== runs) return;

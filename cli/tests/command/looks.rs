@@ -208,5 +208,5 @@ fn page_shows_bans_and_exact_values_and_admits_a_lost_cluster() {
     last.0.kill().unwrap();
     until("the cluster is lost", || http(&address, "localhost", "/healthz").0 == 503);
     let page = browse(&address);
-    assert!(page.contains("no member answers") && !page.contains(r#""alive""#), "{page}");
+    assert!(page.contains("no member responds") && !page.contains(r#""alive""#), "{page}");
 }
