@@ -25,7 +25,7 @@ func As[T Plain](value Value) (T, error) {
 	var out T
 	if !assign(reflect.ValueOf(&out).Elem(), value) {
 		return out, newError(ErrWrongType,
-			fmt.Sprintf("the value is %s, which is no %T", describe(value), out))
+			fmt.Sprintf("the value is %s, which cannot be read as %T", describe(value), out))
 	}
 	return out, nil
 }

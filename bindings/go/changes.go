@@ -120,7 +120,7 @@ func (i inbox) free() {
 func (n *Node) Subscribe(filter Filter) (*Subscription, error) {
 	defer runtime.KeepAlive(n)
 	if filter.Key != "" && filter.Prefix != "" {
-		return nil, newError(ErrInvalidArgument, "a filter has a Key or a Prefix, not both")
+		return nil, newError(ErrInvalidArgument, "set either Filter.Key or Prefix, not both")
 	}
 	kinds := filter.Kinds
 	if kinds == 0 {

@@ -65,14 +65,14 @@ func (n *Node) TopologyConsensus() (*Consensus, error) {
 func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 	defer runtime.KeepAlive(n)
 	if on.Topology && (on.KeyPart != KeyPart{} || on.Part != nil) {
-		return nil, newError(ErrInvalidArgument, "an Agreement has a Key or a Topology, not both")
+		return nil, newError(ErrInvalidArgument, "set either Agreement.Key or Topology, not both")
 	}
 	if !on.Topology && on.Key == "" {
 		return nil, newError(ErrInvalidKey, "the key is empty")
 	}
 	if on.Part != nil {
 		if on.Field != "" {
-			return nil, newError(ErrInvalidArgument, "an Agreement has a Field or a Part, not both")
+			return nil, newError(ErrInvalidArgument, "set either Agreement.Field or Part, not both")
 		}
 		on.Field = "?"
 	}

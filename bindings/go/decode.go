@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-var errRecord = errors.New("clustergossip: a packed record of the library is malformed")
+var errRecord = errors.New("clustergossip: the library returned a malformed packed record")
 
 // texts are the expected texts of an entry. A text that matches needs no copy.
 type texts struct {

@@ -72,7 +72,7 @@ func parseEnum[T enum](out *T, text string, names map[T]string) error {
 	}
 	number, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || int64(T(number)) != number {
-		return newError(ErrInvalidArgument, fmt.Sprintf("%.100q is no %T; use one of %s", text,
+		return newError(ErrInvalidArgument, fmt.Sprintf("%.100q is not a %T; use one of %s", text,
 			*out, strings.Join(slices.Sorted(maps.Values(names)), ", ")))
 	}
 	*out = T(number)

@@ -13,7 +13,7 @@ import "runtime"
 func (n *Node) Append(key string, value Value, keep int) (uint64, error) {
 	defer runtime.KeepAlive(n)
 	if keep < 0 {
-		return 0, newError(ErrInvalidArgument, "a journal cannot keep fewer than 0 entries")
+		return 0, newError(ErrInvalidArgument, "the journal size must not be negative")
 	}
 	return n.id.append(key, value, keep)
 }
@@ -23,7 +23,7 @@ func (n *Node) Append(key string, value Value, keep int) (uint64, error) {
 func (n *Node) ReadJournal(member, key string, after uint64, max int) ([]Entry, error) {
 	defer runtime.KeepAlive(n)
 	if max < 0 {
-		return nil, newError(ErrInvalidArgument, "a journal has no fewer than 0 entries to read")
+		return nil, newError(ErrInvalidArgument, "the entry count must not be negative")
 	}
 	list, err := gossip_journal_get(n.id, member, key, after, max)
 	if err != nil {

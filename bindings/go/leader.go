@@ -13,7 +13,7 @@ import (
 )
 
 // ErrTermEnded is the cause of the context of [Node.Leading] if the node has lost its lease.
-var ErrTermEnded = errors.New("this node does not lead any more")
+var ErrTermEnded = errors.New("this node is no longer the leader")
 
 // LeaderOptions are the options of [Node.Leading]. All candidates under a name need the same Quorum
 // and Lease.

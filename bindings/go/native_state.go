@@ -39,12 +39,12 @@ func contentOf(value Value, bits *uint64) (content, error) {
 	case Message:
 		if value.TypeURL == "" {
 			return content{}, newError(ErrInvalidArgument,
-				"a Message has no TypeURL; plain bytes are Bytes")
+				"Message.TypeURL must not be empty; use Bytes for plain bytes")
 		}
 		return content{valueMessage, value.Bytes, value.TypeURL}, nil
 	default:
 		return content{}, newError(ErrInvalidArgument, fmt.Sprintf(
-			"a value is Bytes, Text, Bool, Int, Float, JSON or Message, not %v",
+			"the value must be Bytes, Text, Bool, Int, Float, JSON or Message, not %v",
 			reflect.TypeOf(value)))
 	}
 }

@@ -8,7 +8,7 @@ import "strings"
 
 func (n nodeID) watchHeld(seq uint64, holders Holders) (watchID, error) {
 	if holders.named && len(holders.members) == 0 {
-		return 0, newError(ErrInvalidArgument, "HeldByMembers has no member id")
+		return 0, newError(ErrInvalidArgument, "HeldByMembers needs at least one member id")
 	}
 	var ids strings.Builder
 	for _, member := range holders.members {

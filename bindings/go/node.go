@@ -205,7 +205,7 @@ func (n *Node) write(key string, value Value, options []SetOption, shared bool) 
 		if option.limited {
 			if option.ttl <= 0 {
 				return 0, newError(ErrInvalidArgument,
-					"a time to live is positive, not "+option.ttl.String())
+					"the TTL must be positive, not "+option.ttl.String())
 			}
 			// Rounded up, because a time to live of 0 stands for none.
 			ttlMS = int64((option.ttl-1)/time.Millisecond) + 1

@@ -41,7 +41,7 @@ func ownerChoice(options []OwnerOption) (OwnerOption, error) {
 		}
 		if option.tag != "" && all.tag != "" && option.tag != all.tag {
 			return all, newError(ErrInvalidArgument, fmt.Sprintf(
-				"owners have one tag, not both %q and %q", all.tag, option.tag))
+				"only one tag is allowed, got %q and %q", all.tag, option.tag))
 		}
 		all.tag, all.flags = cmp.Or(option.tag, all.tag), all.flags|option.flags
 	}

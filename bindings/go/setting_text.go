@@ -43,7 +43,7 @@ func settingText(value any, row Setting) (string, error) {
 	case (kind == reflect.Slice || kind == reflect.Array) && v.Type().Elem().Kind() != reflect.Uint8:
 		return listText(v)
 	}
-	return "", fmt.Errorf("a value of type %T cannot be written as text", value)
+	return "", fmt.Errorf("a value of type %T cannot be converted to a string", value)
 }
 
 // pointee follows pointers, unless they have a String method of their own. It returns nil for a nil
@@ -89,10 +89,10 @@ func itemText(item reflect.Value, what string) (string, error) {
 	value := pointee(item.Interface())
 	text, is := scalarText(value)
 	if !is {
-		return "", fmt.Errorf("%s is %T, but must be a text, number or bool", what, value)
+		return "", fmt.Errorf("%s is %T, but must be a string, number or bool", what, value)
 	}
 	if strings.Contains(text, ",") {
-		return "", fmt.Errorf("%s contains a comma, which separates items; give each by itself", what)
+		return "", fmt.Errorf("%s contains a comma, which separates items; pass a slice instead", what)
 	}
 	return text, nil
 }

@@ -16,7 +16,7 @@ import (
 // with ErrLeft, ErrBanned or ErrFailed if the node is in that state.
 func (n *Node) WaitForMembers(ctx context.Context, alive int) error {
 	if alive < 0 {
-		return newError(ErrInvalidArgument, "a number of members is not negative")
+		return newError(ErrInvalidArgument, "the member count must not be negative")
 	}
 	return n.await(ctx, waitMembers, uint64(alive))
 }

@@ -195,7 +195,7 @@ TEST(errors_name_the_argument) {
     const auto invalid = GOSSIP_ERR_INVALID_ARGUMENT;
     auto node = open("a");
     auto queue = *cg::queue::try_create();
-    CHECK(fails(node.try_owners("k", -1), invalid, "count of owners is -1"));
+    CHECK(fails(node.try_owners("k", -1), invalid, "owner count is -1"));
     CHECK(fails(node.try_owns("k", 1, {"db"}), invalid, "\"db\""));
     CHECK(fails(node.try_owns("k", 1, {"a=\0"sv}), invalid, "zero byte"));
     CHECK(fails(node.try_subscribe_owners("db", queue), invalid, "\"db\""));

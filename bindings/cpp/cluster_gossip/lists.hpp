@@ -99,7 +99,7 @@ public:
             if (const auto found = number()) return *found;
         } else {
             static_assert(std::is_same_v<T, std::string_view>,
-                          "a value is read as bool, text, double or an integer");
+                          "the requested type must be bool, text, double or an integer");
             if (const auto found = text()) return *found;
         }
         return error(GOSSIP_ERR_WRONG_TYPE, "the entry \"" + std::string(key()) + "\" holds " +

@@ -49,7 +49,7 @@ public:
     result<subscription> try_subscribe_owners(std::string_view tag, F function, H on_error = {}) {
         static_assert(!CLUSTER_GOSSIP_EXCEPTIONS || !std::is_same_v<H, detail::no_error_handler> ||
                           std::is_nothrow_invocable_v<F &, const event &>,
-                      "give an error handler as third argument, or declare the function noexcept");
+                      "pass an error handler as the third argument, or use a noexcept function");
         using context = detail::callback<F, H>;
         std::unique_ptr<context> user(new context{std::move(function), std::move(on_error)});
         auto made = listen(tag, [&](const char *text, gossip_sub *out) {
@@ -79,7 +79,7 @@ public:
 private:
     template <class T, class F>
     result<T> rank(F function, bytes_view key, std::int64_t count, owner_options how) const {
-        const auto number = detail::not_negative(count, "the count of owners");
+        const auto number = detail::not_negative(count, "the owner count");
         if (!number) return number.error();
         const auto tag = detail::without_nul(how.tag, "the tag");
         if (!tag) return tag.error();

@@ -70,7 +70,7 @@ result<M> try_unpack(const entry &from) {
                          (url.empty() ? "plain bytes" : std::string(url)) + ", not " + wanted);
     if (!content.ParseFromArray(from.data().data(), static_cast<int>(from.data().size())))
         return error(GOSSIP_ERR_WRONG_TYPE, "the entry \"" + std::string(from.key()) + "\" of " +
-                                                std::string(from.member()) + " is no valid " +
+                                                std::string(from.member()) + " is not a valid " +
                                                 wanted);
     return content;
 }

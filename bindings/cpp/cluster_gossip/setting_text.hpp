@@ -32,7 +32,7 @@ inline result<std::string> setting_text(const std::vector<std::string> &items) {
         ++number;
         if (item.find(',') != std::string::npos)
             return error(GOSSIP_ERR_INVALID_ARGUMENT,
-                         "item " + std::to_string(number) + " has a comma, which separates items");
+                         "item " + std::to_string(number) + " must not contain a comma");
         all += (all.empty() ? "" : ",") + item;
     }
     return all;
@@ -42,7 +42,7 @@ inline result<std::string> setting_text(const std::map<std::string, std::string>
     for (const auto &[name, value] : pairs) {
         if (name.find('=') != std::string::npos)
             return error(GOSSIP_ERR_INVALID_ARGUMENT,
-                         "the name of item " + std::to_string(items.size() + 1) + " has a '='");
+                         "the name of item " + std::to_string(items.size() + 1) + " contains '='");
         items.push_back(name + "=" + value);
     }
     return setting_text(items);

@@ -240,7 +240,7 @@ private:
         if (ttl < 0)
             return error(GOSSIP_ERR_INVALID_ARGUMENT,
                          "a time to live of " + std::to_string(ttl) +
-                             " ms has passed already: give none for no limit");
+                             " ms is negative: omit it for no expiry");
         std::uint64_t seq = 0;
         const auto plain = [&](std::int32_t kind, const void *data, std::size_t size, char *why) {
             return put_plain(self(), detail::data(key), key.size(), kind, data, size, ttl, flags,
@@ -294,7 +294,7 @@ private:
             if (!type_url) return type_url.error();
             status = typed(type_url->c_str(), content->data.data(), content->data.size(), message);
         } else {
-            return error(status, "there is no value to set: erase deletes an entry");
+            return error(status, "no value given: use erase to delete an entry");
         }
         return detail::outcome(status, message);
     }

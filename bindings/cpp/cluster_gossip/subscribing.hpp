@@ -49,7 +49,7 @@ public:
     result<subscription> try_subscribe(const filter &f, F function) {
 #if CLUSTER_GOSSIP_EXCEPTIONS
         static_assert(std::is_nothrow_invocable_v<F &, const event &>,
-                      "give an error handler for exceptions as third argument, or declare the "
+                      "pass an error handler as the third argument, or declare the "
                       "function noexcept");
 #endif
         return try_subscribe(f, std::move(function), detail::no_error_handler{});

@@ -155,7 +155,7 @@ inline constexpr bool is_character = std::is_same_v<V, char> || std::is_same_v<V
 /// would turn a string literal into true before C++20. A null pointer gives no value.
 template <class V>
 value_view view_of(const V &v) {
-    static_assert(!std::is_null_pointer_v<V>, "there is no value to set: erase deletes an entry");
+    static_assert(!std::is_null_pointer_v<V>, "no value given: use erase to delete an entry");
     static_assert(!is_character<V>,
                   "a character is neither text nor a number: use a string, or cast it to int");
     if constexpr (std::is_same_v<V, value_view>) {
@@ -183,7 +183,7 @@ value_view view_of(const V &v) {
     } else {
         static_assert(
             std::is_convertible_v<const V &, bytes_view>,
-            "a value is bytes, text, bool, a number, json or a message");
+            "the value must be bytes, text, bool, a number, json or a message");
         return bytes_view(v);
     }
 }

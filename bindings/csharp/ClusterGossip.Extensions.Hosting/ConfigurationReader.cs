@@ -69,7 +69,7 @@ namespace ClusterGossip.Extensions.Hosting
             if (items.FirstOrDefault(item => !item.IsNumbered) is Part named)
             {
                 throw Misplaced(
-                    given, named, setting.Type == "list" ? "a text or an array" : "one value");
+                    given, named, setting.Type == "list" ? "a string or an array" : "one value");
             }
             return items.Length == 0 ? Scalar(given.Text, setting) : Filled(items);
         }
@@ -150,7 +150,7 @@ namespace ClusterGossip.Extensions.Hosting
             Clock(given.Text!) is TimeSpan time
                 && (time >= TimeSpan.Zero || time == Timeout.InfiniteTimeSpan)
                 ? time
-                : Parsed(given, "a duration of 0 to 24h, as 10s or 00:00:10", text =>
+                : Parsed(given, "a duration of 0 to 24h, such as 10s or 00:00:10", text =>
                     new NodeSettings { ["bootstrap_timeout"] = text }.BootstrapTimeout!.Value);
 
         private static bool Switch(LayeredValue given) =>
@@ -175,6 +175,6 @@ namespace ClusterGossip.Extensions.Hosting
         private static InvalidOperationException Misplaced(LayeredValue given, Part item,
             string form) =>
             new InvalidOperationException(
-                $"{LayeredValue.Shown(item.Path)} is no setting; give {given.Path} {form}");
+                $"{LayeredValue.Shown(item.Path)} is not a setting; give {given.Path} {form}");
     }
 }

@@ -42,13 +42,13 @@ namespace ClusterGossip.Extensions.Hosting
             if (takesPart && synced && !node.IsSynced)
             {
                 takesPart = false;
-                text = "The node does not know the state of its cluster yet.";
+                text = "The node has not synced with its cluster yet.";
             }
             if (takesPart && synced && services.GetService<IHostApplicationLifetime>()
                 ?.ApplicationStopping.IsCancellationRequested == true)
             {
                 takesPart = false;
-                text = "The host stops.";
+                text = "The host is stopping.";
             }
             return Task.FromResult(takesPart
                 ? HealthCheckResult.Healthy(text)

@@ -16,40 +16,40 @@ namespace ClusterGossip.Extensions.Hosting
         private static readonly Action<ILogger, string, ChangeKind, string, Exception?> Failed =
             LoggerMessage.Define<string, ChangeKind, string>(LogLevel.Error,
                 new EventId(2, "HandlerFailed"),
-                "{Node}: A handler has failed, at {Kind} of {Key}");
+                "{Node}: A handler failed on a {Kind} event for {Key}");
 
         private static readonly Action<ILogger, string, string, Exception?> Unsynced = Define(
             LogLevel.Warning, new EventId(3, nameof(NotSynced)),
-            "{Node}: The host starts before the node knows the state of its cluster: {Reason}");
+            "{Node}: The host is starting before the node has synced: {Reason}");
 
         private static readonly Action<ILogger, string, string, Exception?> Unopened = Define(
             LogLevel.Information, new EventId(4, nameof(NotOpened)),
-            "{Node}: The host does not open the node, because {Reason}");
+            "{Node}: The node is not opened, because {Reason}");
 
         private static readonly Action<ILogger, string, Exception?> TimedOut =
             LoggerMessage.Define<string>(LogLevel.Warning, new EventId(5, nameof(StopTimedOut)),
-                "{Node}: ShutdownTimeout has passed. The node has announced its departure, and the"
-                + " stop does not wait for acknowledgements or handlers");
+                "{Node}: ShutdownTimeout expired. The node has announced that it is leaving, and"
+                + " shutdown will not wait for acknowledgements or handlers");
 
         private static readonly Action<ILogger, string, string, Exception?> Changed = Define(
             LogLevel.Information, new EventId(6, nameof(SettingChanged)),
-            "{Node}: The setting {Setting} follows the changed configuration");
+            "{Node}: Applied the new value of {Setting}");
 
         private static readonly Action<ILogger, string, string, Exception?> Restart = Define(
             LogLevel.Warning, new EventId(7, nameof(RestartNeeded)),
-            "{Node}: The change of {Setting} counts only after a restart");
+            "{Node}: The change to {Setting} takes effect after a restart");
 
         private static readonly Action<ILogger, string, string, Exception?> Refused = Define(
             LogLevel.Warning, new EventId(8, nameof(ChangeRefused)),
-            "{Node}: A change of the configuration is refused: {Reason}");
+            "{Node}: A configuration change was rejected: {Reason}");
 
         private static readonly Action<ILogger, string, Exception?> Drains =
             LoggerMessage.Define<string>(LogLevel.Information, new EventId(9, nameof(Draining)),
-                "{Node}: The host stops, so the node leaves its keys to other members");
+                "{Node}: The host is stopping; handing keys over to other members");
 
         private static readonly Action<ILogger, string, string, Exception?> Keeps = Define(
             LogLevel.Information, new EventId(10, nameof(NotDraining)),
-            "{Node}: The node does not drain: {Reason}");
+            "{Node}: The node is not draining: {Reason}");
 
         private readonly ConcurrentDictionary<(string, ChangeKind, int), Action<string>> writers =
             new ConcurrentDictionary<(string, ChangeKind, int), Action<string>>();

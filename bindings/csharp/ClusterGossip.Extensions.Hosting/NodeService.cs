@@ -116,7 +116,7 @@ namespace ClusterGossip.Extensions.Hosting
         {
             if (IsBuild || !IsEnabled || await IsReplacedAsync().ConfigureAwait(false))
             {
-                log.NotOpened(name, IsBuild ? "a build runs the program"
+                log.NotOpened(name, IsBuild ? "the program was started by a build"
                     : IsEnabled ? "another service replaces it" : "Enabled is false");
                 return;
             }

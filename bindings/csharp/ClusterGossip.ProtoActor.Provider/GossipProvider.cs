@@ -131,7 +131,7 @@ namespace ClusterGossip.ProtoActor.Provider
             ArgumentNullException.ThrowIfNull(cluster);
             if (Node != null || stopped)
             {
-                throw new InvalidOperationException("A provider starts only once.");
+                throw new InvalidOperationException("A provider can be started only once.");
             }
             settings.Id = cluster.System.Id;
             settings.Observer = isClient;
@@ -195,7 +195,7 @@ namespace ClusterGossip.ProtoActor.Provider
             }
             catch (Exception error)
             {
-                Log(LogLevel.Error, "The cluster has not stopped in order", error);
+                Log(LogLevel.Error, "The cluster did not shut down cleanly", error);
                 await cluster.System.ShutdownAsync(reason.Message).ConfigureAwait(false);
             }
             finally

@@ -14,7 +14,7 @@ namespace Proto
             if (seconds < 1)
             {
                 throw new ArgumentOutOfRangeException(nameof(seconds), seconds,
-                    "the time is at least 1 second");
+                    "the time must be at least 1 second");
             }
             return FromSeconds(TimeSpan.FromSeconds(seconds));
         }

@@ -103,7 +103,7 @@ namespace ClusterGossip
             }
             catch (Exception error)
             {
-                Dispatcher.Report("the changes of a subscription end early", null, error);
+                Dispatcher.Report("a subscription ended unexpectedly", null, error);
             }
             finally
             {

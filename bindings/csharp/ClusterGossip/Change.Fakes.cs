@@ -83,7 +83,7 @@ namespace ClusterGossip
             (kind & mask) != 0 && (kind & (kind - 1)) == 0
                 ? kind
                 : throw new ArgumentException(
-                    "a change of " + what + " has one kind of " + mask + ", not " + kind,
+                    "a change of " + what + " requires one kind from " + mask + ", not " + kind,
                     nameof(kind));
     }
 }

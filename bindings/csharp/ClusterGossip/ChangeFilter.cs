@@ -115,7 +115,7 @@ namespace ClusterGossip
             }
             if (Key != null && Prefix != null)
             {
-                throw new ArgumentException("either a key or a prefix, not both");
+                throw new ArgumentException("set either Key or Prefix, not both");
             }
             uint flags = (Initial ? Constants.SubInitial : 0) | (NoSelf ? Constants.SubNoSelf : 0)
                 | (Prefix != null ? Constants.SubPrefix : 0) | (View ? Constants.SubView : 0)

@@ -47,7 +47,7 @@ namespace ClusterGossip
         {
             if (status == GossipStatus.Ok)
             {
-                throw new ArgumentException("the status Ok is no error", nameof(status));
+                throw new ArgumentException("the status Ok is not an error", nameof(status));
             }
             GossipLibrary.Load();
             return Interop.Errors.Make(status, message);

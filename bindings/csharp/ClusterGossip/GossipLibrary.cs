@@ -114,7 +114,7 @@ namespace ClusterGossip
                     if (path != null && !LibraryFinder.IsLoaded(path))
                     {
                         throw new GossipLibraryException("cannot load " + path + ": "
-                            + LibraryFinder.Loaded + " is loaded already", null);
+                            + LibraryFinder.Loaded + " is already loaded", null);
                     }
                     return;
                 }

@@ -56,7 +56,7 @@ namespace ClusterGossip
         /// <inheritdoc/>
         public TValue this[TKey key] => TryGetValue(key, out var value)
             ? value
-            : throw new KeyNotFoundException("the view has no entry of " + key);
+            : throw new KeyNotFoundException("the view has no entry for " + key);
 
         /// <summary>Reads the entries of this moment.</summary>
         /// <returns>A copy, which does not change.</returns>

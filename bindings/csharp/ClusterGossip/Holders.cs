@@ -38,7 +38,7 @@ namespace ClusterGossip
             if (members < 1)
             {
                 throw new ArgumentOutOfRangeException(
-                    nameof(members), "at least one member holds it");
+                    nameof(members), "the member count must be at least 1");
             }
             return new Holders(members, null);
         }
@@ -50,7 +50,7 @@ namespace ClusterGossip
         {
             if (ids == null || ids.Length == 0)
             {
-                throw new ArgumentException("there is no member id", nameof(ids));
+                throw new ArgumentException("at least one member id is required", nameof(ids));
             }
             using (MemoryStream bytes = new MemoryStream())
             {

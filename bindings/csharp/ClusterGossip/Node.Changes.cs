@@ -225,7 +225,7 @@ namespace ClusterGossip
                 }
                 catch (Exception worse)
                 {
-                    Dispatcher.Report("a handler of HandlerFailed has failed", change, worse);
+                    Dispatcher.Report("a HandlerFailed handler has failed", change, worse);
                 }
             }
             Dispatcher.Report("a handler has failed", change, error);

@@ -145,7 +145,7 @@ namespace ClusterGossip
         {
             if (count < 0)
             {
-                throw new ArgumentOutOfRangeException(name, count, "a number of entries");
+                throw new ArgumentOutOfRangeException(name, count, "must not be negative");
             }
         }
     }

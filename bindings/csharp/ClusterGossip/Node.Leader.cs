@@ -84,7 +84,7 @@ namespace ClusterGossip
         private static int LeaseMs(TimeSpan? lease) =>
             lease <= TimeSpan.Zero || lease?.TotalMilliseconds > int.MaxValue
                 ? throw new ArgumentOutOfRangeException(nameof(lease), lease,
-                    "a lease lasts 0.5 s to 60 s; null stands for the default")
+                    "the lease must be 0.5 s to 60 s; pass null for the default")
                 : (int)TtlMs(lease);
     }
 }

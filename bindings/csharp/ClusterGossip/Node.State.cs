@@ -370,7 +370,7 @@ namespace ClusterGossip
             if (ttl.Value <= TimeSpan.Zero)
             {
                 throw new ArgumentOutOfRangeException(nameof(ttl), ttl,
-                    "a time to live must be longer than 0; null stands for no limit");
+                    "a time to live must be positive; pass null for no limit");
             }
             return ((ttl.Value.Ticks - 1) / TimeSpan.TicksPerMillisecond) + 1;
         }

@@ -104,7 +104,7 @@ namespace ClusterGossip
         private static ulong MemberCount(int alive) => alive >= 0
             ? (ulong)alive
             : throw new ArgumentOutOfRangeException(nameof(alive),
-                "a number of members is not negative");
+                "the member count must not be negative");
 
         private void Wait(int wait, ulong number, TimeSpan? timeout,
             CancellationToken cancellationToken)

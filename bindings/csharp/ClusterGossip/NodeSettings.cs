@@ -138,7 +138,7 @@ namespace ClusterGossip
                 && type != "choice")
             {
                 throw new ArgumentException(Label(name) + ": " + value
-                    + " is a bool, but the value is of type " + type);
+                    + " is a bool, but the setting is of type " + type);
             }
             string? scalar = Scalar(value);
             if (scalar != null)
@@ -170,7 +170,8 @@ namespace ClusterGossip
                 return string.Join(",", texts);
             }
             throw new ArgumentException(Label(name) + ": "
-                + (value == null ? "null" : "a " + value.GetType()) + " cannot be written as text");
+                + (value == null ? "null" : "a " + value.GetType())
+                + " cannot be converted to a string");
         }
 
         private static string? Scalar(object? value)

@@ -125,7 +125,7 @@ namespace ClusterGossip.Tests
             {
                 await host.StartAsync();
                 Check.Equal(NodeState.Banned, host.Services.GetRequiredService<Node>().State);
-                Check.True(lines.All.Any(line => line.Contains("The host starts before")),
+                Check.True(lines.All.Any(line => line.Contains("The host is starting before")),
                     "the reason is logged");
             }
         }

@@ -44,7 +44,7 @@ namespace ClusterGossip.Tests
             observer.WaitForMembers(2, Patience);
             service.Terminate();
             AwaitDeparture(service);
-            Check.Contains("ShutdownTimeout has passed", service.Output);
+            Check.Contains("ShutdownTimeout expired", service.Output);
         }
 
         public void SignalDuringTheWaitOfTheStartIsNoFailure()
@@ -66,7 +66,7 @@ namespace ClusterGossip.Tests
             Check.True(!cluster.Contains(ClusterName) && !cluster.Contains(':'), cluster);
             build.Terminate();
             build.AwaitSuccess();
-            Check.Contains("because a build runs the program", build.Output);
+            Check.Contains("because the program was started by a build", build.Output);
             Check.Equal(null, StatusOf(observer, "built"));
         }
 

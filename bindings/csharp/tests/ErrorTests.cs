@@ -244,7 +244,7 @@ namespace ClusterGossip.Tests
             string text =
                 new Child("load", Environment("/no/such/library.so"), path, "/another.so").End();
             Check.Contains("loaded " + GossipLibrary.Version, text);
-            Check.Contains("is loaded already", text);
+            Check.Contains("is already loaded", text);
             string again = Path.Combine(Path.GetDirectoryName(path), ".", Path.GetFileName(path));
             text = new Child("load", Environment(path), path, again).End();
             Check.Equal("loaded " + GossipLibrary.Version, text.Split('\n')[1]);

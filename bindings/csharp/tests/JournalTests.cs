@@ -60,7 +60,7 @@ namespace ClusterGossip.Tests
             node.Append("log", new SortedList<string, string> { { "b", "c" } });
             Entry entry = node.ReadJournal(node.Id, "log")[0];
             Check.Equal("c", ((Dictionary<string, object>)entry.Value)["b"]);
-            Check.Contains("only strings", Check.Throws<ArgumentException>(
+            Check.Contains("must be strings", Check.Throws<ArgumentException>(
                 () => node.SetJson("key", new Dictionary<int, int> { { 1, 1 } })).Message);
         }
 

@@ -107,7 +107,7 @@ func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 	options.ID, options.Observer, options.RosterKey = c.ActorSystem.ID, isClient, memberKey
 	options.Cluster = cmp.Or(options.Cluster, c.Config.Name)
 	if p.Node() != nil || p.stopped.Load() {
-		return errors.New("protoactor: a provider starts only once")
+		return errors.New("protoactor: a provider can be started only once")
 	}
 	node, err := clustergossip.Open(options)
 	if err != nil {

@@ -74,7 +74,7 @@ def test_settings_from_enumerations_and_odd_tags() -> None:
     ) as node:
         assert node.setting("gossip_fanout") == "3"
         assert node.me.tags == {"role": "3", "north": "north"}
-        with pytest.raises(ValueError, match="contains ="):
+        with pytest.raises(ValueError, match="must not contain '='"):
             node.reconfigure(tags={"a=b": "c"})
 
 

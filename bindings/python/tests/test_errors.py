@@ -271,4 +271,4 @@ def test_path_given_to_load_comes_before_the_environment() -> None:
             print(error)
         """
     )
-    assert "loaded already" in out
+    assert "already loaded" in out

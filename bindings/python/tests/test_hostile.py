@@ -428,7 +428,7 @@ def test_coroutine_that_a_callback_returns_is_reported(
 ) -> None:
     node.on_change(lambda change: coroutine(change), key="key")
     node.set("key", 1)
-    until("it is reported", lambda: "nothing awaits" in caplog.text)
+    until("it is reported", lambda: "never awaited" in caplog.text)
 
 
 # ---- asyncio

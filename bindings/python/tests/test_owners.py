@@ -99,12 +99,16 @@ def test_wrong_arguments_are_named(node: Node) -> None:
     anything: Any = node
     for call in (anything.owners, anything.owns):
         for count in (-1, 0, 1 << 64):
-            with pytest.raises(cg.InvalidArgumentError, match=f"count is between 1 .* {count}: "):
+            with pytest.raises(
+                cg.InvalidArgumentError, match=f"count must be between 1 .* {count}: "
+            ):
                 call("key", count)
         for other in (1.0, "role=web", None, [2]):
-            with pytest.raises(TypeError, match=f"count is an int, .*{re.escape(repr(other))}: "):
+            with pytest.raises(
+                TypeError, match=f"count must be an int, .*{re.escape(repr(other))}: "
+            ):
                 call("key", other)
-        with pytest.raises(TypeError, match="a key is str or bytes"):
+        with pytest.raises(TypeError, match="the key must be str or bytes"):
             call(7)
         with pytest.raises(cg.InvalidArgumentError, match="tag"):
             call("key", tag="=")
@@ -124,5 +128,7 @@ def test_tag_of_wrong_type_is_shown_with_the_right_form(node: Node, tag: Any) ->
         lambda: node.owners_changes_async(tag=tag),
         lambda: node.on_owners_change(print, tag=tag),
     ):
-        with pytest.raises(TypeError, match=f"tag is a str .*{re.escape(repr(tag))}.*name=value"):
+        with pytest.raises(
+            TypeError, match=f"tag must be a str .*{re.escape(repr(tag))}.*name=value"
+        ):
             call()

@@ -48,7 +48,7 @@ namespace ClusterGossip.Compat
             }
             if (status == (int)GossipStatus.WrongType)
             {
-                throw new FormatException("the bytes are no message cluster.MemberHeartbeat");
+                throw new FormatException("the data is not a cluster.MemberHeartbeat message");
             }
             Errors.Check(status);
             MemberHeartbeat heartbeat = new MemberHeartbeat();

@@ -80,7 +80,7 @@ namespace ClusterGossip.Interop
             }
             if (!hasMemory)
             {
-                throw new OutOfMemoryException("There is no memory for a batch of events.");
+                throw new OutOfMemoryException("Out of memory while reading a batch of events.");
             }
             if (status == 0)
             {

@@ -105,7 +105,7 @@ namespace ClusterGossip.Interop
             foreach (DictionaryEntry item in value)
             {
                 string name = item.Key as string ?? throw new ArgumentException(
-                    "JSON has only strings as keys, not " + item.Key + " ("
+                    "JSON object keys must be strings, not " + item.Key + " ("
                     + item.Key.GetType().Name + ")", nameof(value));
                 yield return new KeyValuePair<string, object?>(name, item.Value);
             }
@@ -132,7 +132,7 @@ namespace ClusterGossip.Interop
                 return ((IConvertible)value).ToString(CultureInfo.InvariantCulture);
             }
             throw new ArgumentException(
-                "JSON has no value for " + value + " (" + value.GetType().Name + ")",
+                "JSON cannot represent " + value + " (" + value.GetType().Name + ")",
                 nameof(value));
         }
 
@@ -170,7 +170,7 @@ namespace ClusterGossip.Interop
 
         private FormatException Wrong()
         {
-            return new FormatException("the JSON text is wrong at character " + at);
+            return new FormatException("invalid JSON at character " + at);
         }
 
         private void Expect(string word)

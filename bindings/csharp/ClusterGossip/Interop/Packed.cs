@@ -136,7 +136,7 @@ namespace ClusterGossip.Interop
         {
             if (packed == null)
             {
-                throw new OutOfMemoryException("There is no memory for a list of the library.");
+                throw new OutOfMemoryException("Out of memory while reading a native list.");
             }
             return packed;
         }
@@ -229,7 +229,7 @@ namespace ClusterGossip.Interop
         }
 
         private static InvalidOperationException Malformed() =>
-            new InvalidOperationException("a packed record of the library is not well-formed");
+            new InvalidOperationException("the library returned a malformed packed record");
 
         /// <summary>Returns the text as a string: the previous one if it is equal.</summary>
         private static string Shared(string last, byte* text, int length)

@@ -111,7 +111,7 @@ namespace ClusterGossip.Interop
                 catch (Exception error) when (!(error is ThreadAbortException))
                 {
                     // Go on, so that later events arrive.
-                    Dispatcher.Report("a change could not be handed over", null, error);
+                    Dispatcher.Report("a change could not be delivered", null, error);
                     Thread.Sleep(PauseMs);
                 }
             }

@@ -84,7 +84,7 @@ namespace ClusterGossip.Interop
             }
             Type wanted = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
             string why = failure != null ? ", which cannot be decoded: " + failure.Message
-                : codecs.CanRead(wanted) ? ", which is no " + wanted.Name
+                : codecs.CanRead(wanted) ? ", which cannot be read as " + wanted.Name
                 : ", and " + wanted.Name + " is not registered: see MessageTypes.Register";
             throw Errors.WrongType("the entry '" + key + "' holds " + Shown(value) + why, failure);
         }

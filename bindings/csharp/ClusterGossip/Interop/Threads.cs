@@ -31,7 +31,7 @@ namespace ClusterGossip.Interop
                 // process if there is no file descriptor for that.
                 throw Errors.Make(GossipStatus.NoResources,
                     "the system cannot start a thread (" + error.GetType().Name
-                    + "): raise the limits of the process for threads, memory and open files");
+                    + "): raise the process limits for threads, memory and open files");
             }
             finally
             {

@@ -153,7 +153,7 @@ namespace ClusterGossip.Interop
                 if (mustReturn)
                 {
                     throw Errors.Make(GossipStatus.WouldDeadlock,
-                        "this thread computes the parts of the values: wait on another thread");
+                        "this thread runs the Part function: wait on another thread");
                 }
                 Interrupts.Check();
                 cancellationToken.ThrowIfCancellationRequested();

@@ -50,12 +50,12 @@ def _report(text: str, *arguments: object) -> None:
 def check_callback(callback: object) -> None:
     """Raises TypeError unless this is a plain function."""
     if not callable(callback):
-        raise TypeError(f"a callback is a function, not {type(callback).__name__}")
+        raise TypeError(f"the callback must be a function, not {type(callback).__name__}")
     if inspect.iscoroutinefunction(callback) or inspect.iscoroutinefunction(
         getattr(callback, "__call__", None)
     ):
         raise TypeError(
-            f"the callback {callback!r} is a coroutine function, which nothing would await: "
+            f"the callback {callback!r} is a coroutine function and would never be awaited: "
             "use changes_async()"
         )
 
@@ -118,10 +118,10 @@ class Subscription(Unique):
                 result = self._context.copy().run(callback, change)
                 if isinstance(result, CoroutineType):
                     result.close()
-                    raise TypeError("the callback returned a coroutine, which nothing awaits")
+                    raise TypeError("the callback returned a coroutine, which is never awaited")
             except BaseException:
                 # Catch everything, so that the other callbacks of the process continue.
-                _report("exception in the callback %r for changes", callback)
+                _report("exception in the change callback %r", callback)
 
 
 class Dispatcher:
@@ -205,7 +205,7 @@ class Dispatcher:
                     continue
                 return
             except BaseException:
-                _report("callbacks for changes: the queue could not be read")
+                _report("cannot read the event queue for change callbacks")
                 if has_failed:
                     # The same batch has failed twice, so give it up.
                     self.queue.drop_batch()

@@ -18,7 +18,7 @@ def encode(value: object) -> Tuple[int, bytes, Optional[bytes]]:
     """Returns the kind of value, the encoded bytes, and the type URL (None for plain values)."""
     if isinstance(value, Any):
         if not isinstance(value.value, bytes):
-            raise TypeError(f"the value of an Any is bytes, not {type(value.value).__name__}")
+            raise TypeError(f"Any.value must be bytes, not {type(value.value).__name__}")
         return _constants.VALUE_MESSAGE, value.value, c_text("the type URL", value.type_url)
     # Before int, because bool is a subclass of int.
     if isinstance(value, bool):
@@ -28,7 +28,7 @@ def encode(value: object) -> Tuple[int, bytes, Optional[bytes]]:
             return _constants.VALUE_INT, _INT.pack(value), None
         except struct.error:
             raise OverflowError(
-                f"{value} does not fit into the 64 bits of an integer value"
+                f"{value} does not fit in a signed 64-bit integer"
             ) from None
     if isinstance(value, float):
         return _constants.VALUE_DOUBLE, _DOUBLE.pack(value), None
@@ -40,6 +40,6 @@ def encode(value: object) -> Tuple[int, bytes, Optional[bytes]]:
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
         return _constants.VALUE_JSON, text.encode(), None
     raise TypeError(
-        "a value is bytes, str, bool, int, float, dict, list or Any, "
+        "the value must be bytes, str, bool, int, float, dict, list or Any, "
         f"not {type(value).__name__}"
     )

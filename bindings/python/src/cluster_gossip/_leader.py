@@ -101,6 +101,6 @@ class Lead(Unique):
         if has_cancelled and getattr(self._task, "uncancel", int)() <= self._cancels:
             is_lost = is_lost or isinstance(error, asyncio.CancelledError)
         if is_lost:
-            why = self._failure or "its lease has ended, or another member leads"
+            why = self._failure or "its lease expired or another member is the leader"
             message = f"this node no longer leads {self._name!r} in term {self.term}: {why}"
             raise LeaseLostError(message) from self._failure or error

@@ -72,7 +72,7 @@ def load(path: Optional[Union[str, "os.PathLike[str]"]] = None) -> ctypes.CDLL:
         # If several threads load at once, all take the first library.
         loaded = _loaded.setdefault("library", (library, name))
     if path is not None and os.path.realpath(path) != os.path.realpath(loaded[1]):
-        raise LibraryError(f"cannot load {os.fspath(path)}: {loaded[1]} is loaded already")
+        raise LibraryError(f"cannot load {os.fspath(path)}: {loaded[1]} is already loaded")
     return loaded[0]
 
 

@@ -22,10 +22,10 @@ from ._times import Seconds, seconds, ttl_in_ms
 from ._watch import Consensus, Holders, Part, Watch, consensus, goal, held
 
 
-def _member_count(alive: int, what: str = "a number of members") -> int:
+def _member_count(alive: int, what: str = "the member count") -> int:
     count = operator.index(alive)
     if not 0 <= count <= COUNT_MAX:
-        raise ValueError(f"{what} is between 0 and {COUNT_MAX}, not {count}")
+        raise ValueError(f"{what} must be between 0 and {COUNT_MAX}, not {count}")
     return count
 
 
@@ -34,14 +34,14 @@ def _choice(count: int, tag: Optional[str], zones: bool) -> Tuple[int, Optional[
     # Before the cache, whose error for a dict or a list names no argument.
     if tag is not None and not isinstance(tag, str):
         raise TypeError(
-            f"tag is a str or None, not the {type(tag).__name__} {tag!r:.100}: "
+            f"tag must be a str or None, not the {type(tag).__name__} {tag!r:.100}: "
             'pass one tag as "name=value", such as "role=web"'
         )
     try:
         number = operator.index(count)
     except TypeError:
         raise TypeError(
-            f"count is an int, not the {type(count).__name__} {count!r:.100}: "
+            f"count must be an int, not the {type(count).__name__} {count!r:.100}: "
             'pass the number of owners, and a tag as tag="role=web"'
         ) from None
     return _encode_choice(number, tag, bool(zones))
@@ -52,7 +52,7 @@ def _encode_choice(count: int, tag: Optional[str], zones: bool) -> Tuple[int, Op
     if not 1 <= count <= COUNT_MAX:
         raise errors.make(
             _constants.ERR_INVALID_ARGUMENT,
-            f"count is between 1 and {COUNT_MAX}, not {count}: pass the number of owners",
+            f"count must be between 1 and {COUNT_MAX}, not {count}: pass the number of owners",
         )
     text = None if tag is None else c_text("the tag", tag)
     return count, text, _constants.OWNERS_ZONES if zones else 0
@@ -214,7 +214,7 @@ class Members(State):
         text, exact_ms = c_text("the name", name), seconds("a lease", lease) * 1000
         # Not rounded up: 16.1 s must be the same 16,100 ms as at candidates in other languages.
         if not 1 <= exact_ms < 1 << 31 or abs(exact_ms - round(exact_ms)) > 1e-6:
-            raise ValueError(f"a lease is 0.5 to 60 seconds in whole milliseconds, not {lease!r}")
+            raise ValueError(f"lease must be 0.5 to 60 s in whole milliseconds, not {lease!r}")
         arguments = (text, len(text), _member_count(quorum, "quorum"), round(exact_ms))
         return Lead(Watch(self, self._library.gossip_watch_leader, *arguments), name, timeout)
 
@@ -224,7 +224,8 @@ class Members(State):
         try:
             found = self._read_members(lambda out: read(self._id, text, len(text), out))
         except errors.InvalidArgumentError as error:
-            raise errors.make(error.status, f"a name has 1 to 242 bytes, not {len(text)}") from None
+            message = f"the name must be 1 to 242 bytes long, not {len(text)}"
+            raise errors.make(error.status, message) from None
         return found[0] if found else None
 
     # ---- agreement and delivery
@@ -349,9 +350,9 @@ class Members(State):
         most once in each ``heartbeat_interval`` (a setting).
         """
         if isinstance(value, bool) or not isinstance(value, int):
-            raise TypeError(f"a statistic is an int, not {type(value).__name__}")
+            raise TypeError(f"a statistic must be an int, not {type(value).__name__}")
         if not -(1 << 63) <= value < 1 << 63:
-            raise OverflowError(f"{value} does not fit into the 64 bits of a statistic")
+            raise OverflowError(f"{value} does not fit in a signed 64-bit integer")
         self._open_call(
             self._library.gossip_statistic_set,
             self._id,

@@ -69,7 +69,7 @@ def key_bytes(key: Key) -> bytes:
         return key.encode()
     if isinstance(key, bytes):
         return key
-    raise TypeError(f"a key is str or bytes, not {type(key).__name__}")
+    raise TypeError(f"the key must be str or bytes, not {type(key).__name__}")
 
 
 def copy_bytes(data: AnyType, pointer: c_void_p) -> bytes:
@@ -77,7 +77,7 @@ def copy_bytes(data: AnyType, pointer: c_void_p) -> bytes:
     length = c_size_t()
     address = data(pointer, byref(length))
     if not address:
-        raise MemoryError("no memory for the bytes of a native object")
+        raise MemoryError("out of memory while copying data from the library")
     return ctypes.string_at(address, length.value)
 
 
@@ -179,7 +179,7 @@ class Queue(Unique):
         ``after`` has the positions behind which journals begin, by member id.
         """
         if key is not None and prefix is not None:
-            raise ValueError("either a key or a prefix, not both")
+            raise ValueError("pass either key or prefix, not both")
         wanted: Optional[bytes] = None
         if key is not None:
             wanted = key_bytes(key)
@@ -330,7 +330,7 @@ def subscription_kinds(kinds: Optional[Union[Kind, int]]) -> int:
         return int(Kind.ENTRIES)
     mask = operator.index(kinds)
     if not 0 <= mask < 1 << 32:
-        raise ValueError(f"{mask} is no mask of kinds")
+        raise ValueError(f"{mask} is not a valid Kind mask")
     return mask
 
 

@@ -221,7 +221,7 @@ class Node(Members):
         """
         for name, value in settings.items():
             if value is None:
-                raise TypeError(f"setting {name}: None is no value")
+                raise TypeError(f"setting {name}: the value must not be None")
             self._open_call(self._library.gossip_reconfigure, self._id, *encode({name: value})[0])
 
     def describe(self) -> str:

@@ -50,7 +50,7 @@ def _as_type(key: str, value: ReadValue, wanted: Type[Plain]) -> Plain:
         converted: Plain = result
         return converted
     found = f"{len(value)} bytes" if isinstance(value, bytes) else f"{value!r:.100}"
-    message = f"the entry {key!r} holds {found}, which is no {wanted.__name__}"
+    message = f"the entry {key!r} holds {found}, which cannot be read as {wanted.__name__}"
     raise errors.make(_constants.ERR_WRONG_TYPE, message)
 
 

@@ -124,7 +124,7 @@ def as_text(name: str, value: SettingValue) -> str:
         # The library reports unknown names, because it knows similar ones.
         kind = _types().get(name, "choice")
         if kind != "choice":
-            raise TypeError(f"setting {name}: {value} is a bool, but the value is of type {kind}")
+            raise TypeError(f"setting {name}: {value} is a bool, but the setting is of type {kind}")
         return "on" if value else "off"
     if isinstance(value, (int, float)):
         if _types().get(name) != "duration":
@@ -144,7 +144,7 @@ def as_text(name: str, value: SettingValue) -> str:
     if isinstance(value, Sequence) and not isinstance(value, (bytes, bytearray, memoryview)):
         return ",".join(_item(name, at, item) for at, item in enumerate(value, 1))
     raise TypeError(
-        f"setting {name}: a value of type {type(value).__name__} cannot be written as text"
+        f"setting {name}: a value of type {type(value).__name__} cannot be converted to a string"
     )
 
 
@@ -154,7 +154,7 @@ def _duration(name: str, seconds: float) -> timedelta:
         duration = timedelta(seconds=seconds)
     except (OverflowError, ValueError):
         raise ValueError(
-            f"setting {name}: {seconds} is no number of seconds that a timedelta can hold"
+            f"setting {name}: {seconds} seconds is out of range for a timedelta"
         ) from None
     if seconds >= _DOUBTFUL_SECONDS and name not in _RETENTIONS:
         number = _number(seconds)
@@ -184,7 +184,7 @@ def _key(name: str, at: int, key: object) -> str:
     text = _item(name, at, key)
     if "=" in text:
         # The library would read a shorter name, and the rest as part of the value.
-        raise ValueError(f"setting {name}: the name of item {at} contains =, which ends a name")
+        raise ValueError(f"setting {name}: the name of item {at} must not contain '='")
     return text
 
 
@@ -196,12 +196,12 @@ def _number(value: Union[int, float]) -> str:
 def c_text(what: str, text: str) -> bytes:
     """Encodes a text that ends at its NUL in C. Raises InvalidArgumentError if it contains one."""
     if not isinstance(text, str):
-        raise TypeError(f"{what} is str, not {type(text).__name__}")
+        raise TypeError(f"{what} must be a str, not {type(text).__name__}")
     try:
         encoded = text.encode()
     except UnicodeEncodeError as error:
         # The error holds the whole text, which may be a secret.
-        reason = f"{what} has this surrogate at index {error.start}"
+        reason = f"{what} contains a surrogate at index {error.start}"
         UnicodeEncodeError.__init__(error, "utf-8", text[error.start], 0, 1, reason)
         raise
     if b"\0" in encoded:

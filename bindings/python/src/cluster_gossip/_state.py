@@ -29,7 +29,7 @@ T = TypeVar("T")
 def _entry_count(number: int) -> int:
     count = operator.index(number)
     if not 0 <= count <= COUNT_MAX:
-        raise ValueError(f"a number of entries is between 0 and {COUNT_MAX}, not {count}")
+        raise ValueError(f"the entry count must be between 0 and {COUNT_MAX}, not {count}")
     return count
 
 
@@ -121,7 +121,7 @@ class State(Subscribing):
         if second is _ABSENT or second is None:
             return {entry.member: entry for entry in self._get(None, key_bytes(first), flags)}
         if not isinstance(first, str):
-            raise TypeError(f"a member's id is str, not {type(first).__name__}")
+            raise TypeError(f"the member id must be a str, not {type(first).__name__}")
         found = self._get(c_text("the member's id", first), key_bytes(second), flags)
         return found[0] if found else None
 
@@ -306,7 +306,7 @@ class State(Subscribing):
         """
         for function in (fold, callback):
             if not callable(function) or inspect.iscoroutinefunction(function):
-                raise TypeError(f"a fold needs plain functions, not {function!r:.100}")
+                raise TypeError(f"fold requires synchronous functions, not {function!r:.100}")
         is_listed, last = False, _ABSENT
 
         def update(change: Change) -> None:

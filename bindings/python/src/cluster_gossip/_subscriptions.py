@@ -141,7 +141,7 @@ class Subscribing(OpenNode):
         """
         target = logging.getLogger("cluster_gossip") if logger is None else logger
         if not callable(getattr(target, "log", None)):
-            raise TypeError(f"a logger is a logging.Logger, not {type(target).__name__}")
+            raise TypeError(f"logger must be a logging.Logger, not {type(target).__name__}")
 
         def hand_over(change: Change) -> None:
             # The code of a warning is a status.

@@ -23,13 +23,15 @@ def seconds(what: str, value: Seconds) -> float:
     if isinstance(value, timedelta):
         return value.total_seconds()
     if isinstance(value, bool) or not isinstance(value, (Real, Decimal)):
-        raise TypeError(f"{what} is a number of seconds or a timedelta, not {type(value).__name__}")
+        raise TypeError(
+            f"{what} must be a number of seconds or a timedelta, not {type(value).__name__}"
+        )
     try:
         number = float(value)
     except OverflowError:
         number = math.inf
     if not math.isfinite(number):
-        raise ValueError(f"{what} is a finite number of seconds, not {value!r:.100}")
+        raise ValueError(f"{what} must be a finite number of seconds, not {value!r:.100}")
     return number
 
 
@@ -61,5 +63,5 @@ def ttl_in_ms(ttl: Seconds, what: str = "a time to live") -> int:
         raise ValueError(f"{error}: pass None for no limit") from None
     if not 0 < left < _TTL_END:
         rule = "a positive number of seconds" if left <= 0 else f"less than {_TTL_END:g} seconds"
-        raise ValueError(f"{what} is {rule}, not {ttl!r:.100}: pass None for no limit")
+        raise ValueError(f"{what} must be {rule}, not {ttl!r:.100}: pass None for no limit")
     return math.ceil(left * 1000)

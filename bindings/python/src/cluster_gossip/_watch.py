@@ -91,7 +91,7 @@ class Watch(Unique):
             if must_return:
                 raise errors.make(
                     _constants.ERR_WOULD_DEADLOCK,
-                    "the parts of the values are computed in callbacks, which wait for this one: "
+                    "this callback blocks the thread that runs the part function: "
                     "wait on another thread",
                 )
         return self.look(flags, 0)
@@ -252,7 +252,7 @@ def _computing(watch: Watch, part: Part) -> Callback:
                     if not isinstance(found, (bytes, type(None))):
                         name = type(found).__name__
                         found = None
-                        raise TypeError(f"a part is bytes or None, not {name}")
+                        raise TypeError(f"part must return bytes or None, not {name}")
                 except Exception as error:
                     # One entry must not keep the others from being computed.
                     failure = error
@@ -281,9 +281,9 @@ def consensus(
 ) -> Consensus:
     """Makes the result of :meth:`Node.consensus`. Without a key, for the topology."""
     if part is not None and field is not None:
-        raise ValueError("either a field or a part, not both")
+        raise ValueError("pass either field or part, not both")
     if isinstance(min_members, bool) or not isinstance(min_members, int):
-        raise TypeError(f"min_members is an int, not {type(min_members).__name__}")
+        raise TypeError(f"min_members must be an int, not {type(min_members).__name__}")
     encoded = None if key is None else key_bytes(key)
     path = "?" if part is not None else field
     watch = Watch(
@@ -336,4 +336,4 @@ def held(node: OpenNode, seq: int, holders: Holders) -> Watch:
 
 
 def _wrong_holders(holders: object) -> NoReturn:
-    raise ValueError(f'holders is "all", "majority", a number from 1 on, or ids, not {holders!r}')
+    raise ValueError(f'holders must be "all", "majority", a positive count or ids, not {holders!r}')
