@@ -116,6 +116,7 @@ def suites(everything: bool) -> list[Step]:
         python("agent-page", "tests/hosts/test_agent_page.py", "setup build build-rust"),
         python("recipes", "tests/hosts/test_recipe_schemas.py", "setup"),
         python("servers", "tests/hosts/test_servers.py", "setup build"),
+        python("flags-service", "tests/hosts/test_flags_service.py", "setup build"),
         python("bench-servers", "tests/hosts/test_bench_servers.py", "setup build build-csharp"),
         python("generic-ffi", "tests/hosts/test_generic_ffi.py"),
         Step("install", "tests/hosts/install.sh", "build-hosts build-rust", closing_line),

@@ -1,0 +1,107 @@
+"""A price service with feature flags and a cache. Each worker process is a cluster member."""
+
+# mypy: disable-error-code="import-not-found, untyped-decorator"
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass
+from typing import Annotated
+
+import database
+from cache import Cache
+from cluster_gossip import GossipError, Node
+from fastapi import Body, Depends, FastAPI, HTTPException, Path, Request
+from fastapi.responses import JSONResponse
+
+DEFAULT_FLAGS = {"sale": False}
+SHARED_FILE = os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "flags.db")
+CACHE_TTL = float(os.getenv("CACHE_TTL", "60"))
+STARTUP_TIMEOUT = 15  # longer than bootstrap_timeout
+WRITE_TIMEOUT = 5
+RETRY = {"Retry-After": "1"}
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass
+class Worker:
+    node: Node
+    prices: Cache[int | None]
+
+
+@asynccontextmanager
+async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
+    await database.create_tables()
+    # The block ends after the worker's last request. The node then saves the flags and leaves.
+    async with Node.from_env(shared_file=SHARED_FILE) as node:
+        node.log_to()
+        for name, enabled in DEFAULT_FLAGS.items():
+            node.share_default(f"flags/{name}", enabled)
+        prices = Cache(node, "invalidate/prices", database.load_price, CACHE_TTL)
+        listener = asyncio.create_task(prices.listen())
+        # Until startup ends, requests go to the other workers or queue in the listen backlog.
+        # The wait is bounded because uvicorn does not act on SIGTERM in the meantime.
+        with suppress(TimeoutError):
+            await node.wait_synced_async(STARTUP_TIMEOUT)
+        yield {"worker": Worker(node, prices)}
+    await listener
+
+
+async def synced_worker(request: Request) -> Worker:
+    worker: Worker = request.state.worker
+    if not worker.node.is_synced:
+        raise HTTPException(503, "not synced with the cluster", RETRY)
+    return worker
+
+
+Synced = Annotated[Worker, Depends(synced_worker)]
+Name = Annotated[str, Path(pattern=r"^[a-z0-9-]{1,64}$")]
+
+app = FastAPI(lifespan=lifespan)
+
+
+@app.exception_handler(GossipError)
+async def unconfirmed(request: Request, error: GossipError) -> JSONResponse:
+    """A write that was not confirmed may still take effect. All writes are safe to retry."""
+    logger.warning("%s %s: %s", request.method, request.url.path, error)
+    return JSONResponse({"detail": error.name}, 503, RETRY)
+
+
+@app.get("/ready")
+async def ready(worker: Synced) -> dict[str, str | int]:
+    return {"worker": worker.node.id, "members": len(worker.node.members())}
+
+
+@app.get("/flags")
+async def list_flags(worker: Synced) -> dict[str, bool]:
+    entries = worker.node.shared_entries("flags/")
+    return {entry.key.removeprefix("flags/"): entry.value is True for entry in entries}
+
+
+@app.put("/flags/{name}", status_code=204)
+async def set_flag(worker: Synced, name: Name, enabled: Annotated[bool, Body(embed=True)]) -> None:
+    seq = worker.node.share(f"flags/{name}", enabled)
+    await worker.node.wait_held_async(seq, "all", WRITE_TIMEOUT)  # survives losing this replica
+    await worker.node.wait_saved_async(WRITE_TIMEOUT)  # survives a crash of all replicas
+
+
+@app.get("/prices/{product}")
+async def get_price(worker: Synced, product: Name) -> dict[str, int]:
+    cents = await worker.prices.get(product)
+    if cents is None:
+        raise HTTPException(404, f"no price for {product}")
+    sale = worker.node.get_shared("flags/sale")  # a local read, cheap enough for every request
+    return {"cents": cents * 9 // 10 if sale and sale.value is True else cents}
+
+
+@app.put("/prices/{product}", status_code=204)
+async def set_price(
+    worker: Synced, product: Name, cents: Annotated[int, Body(embed=True, ge=0, le=10**12)]
+) -> None:
+    await database.store_price(product, cents)
+    await worker.node.wait_held_async(worker.prices.invalidate(product), "all", WRITE_TIMEOUT)

@@ -1,0 +1,32 @@
+"""The source of truth for prices. SQLite stands in for the database that all replicas share."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sqlite3
+from contextlib import closing
+from typing import Any
+
+PATH = os.getenv("DATABASE", "prices.db")
+
+
+async def _query(sql: str, *parameters: object) -> Any:
+    def first_row() -> Any:
+        with closing(sqlite3.connect(PATH, timeout=30)) as connection, connection:
+            return connection.execute(sql, parameters).fetchone()
+
+    return await asyncio.to_thread(first_row)
+
+
+async def create_tables() -> None:
+    await _query("CREATE TABLE IF NOT EXISTS prices (product TEXT PRIMARY KEY, cents INTEGER)")
+
+
+async def load_price(product: str) -> int | None:
+    row = await _query("SELECT cents FROM prices WHERE product = ?", product)
+    return row[0] if row else None
+
+
+async def store_price(product: str, cents: int) -> None:
+    await _query("REPLACE INTO prices VALUES (?, ?)", product, cents)
