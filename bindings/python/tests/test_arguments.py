@@ -50,7 +50,7 @@ def test_ttl_out_of_range_is_shown_with_the_limit(node: Node, method: str) -> No
         (float("inf"), "a finite number of seconds, not inf"),
         (0, "a positive number of seconds, not 0"),
     ):
-        with pytest.raises(ValueError, match=f"a time to live is {words}: pass None for no limit"):
+        with pytest.raises(ValueError, match=f"live must be {words}: pass None for no limit"):
             write("key", 1, ttl=ttl)
     for longest in (9.99e14, timedelta.max):
         write("key", 1, ttl=longest)
