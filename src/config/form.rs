@@ -3,6 +3,7 @@
 //! The *bounds* of a setting are its allowed values, as the documentation shows them. Numbers and
 //! choices are checked against this very text. For other forms it only describes their check.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::parse::{self, Parsed};
@@ -181,6 +182,22 @@ impl Form for SeedList {
 
     fn show(&self, _: &str, value: &Vec<String>) -> String {
         value.join(",")
+    }
+}
+
+/// IP addresses with ports.
+pub(super) struct AddressList;
+
+impl Form for AddressList {
+    type Value = Vec<SocketAddr>;
+    const KIND: Type = Type::List;
+
+    fn read(&self, _: &str, text: &str) -> Parsed<Vec<SocketAddr>> {
+        parse::addresses(text)
+    }
+
+    fn show(&self, _: &str, value: &Vec<SocketAddr>) -> String {
+        value.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
     }
 }
 

@@ -1,5 +1,6 @@
 //! Converts values from text and back: durations, sizes, lists, addresses.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use zeroize::Zeroizing;
@@ -261,6 +262,27 @@ pub(super) fn seeds(text: &str) -> Parsed<Vec<String>> {
         return Err(format!("names {} seeds; at most {SEEDS_MAX} are allowed", seeds.len()));
     }
     Ok(seeds)
+}
+
+/// Reads the addresses of members. Host names are refused, because nothing would resolve them.
+pub(super) fn addresses(text: &str) -> Parsed<Vec<SocketAddr>> {
+    let mut addresses = Vec::new();
+    for (at, item) in list::items(text).into_iter().enumerate() {
+        let is_specific =
+            |address: &SocketAddr| address.port() != 0 && !address.ip().is_unspecified();
+        let mut address = item.parse().ok().filter(is_specific).ok_or_else(|| {
+            format!(
+                "has an item (number {}) that is not the IP address and port of a member; write \
+                 127.0.0.1:4711 or [::1]:4711",
+                at + 1
+            )
+        })?;
+        address.set_ip(address.ip().to_canonical());
+        if !addresses.contains(&address) {
+            addresses.push(address);
+        }
+    }
+    Ok(addresses)
 }
 
 /// Checks an address to bind: an address of this host, ports, both, or nothing.

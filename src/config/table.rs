@@ -14,9 +14,11 @@
 //! - `form.rs` has the forms, which read and check a text.
 //! - A `Live` setting can change while the node is open, a `Fixed` one cannot.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::declare::settings;
+use super::form::AddressList;
 use super::form::{Address, Choice, Integer, KeyList, SeedList, Size, Switch, TagList, Text, Time};
 use super::parse::{self, CLUSTER_MAX};
 use super::profile::Profile;
@@ -442,6 +444,14 @@ settings! {
         /// during a partition cannot bootstrap a second roster. An existing roster admits new
         /// members regardless of its size.
         63 roster_founders: usize = "1", Integer in "1..1000000", Live;
+    }
+
+    "Testing" {
+        /// Addresses of members to which this node sends nothing, to simulate a network partition
+        /// in tests. Set it on both sides for a partition, or on one side for a one-way cut. Use
+        /// the addresses that the members advertise. The node warns while it is set. Empty: no
+        /// cut, which heals the partition.
+        68 test_cut: Vec<SocketAddr> = "", AddressList in "IP addresses with ports", Live;
     }
 
     "Threads and metrics" {

@@ -24,6 +24,7 @@ use crate::engine::pace::budgets::reply::ReplyBudget;
 use crate::engine::pace::repeat_guard::{RepeatGuard, RepeatKey};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::telemetry::metrics::{Counters, Times};
+use crate::engine::telemetry::trace;
 use crate::engine::telemetry::warnings::Warnings;
 use crate::engine::timers::Timers;
 use crate::engine::tuning::Tuning;
@@ -161,6 +162,8 @@ impl Context {
         }
         let caveat = self.caveat(to, kind);
         for form in self.forms(to) {
+            caveat.iter().for_each(|(first, flags)| self.trace_sent(to, *first, flags));
+            self.trace_sent(to, kind, body);
             match &caveat {
                 Some((first, flags)) => self.outbox.frames(
                     (to, form),
@@ -174,7 +177,9 @@ impl Context {
 
     /// Sends a frame to a member in one form, whatever its record states.
     pub(super) fn send_as(&mut self, to: Target, form: Form, frame: &Frame<'_>) {
-        self.outbox.frame((to, form), frame.kind(), &frame.encode(), &mut self.counters);
+        let body = frame.encode();
+        self.trace_sent(to, frame.kind(), &body);
+        self.outbox.frame((to, form), frame.kind(), &body, &mut self.counters);
     }
 
     /// The frame that must precede one of this kind in its packet. Rows and digests would prove
@@ -195,6 +200,7 @@ impl Context {
         let with_caveat = caveat.map(|caveat| [&[caveat], frames].concat());
         let frames = with_caveat.as_deref().unwrap_or(frames);
         for form in self.forms(to) {
+            frames.iter().for_each(|(kind, body)| self.trace_sent(to, *kind, body));
             self.outbox.message((to, form), frames, &mut self.counters);
         }
     }
@@ -340,6 +346,16 @@ impl Context {
     pub(super) fn note_loss(&mut self) -> Level {
         self.counters.members_lost += 1;
         self.warnings.level_of_loss(self.now)
+    }
+
+    /// Logs an outgoing frame at the level `trace`.
+    pub(super) fn trace_sent(&self, to: Target, kind: u8, body: &[u8]) {
+        self.log(Level::Trace, || trace::sent((to.address, to.nonce), kind, body.len()));
+    }
+
+    /// Logs an incoming frame at the level `trace`.
+    pub(super) fn trace_received(&self, from: Target, kind: u8, body: &[u8]) {
+        self.log(Level::Trace, || trace::received((from.address, from.nonce), kind, body.len()));
     }
 
     /// Writes a log line if the settings allow this level.

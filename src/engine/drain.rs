@@ -42,7 +42,7 @@ pub trait Io {
 }
 
 /// Carries out the engine's transmits, then its actions, up to `budget` in all. Returns whether the
-/// budget was used up, so that there may be more.
+/// budget was used up, so that there may be more. Drops what the setting `test_cut` blocks.
 pub fn drain(engine: &mut Engine, io: &mut impl Io, budget: usize) -> bool {
     let mut left = budget;
     while left > 0 {
@@ -54,6 +54,7 @@ pub fn drain(engine: &mut Engine, io: &mut impl Io, budget: usize) -> bool {
         let Some(transmit) = engine.poll_transmit() else { break };
         left -= 1;
         match transmit.path {
+            _ if engine.cuts_transmit(&transmit) => {}
             Path::Datagram if transmit.from_other_port => {
                 io.datagram_from_other_port(transmit.to, &transmit.bytes);
             }
@@ -65,6 +66,7 @@ pub fn drain(engine: &mut Engine, io: &mut impl Io, budget: usize) -> bool {
         let Some(action) = engine.poll_action() else { break };
         left -= 1;
         match action {
+            _ if engine.cuts_action(&action) => {}
             Action::Resolve(seed) => io.resolve(seed),
             Action::Connect { to, timeout, greeting } => io.connect(to, timeout, greeting),
             Action::Echo { to, timeout } => io.echo(to, timeout),

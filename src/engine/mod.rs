@@ -103,6 +103,7 @@ use effects::{Effect, Effects, Proven};
 use input::housekeeping;
 use input::rejected::ForeignKey;
 use input::replays::Replays;
+use input::test_cut::{self, TestCut};
 use input::{observer, rejected};
 pub use interface::{Action, Identity, Path, Progress, Reached, Report, SendFailure, Transmit};
 pub use interface::{Nearby, Remembered};
@@ -164,6 +165,9 @@ pub struct Engine {
     replays: Replays,
     foreign_key: ForeignKey,
     isolation: Isolation,
+    test_cut: TestCut,
+    /// The library version, until it is published.
+    version: Option<&'static str>,
     /// Where pruning of members continues.
     pruned: usize,
 }
@@ -257,10 +261,13 @@ impl Engine {
             replays: Replays::default(),
             foreign_key: ForeignKey::default(),
             isolation: Isolation::new(now),
+            test_cut: TestCut::default(),
+            version: None,
             pruned: 0,
             cx,
         };
         rejected::warn_of_unused_keys(&mut engine.cx);
+        test_cut::on_changed(&mut engine.cx);
         renaming::publish(&engine.cx);
         local::drain(&mut engine.cx);
         engine.finish();
@@ -270,6 +277,11 @@ impl Engine {
     /// Sets the IP versions of this node's sockets; both if this is not called.
     pub fn set_family(&mut self, family: Family) {
         self.cx.outbox.routes.family = family;
+    }
+
+    /// Sets the library version that this member publishes. Without this call it publishes none.
+    pub fn set_version(&mut self, version: &'static str) {
+        self.version = Some(version);
     }
 
     /// Replaces the thresholds, before the first input. Only the simulator does so.

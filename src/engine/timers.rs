@@ -46,6 +46,7 @@ timers! {
     Witness: "A newcomer looks for a peer that can make it synced.",
     Observe: "An observer compares with its server, or looks for one.",
     Notice: "Observers are notified of changes.",
+    TestCut: "A connection or echo that `test_cut` has blocked times out.",
     Housekeeping: "Old state is pruned.",
 }
 

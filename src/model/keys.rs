@@ -25,10 +25,12 @@ pub mod key {
     pub const VOTE: &str = "cluster:vote";
     /// Present once the member is synced and has held a shared value, so that it may inherit them.
     pub const SHARES: &str = "cluster:shares";
+    /// The version of the library that the member runs, as text.
+    pub const VERSION: &str = "cluster:version";
 
     /// All reserved keys.
-    pub const ALL: [&str; 9] =
-        [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES];
+    pub const ALL: [&str; 10] =
+        [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION];
 }
 
 /// Maximum size in bytes of a value under a reserved key. Fits a message whatever `max_value_size`

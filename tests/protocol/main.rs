@@ -33,3 +33,5 @@ mod small;
 mod snapshots;
 mod steps;
 mod sync;
+mod test_cut;
+mod version;

@@ -13,3 +13,4 @@ pub(in crate::engine) mod nearby;
 pub(in crate::engine) mod observer;
 pub(in crate::engine) mod path_faults;
 pub(in crate::engine) mod renaming;
+pub(in crate::engine) mod version;

@@ -4,8 +4,10 @@
 use crate::engine::Engine;
 use crate::engine::discovery::key_proofs;
 use crate::engine::discovery::observer::serving;
+use crate::engine::discovery::version;
 use crate::engine::input::housekeeping;
 use crate::engine::input::rejected;
+use crate::engine::input::test_cut;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
 
@@ -61,6 +63,9 @@ impl Engine {
 
     fn do_chores_of_member(&mut self) {
         let cx = &mut self.cx;
+        if let Some(own) = self.version.take() {
+            version::publish(cx, own);
+        }
         housekeeping::share_wake_up(cx, self.detector.next_ring_probe());
         self.copies.look_at_seed(cx, self.joining.unknown_admissions(cx).last());
         self.sync.offer_journals(cx);
@@ -76,6 +81,7 @@ impl Engine {
         let cx = &mut self.cx;
         self.foreign_key.look(cx);
         rejected::warn_of_unused_keys(cx);
+        test_cut::remind(cx);
         if let Some(summary) = cx.warnings.take_summary() {
             cx.log(Level::Warn, || summary);
         }

@@ -7,6 +7,7 @@ use crate::engine::Engine;
 use crate::engine::discovery::leave::{self, Leaving};
 use crate::engine::discovery::observer::{observing, serving};
 use crate::engine::input::housekeeping;
+use crate::engine::input::test_cut;
 use crate::engine::members::claim::shared_tags;
 use crate::engine::membership::local;
 use crate::engine::membership::removal;
@@ -38,6 +39,9 @@ impl Engine {
             observing::report_record(cx);
             let (mode, keys) = (settings.seal.word(), settings.sealing().keys);
             cx.log(Level::Info, || format!("sealing has changed: seal={mode}, key ids {keys:?}"));
+        }
+        if old.test_cut != settings.test_cut {
+            test_cut::on_changed(cx);
         }
         if old.seeds != settings.seeds {
             self.beacons.on_settings(cx);

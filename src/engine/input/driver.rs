@@ -139,6 +139,7 @@ impl Engine {
             Timer::Bootstrap => self.sync.on_bootstrap(cx),
             Timer::Observe => self.observing.on_timeout(cx, &mut self.sync, &mut self.joining),
             Timer::Notice => serving::on_notice_timeout(cx),
+            Timer::TestCut => self.on_test_cut_timeout(),
             Timer::Housekeeping => self.keep_house(),
         }
     }
@@ -224,6 +225,11 @@ impl Engine {
     /// Handles the result of an [`Action::Connect`](crate::engine::Action::Connect).
     pub fn handle_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
         self.begin(now);
+        self.on_connected(to, reached);
+        self.finish();
+    }
+
+    pub(in crate::engine) fn on_connected(&mut self, to: SocketAddr, reached: Reached) {
         let cx = &mut self.cx;
         let to = cx.outbox.routes.advertised(to);
         match reached {
@@ -243,9 +249,8 @@ impl Engine {
         if let Some(leaving) = &mut self.leaving
             && !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to))
         {
-            leaving.on_connected(now, to, reached);
+            leaving.on_connected(cx.now, to, reached);
         }
-        self.finish();
     }
 
     /// Handles a connection that was [`Reached::Accepted`], and whose greeting got no answer.
@@ -268,10 +273,14 @@ impl Engine {
     /// Handles the result of an [`Action::Echo`](crate::engine::Action::Echo).
     pub fn handle_echo(&mut self, now: Time, to: SocketAddr, is_answered: bool) {
         self.begin(now);
+        self.on_echo(to, is_answered);
+        self.finish();
+    }
+
+    pub(in crate::engine) fn on_echo(&mut self, to: SocketAddr, is_answered: bool) {
         let to = self.cx.outbox.routes.advertised(to);
         self.cx.log(Level::Debug, || format!("echo of the host of {to}: {is_answered}"));
         self.detector.on_echo(&mut self.cx, to, is_answered);
-        self.finish();
     }
 
     /// Handles the network's report that a datagram to `to` could not be delivered.

@@ -20,3 +20,4 @@ pub(in crate::engine) mod rejected;
 pub(in crate::engine) mod replays;
 pub(in crate::engine) mod roll_out;
 pub(in crate::engine) mod senders;
+pub(in crate::engine) mod test_cut;

@@ -54,6 +54,7 @@ impl Engine {
         let Ok(Frame::Prove(token)) = Frame::decode(kind::PROVE, body) else {
             return Err(Reject::Malformed);
         };
+        cx.trace_received(Target { address: from, nonce: sender }, kind::PROVE, body);
         cx.reply.reset(bytes.len() + packet::HEAD - form.overhead());
         cx.sealer.begin_packet(from, form);
         Ok((sender, token))

@@ -25,6 +25,7 @@ pub(in crate::engine) fn needs_timer(role: Role, timer: Timer) -> bool {
     use Timer::*;
     role == Role::Member
         || matches!(timer, Expiry | Gap | Repair | Backlog | Topology | Bans | Housekeeping)
+        || timer == TestCut
         || matches!(timer, Seeds | Hints | Beacon | Observe | Roster | Shared)
 }
 

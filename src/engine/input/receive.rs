@@ -130,6 +130,7 @@ impl Engine {
             && let Ok(Frame::Copy(step)) = Frame::decode(kind::COPY, body)
         {
             cx.counters.frames_received[metrics::frame_slot(kind::COPY)] += 1;
+            cx.trace_received(Target { address: from, nonce: cx.me() }, kind::COPY, body);
             return self.copies.on_step(cx, from, step);
         }
         cx.counters.dropped_own += 1;
@@ -216,6 +217,7 @@ impl Engine {
         touched: &mut Touched,
     ) -> Result<(), Malformed> {
         self.cx.counters.frames_received[metrics::frame_slot(kind)] += 1;
+        self.cx.trace_received(sender.source(), kind, body);
         self.cx.silence.on_received(kind);
         if !self.cx.members.contains(sender.life) && !is_introduction(kind) {
             if expects_answer(kind) {
@@ -266,6 +268,7 @@ impl Engine {
         body: &[u8],
         touched: &mut Touched,
     ) -> Result<(), Malformed> {
+        self.cx.trace_received(sender.source(), kind, body);
         let mut records =
             match (kind == kind::MEMBERS).then(|| Frame::decode(kind, body)).transpose()? {
                 Some(Frame::Members(records)) => records,

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use crate::engine::Engine;
+use crate::engine::discovery::version;
 use crate::engine::link::sealing::forms::Has;
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
 use crate::engine::report::accusations::{self, Accusation};
 use crate::engine::telemetry::metrics::DROPPED;
+use crate::model::keys::key;
 use crate::model::metric::{Place, Reading};
 use crate::model::{Ban, Claim, LifeId, Metric, SealMode};
 use crate::time::Time;
@@ -47,6 +49,9 @@ impl Engine {
         writeln!(page, "state: {}{}{why}", state.word(), if why.is_empty() { "" } else { ": " })?;
         if self.isolation.is_cut_off() {
             writeln!(page, "most members that were there lately are out of reach")?;
+        }
+        for address in &cx.settings.test_cut {
+            writeln!(page, "test_cut: nothing is sent to {address}")?;
         }
         let local = cx.members.local();
         writeln!(
@@ -157,6 +162,9 @@ impl Engine {
             }
             if peer.contact().unanswered > 0 {
                 write!(page, ", {} requests unanswered", peer.contact().unanswered)?;
+            }
+            if let Some(version) = version::of(&self.cx, claim.nonce) {
+                write!(page, ", version {}", version.escape_debug())?;
             }
             if !claim.tags.is_empty() {
                 let tags = claim.tags.iter().map(|(name, value)| format!("{name}={value}"));
@@ -300,7 +308,14 @@ impl Engine {
         let gauge = |name, help, value: usize| Reading::gauge(name, help, value as u64);
         let cx = &self.cx;
         let (present, departed) = self.member_counts();
-        let sizes = cx.members.iter().map(|(_, m)| m.log.size());
+        // Every member has a version entry, which would add the cluster size to the key count.
+        let sizes = cx.members.iter().map(|(life, member)| {
+            let (keys, bytes) = member.log.size();
+            match cx.store.entry(key::VERSION, life) {
+                Some(entry) => (keys.saturating_sub(1), bytes.saturating_sub(entry.size())),
+                None => (keys, bytes),
+            }
+        });
         let (keys, bytes) = sizes.fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1));
         vec![
             gauge("members_present", "Present members, this node included", present)

@@ -169,6 +169,7 @@ counters! {
         dropped_own = "own": "Packets dropped: sent by this node itself",
         dropped_queue_full = "queue_full": "Packets not sent: the queue was full",
         dropped_not_member = "not_member": "Packets dropped: this node has left or failed",
+        dropped_test_cut = "test_cut": "Packets not sent: the setting test_cut lists their address",
     }
     family Family::new("joins", "result", "Requests to join") => {
         joins_received = "received": "Requests to join received",

@@ -159,7 +159,9 @@ impl Beacons {
         let anybody = Target { address: ([0, 0, 0, 0], 0).into(), nonce: LifeId::NONE };
         for form in cx.sealer.forms(anybody, None) {
             let mut bytes = cx.outbox.greeting(anybody, form);
-            packet::put_frame(&mut bytes, kind::PROVE, &Frame::Prove(token).encode());
+            let body = Frame::Prove(token).encode();
+            cx.trace_sent(anybody, kind::PROVE, &body);
+            packet::put_frame(&mut bytes, kind::PROVE, &body);
             if form == Form::Plain {
                 packet::finish(&mut bytes);
             }
