@@ -17,6 +17,7 @@ use crate::output::{
     Output, accusation_json, age, ban_json, ban_text, entry_json, member_json, note, show, time,
 };
 use crate::text::{escape_metrics, json_text};
+use crate::versions::Versions;
 
 /// Which entries.
 #[derive(Args, Debug)]
@@ -141,7 +142,13 @@ pub fn describe(options: &Options, out: &mut Output) -> Outcome {
     let (page, bans) = (node.describe()?, node.bans()?);
     if out.is_json() {
         let bans: Vec<_> = bans.iter().map(ban_json).collect();
-        let members: Vec<_> = node.all_members()?.iter().map(member_json).collect();
+        let mut versions = Versions::read(&node)?;
+        let mut members: Vec<_> = Vec::new();
+        for member in node.all_members()? {
+            let mut json = member_json(&member);
+            json["version"] = json!(versions.take(member.id()));
+            members.push(json);
+        }
         let accused: Vec<_> = node.accusations()?.iter().map(accusation_json).collect();
         let all = json!({ "members": members, "accused": accused, "bans": bans, "text": page });
         return out.json(&all);

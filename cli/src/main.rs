@@ -28,6 +28,7 @@ mod share;
 mod sources;
 mod text;
 mod top;
+mod versions;
 
 use std::process::ExitCode;
 

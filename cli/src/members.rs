@@ -14,6 +14,7 @@ use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::{Output, accusation_json, member_json, time};
 use crate::text::fits;
+use crate::versions::{self, Versions};
 
 /// The statuses that a member can have.
 pub const STATUSES: [&str; 5] = ["alive", "suspect", "dead", "left", "banned"];
@@ -95,6 +96,8 @@ pub struct Listed {
     pub address: String,
     pub tags: BTreeMap<String, String>,
     pub rtt: Option<Duration>,
+    /// The library version, if the member has published it.
+    pub version: Option<String>,
     pub json: serde_json::Value,
 }
 
@@ -109,9 +112,10 @@ impl Listed {
             address: String::new(),
             tags: BTreeMap::new(),
             rtt: None,
+            version: None,
             json: json!({
                 "id": id, "name": "", "status": status.word(), "since": null, "address": "",
-                "tags": {},
+                "tags": {}, "version": null,
             }),
         }
     }
@@ -136,6 +140,7 @@ impl From<&Member> for Listed {
             address: member.address().to_string(),
             tags: member.tags().clone(),
             rtt: member.rtt(),
+            version: None,
             json: member_json(member),
         }
     }
@@ -152,6 +157,7 @@ impl From<Accusation> for Listed {
             address: accused.address.to_string(),
             tags: accused.tags,
             rtt: None,
+            version: None,
         }
     }
 }
@@ -163,6 +169,11 @@ pub fn list(node: &Node) -> cluster_gossip::Result<Vec<Listed>> {
     // Members that died before the command started are in no list of members.
     let dead = node.accusations()?.into_iter().filter(|dead| !ids.contains(dead.member.as_str()));
     let mut rows: Vec<_> = members.iter().map(Listed::from).chain(dead.map(Listed::from)).collect();
+    let mut versions = Versions::read(node)?;
+    for row in &mut rows {
+        row.version = versions.take(&row.id);
+        row.json["version"] = json!(row.version);
+    }
     rows.sort_by_cached_key(|row| (order(&row.name), order(&row.id), row.id.clone()));
     Ok(rows)
 }
@@ -182,6 +193,7 @@ pub fn order(text: &str) -> Vec<u8> {
 /// Lists the members.
 pub fn members(options: &Options, out: &mut Output, filter: &MemberFilter) -> Outcome {
     let node = observer(&options.access)?;
+    versions::await_newcomers(&node)?;
     let rows = filter.apply(&Directory::read(&node)?, list(&node)?)?;
     let is_missing = rows.is_empty() && filter.narrows();
     if out.is_json() {
@@ -191,10 +203,11 @@ pub fn members(options: &Options, out: &mut Output, filter: &MemberFilter) -> Ou
             let tags: Vec<_> = row.tags.iter().map(|(tag, text)| format!("{tag}={text}")).collect();
             let status = row.status.word().to_owned();
             let since = row.since.map(time).unwrap_or_default();
-            [row.name, status, since, row.address, row.id, tags.join(" ")]
+            let version = row.version.unwrap_or_else(|| "-".to_owned());
+            [row.name, status, since, row.address, row.id, version, tags.join(" ")]
         };
         let rows: Vec<_> = rows.into_iter().map(cells).collect();
-        out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "TAGS"], &rows)?;
+        out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "VERSION", "TAGS"], &rows)?;
     }
     if is_missing {
         let text = "no member passes the filters: `members --all` lists all";

@@ -15,6 +15,8 @@ mod looks;
 mod owners;
 #[path = "command/shared.rs"]
 mod shared;
+#[path = "command/versions.rs"]
+mod versions;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;

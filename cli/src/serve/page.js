@@ -62,6 +62,7 @@ function showMembers(members) {
     ["unknown", "banned"].includes(member.status) ? "" : time(member.since),
     rate(member.changes_per_second),
     member.address,
+    member.version ?? "-",
     Object.entries(member.tags).map((tag) => tag.join("=")).join(" "),
     member.id,
   ]));
