@@ -186,4 +186,7 @@ type Options struct {
 	// File in which this node saves the shared values, so that they survive a restart of all
 	// members. Default: none. Allowed: path of a file.
 	SharedFile string `gossip:"shared_file"`
+	// Addresses of members to which this node sends nothing, to simulate a network partition in
+	// tests. Default: none. Allowed: IP addresses with ports.
+	TestCut []string `gossip:"test_cut"`
 }

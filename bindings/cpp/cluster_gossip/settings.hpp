@@ -302,6 +302,11 @@ public:
     result<void> try_shared_file(std::string_view value) {
         return put("shared_file", setting_text(value));
     }
+    /// Addresses of members to which this node sends nothing, to simulate a network partition in
+    /// tests. Default: none. Allowed: IP addresses with ports.
+    result<void> try_test_cut(const std::vector<std::string> &value) {
+        return put("test_cut", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -409,6 +414,7 @@ public:
     C &owners_min(std::uint64_t value) { return checked(try_owners_min(value)); }
     C &max_shared_size(std::uint64_t value) { return checked(try_max_shared_size(value)); }
     C &shared_file(std::string_view value) { return checked(try_shared_file(value)); }
+    C &test_cut(const std::vector<std::string> &value) { return checked(try_test_cut(value)); }
 #endif
 
 private:

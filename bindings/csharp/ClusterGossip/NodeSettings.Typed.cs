@@ -659,5 +659,15 @@ namespace ClusterGossip
             get => Typed<string?>("shared_file");
             set => this["shared_file"] = value;
         }
+
+        /// <summary>
+        /// Addresses of members to which this node sends nothing, to simulate a network partition
+        /// in tests. Default: none. Allowed: IP addresses with ports.
+        /// </summary>
+        public IEnumerable<string>? TestCut
+        {
+            get => Typed<IEnumerable<string>?>("test_cut");
+            set => this["test_cut"] = value;
+        }
     }
 }

@@ -190,6 +190,9 @@ class Settings(TypedDict, total=False):
     #: File in which this node saves the shared values, so that they survive a restart of all
     #: members. Default: none. Allowed: path of a file.
     shared_file: Optional[str]
+    #: Addresses of members to which this node sends nothing, to simulate a network partition in
+    #: tests. Default: none. Allowed: IP addresses with ports.
+    test_cut: Optional[Union[Sequence[str], str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -243,3 +246,4 @@ class LiveSettings(TypedDict, total=False):
     weight: int
     owners_min: int
     max_shared_size: Union[int, str]
+    test_cut: Union[Sequence[str], str]
