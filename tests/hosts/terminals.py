@@ -27,6 +27,8 @@ SHOWN_PORTS = range(4711, 4721)
 COMMAND = os.environ.get("CLUSTER_GOSSIP_COMMAND", f"{ROOT}/target/debug/cluster-gossip")
 # What differs from run to run: random ids, times, and names of host and process.
 VARIABLE = {r"\b[0-9a-f]{32}\b": "ID", r"\b\d+ (ms|s|min)\b": "TIME", r"^\S+/\d+ ": "NAME "}
+# The library version differs from release to release.
+VARIABLE[r"(?<= )\d+\.\d+\.\d+(?=\s|$)"] = "VERSION"
 
 
 def free_ports() -> int:

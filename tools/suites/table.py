@@ -114,6 +114,7 @@ def suites(everything: bool) -> list[Step]:
         python("actors", "-rfEsP tests/hosts/test_actors.py", "setup build build-go", "labs"),
         Step("outside", "tests/outside/test.sh", "setup build", closing_line, holds="labs"),
         python("agent-page", "tests/hosts/test_agent_page.py", "setup build build-rust"),
+        python("testing-page", "tests/hosts/test_testing_page.py", "setup build build-go"),
         python("recipes", "tests/hosts/test_recipe_schemas.py", "setup"),
         python("servers", "tests/hosts/test_servers.py", "setup build"),
         python("flags-service", "tests/hosts/test_flags_service.py", "setup build"),
