@@ -28,7 +28,8 @@ from terminals import free_ports
 # isort: split
 from cluster_gossip import Node
 
-UVICORN = ROOT / "build" / "venv-servers" / "bin" / "uvicorn"
+EXAMPLE = ROOT / "examples" / "flags"
+PROGRAMS = ROOT / "build" / "venv-servers" / "bin"
 # The long timeouts suit a busy machine, and keep the test's connection to each worker open.
 OPTIONS = "--log-level warning --timeout-worker-healthcheck 600 --timeout-keep-alive 3600"
 WORKERS = 2
@@ -66,7 +67,7 @@ class Replica:
         }
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.address = listener.getsockname()
-            command = [UVICORN, *OPTIONS.split(), "--app-dir", ROOT / "examples" / "flags"]
+            command = [PROGRAMS / "uvicorn", *OPTIONS.split(), "--app-dir", EXAMPLE]
             self.process = subprocess.Popen(
                 [*command, f"--workers={service.workers}", f"--fd={listener.fileno()}", "app:app"],
                 cwd=folder,
@@ -335,3 +336,31 @@ def test_unsynced_worker_answers_503_and_bad_input_422(service: Service) -> None
         assert replica.call("GET", "/prices/tea")[0] == 404
         assert replica.call("PUT", f"/flags/{'x' * 300}", {"enabled": True})[0] == 422
         assert replica.call("PUT", "/prices/tea", {"cents": 1 << 64})[0] == 422
+
+
+OVERTAKEN_LOAD = """
+import asyncio
+from cache import Cache
+from cluster_gossip import Node
+
+async def main():
+    database = {"tea": 1}
+
+    async def load(key):
+        value = database[key]
+        if value == 1:
+            database[key] = 2
+            cache.invalidate(key)
+        return value
+
+    async with Node(bind="127.0.0.1:0") as node:
+        cache = Cache(node, "invalidate", load, ttl=86400)
+        print(await cache.get("tea"), await cache.get("tea"))
+
+asyncio.run(main())
+"""
+
+
+def test_value_invalidated_during_its_load_is_not_cached() -> None:
+    command = [PROGRAMS / "python", "-B", "-c", OVERTAKEN_LOAD]
+    assert subprocess.check_output(command, cwd=EXAMPLE, timeout=LIMIT_SECONDS) == b"1 2\n"
