@@ -395,6 +395,9 @@ gossip_status gossip_key_new(gossip_bytes **out);
 // Value of `wait`: the shared values that the node held when the watch began are in its
 // shared_file, as in gossip_wait_saved.
 #define GOSSIP_WAIT_SAVED 8
+// Value of `wait`: all present members have seen the weight, tags and name that the node had when
+// the watch began. To drain a node, set its weight to 0 and wait for this.
+#define GOSSIP_WAIT_ANNOUNCED 10
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 // Waits for a look-up only if the setting `bind` has a host name.
@@ -483,9 +486,9 @@ gossip_status gossip_close_nowait(gossip_node node);
 // is in that state.
 gossip_status gossip_wait_for_members(gossip_node node, size_t alive, int32_t timeout_ms);
 
-// Waits until this node's view is complete: it has once equalled the view of a peer, or the node
-// has no seeds, or has founded a cluster after bootstrap_timeout. GOSSIP_EVENT_SYNCED reports the
-// same. Fails like gossip_wait_for_members.
+// Waits until this node's view is complete: it has matched the view of a synced member, or the
+// node has bootstrapped a new cluster. GOSSIP_EVENT_SYNCED reports the same. Fails like
+// gossip_wait_for_members.
 //
 // An observer that has lost its server waits for the next one.
 gossip_status gossip_wait_synced(gossip_node node, int32_t timeout_ms);
@@ -1346,8 +1349,8 @@ gossip_status gossip_queue_free(gossip_queue queue);
 //
 // Code: GOSSIP_STATE_*.
 #define GOSSIP_EVENT_NODE_STATE 0x10000u
-// This node's view is complete: it has once equalled the view of a peer, or the node has no seeds,
-// or has founded a cluster.
+// This node's view is complete: it has matched the view of a synced member, or the node has
+// bootstrapped a new cluster.
 //
 // Comes again after the view was lost, as by an observer without a server.
 #define GOSSIP_EVENT_SYNCED 0x20000u

@@ -372,8 +372,8 @@ func gossip_wait_for_members(node nodeID, alive int, timeoutMS int32) error {
 	return failure(&result)
 }
 
-// Waits until this node's view is complete: it has once equalled the view of a peer, or the node
-// has no seeds, or has founded a cluster after bootstrap_timeout.
+// Waits until this node's view is complete: it has matched the view of a synced member, or the node
+// has bootstrapped a new cluster.
 func gossip_wait_synced(node nodeID, timeoutMS int32) error {
 	result := C.shim_wait_synced(node.c(), C.int32_t(timeoutMS))
 	return failure(&result)

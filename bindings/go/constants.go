@@ -54,6 +54,10 @@ const waitTermEnd = C.GOSSIP_WAIT_TERM_END
 // shared_file, as in gossip_wait_saved.
 const waitSaved = C.GOSSIP_WAIT_SAVED
 
+// Value of `wait`: all present members have seen the weight, tags and name that the node had when
+// the watch began. To drain a node, set its weight to 0 and wait for this.
+const waitAnnounced = C.GOSSIP_WAIT_ANNOUNCED
+
 // Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 // is kept for departed_grace.
 const getDeparted = C.GOSSIP_GET_DEPARTED

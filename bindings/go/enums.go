@@ -321,8 +321,8 @@ const (
 	KindMemberRemoved Kind = C.GOSSIP_EVENT_MEMBER_REMOVED
 	// The node's state has changed; [Change.Text] says why.
 	KindNodeState Kind = C.GOSSIP_EVENT_NODE_STATE
-	// This node's view is complete: it has once equalled the view of a peer, or the node has no
-	// seeds, or has founded a cluster.
+	// This node's view is complete: it has matched the view of a synced member, or the node has
+	// bootstrapped a new cluster.
 	KindSynced Kind = C.GOSSIP_EVENT_SYNCED
 	// Agreement was reached, has changed its value or was lost.
 	KindConsensus Kind = C.GOSSIP_EVENT_CONSENSUS

@@ -21,10 +21,17 @@ func (n *Node) WaitForMembers(ctx context.Context, alive int) error {
 	return n.await(ctx, waitMembers, uint64(alive))
 }
 
-// WaitSynced waits until the node's view is complete: it has once equalled the view of a peer, or
-// the node has no seeds, or has founded a cluster. It fails like WaitForMembers.
+// WaitSynced waits until the node's view is complete: it has matched the view of a synced member,
+// or the node has bootstrapped a new cluster. It fails like WaitForMembers.
 func (n *Node) WaitSynced(ctx context.Context) error {
 	return n.await(ctx, waitSynced, 0)
+}
+
+// WaitAnnounced waits until all present members have seen the node's current weight, tags and name.
+// To drain a node, set its weight to 0 and wait here: afterwards no member assigns a key to it. It
+// fails like WaitForMembers.
+func (n *Node) WaitAnnounced(ctx context.Context) error {
+	return n.await(ctx, waitAnnounced, 0)
 }
 
 // Leave leaves the cluster: it announces the departure and waits for acknowledgements. The node can

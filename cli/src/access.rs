@@ -9,7 +9,7 @@ use crate::failure::{Failure, Outcome};
 use crate::guest::{self, Guest, given_seeds, with_any_port};
 use crate::no_access::explain;
 use crate::options::Access;
-use crate::output::time;
+use crate::output::{note, time};
 use crate::progress::Progress;
 use crate::sources::{is_option, lacks_name};
 
@@ -148,6 +148,7 @@ fn catch_up(
 ) -> Result<(), String> {
     let failed = |why: &str| format!("after {:.1} s: {why}", start.elapsed().as_secs_f64());
     let broken = |error: cluster_gossip::Error| failed(error.message());
+    let is_observer = node.setting("observer").map_err(broken)? == "on";
     let mut bar = Progress::start();
     let (mut last, mut progress, mut names) = (start, (0, 0), None);
     loop {
@@ -162,6 +163,11 @@ fn catch_up(
         let now = (figure("members_present"), figure("state_bytes"));
         if is_joined && now != progress {
             (last, progress) = (Instant::now(), now);
+        } else if is_joined && is_observer && figure("members_unsynced") == now.0 {
+            // Operators must be able to inspect members that are still waiting for their seeds.
+            drop(bar);
+            note("warning: no member is synced yet, so the cluster's state may be incomplete");
+            return Ok(());
         }
         let left = timeout.saturating_sub(last.elapsed());
         if left <= NAME_TIMEOUT && names.is_none() {

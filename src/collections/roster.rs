@@ -111,6 +111,7 @@ mod tests {
             tags: Default::default(),
             name: Default::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         };
         ClaimRef::new(Claim { incarnation, ..Claim::first(contact.into(), Time::default()) })
     }

@@ -139,10 +139,11 @@ settings! {
         /// read it. An unusable file causes a warning. If empty, no addresses are cached.
         55 state_file: String = "", Text(parse::path) in "path of a file", Fixed;
 
-        /// How long a node that is in its own seed list waits for another seed before it bootstraps
-        /// a new cluster. The node then counts as synced, and merges with the other seeds when they
-        /// respond. A lower value makes the first member ready sooner, but also a member that is
-        /// merely partitioned. With 0, the node waits until a seed admits it.
+        /// How long a node that is in its own seed list, or a group of unsynced nodes, waits for
+        /// silent seeds before it bootstraps a new cluster. It then counts as synced, and merges
+        /// with the other seeds when they respond. A lower value makes the first member ready
+        /// sooner, but also a member that is merely partitioned. With 0, a lone node never
+        /// bootstraps, and a group waits for silent seeds until it spans two hosts, then 10 s.
         58 bootstrap_timeout: Duration = "10s", Time in "0ms..24h", Fixed;
 
         /// Alternative cluster name, used to rename a running cluster. The node accepts packets

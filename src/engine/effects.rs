@@ -68,6 +68,8 @@ pub(super) enum Effect {
         /// Both know and hold the same.
         is_equal: bool,
     },
+    /// A peer has stated that it has this incarnation of this node.
+    RecordSeen(LifeId, u64),
     /// A peer has stated that this node has left.
     LeaveAcknowledged(LifeId),
     /// Large datagrams to a peer are not acknowledged.
@@ -100,6 +102,8 @@ pub(super) struct Effects {
     pub wants_stated: bool,
     /// A reader of a journal waits for a comparison, so `Answered` is needed.
     pub wants_answered: bool,
+    /// The application waits until all members have this node's record, so `RecordSeen` is needed.
+    pub wants_record_seen: bool,
 }
 
 impl Effects {
@@ -110,6 +114,7 @@ impl Effects {
                 return;
             }
             Effect::Stated(_) if !self.wants_stated => return,
+            Effect::RecordSeen(..) if !self.wants_record_seen => return,
             Effect::Answered { .. } if !self.wants_answered => return,
             // Only the last one stays: it must follow the bans of all members that depart together.
             Effect::BansChanged => self.queue.retain(|e| !matches!(e, Effect::BansChanged)),

@@ -69,7 +69,7 @@ pub use crate::collections::hash::fix_seed;
 use crate::config::settings::Settings;
 use crate::error::Status;
 use crate::model::event::kind;
-use crate::model::{Claim, Contact, Family, LifeId, NodeState};
+use crate::model::{Claim, Contact, Family, JoinStage, LifeId, NodeState};
 use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::Record;
@@ -87,10 +87,11 @@ use coordination::roster::Roster;
 use coordination::shared::Carrier;
 use coordination::topology::Topology;
 use detector::Detector;
+use discovery::announcement::Announcement;
 use discovery::copies::Copies;
 use discovery::isolation::Isolation;
 use discovery::joining::join::Joining;
-use discovery::joining::witnesses::Witnesses;
+use discovery::joining::readiness::Readiness;
 use discovery::key_proofs;
 use discovery::leave::Leaving;
 use discovery::nearby::beacons::Beacons;
@@ -143,7 +144,8 @@ pub struct Engine {
     revival: Revival,
     detector: Detector,
     joining: Joining,
-    witnesses: Witnesses,
+    readiness: Readiness,
+    announcement: Announcement,
     hints: Hints,
     beacons: Beacons,
     remembering: Remembering,
@@ -243,7 +245,8 @@ impl Engine {
             joining: Joining::new(&mut cx, hints.search_end().max(beacons.search_end())),
             hints,
             beacons,
-            witnesses: Witnesses::new(now, nearby),
+            readiness: Readiness::default(),
+            announcement: Announcement::default(),
             leaving: None,
             observing: Observing::default(),
             bans: Bans::default(),
@@ -305,6 +308,8 @@ impl Engine {
     /// Ends a call: settles effects, then completes the packets.
     fn finish(&mut self) {
         self.settle();
+        self.announce_stage();
+        self.announcement.start_if_requested(&mut self.cx);
         if self.cx.store.has_questioned_lives() {
             self.latest.on_questions(&mut self.cx, &mut self.sync);
         }
@@ -331,6 +336,7 @@ impl Engine {
                 Effect::StatusChanged(life) => {
                     self.detector.on_status_changed(cx, life);
                     key_proofs::on_changed(cx, life);
+                    self.readiness.on_members_changed(cx);
                 }
                 Effect::Returned => self.detector.on_returned(cx),
                 Effect::RingChanged => {
@@ -346,7 +352,7 @@ impl Engine {
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),
                 Effect::FirstPeer => self.on_first_peer(),
-                Effect::Equal(peer) => self.witnesses.on_equal(cx, &mut self.joining, peer),
+                Effect::Equal(peer) => self.readiness.on_equal(cx, &mut self.joining, peer),
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),
                 Effect::NeedsConfirmation(record, sender, source) => {
                     self.joining.challenge(cx, &record, sender, source)
@@ -368,6 +374,7 @@ impl Engine {
                 Effect::Answered { peer, sent, is_equal } => {
                     self.latest.on_answered(cx, peer, sent, is_equal)
                 }
+                Effect::RecordSeen(peer, seen) => self.announcement.on_record_seen(cx, peer, seen),
                 Effect::LeaveAcknowledged(peer) => self.on_leave_acknowledged(peer),
                 Effect::DatagramsLost(peer) => self.detector.on_datagrams_lost(cx, peer),
                 Effect::StreamsDropped(peer) => Detector::on_streams_dropped(cx, peer),
@@ -554,6 +561,7 @@ fn first_claim(cx: &Context, identity: &Identity) -> Claim {
         tags: shared_tags(&cx.settings.published_tags()),
         name: cx.settings.name.as_str().into(),
         sealing: cx.settings.sealing(),
+        stage: if cx.members.role().joins() { JoinStage::Joining } else { JoinStage::Synced },
     });
     Claim::first(contact, cx.now)
 }

@@ -48,6 +48,7 @@ pub(super) fn record(life: LifeId, incarnation: u64, status: MemberStatus) -> Re
         accuser: LifeId::NONE,
         name: String::new(),
         sealing: Default::default(),
+        stage: Default::default(),
     }
 }
 

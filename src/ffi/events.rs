@@ -50,8 +50,8 @@ pub const GOSSIP_EVENT_MEMBER_REMOVED: u32 = 0x2000u32;
 ///
 /// Code: GOSSIP_STATE_*.
 pub const GOSSIP_EVENT_NODE_STATE: u32 = 0x10000u32;
-/// This node's view is complete: it has once equalled the view of a peer, or the node has no seeds,
-/// or has founded a cluster.
+/// This node's view is complete: it has matched the view of a synced member, or the node has
+/// bootstrapped a new cluster.
 ///
 /// Comes again after the view was lost, as by an observer without a server.
 pub const GOSSIP_EVENT_SYNCED: u32 = 0x20000u32;

@@ -61,6 +61,9 @@ pub const GOSSIP_WAIT_TERM_END: i32 = 6;
 /// Value of `wait`: the shared values that the node held when the watch began are in its
 /// shared_file, as in gossip_wait_saved.
 pub const GOSSIP_WAIT_SAVED: i32 = 8;
+/// Value of `wait`: all present members have seen the weight, tags and name that the node had when
+/// the watch began. To drain a node, set its weight to 0 and wait for this.
+pub const GOSSIP_WAIT_ANNOUNCED: i32 = 10;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.
 pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
@@ -73,6 +76,7 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
         GOSSIP_WAIT_ROSTER => Ok(Goal::Roster(number)),
         GOSSIP_WAIT_TERM_END => Ok(Goal::TermEnd(number)),
         GOSSIP_WAIT_SAVED => Ok(Goal::Saved),
+        GOSSIP_WAIT_ANNOUNCED => Ok(Goal::Announced),
         _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),
     }
 }
@@ -327,9 +331,9 @@ pub extern "C" fn gossip_wait_for_members(
     })
 }
 
-/// Waits until this node's view is complete: it has once equalled the view of a peer, or the node
-/// has no seeds, or has founded a cluster after bootstrap_timeout. GOSSIP_EVENT_SYNCED reports the
-/// same. Fails like gossip_wait_for_members.
+/// Waits until this node's view is complete: it has matched the view of a synced member, or the
+/// node has bootstrapped a new cluster. GOSSIP_EVENT_SYNCED reports the same. Fails like
+/// gossip_wait_for_members.
 ///
 /// An observer that has lost its server waits for the next one.
 #[unsafe(no_mangle)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use super::{LifeRef, Sealing};
+use super::{JoinStage, LifeRef, Sealing};
 
 /// Tags of a member, name to value.
 pub type Tags = BTreeMap<String, String>;
@@ -40,11 +40,17 @@ pub struct Contact {
     pub name: Arc<str>,
     /// How it seals packets.
     pub sealing: Sealing,
+    /// Whether it is synced.
+    pub stage: JoinStage,
 }
 
 impl Contact {
-    /// Its share of the keys that have owners; 1 if its tag states none.
+    /// Its share of the keys that have owners; 1 if its tag states none, and 0 until it is
+    /// synced, because it could not serve them.
     pub fn weight(&self) -> u8 {
+        if self.stage != JoinStage::Synced {
+            return 0;
+        }
         let stated = self.tags.get(WEIGHT_TAG).and_then(|text| text.parse().ok());
         stated.filter(|weight| *weight <= WEIGHT_MAX).unwrap_or(1)
     }
@@ -75,6 +81,7 @@ mod tests {
                 tags: Arc::default(),
                 name: name.into(),
                 sealing: Sealing::default(),
+                stage: Default::default(),
             };
             contact.label()
         };

@@ -19,6 +19,7 @@ mod life;
 pub(crate) mod metric;
 mod ring_range;
 mod sealing;
+mod stage;
 mod status;
 
 pub use ban::{Ban, BanOptions};
@@ -35,4 +36,5 @@ pub use life::{Life, LifeId, LifeRef, MemberId};
 pub use metric::Metric;
 pub use ring_range::RingRange;
 pub use sealing::{KEYS_MAX, KeyIds, SealMode, Sealing};
+pub use stage::JoinStage;
 pub use status::{Cause, MemberStatus, NodeState};

@@ -19,7 +19,7 @@ use crate::store::events::queue::Note;
 pub(crate) enum Goal {
     /// This number of members is present, the node included.
     Members(usize),
-    /// The node has once held the same state as a peer, has no seeds, or has founded a cluster.
+    /// The node has matched the state of a synced member, or has bootstrapped a new cluster.
     Synced,
     /// The node has left, and enough members have acknowledged that.
     Left,
@@ -31,16 +31,21 @@ pub(crate) enum Goal {
     TermEnd(u64),
     /// The shared values that the node held when the wait began are in its file.
     Saved,
+    /// All present members have the record that the node had when the wait began.
+    Announced,
 }
 
 impl Goal {
     /// Result of a wait, if the goal is reached or cannot be reached any more. Never `Timeout`.
-    /// `save` has the number of the save that the wait needs, once it is requested.
-    fn look(self, store: &Store, save: &OnceLock<u64>) -> Option<Result<()>> {
+    /// `ticket` identifies the save or announcement that the wait needs, once it is requested.
+    fn look(self, store: &Store, ticket: &OnceLock<u64>) -> Option<Result<()>> {
         let is_reached = match self {
             Goal::Left => return store.departure(),
-            Goal::Saved => return store.save_result(*save.get_or_init(|| store.request_save())),
-            Goal::Members(count) => store.members.present() >= count,
+            Goal::Saved => return store.save_result(*ticket.get_or_init(|| store.request_save())),
+            Goal::Announced => {
+                store.is_announced(*ticket.get_or_init(|| store.request_announcement()))
+            }
+            Goal::Members(count) => store.members.arrived() >= count,
             Goal::Synced => store.is_synced(),
             Goal::Topology(version) => store.members.version() != version,
             Goal::TermEnd(term) => !store.has_term(term),
@@ -57,19 +62,19 @@ impl Goal {
 #[derive(Debug)]
 pub(crate) struct GoalWatch {
     pub(crate) goal: Goal,
-    save: OnceLock<u64>,
+    ticket: OnceLock<u64>,
     result: OnceLock<Result<()>>,
 }
 
 impl GoalWatch {
     /// A watch that learns its result only by [`GoalWatch::look`], until [`Store::add_goal`].
     pub(crate) fn new(goal: Goal) -> Arc<GoalWatch> {
-        Arc::new(GoalWatch { goal, save: OnceLock::new(), result: OnceLock::new() })
+        Arc::new(GoalWatch { goal, ticket: OnceLock::new(), result: OnceLock::new() })
     }
 
     /// The result; `None` while the goal can still be reached.
     pub(crate) fn look(&self, store: &Store) -> Option<Result<()>> {
-        if let Some(result) = self.goal.look(store, &self.save) {
+        if let Some(result) = self.goal.look(store, &self.ticket) {
             // Fails if there is an earlier result.
             let _ = self.result.set(result);
         }
@@ -92,6 +97,13 @@ impl Store {
         let result = watch.result.get_or_init(|| Err(error));
         let was_followed = self.goals.lock().remove(&id).is_some();
         self.report_goals(was_followed.then(|| (id, result.clone())));
+    }
+
+    /// Lets waits for members count those that are slow to become synced. Call it once a second.
+    pub(crate) fn age_arrivals(&self) {
+        if self.members.age_arrivals() {
+            self.check_goals();
+        }
     }
 
     /// Reports the watches that have a result now.

@@ -10,6 +10,7 @@
 //! members'. Changes are offered to subscriptions under the lock that orders the writes of their
 //! owner, so that each (member, key) is reported in order.
 
+mod announced;
 pub mod consensus;
 pub mod entries;
 pub mod events;
@@ -80,6 +81,7 @@ pub struct Store {
     /// The subscriptions.
     pub hub: hub::Hub,
     checks: consensus::Checks,
+    announcements: announced::Tickets,
     /// The watches for goals that have no result yet, by their ids.
     goals: Mutex<BTreeMap<u64, Arc<goal::GoalWatch>>>,
     roster: Mutex<roster::Shown>,
@@ -124,6 +126,7 @@ impl Store {
             own: life.nonce,
             hub,
             checks: consensus::Checks::default(),
+            announcements: announced::Tickets::default(),
             goals: Mutex::default(),
             roster: Mutex::default(),
             terms: Mutex::default(),
@@ -596,6 +599,11 @@ impl Store {
                 self.hub.owners(|tag| moved.iter().any(|m| is_eligible(m.status, &m.contact, tag)));
             }
         }
+    }
+
+    /// Follows a member's becoming synced, which causes no member event.
+    pub(crate) fn member_stage_changed(&self) {
+        self.check_goals();
     }
 
     /// Notifies subscriptions of a change of a member, which `members` has already.

@@ -125,8 +125,8 @@ enum class event_kind : std::uint32_t {
     member_removed = GOSSIP_EVENT_MEMBER_REMOVED,
     /// The node's state has changed; the text says why.
     node_state = GOSSIP_EVENT_NODE_STATE,
-    /// This node's view is complete: it has once equalled the view of a peer, or the node has no
-    /// seeds, or has founded a cluster.
+    /// This node's view is complete: it has matched the view of a synced member, or the node has
+    /// bootstrapped a new cluster.
     synced = GOSSIP_EVENT_SYNCED,
     /// Agreement was reached, has changed its value or was lost.
     consensus = GOSSIP_EVENT_CONSENSUS,

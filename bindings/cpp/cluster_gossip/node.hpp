@@ -131,10 +131,22 @@ public:
     result<bool> try_wait_for_members(std::size_t alive, milliseconds timeout) const {
         return in_time(gossip_wait_for_members(id_.get(), alive, detail::timeout(timeout)));
     }
-    /// Waits until this node's view has once equalled the view of a peer, or the node has no seeds,
-    /// or has founded a cluster. Otherwise like try_wait_for_members.
+    /// Waits until this node's view has matched that of a synced member, or the node has
+    /// bootstrapped a new cluster. Otherwise like try_wait_for_members.
     result<bool> try_wait_synced(milliseconds timeout) const {
         return in_time(gossip_wait_synced(id_.get(), detail::timeout(timeout)));
+    }
+    /// Waits until all present members have seen this node's current weight, tags and name. To
+    /// drain a node, set its weight to 0 and wait here. Otherwise like try_wait_for_members.
+    result<bool> try_wait_announced(milliseconds timeout) const {
+        char message[GOSSIP_ERRBUF];
+        gossip_watch raw{0};
+        if (const auto status = gossip_watch_node(id_.get(), GOSSIP_WAIT_ANNOUNCED, 0, nullptr,
+                                                  &raw, message, sizeof message))
+            return error(status, message);
+        const detail::watch watch(raw);
+        return in_time(gossip_watch_wait(watch.get(), 0, detail::timeout(timeout), nullptr, message,
+                                         sizeof message));
     }
     /// Says what a wait lacked that has returned false, as "2 of 3 members are present; seed
     /// db1:4711: no answer". Empty if the wait would succeed now. wait: GOSSIP_WAIT_*. alive: as
@@ -292,6 +304,7 @@ public:
         return try_wait_for_members(alive, timeout).value();
     }
     bool wait_synced(milliseconds timeout) const { return try_wait_synced(timeout).value(); }
+    bool wait_announced(milliseconds timeout) const { return try_wait_announced(timeout).value(); }
     members get_members(members_of which = members_of::present) const {
         return try_get_members(which).value();
     }

@@ -256,8 +256,8 @@ public:
     result<void> try_cluster_alias(std::string_view value) {
         return put("cluster_alias", setting_text(value));
     }
-    /// How long a node that is in its own seed list waits for another seed before it bootstraps a
-    /// new cluster. Default: 10s. Allowed: 0ms..24h.
+    /// How long a node that is in its own seed list, or a group of unsynced nodes, waits for silent
+    /// seeds before it bootstraps a new cluster. Default: 10s. Allowed: 0ms..24h.
     result<void> try_bootstrap_timeout(std::chrono::milliseconds value) {
         return put("bootstrap_timeout", setting_text(value));
     }

@@ -357,8 +357,8 @@ namespace ClusterGossip
         NodeState = 0x10000,
 
         /// <summary>
-        /// This node's view is complete: it has once equalled the view of a peer, or the node has
-        /// no seeds, or has founded a cluster.
+        /// This node's view is complete: it has matched the view of a synced member, or the node
+        /// has bootstrapped a new cluster.
         /// </summary>
         Synced = 0x20000,
 

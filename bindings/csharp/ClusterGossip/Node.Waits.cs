@@ -30,8 +30,8 @@ namespace ClusterGossip
             Wait(Constants.WaitMembers, MemberCount(alive), timeout, cancellationToken);
 
         /// <summary>
-        /// Waits until this node's view is complete: it has once equalled the view of a peer, or
-        /// the node has no seeds, or has founded a cluster.
+        /// Waits until this node's view is complete: it has matched the view of a synced member,
+        /// or the node has bootstrapped a new cluster.
         /// </summary>
         /// <param name="timeout">
         /// Maximum wait. Null and <see cref="Timeout.InfiniteTimeSpan"/> wait for ever, zero does
@@ -43,6 +43,20 @@ namespace ClusterGossip
         public void WaitSynced(TimeSpan? timeout = null,
             CancellationToken cancellationToken = default) =>
             Wait(Constants.WaitSynced, 0, timeout, cancellationToken);
+
+        /// <summary>
+        /// Waits until all present members have seen this node's current weight, tags and name. To
+        /// drain a node, set its weight to 0 and wait here: afterwards no member assigns a key to
+        /// it. The arguments and errors are as in <see cref="WaitSynced"/>.
+        /// </summary>
+        public void WaitAnnounced(TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default) =>
+            Wait(Constants.WaitAnnounced, 0, timeout, cancellationToken);
+
+        /// <summary>Like <see cref="WaitAnnounced"/>, without blocking a thread.</summary>
+        public Task WaitAnnouncedAsync(TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default) =>
+            WaitAsync(Constants.WaitAnnounced, 0, timeout, cancellationToken);
 
         /// <summary>Like <see cref="WaitForMembers"/>, without blocking a thread.</summary>
         /// <param name="alive">Number of members.</param>

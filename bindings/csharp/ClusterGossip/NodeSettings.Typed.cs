@@ -562,8 +562,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// How long a node that is in its own seed list waits for another seed before it bootstraps
-        /// a new cluster. Default: 10s. Allowed: 0ms..24h.
+        /// How long a node that is in its own seed list, or a group of unsynced nodes, waits for
+        /// silent seeds before it bootstraps a new cluster. Default: 10s. Allowed: 0ms..24h.
         /// </summary>
         public TimeSpan? BootstrapTimeout
         {

@@ -75,6 +75,15 @@ def test_draining_member_is_reported_in_each_form(pair: list[Node]) -> None:
     asyncio.run(main())
 
 
+def test_peers_assign_no_key_to_a_node_after_it_has_announced_weight_zero(webs: list[Node]) -> None:
+    webs[1].reconfigure(weight=0)
+    webs[1].wait_announced(PATIENCE)
+    assert [sorted(ids(node.owners("key", 3))) for node in webs] == [["web-0", "web-2"]] * 3
+    webs[1].reconfigure(weight=1)
+    asyncio.run(webs[1].wait_announced_async(PATIENCE))
+    assert [len(node.owners("key", 3)) for node in webs] == [3] * 3
+
+
 def test_too_few_owners_give_no_answer(open_node: Open) -> None:
     node = open_node(owners_min=2)
     for call in (node.owners, node.owns):

@@ -16,6 +16,7 @@ impl Engine {
     pub(in crate::engine) fn keep_house(&mut self) {
         self.cx.timers.set(Timer::Housekeeping, self.cx.now + housekeeping::INTERVAL);
         self.prune_members();
+        self.cx.store.age_arrivals();
         self.check_self();
         self.repeat_requests();
         if !self.observes() {
@@ -94,5 +95,6 @@ impl Engine {
             self.joining.seeds.retry_within(cx, pause);
         }
         self.joining.seeds.hurry_if_lonely(cx);
+        self.joining.seeds.hurry_if_all_gone(cx);
     }
 }

@@ -20,4 +20,5 @@ pub(in crate::engine) mod rejected;
 pub(in crate::engine) mod replays;
 pub(in crate::engine) mod roll_out;
 pub(in crate::engine) mod senders;
+mod stage;
 pub(in crate::engine) mod test_cut;

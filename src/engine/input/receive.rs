@@ -363,6 +363,7 @@ impl Engine {
             Frame::Readable(readable) => self.deliveries.on_readable(cx, life, &readable),
             Frame::Lease(lease) => self.leases.on_lease(cx, life, &lease),
             Frame::LeaseAnswer(answer) => self.leases.on_answer(cx, life, &answer),
+            Frame::BootstrapVote(vote) => self.readiness.on_vote(cx, life, vote),
             Frame::Compressed(_)
             | Frame::Padding(_)
             | Frame::Observe(_)

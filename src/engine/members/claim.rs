@@ -27,6 +27,7 @@ impl Claim {
                     tags,
                     name: record.name.as_str().into(),
                     sealing: record.sealing,
+                    stage: record.stage,
                 })
             }
         };
@@ -67,6 +68,7 @@ impl Claim {
             accuser: self.accuser,
             name: self.name.to_string(),
             sealing: self.sealing,
+            stage: self.stage,
         }
     }
 

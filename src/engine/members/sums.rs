@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use crate::engine::members::Members;
 use crate::engine::members::member::Member;
-use crate::model::{Cause, Claim, ClaimRef, Held, LifeId, Roots, member_term, state_term};
+use crate::model::{
+    Cause, Claim, ClaimRef, Held, JoinStage, LifeId, Roots, member_term, state_term,
+};
 use crate::wire::frame::DigestRow;
 
 /// Resolution of the time in a shared claim. Exact times would differ from node to node. A rumor
@@ -26,6 +28,8 @@ pub(crate) struct Census {
 pub(super) struct Sums {
     fingerprints: Roots,
     census: Census,
+    /// Number of other present members that are synced.
+    synced: usize,
 }
 
 impl Sums {
@@ -33,6 +37,7 @@ impl Sums {
         self.fingerprints = self.fingerprints.replace(old.fingerprints, new.fingerprints);
         self.census.reached = self.census.reached + new.census.reached - old.census.reached;
         self.census.lost = self.census.lost + new.census.lost - old.census.lost;
+        self.synced = self.synced + new.synced - old.synced;
     }
 }
 
@@ -74,6 +79,11 @@ impl Members {
         self.sums.census
     }
 
+    /// Number of other present members that have not stated that they are unsynced.
+    pub(crate) fn synced_peers(&self) -> usize {
+        self.sums.synced
+    }
+
     /// Whether a row of the table is a present member. An observer is none.
     pub(super) fn is_counted(&self, member: &Member) -> bool {
         member.is_present() && (self.role().is_listed() || member.claim.nonce != self.me)
@@ -93,7 +103,9 @@ impl Members {
         let is_other = nonce != self.me;
         let reached = usize::from(is_other && status.is_present() && !status.is_accused());
         let lost = usize::from(is_other && status.is_accused() && cause < Cause::Refused);
-        Sums { fingerprints: self.terms_of(member), census: Census { reached, lost } }
+        let is_synced = member.claim.stage == JoinStage::Synced;
+        let synced = usize::from(is_other && status.is_present() && is_synced);
+        Sums { fingerprints: self.terms_of(member), census: Census { reached, lost }, synced }
     }
 
     /// A claim in the form in which it is kept.

@@ -11,7 +11,7 @@ use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::{pieces, removal};
-use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
+use crate::model::{Cause, Claim, JoinStage, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{DigestRow, Record};
 
 /// Time after which a record of a lower rank is accepted. Longer than any packet is under way.
@@ -150,10 +150,18 @@ pub(in crate::engine) fn agree_on_all(cx: &mut Context) {
 pub(in crate::engine) fn on_reply(cx: &mut Context, whole: Option<&[DigestRow]>) {
     let goal = cx.membership.following.goal.take();
     if goal.as_ref().is_some_and(|rows| rows.iter().all(|row| has_reached(cx, row))) {
-        cx.store.set_synced();
+        on_caught_up(cx);
     }
     if !cx.store.is_synced() {
         cx.membership.following.goal = goal.or_else(|| whole.map(<[DigestRow]>::to_vec));
+    }
+}
+
+/// Notes that this node has all that its server has. That is the cluster's state only if the server
+/// is synced itself.
+pub(in crate::engine) fn on_caught_up(cx: &mut Context) {
+    if cx.members.claim(server(cx)).is_some_and(|claim| claim.stage == JoinStage::Synced) {
+        cx.store.set_synced();
     }
 }
 

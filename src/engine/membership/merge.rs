@@ -22,7 +22,7 @@ use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting
 use crate::engine::membership::{newcomer, pieces, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
-use crate::model::{Cause, Claim, LifeId, MemberStatus, claim_rank};
+use crate::model::{Cause, Claim, Contact, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{Frame, Record};
 
 /// Age from which the death of a member that is alive here is verified. It is two default probe
@@ -32,6 +32,9 @@ pub(crate) const OLD_CLAIM: Duration = Duration::from_secs(2);
 /// A suspected accuser cannot declare a member dead that has sent a packet within this time. It
 /// spans ten default probe intervals. A longer time would delay true deaths that only it reports.
 const HEARD_RECENTLY_MAX: Duration = Duration::from_secs(10);
+
+/// The incarnation of a member that has joined and become synced, and has refuted nothing.
+const SYNCED_INCARNATION: u64 = 2;
 
 /// Outcome of merging a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -162,11 +165,15 @@ fn is_doubtful(cx: &mut Context, sender: LifeId, record: &Record, distance: Dist
 
 /// Handles a claim of another member about this node.
 fn merge_own(cx: &mut Context, sender: LifeId, record: &Record) -> MergeOutcome {
-    if record.address != cx.members.local().claim.address {
+    let is_elsewhere = record.address != cx.members.local().claim.address;
+    if is_elsewhere {
         cx.effects.push(Effect::SeenAt(record.address));
     }
     if !is_beyond_refuting(cx, record.incarnation) {
-        refute(cx, record.incarnation, record.status);
+        // A process restored from a VM snapshot may reach an incarnation that it had already used
+        // at another address. It must outrank that record as it would a suspicion.
+        let status = if is_elsewhere { MemberStatus::Suspect } else { record.status };
+        refute(cx, record.incarnation, status);
         return MergeOutcome::Stale;
     }
     cx.counters.claims_implausible += 1;
@@ -264,7 +271,7 @@ fn should_verify(cx: &mut Context, record: &Record) -> bool {
     let age = Duration::from_millis(record.age_ms).saturating_add(queued);
     // An accuser that was suspect itself shortly before may have been cut off from all members.
     let was_away = accuser
-        .filter(|a| a.claim.incarnation > 1 || !cx.pace.trusts_newcomers(cx.now))
+        .filter(|a| a.claim.incarnation > SYNCED_INCARNATION || !cx.pace.trusts_newcomers(cx.now))
         .is_some_and(|a| a.claim.since + OLD_CLAIM > cx.now.back(age));
     let is_doubtful = age > age_max || is_troubled || was_away;
     if is_doubtful {
@@ -383,6 +390,7 @@ pub(super) fn replace_claim(cx: &mut Context, sender: LifeId, mut claim: Claim) 
         log.raise_generation(&claim.life, &cx.store);
     }
     let event = event_of(&old, &claim);
+    let has_other_stage = claim.stage != old.stage;
     if !status.is_present() {
         member.peer = Default::default();
     }
@@ -394,6 +402,7 @@ pub(super) fn replace_claim(cx: &mut Context, sender: LifeId, mut claim: Claim) 
             log_claim(cx, life, level);
             update::report(cx, life, event);
         }
+        None if has_other_stage => update::report_stage(cx, life),
         None => {
             changes::touch(cx, life, changes::settle_time(cx));
             cx.effects.push(Effect::StatusChanged(life));
@@ -419,13 +428,16 @@ fn on_death_refuted(cx: &mut Context, sender: LifeId, old: &Claim, status: Membe
     }
 }
 
-/// The event for hosts when one claim replaces another; `None` if only the incarnation differs.
+/// The event for hosts when one claim replaces another; `None` if only the incarnation or the
+/// stage differs.
 fn event_of(old: &Claim, new: &Claim) -> Option<u32> {
     use MemberStatus::*;
     Some(match (old.status, new.status) {
         (Suspect | Dead | Banned | Left, Alive) => kind::MEMBER_ALIVE,
         (a, b) if a == b => {
-            return (old.contact != new.contact).then_some(kind::MEMBER_UPDATED);
+            let is_same = old.contact == new.contact
+                || *old.contact == Contact { stage: old.stage, ..Contact::clone(&new.contact) };
+            return (!is_same).then_some(kind::MEMBER_UPDATED);
         }
         (_, Suspect) => kind::MEMBER_SUSPECTED,
         (_, Dead) => kind::MEMBER_DEAD,

@@ -43,6 +43,14 @@ pub(crate) fn refresh(cx: &mut Context, life: LifeId) {
     }
 }
 
+/// Follows a change of nothing but a member's stage. Owners change, but there is no member event.
+pub(crate) fn report_stage(cx: &mut Context, life: LifeId) {
+    show(cx, life);
+    cx.store.member_stage_changed();
+    changes::touch(cx, life, changes::settle_time(cx));
+    cx.effects.push(Effect::StatusChanged(life));
+}
+
 /// Reports a changed claim to hosts, peers and the other rooms. `event`: one of [`kind`].
 pub(crate) fn report(cx: &mut Context, life: LifeId, event: u32) {
     if !cx.members.role_of(life).is_listed() {

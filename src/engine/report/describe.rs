@@ -10,6 +10,7 @@ use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
 use crate::engine::report::accusations::{self, Accusation};
 use crate::engine::telemetry::metrics::DROPPED;
+use crate::model::JoinStage;
 use crate::model::keys::key;
 use crate::model::metric::{Place, Reading};
 use crate::model::{Ban, Claim, LifeId, Metric, SealMode};
@@ -316,10 +317,14 @@ impl Engine {
                 None => (keys, bytes),
             }
         });
+        let is_unsynced = cx.members.local().claim.stage != JoinStage::Synced;
+        let unsynced =
+            cx.members.peer_count() - cx.members.synced_peers() + usize::from(is_unsynced);
         let (keys, bytes) = sizes.fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1));
         vec![
             gauge("members_present", "Present members, this node included", present)
                 .placed(Place::FlatOnly),
+            gauge("members_unsynced", "Present members that are not synced yet", unsynced),
             gauge(
                 "isolated",
                 "1 if most members that were there lately are out of reach",

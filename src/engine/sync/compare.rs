@@ -172,6 +172,7 @@ fn note_owner_state(cx: &mut Context, sender: LifeId, row: &DigestRow) {
     if row.nonce == cx.me() {
         unreached::on_own_row(cx, sender, row);
         refute::refute(cx, row.incarnation, row.status);
+        cx.effects.push(Effect::RecordSeen(sender, row.incarnation));
         if row.status == MemberStatus::Left {
             cx.effects.push(Effect::LeaveAcknowledged(sender));
         }

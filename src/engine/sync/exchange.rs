@@ -411,7 +411,7 @@ impl Sync {
         self.exchange.bootstrap_until = self.exchange.bootstrap_until.min(cx.now);
         if relation == Relation::Server {
             follow::agree_on_all(cx);
-            cx.store.set_synced();
+            follow::on_caught_up(cx);
         } else if !cx.store.is_synced() {
             cx.effects.push(Effect::Equal(peer));
         }

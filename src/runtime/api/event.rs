@@ -78,7 +78,7 @@ pub enum Event {
         /// Reason, for people; may be empty.
         reason: Arc<str>,
     },
-    /// This node has once held the same state as a peer, has no seeds, or has founded a cluster.
+    /// This node has matched the state of a synced member, or has bootstrapped a new cluster.
     /// Comes again after the view was lost, as by an observer without a server.
     Synced,
     /// The set of present members has changed, and has been stable for a second.

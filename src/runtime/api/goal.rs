@@ -16,7 +16,7 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
             format!("this node is still leaving{after}: {progress}")
         }
         Goal::Members(count) => {
-            let present = shared.store.members.present();
+            let present = shared.store.members.arrived();
             format!("{present} of {count} members are present{after}; {}", seeds(shared)?)
         }
         Goal::Topology(_) => {
@@ -32,10 +32,15 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
             let path = &shared.store.settings().shared_file;
             format!("the shared values are still being saved to {path:?}{after}")
         }
+        Goal::Announced => {
+            let progress = shared.with_engine(|engine, _| engine.announcement_progress())?;
+            format!("not all members have this node's weight and tags{after}: {progress}")
+        }
         Goal::Synced => {
             let present = shared.store.members.present();
+            let why = shared.with_engine(|engine, _| engine.sync_progress())?;
             format!(
-                "this node is not synced with another member{after}; members \
+                "this node is not synced with another member{after}: {why}; members \
                  present: {present}; {}",
                 seeds(shared)?
             )

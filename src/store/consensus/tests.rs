@@ -59,6 +59,7 @@ impl Bench {
             tags: Arc::new(tags),
             name: Arc::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         };
         let view = MemberView {
             contact: triomphe::Arc::new(contact),

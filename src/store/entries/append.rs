@@ -195,6 +195,7 @@ mod tests {
             tags: Arc::default(),
             name: Arc::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         });
         let (status, since) = (MemberStatus::Alive, NOW);
         let view =

@@ -90,6 +90,7 @@ mod tests {
             tags: Default::default(),
             name: Default::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         }
     }
 

@@ -17,7 +17,7 @@ use std::sync::atomic::AtomicBool;
 use crate::collections::hash::{HashMap, HashSet};
 use crate::collections::roster::Roster;
 use crate::lock::RwLock;
-use crate::model::{Claim, ClaimRef, Contact, LifeId, MemberStatus};
+use crate::model::{Claim, ClaimRef, Contact, JoinStage, LifeId, MemberStatus};
 use crate::time::Time;
 
 /// A member, as of the time it was read.
@@ -71,6 +71,9 @@ struct Table {
     banned: HashSet<LifeId>,
     /// Number of present members.
     present: usize,
+    /// Other present members that have just arrived and are not synced yet, and whether a call of
+    /// [`Members::age_arrivals`] has seen each.
+    arriving: HashMap<LifeId, bool>,
     /// Grows with each change of the set of present members.
     version: u64,
     /// The owners for each tag that hosts have asked for since the last change.
@@ -117,6 +120,11 @@ impl Table {
         let was_present = replaced.as_ref().is_some_and(|row| row.status.is_present());
         self.present = self.present + usize::from(is_present) - usize::from(was_present);
         self.version += u64::from(is_present != was_present);
+        if !is_present || view.is_self || row.stage == JoinStage::Synced {
+            self.arriving.remove(&nonce);
+        } else if replaced.is_none() {
+            self.arriving.insert(nonce, false);
+        }
         if replaced.is_none_or(|row| !triomphe::Arc::ptr_eq(&row.contact, &view.contact))
             && self.rows.latest(view.id()).is_none_or(|row| row.life.rank() < view.life.rank())
         {
@@ -130,6 +138,7 @@ impl Table {
         let view = self.view(&row);
         self.rtts_us.remove(&nonce);
         self.banned.remove(&nonce);
+        self.arriving.remove(&nonce);
         self.present -= usize::from(row.status.is_present());
         self.version += u64::from(row.status.is_present());
         Some(view)
@@ -157,6 +166,27 @@ impl Members {
             table.put(view, row, &mut moved);
         }
         moved
+    }
+
+    /// Number of present members that a wait for members counts. A joining member counts once it is
+    /// synced, so that it already owns its keys when the wait ends. If that takes long, it counts
+    /// anyway after a second or two.
+    pub(crate) fn arrived(&self) -> usize {
+        let table = self.table.read();
+        table.present - table.arriving.len()
+    }
+
+    /// Lets the members count that were already arriving at the previous call. Returns whether
+    /// there are any.
+    pub(in crate::store) fn age_arrivals(&self) -> bool {
+        if self.table.read().arriving.is_empty() {
+            return false;
+        }
+        let arriving = &mut self.table.write().arriving;
+        let before = arriving.len();
+        arriving.retain(|_, is_old| !std::mem::replace(is_old, true));
+        arriving.shrink_to_fit();
+        arriving.len() < before
     }
 
     /// Removes a life.
@@ -259,6 +289,7 @@ mod tests {
             tags: Arc::default(),
             name: Arc::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         };
         let contact = triomphe::Arc::new(contact);
         MemberView {

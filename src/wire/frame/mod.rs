@@ -14,6 +14,7 @@ mod readable;
 mod record;
 mod refused;
 mod rumor;
+mod stage;
 mod statement;
 #[cfg(test)]
 mod tests;
@@ -29,6 +30,7 @@ pub use readable::Readable;
 pub use record::{COUNTER_LIMIT, Record};
 pub use refused::Refused;
 pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
+pub use stage::{BootstrapVote, Search};
 pub use statement::{DigestRow, Purpose, Statement};
 pub use vouch::{SideQuery, Vouch, VouchQuery};
 
@@ -112,6 +114,7 @@ frames! {
     44 COPY "copy" "Settles which of two processes with one life stays.",
     45 LEASE "lease" "A candidate requests a lease, renews it, or gives it back.",
     46 LEASE_ANSWER "lease_answer" "Answers a `LEASE`.",
+    51 BOOTSTRAP_VOTE "bootstrap_vote" "An unsynced member states whether its group may bootstrap.",
 }
 
 /// A decoded frame.
@@ -207,6 +210,8 @@ pub enum Frame<'a> {
     Lease(Lease),
     /// See [`kind::LEASE_ANSWER`].
     LeaseAnswer(LeaseAnswer),
+    /// See [`kind::BOOTSTRAP_VOTE`].
+    BootstrapVote(BootstrapVote),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -267,6 +272,7 @@ impl<'a> Frame<'a> {
             kind::COPY => Frame::Copy(CopyStep::read(r)?),
             kind::LEASE => Frame::Lease(Lease::read(r)?),
             kind::LEASE_ANSWER => Frame::LeaseAnswer(LeaseAnswer::read(r)?),
+            kind::BOOTSTRAP_VOTE => Frame::BootstrapVote(BootstrapVote::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -318,6 +324,7 @@ impl<'a> Frame<'a> {
             Frame::Copy(_) => kind::COPY,
             Frame::Lease(_) => kind::LEASE,
             Frame::LeaseAnswer(_) => kind::LEASE_ANSWER,
+            Frame::BootstrapVote(_) => kind::BOOTSTRAP_VOTE,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -385,6 +392,7 @@ impl<'a> Frame<'a> {
             Frame::Copy(step) => step.put(&mut out),
             Frame::Lease(lease) => lease.put(&mut out),
             Frame::LeaseAnswer(answer) => answer.put(&mut out),
+            Frame::BootstrapVote(vote) => vote.put(&mut out),
             Frame::Withholding => out.push(0), // flags of later versions
             Frame::Unknown(_) => {}
         }

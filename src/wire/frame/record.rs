@@ -2,9 +2,10 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::{Decoded, Malformed, Put, Reader};
+use super::{Decoded, Malformed, Put, Reader, stage};
 use crate::model::{
-    Cause, Contact, KEYS_MAX, LifeId, MemberStatus, NAME_MAX, SealMode, Sealing, TAGS_MAX, Tags,
+    Cause, Contact, JoinStage, KEYS_MAX, LifeId, MemberStatus, NAME_MAX, SealMode, Sealing,
+    TAGS_MAX, Tags,
 };
 
 /// Generations and incarnations stay below this. Clocks in ms and counts of refutations never come
@@ -40,6 +41,8 @@ pub struct Record {
     pub name: String,
     /// How the member seals packets.
     pub sealing: Sealing,
+    /// Whether the member is synced.
+    pub stage: JoinStage,
 }
 
 impl Record {
@@ -49,7 +52,7 @@ impl Record {
             && (known.address, known.versions) == (self.address, self.versions)
             && *known.tags == self.tags
             && known.name.bytes().eq(self.name.bytes())
-            && known.sealing == self.sealing
+            && (known.sealing, known.stage) == (self.sealing, self.stage)
     }
 
     /// Appends the record to `out`, its length first, so that a later version can append fields.
@@ -64,8 +67,10 @@ impl Record {
         out.put_varint(self.age_ms);
         out.put_address(self.address);
         out.extend_from_slice(&[self.versions.0, self.versions.1]);
-        out.put_varint(self.tags.len() as u64);
-        for (name, value) in &self.tags {
+        let staged = stage::to_tags(self.stage, &self.tags);
+        let tags = staged.as_ref().unwrap_or(&self.tags);
+        out.put_varint(tags.len() as u64);
+        for (name, value) in tags {
             out.put_text(name);
             out.put_text(value);
         }
@@ -73,7 +78,8 @@ impl Record {
             out.push(self.cause.code() as u8);
             out.extend_from_slice(&self.accuser.to_le_bytes());
         }
-        let has_sealing = self.sealing != Sealing::default();
+        let has_stage = self.stage != JoinStage::Synced && staged.is_none();
+        let has_sealing = self.sealing != Sealing::default() || has_stage;
         if !self.name.is_empty() || has_sealing {
             out.put_text(&self.name);
         }
@@ -81,6 +87,9 @@ impl Record {
             let keys = self.sealing.keys.as_slice();
             out.extend_from_slice(&[self.sealing.mode as u8, keys.len() as u8]);
             out.extend_from_slice(keys);
+        }
+        if has_stage {
+            out.push(self.stage as u8);
         }
         let len = (out.len() - start - 2) as u16;
         out[start..start + 2].copy_from_slice(&len.to_le_bytes());
@@ -104,6 +113,7 @@ impl Record {
             accuser: LifeId::NONE,
             name: String::new(),
             sealing: Sealing::default(),
+            stage: JoinStage::Synced,
         };
         if record.status.is_accused() {
             record.cause = Cause::from_code(r.u8()?);
@@ -115,6 +125,10 @@ impl Record {
         if !r.is_empty() {
             record.sealing = read_sealing(&mut r)?;
         }
+        record.stage = match r.is_empty() {
+            true => stage::take_from_tags(&mut record.tags),
+            false => stage::read(&mut r)?,
+        };
         // Logs and reports show the id, like the name.
         if record.id.is_empty()
             || record.id.contains(char::is_control)

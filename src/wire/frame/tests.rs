@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use super::record::read_status;
 use super::*;
 use crate::model::{
-    Cause, Held, INTERVALS_MAX, LifeId, MemberStatus, RingRange, SealMode, Sealing,
+    Cause, Held, INTERVALS_MAX, JoinStage, LifeId, MemberStatus, RingRange, SealMode, Sealing,
 };
 use crate::wire::segment::{SegmentBuilder, WireEntry};
 
@@ -71,6 +71,8 @@ fn record() -> impl Strategy<Value = Record> {
                     mode: SealMode::ALL[(nonce % 3) as usize],
                     keys: nonce.to_le_bytes().into_iter().take((nonce % 9) as usize).collect(),
                 },
+                stage: [JoinStage::Synced, JoinStage::Restored, JoinStage::Joining]
+                    [usize::from(port % 3)],
             }
         },
     )
@@ -172,6 +174,11 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         vec(record(), 0..5).prop_map(Frame::Orphans),
         any::<u64>().prop_map(Frame::ReadableQuery),
         lease_frame(),
+        (0..4usize, any::<u64>()).prop_map(|(at, peers)| {
+            let search =
+                [Search::Expecting, Search::Waiting, Search::Exhausted, Search::TimedOut][at];
+            Frame::BootstrapVote(BootstrapVote { search, peers })
+        }),
         any::<(u64, u32)>().prop_map(|(salt, number)| Frame::Salt(Salt { salt, number })),
         (any::<(u64, u64)>(), record(), 0..3usize).prop_map(|((token, run_ms), record, step)| {
             let query = CopyStep::Query { token, run_ms, address: record.address };
@@ -310,6 +317,7 @@ fn samples() -> Vec<Frame<'static>> {
         accuser: if status.is_accused() { LifeId(0x99) } else { LifeId(0) },
         name: if status == MemberStatus::Alive { "db1/4242".to_owned() } else { String::new() },
         sealing: Sealing::default(),
+        stage: Default::default(),
     };
     let held = Held { watermark: 300, above: vec![(310, 320), (400, 401)] };
     let row = |reset| DigestRow {

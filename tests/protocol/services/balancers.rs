@@ -60,6 +60,9 @@ fn pods_that_are_pinned_in_pairs_become_one_cluster() {
         (0..4).for_each(|_| _ = start_with(&mut world, &[FRONT]));
         until_whole(&mut world, seed, 5 * SECOND);
         world.run(200 * SECOND);
+        // A balancer may hide further members, so the first bootstrap waits for the timeout.
+        let texts: Vec<String> = (0..4).flat_map(|node| warnings(&world, node)).collect();
+        assert!(texts.iter().all(|text| text.contains("bootstraps a new")), "{texts:?}");
         let before = world.sum("joins_received");
         world.run(120 * SECOND);
         let joins = world.sum("joins_received") - before;

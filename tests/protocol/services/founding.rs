@@ -33,7 +33,10 @@ fn first_pod_founds_after_the_timeout_and_blames_no_firewall_for_udp() {
         assert!(is_ready(&world, 0), "seed {seed}");
         assert_eq!(world.nodes[0].store.state(), NodeState::Alone);
         let texts = warnings(&world, 0);
-        assert!(texts.last().is_some_and(|text| text.contains("founds a cluster")), "{texts:?}");
+        assert!(
+            texts.last().is_some_and(|text| text.contains("bootstraps a new cluster")),
+            "{texts:?}"
+        );
         assert!(texts.iter().all(|text| !text.contains("UDP is blocked")), "{texts:?}");
         world.run(100 * SECOND);
         assert_eq!(warnings(&world, 0), Vec::<String>::new());
@@ -75,7 +78,7 @@ fn first_of_a_stateful_set_founds_once_its_own_name_resolves() {
 }
 
 #[test]
-fn pods_that_start_together_meet_and_none_founds() {
+fn pods_that_start_together_meet_and_only_one_founds() {
     for seed in seeds(8) {
         let mut world = deployment(seed);
         world.net.loss = 0.1;
@@ -83,11 +86,27 @@ fn pods_that_start_together_meet_and_none_founds() {
         (0..2 + seed).for_each(|_| _ = start_with(&mut world, &["pods:4000"]));
         until_whole(&mut world, seed, 8 * SECOND);
         world.run(20 * SECOND);
-        for node in world.members() {
-            let texts = warnings(&world, node);
-            assert!(texts.iter().all(|text| !text.contains("no other seed has")), "{texts:?}");
-        }
+        let texts = world.members().into_iter().flat_map(|node| warnings(&world, node));
+        assert_eq!(
+            texts.filter(|text| text.contains("bootstraps a new")).count(),
+            1,
+            "seed {seed}"
+        );
+        assert!(world.members().into_iter().all(|node| is_ready(&world, node)), "seed {seed}");
     }
+}
+
+/// The name also lists pods of the previous version, which run no node and refuse connections.
+#[test]
+fn first_rollout_does_not_wait_for_pods_without_a_node() {
+    let mut world = deployment(0);
+    world.dns.set("pods", (0..5).map(address_of).collect());
+    for old in 0..3 {
+        start_with(&mut world, &[]);
+        world.kill(old);
+    }
+    let new = [(); 2].map(|()| start_with(&mut world, &["pods:4000"]));
+    assert!(world.run_until(SECOND, MS, |w| new.iter().all(|node| is_ready(w, *node))));
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod leaving;
 mod names;
 pub(crate) mod nearby;
 mod proofs;
+mod readiness;
 mod roster;
 mod shared;
 mod topology;

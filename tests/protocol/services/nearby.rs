@@ -145,7 +145,9 @@ fn state_files_replace_a_dead_seed_with_the_default_name_too() {
         let old = ended_cluster(&mut world, seed, 20);
         let mut nodes: Vec<usize> =
             old[1..].iter().map(|n| restart(&mut world, *n, *n == old[1])).collect();
-        until_one(&mut world, &nodes, SECOND);
+        // The silent seed may still have the cluster's state.
+        let limit = world.base.bootstrap_timeout + SECOND;
+        until_one(&mut world, &nodes, limit);
         // It knows none of today's addresses.
         world.run(10 * SECOND);
         let start = Start { address: Some(world.nodes[old[0]].address), ..start(&world, &[]) };
@@ -161,7 +163,7 @@ fn first_worker_is_not_warned_of_the_free_ports_of_its_range() {
     let node = worker(&mut world, 4711, "shop", &["db:1"]);
     world.run(60 * SECOND);
     let texts = warnings(&world, node);
-    assert!(matches!(&texts[..], [text] if text.contains("no other seed has")), "{texts:?}");
+    assert!(world.nodes[node].store.is_synced() && texts.is_empty(), "{texts:?}");
 }
 
 #[test]
@@ -257,7 +259,8 @@ fn workers_that_meet_only_each_other_are_warned_of_their_silent_seed() {
     assert!(workers.iter().all(|n| !world.nodes[*n].store.is_synced()));
     until_one(&mut world, &workers, SECOND);
     let texts = warnings(&world, workers[0]);
-    assert!(matches!(&texts[..], [text] if text.contains("the host is not there")), "{texts:?}");
+    assert!(texts[0].contains("the host is not there"), "{texts:?}");
+    assert!(texts[1..].iter().all(|text| text.contains("bootstraps a new cluster")), "{texts:?}");
 }
 
 #[test]
@@ -273,12 +276,12 @@ fn workers_wait_for_a_seed_whose_name_fails() {
 }
 
 #[test]
-fn workers_do_not_wait_if_they_are_seeds_or_their_host_is_the_only_one() {
-    for seeds in [&["10.9.9.9:4720"][..], &["10.9.9.9:4711", "10.9.9.9:4712", "10.8.8.8:4711"]] {
+fn workers_wait_only_for_the_search_if_their_host_is_the_only_one() {
+    for seeds in [&["10.9.9.9:4720"][..], &["10.9.9.9:4711", "10.9.9.9:4712"]] {
         let mut world = new_world(1, Network::default());
         world.base.bootstrap_timeout = Duration::ZERO;
         let workers = [4711, 4712].map(|port| worker(&mut world, port, "shop", seeds));
-        until_one(&mut world, &workers, SECOND);
+        until_one(&mut world, &workers, 2 * SECOND);
     }
 }
 

@@ -120,13 +120,15 @@ fn copy_ends_and_original_stays() {
             assert!(copy.set("v", "copy"));
             hosts.machines.push(copy);
             let has_ended = |h: &Hosts| h.machines[3].store.state() == NodeState::Failed;
-            assert!(hosts.run_until(15 * SECOND, has_ended), "{about}");
+            assert!(hosts.run_until(15 * SECOND, has_ended), "{about}\n{}", hosts.describe());
             assert!(!hosts.machines[3].set("v", "late"), "{about}");
             let why = hosts.machines[3].warnings();
             assert!(why.iter().any(|w| w.contains("copy of the one at 10.0.0.3")), "{why:?}");
             hosts.run(8 * SECOND);
             let last = format!("lost {}", case.writes - 1);
-            assert!(is_whole(&hosts) && is_read(&hosts, &last), "{about}");
+            // Members that answer no replay may have accepted a far later salt from the copy.
+            let is_back = hosts.run_until(20 * SECOND, |h| is_whole(h) && is_read(h, &last));
+            assert!(is_back, "{about}\n{}", hosts.describe());
             let listed = hosts.machines[0].store.members.by_id("m2").expect("a member");
             assert_eq!(listed.address, address(2), "{about}");
             assert_eq!(

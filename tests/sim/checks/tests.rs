@@ -79,6 +79,7 @@ fn view(life: &LifeRef, status: MemberStatus) -> MemberView {
             tags: Arc::default(),
             name: Arc::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         }),
         status,
         since: START,

@@ -91,6 +91,7 @@ pub fn record_of_nobody(id: &str, life: LifeId, address: SocketAddr) -> Record {
         accuser: LifeId::NONE,
         name: String::new(),
         sealing: Default::default(),
+        stage: Default::default(),
     }
 }
 

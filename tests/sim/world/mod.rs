@@ -503,6 +503,7 @@ impl World {
                 }
             }
             Some(n) if self.cuts.rejects && !self.cuts.passes(node, n) => Reached::Refused,
+            None if to.ip() == self.nodes[node].address.ip() => Reached::Refused,
             _ => Reached::Silent,
         };
         if let Some(proxy) = self.nodes[node].proxy {

@@ -82,6 +82,7 @@ fn record(node: &SimNode, now: Time) -> Option<Record> {
         accuser: LifeId::NONE,
         name: view.name.to_string(),
         sealing: view.sealing,
+        stage: view.stage,
     })
 }
 

@@ -77,6 +77,12 @@ namespace ClusterGossip.Interop
         internal const int WaitSaved = 8;
 
         /// <summary>
+        /// Value of `wait`: all present members have seen the weight, tags and name that the node
+        /// had when the watch began. To drain a node, set its weight to 0 and wait for this.
+        /// </summary>
+        internal const int WaitAnnounced = 10;
+
+        /// <summary>
         /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members,
         /// whose state is kept for departed_grace.
         /// </summary>
@@ -394,8 +400,8 @@ namespace ClusterGossip.Interop
             ulong node, UIntPtr alive, int timeoutMs);
 
         /// <summary>
-        /// Waits until this node's view is complete: it has once equalled the view of a peer, or
-        /// the node has no seeds, or has founded a cluster after bootstrap_timeout.
+        /// Waits until this node's view is complete: it has matched the view of a synced member, or
+        /// the node has bootstrapped a new cluster.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_wait_synced(ulong node, int timeoutMs);

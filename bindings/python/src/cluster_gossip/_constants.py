@@ -102,6 +102,9 @@ WAIT_TERM_END = 6
 #: Value of `wait`: the shared values that the node held when the watch began are in its
 #: shared_file, as in gossip_wait_saved.
 WAIT_SAVED = 8
+#: Value of `wait`: all present members have seen the weight, tags and name that the node had when
+#: the watch began. To drain a node, set its weight to 0 and wait for this.
+WAIT_ANNOUNCED = 10
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
 GET_DEPARTED = 0x1
@@ -288,8 +291,8 @@ class Kind(IntFlag):
     MEMBER_REMOVED = 0x2000
     #: The node's state has changed; the text says why.
     NODE_STATE = 0x10000
-    #: This node's view is complete: it has once equalled the view of a peer, or the node has no
-    #: seeds, or has founded a cluster.
+    #: This node's view is complete: it has matched the view of a synced member, or the node has
+    #: bootstrapped a new cluster.
     SYNCED = 0x20000
     #: Agreement was reached, has changed its value or was lost.
     CONSENSUS = 0x40000

@@ -95,8 +95,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_close_nowait": (c_int32, (c_uint64,)),
     # Waits until this node sees at least `alive` living members, itself included.
     "gossip_wait_for_members": (c_int32, (c_uint64, c_size_t, c_int32)),
-    # Waits until this node's view is complete: it has once equalled the view of a peer, or the node
-    # has no seeds, or has founded a cluster after bootstrap_timeout.
+    # Waits until this node's view is complete: it has matched the view of a synced member, or the
+    # node has bootstrapped a new cluster.
     "gossip_wait_synced": (c_int32, (c_uint64, c_int32)),
     # Explains why a wait has failed: what is missing, and what the seeds answer.
     "gossip_wait_explain": (c_int32, (c_uint64, c_int32, c_size_t, c_int64, c_void_p, c_size_t)),

@@ -9,7 +9,7 @@ from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional, Tuple
 
 from . import _constants, _heartbeat, _packed, errors
-from ._constants import WAIT_MEMBERS, WAIT_SAVED, WAIT_SYNCED, WAIT_TOPOLOGY
+from ._constants import WAIT_ANNOUNCED, WAIT_MEMBERS, WAIT_SAVED, WAIT_SYNCED, WAIT_TOPOLOGY
 from ._dispatch import Callback, Subscription, dispatcher
 from ._feeds import AsyncChanges, Changes
 from ._leader import Lead
@@ -90,9 +90,8 @@ class Members(State):
     def wait_synced(self, timeout: Optional[Seconds] = None) -> None:
         """Waits until this node's view is complete.
 
-        The view is complete when it has once equalled the view of a peer, or if the node has no
-        seeds, or has founded a cluster. ``timeout`` and the errors are as in
-        :meth:`wait_for_members`.
+        The view is complete when it has matched the view of a synced member, or when the node has
+        bootstrapped a new cluster. ``timeout`` and the errors are as in :meth:`wait_for_members`.
         """
         goal(self, WAIT_SYNCED).wait_once(timeout)
 
@@ -111,6 +110,18 @@ class Members(State):
     async def wait_synced_async(self, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_synced`, for asyncio."""
         await goal(self, WAIT_SYNCED).wait_once_async(timeout)
+
+    def wait_announced(self, timeout: Optional[Seconds] = None) -> None:
+        """Waits until all present members have seen this node's current weight, tags and name.
+
+        To drain a node, set its ``weight`` to 0 and wait here: afterwards no member assigns a key
+        to it. ``timeout`` and the errors are as in :meth:`wait_for_members`.
+        """
+        goal(self, WAIT_ANNOUNCED).wait_once(timeout)
+
+    async def wait_announced_async(self, timeout: Optional[Seconds] = None) -> None:
+        """Like :meth:`wait_announced`, for asyncio."""
+        await goal(self, WAIT_ANNOUNCED).wait_once_async(timeout)
 
     def wait_saved(self, timeout: Optional[Seconds] = None) -> None:
         """Waits until the shared values that this node holds now are in its ``shared_file``.

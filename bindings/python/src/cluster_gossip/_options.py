@@ -162,8 +162,8 @@ class Settings(TypedDict, total=False):
     #: Alternative cluster name, used to rename a running cluster. Default: none. Allowed: 0 to 64
     #: bytes.
     cluster_alias: Optional[str]
-    #: How long a node that is in its own seed list waits for another seed before it bootstraps a
-    #: new cluster. Default: 10s. Allowed: 0ms..24h.
+    #: How long a node that is in its own seed list, or a group of unsynced nodes, waits for silent
+    #: seeds before it bootstraps a new cluster. Default: 10s. Allowed: 0ms..24h.
     bootstrap_timeout: Optional[Union[timedelta, float, str]]
     #: Key of the entry that a member sets to apply for the roster (the split-brain resolver).
     #: Default: none. Allowed: 0 to 255 bytes.

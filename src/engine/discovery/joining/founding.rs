@@ -1,54 +1,85 @@
-//! When a node that nobody admits founds a cluster.
+//! When a node stops searching for a cluster and bootstraps a new one.
 //!
 //! The first member of a cluster cannot tell seeds that have not started from seeds behind a
-//! partition. If it is one of the seeds, it stops waiting after `bootstrap_timeout`. It goes on
-//! trying the others, so two clusters merge as soon as they reach each other.
+//! partition, so it waits for `bootstrap_timeout`. It need not wait if every seed address is
+//! accounted for. It keeps trying its seeds afterwards, so two clusters merge as soon as they reach
+//! each other. A lone node decides here; a group decides in [`super::ballot`].
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::collections::recent::Recent;
 use crate::engine::context::Context;
-use crate::engine::discovery::joining::seed::Seed;
+use crate::engine::discovery::joining::seed::{Seed, present};
 use crate::error::Status;
-use crate::model::NodeState;
+use crate::model::event::Level;
+use crate::model::{LifeId, NodeState};
 use crate::time::Time;
+use crate::wire::frame::Search;
 
-/// The wait of a node that is among its own seeds.
+/// The wait of a group that spans several hosts if `bootstrap_timeout` is 0: the setting's default.
+const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Maximum number of strangers whose signs are kept, the latest ones. One is enough to wait.
+const SIGNS_MAX: usize = 32;
+
+/// The search of a node that knows no synced member.
 #[derive(Debug, Default)]
 pub(in crate::engine::discovery) struct Founding {
     /// Start of the wait.
     since: Option<Time>,
-    /// Until when another node that has shown itself counts as being there.
-    there_until: Time,
+    /// Nodes that have shown themselves but are not members, and until when each counts.
+    signs: Recent<(LifeId, Time), SIGNS_MAX>,
     /// Until when hints or beacons may lead to members.
     searches_until: Time,
 }
 
+/// Whether this node is looking for a cluster, and may bootstrap one. Observers never do.
+pub(in crate::engine::discovery) fn is_searching(cx: &Context) -> bool {
+    cx.members.role().joins()
+        && match cx.store.state() {
+            NodeState::Starting => true,
+            NodeState::Joined => !cx.store.is_synced() && cx.members.synced_peers() == 0,
+            _ => false,
+        }
+}
+
 impl Founding {
-    /// Begins the wait anew, because some seeds had no chance to answer so far.
+    /// Restarts the wait, because some seeds have had no chance to answer so far.
     pub(in crate::engine::discovery) fn restart(&mut self) {
         self.since = None;
     }
 
-    /// Founds no cluster before a search for members has ended.
+    /// Does not bootstrap before a search for members has ended.
     pub(in crate::engine::discovery) fn await_search(&mut self, end: Time) {
         self.searches_until = self.searches_until.max(end);
     }
 
-    /// Notes that there is a cluster, although it has not admitted this node. If it stays, it shows
-    /// itself again about every `interval`.
-    pub(in crate::engine::discovery) fn on_sign(&mut self, now: Time, interval: Duration) {
-        self.there_until = self.there_until.max(now + interval * 2);
+    /// Notes a node that has shown itself without admitting this one. If it stays, it shows itself
+    /// again within `interval`. `life` is 0 if it is unknown.
+    pub(in crate::engine::discovery) fn on_sign(
+        &mut self,
+        cx: &Context,
+        life: LifeId,
+        interval: Duration,
+    ) {
+        let former = self.signs.take(|(known, _)| *known == life).map(|(_, until)| until);
+        self.signs.push((life, former.unwrap_or(cx.now).max(cx.now + interval * 2)));
+        self.forget_members(cx);
     }
 
-    /// Ends the state starting if its time has come. Returns when to call again.
+    /// A member states its own stage, so its sign means nothing.
+    fn forget_members(&mut self, cx: &Context) {
+        self.signs.retain(|(life, _)| !cx.members.get(*life).is_some_and(|m| m.is_present()));
+    }
+
+    /// Bootstraps if this node is alone and its time has come. Returns when to call again.
     pub(in crate::engine::discovery) fn advance(
         &mut self,
         cx: &mut Context,
         seeds: &[Seed],
     ) -> Time {
-        // An observer is no cluster by itself.
-        if cx.store.state() != NodeState::Starting || !cx.members.role().joins() {
-            self.restart();
+        if !is_searching(cx) || cx.members.has_company() {
             return Time::NEVER;
         }
         if cx.now < self.searches_until {
@@ -59,31 +90,50 @@ impl Founding {
                 true => "there is no seed but this node itself",
                 false => "nobody answers beacons; multicast needs a network that carries it",
             };
-            found(cx, why);
+            bootstrap(cx, why);
             return Time::NEVER;
         }
-        let timeout = cx.settings.bootstrap_timeout;
-        if timeout.is_zero() || !seeds.iter().any(Seed::includes_self) {
+        if cx.settings.bootstrap_timeout.is_zero() || !seeds.iter().any(Seed::includes_self) {
             self.restart();
             return Time::NEVER;
         }
-        let since = *self.since.get_or_insert(cx.now);
-        if !seeds.iter().all(Seed::seems_empty) {
-            return Time::NEVER;
+        let (search, due) = self.search(cx, seeds);
+        match search {
+            Search::Exhausted => bootstrap(cx, "all seeds are on this host, and none is running"),
+            Search::TimedOut if seeds.iter().all(Seed::seems_empty) => bootstrap_after_timeout(cx),
+            Search::TimedOut => {}
+            Search::Expecting | Search::Waiting => return due,
         }
-        let due = since.max(self.there_until) + timeout;
-        if due > cx.now {
-            return due;
-        }
-        found(cx, "this node is one of its seeds, and no other one has answered");
-        let text = format!(
-            "no other seed has answered within {:.1} s (bootstrap_timeout), so this node founds a \
-             cluster. That is right if it is the first member. It goes on trying its seeds, and \
-             merges with any cluster that it finds",
-            timeout.as_secs_f64()
-        );
-        cx.warn_now("founded", Status::Timeout, text);
         Time::NEVER
+    }
+
+    /// The result of the search so far, and when time alone will change it.
+    pub(in crate::engine::discovery) fn search(
+        &mut self,
+        cx: &Context,
+        seeds: &[Seed],
+    ) -> (Search, Time) {
+        self.forget_members(cx);
+        let since = *self.since.get_or_insert(cx.now);
+        let last_sign = self.signs.iter().map(|(_, until)| *until).max().unwrap_or_default();
+        let expects_until = last_sign.max(self.searches_until);
+        if cx.now < expects_until || !is_searching(cx) {
+            return (Search::Expecting, expects_until);
+        }
+        let own = cx.members.local().claim.address.ip();
+        let is_remote = |at: SocketAddr| at.ip() != own;
+        let spans_hosts =
+            cx.members.others().any(|(_, m)| m.is_present() && is_remote(m.claim.address));
+        if are_accounted_for(cx, seeds, spans_hosts) {
+            return (Search::Exhausted, Time::NEVER);
+        }
+        let due = match cx.settings.bootstrap_timeout {
+            // Workers of one host have no evidence that their host reaches the network at all.
+            Duration::ZERO if !spans_hosts => Time::NEVER,
+            Duration::ZERO => since.max(last_sign) + GROUP_TIMEOUT,
+            timeout => since.max(last_sign) + timeout,
+        };
+        if due <= cx.now { (Search::TimedOut, Time::NEVER) } else { (Search::Waiting, due) }
     }
 
     /// What a warning about silent seeds adds: what this node will do about them.
@@ -94,17 +144,56 @@ impl Founding {
         match (is_candidate, cx.settings.bootstrap_timeout.is_zero()) {
             (false, _) => "",
             (true, true) => {
-                ". This node is one of the seeds, but founds no cluster with bootstrap_timeout=0"
+                ". This node is one of the seeds, but does not bootstrap a cluster with \
+                 bootstrap_timeout=0"
             }
             (true, false) => {
-                ". This node is one of the seeds: if no member shows itself, it founds a cluster \
-                 after bootstrap_timeout"
+                ". This node is one of the seeds: if no member answers, it bootstraps a new \
+                 cluster after bootstrap_timeout"
             }
         }
     }
 }
 
-fn found(cx: &mut Context, why: &str) {
-    cx.set_state(NodeState::Alone, why);
+/// Whether each seed address is this node, is a member, or has no process.
+///
+/// A refused connection proves the last on this host. From another host it could also be a firewall
+/// that cuts this host off, so it counts only if the group `spans_hosts`.
+fn are_accounted_for(cx: &Context, seeds: &[Seed], spans_hosts: bool) -> bool {
+    let (own, present) = (cx.members.local().claim.address, present(cx));
+    seeds.iter().all(|seed| {
+        let is_empty = |at: SocketAddr| {
+            let is_local = seed.is_local(at, own.ip());
+            seed.vacant.get(&at) == Some(&true) && (is_local || spans_hosts)
+                || is_local && !cx.outbox.routes.family.reaches(at)
+        };
+        let is_known = |at: &SocketAddr| {
+            seed.own_addresses.contains(at) || seed.is_taken(*at, own.ip(), &present)
+        };
+        let is_whole = !seed.addresses.is_empty() && seed.missing.is_none();
+        is_whole && seed.addresses.iter().all(|at| *at == own || is_known(at) || is_empty(*at))
+    })
+}
+
+/// Makes this node the first synced member of a new cluster.
+pub(super) fn bootstrap(cx: &mut Context, why: &str) {
+    if cx.store.state() == NodeState::Starting {
+        cx.set_state(NodeState::Alone, why);
+    } else {
+        cx.log(Level::Info, || format!("this node bootstraps a new cluster: {why}"));
+    }
     cx.store.set_synced();
+}
+
+/// Like [`bootstrap`], although a silent seed may have a cluster. Warns the application.
+pub(super) fn bootstrap_after_timeout(cx: &mut Context) {
+    bootstrap(cx, "no synced member has answered");
+    let timeout = Some(cx.settings.bootstrap_timeout).filter(|timeout| !timeout.is_zero());
+    let text = format!(
+        "no synced member has answered within {:.1} s (bootstrap_timeout), so this node bootstraps \
+         a new cluster. That is expected at the first start. It keeps trying its seeds, and merges \
+         with any cluster that it finds",
+        timeout.unwrap_or(GROUP_TIMEOUT).as_secs_f64()
+    );
+    cx.warn_now("founded", Status::Timeout, text);
 }

@@ -220,7 +220,7 @@ impl Joining {
         if cx.store.state() == NodeState::Alone && !self.seeds.are_self() {
             cx.set_state(NodeState::Starting, "a seed is there, but cannot reach this node");
         }
-        self.seeds.on_answer(cx);
+        self.seeds.on_answer(cx, life);
         // This node may advertise another address after the first notice. If it does not, its host
         // must act.
         let own = cx.members.local().claim.address;

@@ -1,10 +1,12 @@
 //! From the seeds in the settings to a synced member.
 //!
 //! [`join`] is the handshake, and [`admission`] its other side. [`seeds`] tries the seeds, and
-//! [`founding`] decides when a node that nobody admits founds a cluster. [`witnesses`] decides when
-//! it is synced. Frames: `JOIN`, `CHALLENGE`.
+//! [`founding`] decides when a node that finds no cluster bootstraps one; [`ballot`] does so for a
+//! group. [`readiness`] decides when a node is synced. Frames: `JOIN`, `CHALLENGE`,
+//! `BOOTSTRAP_VOTE`.
 
 mod admission;
+mod ballot;
 pub(in crate::engine) mod comeback;
 pub(in crate::engine) mod echo;
 pub(in crate::engine) mod first_request;
@@ -12,9 +14,9 @@ mod founding;
 pub(in crate::engine) mod join;
 mod look_up;
 mod pauses;
+pub(in crate::engine) mod readiness;
 pub(in crate::engine) mod seed;
 pub(in crate::engine) mod seeds;
 mod survey;
 mod sweep;
 mod turns;
-pub(in crate::engine) mod witnesses;

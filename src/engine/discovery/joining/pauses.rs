@@ -6,6 +6,7 @@ use rand::Rng;
 
 use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
+use crate::engine::discovery::joining::founding::is_searching;
 use crate::engine::discovery::joining::seed::Seed;
 
 /// First pause after a successful look-up. Name servers keep their answers for a second at least.
@@ -17,6 +18,17 @@ const BACKOFF_FACTOR: f64 = 1.6;
 
 /// Share by which each pause varies at random, so that nodes that start together drift apart.
 pub(super) const JITTER: f64 = 0.3;
+
+/// Pause of the first member on the ring while all seeds are gone. Chores run once a second, so it
+/// tries at each of them.
+const LOST_SEED_PAUSE: Duration = Duration::from_millis(500);
+
+/// The pause between tries while all seeds are gone. It grows with the square of this node's place
+/// on the ring, so the whole cluster sends fewer than two tries a second, whatever its size.
+pub(super) fn lost_seed_pause(cx: &Context) -> Duration {
+    let place = cx.members.ring.rank(cx.me()) as u32;
+    LOST_SEED_PAUSE.saturating_mul((2 * place + 1).saturating_pow(2)).min(cx.settings.seed_interval)
+}
 
 /// A random factor for a pause.
 pub(super) fn jitter(cx: &mut Context) -> f64 {
@@ -49,7 +61,7 @@ pub(super) fn next_pause(cx: &mut Context, seed: &mut Seed, is_present: bool) ->
         && cx.members.role().joins()
         && (!seed.balancers.is_empty() || seed.may_balance() && !is_present && is_behind());
     seed.has_balanced |= is_balancer;
-    let is_settled = seed.answered.is_some() || seed.is_own_range;
+    let is_settled = (seed.answered.is_some() || seed.is_own_range) && !is_searching(cx);
     let is_periodic = has_company && is_settled && !is_balancer || seed.is_self();
     let was_periodic = std::mem::replace(&mut seed.is_periodic, is_periodic);
     let settings = &cx.settings;

@@ -1,10 +1,12 @@
 //! A seed: a `host:port` of the settings through which a node finds its cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use crate::collections::hash::HashSet;
 use crate::engine::Reached;
+use crate::engine::context::Context;
 use crate::engine::discovery::joining::look_up::LookUp;
 use crate::engine::discovery::joining::sweep::{FEW, Sweep};
 use crate::engine::link::outbox::Target;
@@ -80,8 +82,9 @@ pub(in crate::engine::discovery) struct Seed {
     pub send_error: Option<(SocketAddr, String)>,
     /// The last TCP connection to it.
     pub connection: Option<Connection>,
-    /// Those of its addresses at which the last TCP connection has found no member.
-    pub vacant: BTreeSet<SocketAddr>,
+    /// Those of its addresses at which the last TCP connection has found no member, and whether it
+    /// was refused.
+    pub vacant: BTreeMap<SocketAddr, bool>,
     /// The [survey](super::survey) has no more connections to make to it.
     pub is_surveyed: bool,
     /// It stands for this node, and for other ports of its range on this host.
@@ -93,6 +96,13 @@ pub(in crate::engine::discovery) struct Seed {
     /// Number of its challenges that may get a larger answer, because this node has sent it a
     /// `JOIN`.
     pub expected_challenges: usize,
+}
+
+/// The addresses that need no request. An observer contacts members too, until one serves it.
+pub(in crate::engine::discovery) fn present(cx: &Context) -> HashSet<SocketAddr> {
+    let joins = cx.members.role().joins();
+    let others = cx.members.others().filter(|(_, m)| m.is_present() && joins);
+    others.map(|(_, m)| m.claim.address).collect()
 }
 
 impl Seed {
@@ -116,7 +126,7 @@ impl Seed {
             is_periodic: false,
             send_error: None,
             connection: None,
-            vacant: BTreeSet::new(),
+            vacant: BTreeMap::new(),
             is_surveyed: false,
             is_own_range: false,
             notice: None,
@@ -151,7 +161,7 @@ impl Seed {
         let stays = |address: &SocketAddr| addresses.binary_search(address).is_ok();
         self.own_addresses.retain(stays);
         self.balancers.retain(stays);
-        self.vacant.retain(stays);
+        self.vacant.retain(|address, _| stays(address));
         self.sweep.left.retain(stays);
         self.connection.take_if(|connection| !stays(&connection.to));
         self.look_up.is_final = matches!(addresses[..], [only] if only.to_string() == self.name);
@@ -191,6 +201,22 @@ impl Seed {
         let is_alias = (ip.is_loopback() || ip.is_unspecified())
             && (!own.is_loopback() || self.own_addresses.iter().any(|at| at.ip() == ip));
         if is_alias { SocketAddr::new(own, address.port()) } else { address }
+    }
+
+    /// Whether one of its addresses is on this host, which advertises `own`.
+    pub(in crate::engine::discovery) fn is_local(&self, address: SocketAddr, own: IpAddr) -> bool {
+        let ip = address.ip();
+        ip.is_loopback() || ip == own || self.own_addresses.iter().any(|at| at.ip() == ip)
+    }
+
+    /// Whether a member has one of its addresses. `present`: see [`present`].
+    pub(in crate::engine::discovery) fn is_taken(
+        &self,
+        address: SocketAddr,
+        own: IpAddr,
+        present: &HashSet<SocketAddr>,
+    ) -> bool {
+        present.contains(&address) || present.contains(&self.advertised(address, own))
     }
 
     /// Whether the last TCP connection has found a member.

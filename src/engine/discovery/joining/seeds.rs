@@ -1,7 +1,7 @@
 //! The seeds of a node: resolves their names, tries them with a growing pause, and warns the host
 //! if none answers.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use rand::seq::IteratorRandom;
@@ -12,9 +12,11 @@ use crate::engine::context::Context;
 use crate::engine::discovery::joining::first_request::{
     ports, send_join, send_join_from_other_port,
 };
-use crate::engine::discovery::joining::founding::Founding;
-use crate::engine::discovery::joining::pauses::{JITTER, jitter, look_up_pause, next_pause};
-use crate::engine::discovery::joining::seed::{CONNECT_TIMEOUT, Connection, Seed};
+use crate::engine::discovery::joining::founding::{Founding, is_searching};
+use crate::engine::discovery::joining::pauses::{
+    JITTER, jitter, look_up_pause, lost_seed_pause, next_pause,
+};
+use crate::engine::discovery::joining::seed::{CONNECT_TIMEOUT, Connection, Seed, present};
 use crate::engine::discovery::joining::survey::Survey;
 use crate::engine::discovery::joining::sweep::{FEW, Sweep};
 use crate::engine::discovery::joining::turns::Turns;
@@ -26,6 +28,7 @@ use crate::error::Status;
 use crate::model::event::Level;
 use crate::model::{LifeId, NodeState};
 use crate::time::Time;
+use crate::wire::frame::Search;
 use crate::wire::packet::Reject;
 
 /// Number of tries without an answer after which the host is warned. Fewer may be lost packets, or
@@ -112,21 +115,6 @@ impl Seeds {
         })
     }
 
-    /// Whether a seed has the address of a node, or that node has answered for it.
-    pub(in crate::engine::discovery) fn lead_to(&self, node: Target) -> bool {
-        self.list.iter().any(|seed| seed.has(node.address) || seed.answerer == node.nonce)
-    }
-
-    /// Whether a seed may be on another host than this one, which has the address `own`.
-    pub(in crate::engine::discovery) fn may_lead_beyond(&self, own: IpAddr) -> bool {
-        self.list.iter().any(|seed| {
-            let is_own = |ip| ip == own || seed.own_addresses.iter().any(|at| at.ip() == ip);
-            let is_here = |at: &SocketAddr| at.ip().is_loopback() || is_own(at.ip());
-            let is_whole = !seed.addresses.is_empty() && seed.missing.is_none();
-            !is_whole || !seed.addresses.iter().all(is_here)
-        })
-    }
-
     /// Whether a first look-up is running, or an address without a known member has not had its
     /// first chance to answer.
     pub(in crate::engine::discovery) fn are_untried(&self, cx: &Context) -> bool {
@@ -186,6 +174,12 @@ impl Seeds {
         cx.timers.set(Timer::Seeds, next.max(cx.now));
     }
 
+    /// The result so far of the search for a cluster. A lone node may bootstrap in this call.
+    pub(in crate::engine::discovery) fn search(&mut self, cx: &mut Context) -> Search {
+        self.schedule(cx);
+        self.founding.search(cx, &self.list).0
+    }
+
     /// Resolves and tries the seeds whose time has come.
     pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
         for i in 0..self.list.len() {
@@ -208,7 +202,9 @@ impl Seeds {
 
     /// Begins a try of a seed that has addresses.
     fn try_seed(&mut self, cx: &mut Context, i: usize) {
-        let is_needed = cx.store.state() == NodeState::Starting || self.is_missed_by_workers(cx, i);
+        let is_needed = cx.store.state() == NodeState::Starting
+            || is_searching(cx)
+            || self.is_missed_by_workers(cx, i);
         let (present, seed) = (present(cx), &mut self.list[i]);
         if seed.is_silent() && seed.tries >= SILENT_TRIES && seed.notice.is_none() {
             // Behind address translation, what this node sends to itself may not come back.
@@ -395,11 +391,12 @@ impl Seeds {
             seed.note_answer(cx.now, from.nonce);
             // Another process has the address.
             seed.own_addresses.remove(&from.address);
+            seed.vacant.remove(&from.address);
             if !is_known {
                 seed.sweep.rest(cx.now);
             }
         }
-        self.on_answer(cx);
+        self.on_answer(cx, from.nonce);
     }
 
     /// Notes a challenge from an address to which no request went. Returns whether it may come from
@@ -411,17 +408,18 @@ impl Seeds {
     ) -> bool {
         let is_open = |s: &&mut Seed| s.may_balance() && s.expected_challenges > 0 && !s.is_self();
         let mut open = self.list.iter_mut().filter(is_open);
-        let Some(first) = open.next().filter(|_| !cx.members.has_company()) else { return false };
+        let is_needed = !cx.members.has_company() || is_searching(cx);
+        let Some(first) = open.next().filter(|_| is_needed) else { return false };
         if open.next().is_none() {
             first.note_answer(cx.now, life);
         }
-        self.on_answer(cx);
+        self.on_answer(cx, life);
         true
     }
 
     /// Notes that another node has answered, so that this one founds no cluster.
-    pub(in crate::engine::discovery) fn on_answer(&mut self, cx: &mut Context) {
-        self.founding.on_sign(cx.now, cx.settings.join_retry_max);
+    pub(in crate::engine::discovery) fn on_answer(&mut self, cx: &mut Context, life: LifeId) {
+        self.founding.on_sign(cx, life, cx.settings.join_retry_max);
         self.schedule(cx);
     }
 
@@ -429,22 +427,25 @@ impl Seeds {
     /// there, and that a setting is wrong.
     pub(crate) fn on_rejected(&mut self, cx: &mut Context, from: SocketAddr, why: Reject) {
         if matches!(why, Reject::Key(_) | Reject::Forged | Reject::Sealed | Reject::Plain)
-            && cx.store.state() == NodeState::Starting
+            && is_searching(cx)
             && self.at(from).any(|seed| !seed.leads_back(from))
         {
-            self.founding.on_sign(cx.now, cx.settings.seed_interval);
+            self.founding.on_sign(cx, LifeId::NONE, cx.settings.seed_interval);
             self.schedule(cx);
         }
     }
 
     /// Notes the result of a TCP connection to an address.
     pub(crate) fn on_connected(&mut self, cx: &mut Context, to: SocketAddr, reached: Reached) {
-        for seed in self.at_mut(to).filter(|s| s.answered.is_none() && !s.leads_back(to)) {
+        for seed in self.at_mut(to).filter(|s| !s.leads_back(to)) {
             let is_member = matches!(reached, Reached::Accepted | Reached::Proxy);
             if is_member {
                 seed.vacant.remove(&to);
             } else {
-                seed.vacant.insert(to);
+                seed.vacant.insert(to, reached == Reached::Refused);
+            }
+            if seed.answered.is_some() {
+                continue;
             }
             // A member says more about the silence than an address without one.
             if seed.connection.is_none_or(|known| known.to == to || !known.is_member) {
@@ -463,7 +464,7 @@ impl Seeds {
     pub(crate) fn on_greeting_unanswered(&mut self, cx: &mut Context, to: SocketAddr) {
         let connections = self.list.iter_mut().filter_map(|seed| seed.connection.as_mut());
         connections.filter(|c| c.to == to).for_each(|c| c.is_member = false);
-        self.at_mut(to).for_each(|seed| _ = seed.vacant.insert(to));
+        self.at_mut(to).for_each(|seed| _ = seed.vacant.insert(to, false));
         self.schedule(cx);
     }
 
@@ -496,6 +497,24 @@ impl Seeds {
         self.schedule(cx);
     }
 
+    /// Tries the seeds often while none of them is a member any more. A seed that restarts has no
+    /// other way to find its cluster, and runs without the cluster's state until it is found.
+    pub(crate) fn hurry_if_all_gone(&mut self, cx: &mut Context) {
+        let is_gone = |seed: &&mut Seed| seed.answered.is_some() && !seed.is_self();
+        if !cx.members.role().joins()
+            || !self.list.iter_mut().any(|seed| is_gone(&seed))
+            || self.have_led_to_member(cx)
+        {
+            return;
+        }
+        let pause = lost_seed_pause(cx);
+        for seed in self.list.iter_mut().filter(is_gone) {
+            seed.next = seed.next.min(cx.now + pause);
+            seed.look_up.hasten(cx.now + pause);
+        }
+        self.schedule(cx);
+    }
+
     /// Shortens the long pauses of a member, if it has lost all others.
     pub(crate) fn hurry_if_lonely(&mut self, cx: &mut Context) {
         if cx.members.has_company() {
@@ -512,17 +531,9 @@ impl Seeds {
     }
 }
 
-/// The addresses that need no request. An observer contacts members too, until one serves it.
-fn present(cx: &Context) -> HashSet<SocketAddr> {
-    let joins = cx.members.role().joins();
-    let others = cx.members.others().filter(|(_, m)| m.is_present() && joins);
-    others.map(|(_, m)| m.claim.address).collect()
-}
-
 /// Whether a member has this address of a seed. `present`: see [`present`].
 fn is_taken(cx: &Context, seed: &Seed, at: SocketAddr, present: &HashSet<SocketAddr>) -> bool {
-    let own = cx.members.local().claim.address.ip();
-    present.contains(&at) || present.contains(&seed.advertised(at, own))
+    seed.is_taken(at, cx.members.local().claim.address.ip(), present)
 }
 
 /// See [`Seed::is_own_range`].

@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use rand::seq::IteratorRandom;
 
+use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
-use crate::engine::discovery::joining::seed::{CONNECT_TIMEOUT, Seed};
+use crate::engine::discovery::joining::founding::is_searching;
+use crate::engine::discovery::joining::seed::{CONNECT_TIMEOUT, Seed, present};
 use crate::engine::link::outbox::Target;
-use crate::model::{LifeId, NodeState};
+use crate::model::LifeId;
 use crate::time::Time;
 
 /// Time for which the seeds may answer a datagram first. More than a round trip, so that a usual
@@ -43,22 +45,27 @@ impl Survey {
         cx: &mut Context,
         seeds: &mut [Seed],
     ) -> Time {
-        if cx.store.state() != NodeState::Starting {
+        if !is_searching(cx) {
             *self = Survey::default();
             return Time::NEVER;
         }
-        if !cx.members.role().joins() || !seeds.iter().any(Seed::includes_self) {
+        let is_alone = !cx.members.has_company();
+        if is_alone && !seeds.iter().any(Seed::includes_self) {
             return Time::NEVER;
         }
         let (own, next) =
             (cx.members.local().claim.address, *self.next.get_or_insert(cx.now + DELAY));
         let is_over = self.waves >= WAVES_MAX && next <= cx.now;
+        let present = present(cx);
         for seed in seeds.iter_mut() {
-            let is_done = is_over || seed.answered.is_some() || open(seed, own).next().is_none();
+            // In a group, the seed's other addresses may still have synced members.
+            let has_answered = is_alone && seed.answered.is_some();
+            let is_done = is_over || has_answered || open(seed, own, &present).next().is_none();
             seed.is_surveyed = is_done;
         }
         // The second try begins when each address has got a datagram.
-        let is_due = |seed: &&Seed| !seed.is_surveyed && seed.tries > 1 && !seed.has_member();
+        let is_due =
+            |seed: &&Seed| !seed.is_surveyed && (!is_alone || seed.tries > 1 && !seed.has_member());
         let due: Vec<&Seed> = seeds.iter().filter(is_due).collect();
         if due.is_empty() {
             return Time::NEVER;
@@ -68,7 +75,7 @@ impl Survey {
         }
         let share = (WAVE_MAX / due.len()).max(1);
         for seed in due {
-            for address in open(seed, own).choose_multiple(&mut cx.rng, share) {
+            for address in open(seed, own, &present).choose_multiple(&mut cx.rng, share) {
                 cx.connect(Target { address, nonce: LifeId::NONE }, CONNECT_TIMEOUT);
             }
         }
@@ -78,7 +85,13 @@ impl Survey {
 }
 
 /// The addresses of a seed at which another member may be.
-fn open(seed: &Seed, own: SocketAddr) -> impl Iterator<Item = SocketAddr> {
-    let is_open = move |at: &SocketAddr| *at != own && !seed.leads_back(*at);
-    seed.addresses.iter().copied().filter(is_open).filter(|at| !seed.vacant.contains(at))
+fn open(
+    seed: &Seed,
+    own: SocketAddr,
+    present: &HashSet<SocketAddr>,
+) -> impl Iterator<Item = SocketAddr> {
+    seed.addresses.iter().copied().filter(move |at| {
+        let is_known = *at == own || seed.leads_back(*at) || seed.is_taken(*at, own.ip(), present);
+        !is_known && !seed.vacant.contains_key(at)
+    })
 }

@@ -29,9 +29,9 @@ impl Node {
         self.wait_async(Goal::Members(count)).await
     }
 
-    /// Waits until this node has once held the same state as a peer. Returns at once if it has no
-    /// seeds, and after `bootstrap_timeout` if it founds a cluster. An observer that has lost its
-    /// server waits for the next one.
+    /// Waits until this node has matched the state of a synced member, or has bootstrapped a new
+    /// cluster. A node without seeds bootstraps at once. An observer that has lost its server waits
+    /// for the next one.
     ///
     /// # Errors
     /// Those of [`Node::wait_for_members`].
@@ -45,6 +45,23 @@ impl Node {
     /// Those of [`Node::wait_for_members`] but `Timeout`.
     pub async fn wait_synced_async(&self) -> Result<()> {
         self.wait_async(Goal::Synced).await
+    }
+
+    /// Waits until all present members have seen this node's current weight, tags and name. To
+    /// drain a node, set its `weight` to 0 and wait here: afterwards no member assigns a key to it.
+    ///
+    /// # Errors
+    /// Those of [`Node::wait_for_members`]. A timeout names the members that have not confirmed.
+    pub fn wait_announced(&self, timeout: Option<Duration>) -> Result<()> {
+        self.wait_explained(Goal::Announced, timeout)
+    }
+
+    /// [`Node::wait_announced`] without blocking the thread.
+    ///
+    /// # Errors
+    /// Those of [`Node::wait_for_members`] but `Timeout`.
+    pub async fn wait_announced_async(&self) -> Result<()> {
+        self.wait_async(Goal::Announced).await
     }
 
     pub(in crate::runtime) fn wait_explained(

@@ -30,6 +30,7 @@ fn dispatcher() -> (Arc<Dispatcher>, Arc<Store>) {
             tags: Arc::default(),
             name: Arc::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         }),
         status: MemberStatus::Alive,
         since: now,

@@ -62,6 +62,7 @@ pub(super) fn view(life: &LifeRef, status: MemberStatus) -> MemberView {
             tags: Arc::default(),
             name: Arc::default(),
             sealing: Default::default(),
+            stage: Default::default(),
         }),
         status,
         since: at(0),

@@ -1,0 +1,148 @@
+//! When a member becomes synced: by matching the state of a synced peer, or by bootstrapping.
+//!
+//! Equality alone is not enough, because two new nodes that have met only each other are equal
+//! too. So each member states its [`JoinStage`] in its record. The digest covers the record's
+//! incarnation, so equality with a peer also proves that the stage known here is current.
+
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::discovery::joining::ballot::Ballot;
+use crate::engine::discovery::joining::join::Joining;
+use crate::engine::members::member::{ESTABLISHED_AFTER, Member};
+use crate::engine::sync::Sync;
+use crate::engine::timers::Timer;
+use crate::model::keys::key;
+use crate::model::{JoinStage, LifeId, MemberStatus};
+use crate::time::Time;
+use crate::wire::frame::{BootstrapVote, Search};
+
+/// Older members that start within this time of each other count as one cohort. A join takes less,
+/// so a member that is older than the cohort has had time to receive the state.
+const COHORT: Duration = Duration::from_secs(1);
+
+/// Minimum interval between two steps. It equals the interval of a joining node's comparisons,
+/// because the application waits for both.
+const INTERVAL: Duration = Duration::from_millis(50);
+
+/// The progress of an unsynced member.
+#[derive(Debug, Default)]
+pub(crate) struct Readiness {
+    /// Earliest time of the next step.
+    next: Time,
+    /// The vote on bootstrapping, while all present members are unsynced.
+    ballot: Option<Ballot>,
+}
+
+impl Readiness {
+    /// Handles equality with a peer: this node is synced, or turns to a peer that is.
+    pub(crate) fn on_equal(&mut self, cx: &mut Context, joining: &mut Joining, peer: LifeId) {
+        let cutoff = legacy_cutoff(cx, joining);
+        let is_source = cx.members.get(peer).is_some_and(|m| is_source(cx, m, cutoff));
+        joining.seeds.turns.has_compared = !is_source;
+        if is_source && !cx.store.may_lack_shared(cx.now) {
+            cx.store.set_synced();
+        } else {
+            cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
+        }
+    }
+
+    /// Handles a changed claim: the last synced peer may be gone, or the first one has appeared.
+    pub(crate) fn on_members_changed(&mut self, cx: &mut Context) {
+        if cx.store.is_synced() {
+            self.ballot = None;
+        } else if cx.members.synced_peers() == 0 {
+            cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
+        } else if self.ballot.is_some() {
+            cx.timers.hasten(Timer::Readiness, cx.now);
+        }
+    }
+
+    /// Handles `BOOTSTRAP_VOTE`.
+    pub(crate) fn on_vote(&mut self, cx: &mut Context, voter: LifeId, vote: BootstrapVote) {
+        if !cx.store.is_synced() && cx.members.synced_peers() == 0 {
+            let ballot = self.ballot.get_or_insert_default();
+            ballot.record(cx.now, voter, vote);
+            if ballot.may_have_changed(cx) {
+                cx.timers.hasten(Timer::Readiness, cx.now);
+            }
+        }
+    }
+
+    /// Compares with a synced peer if there is one, and otherwise votes on bootstrapping.
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context, joining: &mut Joining, sync: &mut Sync) {
+        if cx.store.is_synced() || !cx.is_staying() {
+            self.ballot = None;
+            return;
+        }
+        self.next = cx.now + INTERVAL;
+        if cx.members.synced_peers() == 0 {
+            let search = joining.seeds.search(cx);
+            if !cx.members.has_company() {
+                self.ballot = None; // the seeds decide for a lone node
+                return;
+            }
+            self.ballot.get_or_insert_default().advance(cx, search);
+            return cx.timers.set(Timer::Readiness, self.next);
+        }
+        if let Some(mut ballot) = self.ballot.take() {
+            ballot.retract(cx);
+        }
+        let cutoff = legacy_cutoff(cx, joining);
+        let sources = cx.members.others().filter(|(_, m)| m.is_responsive());
+        let sources = sources.filter(|(_, m)| is_source(cx, m, cutoff));
+        // Each node has another order, so that joining nodes do not all turn to one member.
+        if let Some(peer) = sources.map(|(life, _)| life).min_by_key(|life| life.0 ^ cx.me().0) {
+            sync.request(cx, peer);
+            sync.bootstrap_later(cx);
+        } else {
+            cx.timers.set(Timer::Readiness, self.next);
+        }
+    }
+
+    /// What an unsynced node is waiting for, for the message of a timeout.
+    pub(crate) fn explain(&self, cx: &Context) -> String {
+        let present = cx.members.others().map(|(_, m)| m).filter(|m| m.is_present());
+        let synced = present.filter(|m| m.claim.stage == JoinStage::Synced);
+        match synced.min_by_key(|m| (!m.is_responsive(), m.claim.since)) {
+            None if !cx.members.has_company() => "it has not reached another member".to_owned(),
+            None if self.ballot.as_ref().is_some_and(|b| b.has(cx, Search::Expecting)) => {
+                "no member is synced yet, and one of them expects state from another node".into()
+            }
+            None => "no member is synced yet, and some seed addresses are silent. The members \
+                     bootstrap a new cluster when those answer, or after bootstrap_timeout"
+                .to_owned(),
+            Some(m) if !m.is_responsive() => {
+                format!("member {} has the cluster's state, but does not answer", m.claim.label())
+            }
+            Some(_) if cx.store.may_lack_shared(cx.now) => {
+                "the members are still republishing the shared values of a departed member".into()
+            }
+            Some(m) => format!("it is still receiving the state of member {}", m.claim.label()),
+        }
+    }
+}
+
+/// Whether equality with this member makes a node synced. `cutoff`: see [`legacy_cutoff`].
+fn is_source(cx: &Context, member: &Member, cutoff: Time) -> bool {
+    member.claim.stage == JoinStage::Synced
+        && (states_stage(cx, member) || member.claim.since <= cutoff)
+}
+
+/// Whether a member is known to run a release that states its stage: those publish their version.
+fn states_stage(cx: &Context, member: &Member) -> bool {
+    cx.store.entry(key::VERSION, member.claim.nonce).is_some()
+}
+
+/// Members of older releases do not state their stage. One counts as synced if it had started by
+/// the time that this returns.
+fn legacy_cutoff(cx: &Context, joining: &Joining) -> Time {
+    let established = cx.now.back(ESTABLISHED_AFTER);
+    if joining.may_find_more(cx) {
+        return established;
+    }
+    // The oldest member counts even if it misses answers, because many joining nodes keep it busy.
+    let others = cx.members.others().map(|(_, m)| &m.claim);
+    let alive = others.filter(|c| c.status == MemberStatus::Alive && c.stage == JoinStage::Synced);
+    alive.map(|c| c.since).min().map_or(Time::NEVER, |oldest| established.max(oldest + COHORT))
+}

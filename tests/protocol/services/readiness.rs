@@ -1,0 +1,210 @@
+//! A node is synced only through a synced peer or a deliberate bootstrap, and owns no keys before.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use cluster_gossip::config::settings::Settings;
+use cluster_gossip::model::event::kind;
+use cluster_gossip::store::members::owners::Choice;
+use gossip_sim::checks::shared::{read, write};
+use gossip_sim::run::{MS, SECOND, seeds};
+use gossip_sim::world::{Start, World};
+
+use crate::helpers::{address_of, deployment, noise, start_with, until_whole, warnings};
+
+fn is_synced(world: &World, node: usize) -> bool {
+    world.nodes[node].store.is_synced()
+}
+
+/// A cluster of one member, node 0, with one shared value.
+fn with_value(seed: u64, value: &[u8]) -> World {
+    println!("seed {seed}");
+    let mut world = deployment(seed);
+    start_with(&mut world, &[]);
+    write(&mut world, 0, "flag", Some((value, None))).unwrap();
+    world.run(10 * SECOND);
+    world
+}
+
+/// Runs until all `nodes` are synced, and fails if one of them is synced without the value.
+fn until_synced_with_value(world: &mut World, nodes: &[usize], limit: Duration) {
+    let is_done = world.run_until(limit, MS, |w| {
+        let synced: Vec<&usize> = nodes.iter().filter(|n| is_synced(w, **n)).collect();
+        assert!(synced.iter().all(|n| read(w, **n).len() == 1), "synced without the value");
+        synced.len() == nodes.len()
+    });
+    assert!(is_done, "not synced after {limit:?}");
+}
+
+fn start_at(world: &mut World, address: SocketAddr, seeds: &[&str]) -> usize {
+    let (id, seeds) = (format!("m{}", world.nodes.len()), seeds.iter().map(|s| s.to_string()));
+    let start = Start { id, seeds: seeds.collect(), address: Some(address), ..Start::default() };
+    world.spawn(start, |_| ())
+}
+
+fn owners(world: &World, node: usize) -> usize {
+    let all = Choice { count: 99, tag: None, zones: false };
+    world.nodes[node].store.owners(b"key", &all).unwrap().len()
+}
+
+#[test]
+fn new_nodes_wait_for_a_paused_seed() {
+    for seed in seeds(6) {
+        let mut world = with_value(seed, b"on");
+        world.dns.set("pods", (0..3).map(address_of).collect());
+        world.pause(0, 6 * SECOND);
+        let new = [(); 2].map(|()| start_with(&mut world, &["pods:4000"]));
+        until_synced_with_value(&mut world, &new, 8 * SECOND);
+    }
+}
+
+#[test]
+fn new_nodes_wait_for_a_transfer_that_outlasts_the_bootstrap_timeout() {
+    for seed in seeds(2) {
+        let mut world = with_value(seed, &noise(0, 1_000_000));
+        (world.net.bandwidth, world.base.bootstrap_timeout) = (100e3, SECOND);
+        world.dns.set("pods", (0..3).map(address_of).collect());
+        let new = [(); 2].map(|()| start_with(&mut world, &["pods:4000"]));
+        world.run(2 * SECOND);
+        let progress = world.nodes[1].engine.sync_progress();
+        assert!(!is_synced(&world, 1) && progress.contains("m0"), "{progress}");
+        until_synced_with_value(&mut world, &new, 60 * SECOND);
+    }
+}
+
+/// The seeds of the older node have all answered, so only the vote of the other holds it back.
+#[test]
+fn node_waits_for_the_silent_seed_of_its_peer() {
+    for seed in seeds(4) {
+        let mut world = with_value(seed, b"on");
+        world.pause(0, 5 * SECOND);
+        let older = start_with(&mut world, &["10.0.0.2:4000"]);
+        world.run(10 * MS);
+        let younger = start_with(&mut world, &["10.0.0.1:4000", "10.0.0.0:4000"]);
+        until_synced_with_value(&mut world, &[older, younger], 8 * SECOND);
+    }
+}
+
+#[test]
+fn workers_on_a_partitioned_host_never_bootstrap_with_a_timeout_of_zero() {
+    let mut world = with_value(0, b"on");
+    world.base.bootstrap_timeout = Duration::ZERO;
+    world.partition(&[0]);
+    let all = ["10.9.9.9:4711", "10.9.9.9:4712", "10.0.0.0:4000"];
+    let workers = [4711, 4712].map(|port| start_at(&mut world, ([10, 9, 9, 9], port).into(), &all));
+    world.run(120 * SECOND);
+    assert!(workers.iter().all(|n| !is_synced(&world, *n)));
+    assert!(world.nodes[workers[0]].engine.sync_progress().contains("no member is synced"));
+    world.heal();
+    until_synced_with_value(&mut world, &workers, 10 * SECOND);
+}
+
+#[test]
+fn seeds_on_two_hosts_wait_the_default_time_for_a_third_with_a_timeout_of_zero() {
+    let mut world = deployment(0);
+    world.base.bootstrap_timeout = Duration::ZERO;
+    world.dns.set("pods", (0..3).map(address_of).collect());
+    (0..2).for_each(|_| _ = start_with(&mut world, &["pods:4000"]));
+    world.run(9 * SECOND);
+    assert!(!is_synced(&world, 0) && !is_synced(&world, 1));
+    world.run(2 * SECOND);
+    assert!(is_synced(&world, 0) && is_synced(&world, 1));
+    let texts = [warnings(&world, 0), warnings(&world, 1)].concat();
+    assert_eq!(texts.iter().filter(|text| text.contains("bootstraps a new")).count(), 1);
+}
+
+#[test]
+fn group_bootstraps_promptly_and_quietly_when_all_seeds_have_answered() {
+    for (seed, count) in seeds(6).into_iter().zip([2, 5, 30].into_iter().cycle()) {
+        let mut world = deployment(seed);
+        world.dns.set("pods", (0..count).map(address_of).collect());
+        (0..count).for_each(|_| _ = start_with(&mut world, &["pods:4000"]));
+        let all_synced = |w: &World| (0..count).all(|n| is_synced(w, n));
+        assert!(world.run_until(2 * SECOND, MS, all_synced), "seed {seed}");
+        assert!((0..count).all(|n| warnings(&world, n).is_empty()), "seed {seed}");
+    }
+}
+
+#[test]
+fn lone_node_bootstraps_promptly_if_all_seeds_are_local_and_refuse() {
+    let mut world = deployment(0);
+    let ports = ["10.9.9.9:4711", "10.9.9.9:4712", "10.9.9.9:4713"];
+    let node = start_at(&mut world, ([10, 9, 9, 9], 4711).into(), &ports);
+    assert!(world.run_until(SECOND, MS, |w| is_synced(w, node)));
+    assert_eq!(warnings(&world, node), Vec::<String>::new());
+}
+
+#[test]
+fn lone_node_waits_for_a_paused_local_seed() {
+    let mut world = deployment(0);
+    let ports = ["10.9.9.9:4711", "10.9.9.9:4712", "10.9.9.9:4713"];
+    start_at(&mut world, ([10, 9, 9, 9], 4711).into(), &[]);
+    write(&mut world, 0, "flag", Some((b"on", None))).unwrap();
+    world.pause(0, 6 * SECOND);
+    let node = start_at(&mut world, ([10, 9, 9, 9], 4712).into(), &ports);
+    until_synced_with_value(&mut world, &[node], 8 * SECOND);
+}
+
+#[test]
+fn observer_of_an_unsynced_member_is_not_synced() {
+    let mut world = with_value(0, b"on");
+    world.pause(0, 6 * SECOND);
+    let member = start_with(&mut world, &["10.0.0.0:4000"]);
+    let observer = world.start("observer", &[member], |s| s.observer = true);
+    until_synced_with_value(&mut world, &[member, observer], 10 * SECOND);
+}
+
+#[test]
+fn joining_node_owns_no_keys_and_its_stage_causes_no_member_event() {
+    let mut world = deployment(0);
+    world.events = kind::MEMBER_UPDATED;
+    start_with(&mut world, &[]);
+    write(&mut world, 0, "flag", Some((&noise(0, 500_000), None))).unwrap();
+    world.net.bandwidth = 100e3;
+    let node = world.start("new", &[0], |s| s.weight = 3);
+    until_whole(&mut world, 0, SECOND);
+    let tags = |w: &World| w.nodes[0].store.members.by_id("new").unwrap().tags.clone();
+    let while_joining = tags(&world);
+    assert_eq!((is_synced(&world, node), owners(&world, 0)), (false, 1));
+    until_synced_with_value(&mut world, &[node], 20 * SECOND);
+    world.run(100 * MS);
+    assert_eq!((owners(&world, 0), owners(&world, node)), (2, 2));
+    assert_eq!((while_joining.len(), &while_joining), (1, &tags(&world)));
+    let now = world.now;
+    for node in &world.nodes {
+        let events = node.queue.take(0, Some(Duration::ZERO), &|| now).unwrap_or_default();
+        assert!(events.iter().all(|event| event.kind != kind::MEMBER_UPDATED));
+    }
+}
+
+#[test]
+fn only_seed_is_found_again_soon_after_a_clean_restart() {
+    for (seed, count) in seeds(6).into_iter().zip([1, 2, 12].into_iter().cycle()) {
+        let mut world = with_value(seed, b"on");
+        (0..count).for_each(|_| _ = start_with(&mut world, &["10.0.0.0:4000"]));
+        world.run(60 * SECOND);
+        world.leave(0);
+        world.run((1 + 20 * (seed % 2) as u32) * SECOND);
+        let node = start_at(&mut world, address_of(0), &["10.0.0.0:4000"]);
+        assert!(world.run_until(2 * SECOND, MS, |w| read(w, node).len() == 1), "seed {seed}");
+    }
+}
+
+#[test]
+fn announcement_ends_only_when_every_member_has_the_new_weight() {
+    for seed in seeds(4) {
+        let mut world = with_value(seed, b"on");
+        (0..4).for_each(|_| _ = start_with(&mut world, &["10.0.0.0:4000"]));
+        world.run(5 * SECOND);
+        world.net.loss = 0.1;
+        world.pause(4, 2 * SECOND);
+        let drained = Settings { weight: 0, ..Settings::clone(&world.nodes[1].settings) };
+        let ticket = world.nodes[1].store.request_announcement();
+        world.call(1, |engine, now| engine.reconfigure(now, drained.into()));
+        world.run(SECOND);
+        assert!(!world.nodes[1].store.is_announced(ticket), "seed {seed}");
+        assert!(world.nodes[1].engine.announcement_progress().ends_with("from m4"), "seed {seed}");
+        assert!(world.run_until(3 * SECOND, MS, |w| w.nodes[1].store.is_announced(ticket)));
+        assert!((0..5).all(|node| owners(&world, node) == 4), "seed {seed}");
+    }
+}
