@@ -41,6 +41,8 @@ pub(super) struct Vote {
     unreleased: Option<u64>,
     /// When the grants of a lost tenure are given back.
     release_at: Option<Time>,
+    /// The last candidate that has released a round, and that round.
+    last_release: Option<(LifeId, u64)>,
 }
 
 fn send(cx: &mut Context, to: LifeId, frame: &Frame<'_>) {
@@ -65,7 +67,8 @@ fn label(cx: &Context, life: LifeId) -> String {
 
 impl Vote {
     pub(super) fn new(now: Time, lease: Duration) -> Vote {
-        Vote { granter: Granter::new(now, lease), round: None, unreleased: None, release_at: None }
+        let granter = Granter::new(now, lease);
+        Vote { granter, round: None, unreleased: None, release_at: None, last_release: None }
     }
 
     /// Handles `LEASE` of a candidate with the same options.
@@ -73,7 +76,12 @@ impl Vote {
         debug_assert_eq!(of.quorum, office.options.quorum as u64, "candidates share the quorum");
         if of.step == LeaseStep::Release {
             log(cx, office, || format!("{} releases round {}", label(cx, from), of.round));
+            self.last_release = Some((from, of.round));
             return self.granter.on_release(cx.clocks.steady, from, of.round);
+        }
+        // A renewal that its release has overtaken would make the successor yield for a lease.
+        if self.last_release.is_some_and(|(life, round)| life == from && of.round <= round) {
+            return;
         }
         let is_renewal = of.step == LeaseStep::Renewal;
         // Of two candidates that ask at once one must yield, or neither may get a quorum.
