@@ -62,7 +62,7 @@ func TestErrors(t *testing.T) {
 	if !ErrBusy.CanRetry() || ErrInvalidKey.CanRetry() {
 		t.Error("CanRetry does not say what the library's table says")
 	}
-	if err := newError(ErrTimeout, ""); !strings.Contains(err.Error(), "timeout") {
+	if err := newError(ErrTimeout, ""); !strings.Contains(err.Error(), "timed out") {
 		t.Errorf("without a message: %v", err)
 	}
 }

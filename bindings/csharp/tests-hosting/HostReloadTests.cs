@@ -28,7 +28,7 @@ namespace ClusterGossip.Tests
             using IHost host = Build("'GossipFanout': 4");
             await host.StartAsync();
             Reload(host, "'Id': 'new', 'LeaveEarly': true, 'GossipFanout': 0, 'MaxMembers': 70");
-            AwaitLine("RestartNeeded", "of id ");
+            AwaitLine("RestartNeeded", "to id ");
             AwaitLine("RestartNeeded", "LeaveEarly");
             AwaitLine("ChangeRefused", "gossip_fanout");
             Check.Equal("70", NodeOf(host).Setting("max_members"));
