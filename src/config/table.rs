@@ -202,14 +202,15 @@ settings! {
         50 max_observers: usize = "1000", Integer in "0..100000", Live;
 
         /// Maximum number of keys per member. Deleted keys do not count; at most about the same
-        /// number of them is remembered. A local write beyond the limit fails with
-        /// GOSSIP_ERR_LIMIT. Excess keys from other members are not stored on this node, and are
-        /// reported as GOSSIP_EVENT_ENTRY_REFUSED.
+        /// number of them is remembered. A local write beyond the limit evicts old journal entries,
+        /// or else fails with GOSSIP_ERR_LIMIT. Excess keys from other members are not stored on
+        /// this node, and are reported as GOSSIP_EVENT_ENTRY_REFUSED.
         35 max_keys_per_member: usize = "1000000", Integer in "1..100000000", Live;
 
         /// Maximum total size of one member's keys, values and type URLs. A local write beyond the
-        /// limit fails with GOSSIP_ERR_LIMIT. Excess entries from other members are not stored on
-        /// this node, and are reported as GOSSIP_EVENT_ENTRY_REFUSED.
+        /// limit evicts old journal entries, or else fails with GOSSIP_ERR_LIMIT. Excess entries
+        /// from other members are not stored on this node, and are reported as
+        /// GOSSIP_EVENT_ENTRY_REFUSED.
         36 max_state_size_per_member: usize = "256MiB", Size in "1KiB..64GiB", Live;
 
         /// Memory limit for the entries of all members, including deleted keys and about 160 bytes
