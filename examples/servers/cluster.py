@@ -1,5 +1,6 @@
 """The node of this worker process."""
 
+import os
 from contextlib import suppress
 
 from cluster_gossip import Node
@@ -9,11 +10,12 @@ node: Node
 
 def join() -> None:
     global node
-    node = Node.from_env()
+    # A reload replaces all workers at once, so shared values need a file to survive it.
+    node = Node.from_env(shared_file=os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "shared.db"))
     node.log_to()
-    # A worker should begin with the state of the cluster, but must also start without it.
+    # Longer than bootstrap_timeout (10 s), but shorter than gunicorn's worker timeout (30 s).
     with suppress(TimeoutError):
-        node.wait_synced(timeout=5)
+        node.wait_synced(timeout=15)
 
 
 def leave() -> None:

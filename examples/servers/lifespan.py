@@ -7,6 +7,11 @@ import cluster
 
 def with_node(app: Any) -> Any:
     async def wrapped(scope: Any, receive: Any, send: Any) -> None:
+        if scope["type"] == "http" and not cluster.node.is_synced:
+            headers = [(b"retry-after", b"1")]
+            await send({"type": "http.response.start", "status": 503, "headers": headers})
+            await send({"type": "http.response.body"})
+            return
         if scope["type"] != "lifespan":
             await app(scope, receive, send)
             return

@@ -1,4 +1,6 @@
-"""Publishes the body of a request, and answers with those of all workers."""
+"""Keeps a note for each worker at /, and one banner for the whole cluster at /banner."""
+
+from __future__ import annotations
 
 import json
 from typing import Any
@@ -6,10 +8,21 @@ from typing import Any
 import cluster
 
 
-def app(environ: Any, start_response: Any) -> Any:
-    body = environ["wsgi.input"].read(int(environ.get("CONTENT_LENGTH") or 0))
+def notes(body: str) -> dict[str, object]:
     if body:
-        cluster.node.set("note", body.decode())
-    notes = {member: entry.value for member, entry in cluster.node.get("note").items()}
+        cluster.node.set("note", body)
+    return {member: entry.value for member, entry in cluster.node.get("note").items()}
+
+
+def banner(body: str) -> object:
+    if body:
+        cluster.node.share("banner", body)
+    entry = cluster.node.get_shared("banner")
+    return entry.value if entry else None
+
+
+def app(environ: Any, start_response: Any) -> Any:
+    body = environ["wsgi.input"].read(int(environ.get("CONTENT_LENGTH") or 0)).decode()
+    result = banner(body) if environ["PATH_INFO"] == "/banner" else notes(body)
     start_response("200 OK", [("Content-Type", "application/json")])
-    return [json.dumps(notes).encode()]
+    return [json.dumps(result).encode()]

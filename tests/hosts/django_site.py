@@ -6,6 +6,7 @@ from django.core.asgi import get_asgi_application
 from django.http import HttpRequest, JsonResponse
 from django.urls import path
 from lifespan import with_node
+from wsgi import banner
 
 
 def notes(request: HttpRequest) -> JsonResponse:
@@ -14,5 +15,8 @@ def notes(request: HttpRequest) -> JsonResponse:
 
 
 settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["test"])
-urlpatterns = [path("", notes)]
+urlpatterns = [
+    path("", notes),
+    path("banner", lambda request: JsonResponse(banner(request.body.decode()), safe=False)),
+]
 application = with_node(get_asgi_application())

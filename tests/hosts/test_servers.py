@@ -9,6 +9,7 @@ import contextlib
 import http.client
 import json
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -17,6 +18,7 @@ from pathlib import Path
 
 import pytest
 from driver import BINDING, HERE, LIMIT_SECONDS, ROOT, until
+from terminals import free_ports
 
 # The driver puts the binding on the path.
 # isort: split
@@ -40,6 +42,9 @@ RELOADING = list(SERVERS)
 SERVERS["Django in uvicorn"] = f"{UVICORN} {DJANGO}"
 SERVERS["uvicorn"] = f"{UVICORN} asgi:app"
 SERVERS["hypercorn"] = "hypercorn --workers 2 --bind fd://{fd} --graceful-timeout 60 asgi:app"
+# A server for each of gunicorn.conf.py, asgi.py and lifespan.py.
+ONE_OF_EACH = ["gunicorn sync", "uvicorn", "Django in gunicorn"]
+UVICORN_RELOAD = "uvicorn --reload --fd {fd} asgi:app"
 pytestmark = pytest.mark.slow
 
 
@@ -52,6 +57,9 @@ class Cluster:
         self.ends: list[Change] = []
         node.on_change(self.ends.append, kinds=Kind.MEMBER_DEAD | Kind.MEMBER_LEFT)
         self.listener = socket.create_server(("127.0.0.1", 0))
+        # The recipes write shared.db into their working directory.
+        self.recipes = folder / "recipes"
+        shutil.copytree(RECIPES, self.recipes, ignore=shutil.ignore_patterns("*.db*"))
 
     @contextlib.contextmanager
     def running(self, command: str, **settings: str) -> Iterator[subprocess.Popen[bytes]]:
@@ -71,7 +79,7 @@ class Cluster:
         name, *arguments = command.format(fd=self.listener.fileno()).split()
         with subprocess.Popen(
             [PROGRAMS / name, *arguments],
-            cwd=RECIPES,
+            cwd=self.recipes,
             env={**os.environ, **variables, "PYTHONDONTWRITEBYTECODE": "1"},
             pass_fds=[self.listener.fileno()],
             start_new_session=True,
@@ -100,6 +108,14 @@ class Cluster:
         client.sendall(f"{head}Content-Length: {length}\r\n\r\n".encode())
         assert b" 100 " in client.recv(4096)
         return client
+
+    def banner(self, text: str = "") -> tuple[int, object]:
+        """Writes the banner unless the text is empty. Returns the status and the banner."""
+        client = http.client.HTTPConnection(*self.listener.getsockname(), timeout=LIMIT_SECONDS)
+        with contextlib.closing(client):
+            client.request("POST" if text else "GET", "/banner", text or None, {"Host": "test"})
+            response = client.getresponse()
+            return response.status, json.load(response) if response.status == 200 else None
 
     def assert_all_left(self, count: int) -> None:
         self.until_workers(0)
@@ -153,6 +169,59 @@ def test_replaced_workers_leave(cluster: Cluster, server: str) -> None:
         program.terminate()
         assert program.wait(LIMIT_SECONDS) == 0
     cluster.assert_all_left(5)
+
+
+def without_other_members() -> dict[str, str]:
+    """Settings for a cluster of the workers alone, so that no other member keeps their values."""
+    first = free_ports()
+    return {"cluster": "workers-only", "bind": f"127.0.0.1:{first}-{first + 9}", "seeds": ""}
+
+
+def member_ids(settings: dict[str, str]) -> set[str]:
+    """Asks through an observer, which cannot hand shared values on to the workers."""
+    seeds = settings["bind"]
+    with Node(cluster=settings["cluster"], bind="127.0.0.1:0", seeds=seeds, observer=True) as node:
+        with contextlib.suppress(TimeoutError):
+            node.wait_synced(timeout=1)
+        return {member.id for member in node.members()} - {node.id}
+
+
+@pytest.mark.parametrize("server", [*ONE_OF_EACH, "uvicorn --reload"])
+def test_shared_value_survives_reload_and_restart(cluster: Cluster, server: str) -> None:
+    settings = without_other_members()
+    command, count = (SERVERS[server], 2) if server in SERVERS else (UVICORN_RELOAD, 1)
+
+    def new_workers(old: set[str]) -> set[str]:
+        ids = member_ids(settings)
+        return ids if len(ids) == count and not ids & old else set()
+
+    with cluster.running(command, **settings) as program:
+        first = until("the workers run", lambda: new_workers(set()))
+        assert cluster.banner("before the reload") == (200, "before the reload")
+        if command == UVICORN_RELOAD:
+            (cluster.recipes / "asgi.py").touch()
+        else:
+            program.send_signal(signal.SIGHUP)
+        until("all workers are replaced", lambda: new_workers(first))
+        assert cluster.banner() == (200, "before the reload")
+        assert cluster.banner("before the restart") == (200, "before the restart")
+        program.terminate()
+        program.wait(LIMIT_SECONDS)
+    with cluster.running(command, **settings):
+        assert cluster.banner() == (200, "before the restart")
+
+
+@pytest.mark.parametrize("server", ONE_OF_EACH)
+def test_worker_answers_503_until_it_is_synced(cluster: Cluster, server: str) -> None:
+    seed = f"127.0.0.1:{free_ports()}"
+    # One worker that is not its own seed can never bootstrap a cluster.
+    command = SERVERS[server].replace("--workers 2", "--workers 1")
+    with cluster.running(command, cluster="late-seed", seeds=seed):
+        assert cluster.banner() == (503, None)
+        with Node(cluster="late-seed", bind=seed) as node:
+            node.share("banner", "from the seed")
+            until("the worker is synced", lambda: cluster.banner()[0] != 503)
+            until("it has the banner", lambda: cluster.banner() == (200, "from the seed"))
 
 
 def test_one_port_for_all_workers_names_the_range(
