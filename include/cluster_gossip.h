@@ -41,7 +41,9 @@
  *   A callback that changes the mode must restore it.
  * - Exit: on Linux and macOS, a node that is open at exit announces its departure, after your exit
  *   handlers and static destructors; on Linux also at quick_exit. Your threads get no error from
- *   that. Only gossip_leave waits for acknowledgements and repeats a lost notice. The other members
+ *   that. The exit then waits up to leave_timeout for the flush of shared values, journals and
+ *   bans, and writes a warning to standard error if it fails.
+ *   Only gossip_leave waits for acknowledgements and repeats a lost notice. The other members
  *   see a crash after _exit, abort or a fatal signal, and on Windows: call gossip_leave first.
  * - Memory: a call that needs much memory for your data returns GOSSIP_ERR_NO_RESOURCES if the
  *   system has none. If another allocation fails, the process aborts. The settings max_* bound
@@ -446,14 +448,15 @@ gossip_status gossip_is_synced(gossip_node node, int32_t *out);
 // gossip_members_free.
 gossip_status gossip_self(gossip_node node, gossip_members **out);
 
-// Leaves the cluster: announces the departure and waits for acknowledgements.
+// Leaves the cluster: announces the departure, waits for acknowledgements, and flushes: it waits
+// until a member that stays holds the shared values, journals and bans of this node.
 //
 // The wait ends after leave_timeout or timeout_ms, whichever is shorter (-1: only leave_timeout,
 // 0: no wait). The node can still be read; close it afterwards.
 //
 // GOSSIP_OK if enough members have acknowledged, or if there is no other member.
-// GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead; gossip_wait_explain names the
-// reason.
+// GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead, or if the flush has failed;
+// gossip_wait_explain names the reason.
 // The departure is announced in both cases. GOSSIP_ERR_FAILED.
 gossip_status gossip_leave(gossip_node node, int32_t timeout_ms);
 
@@ -461,13 +464,19 @@ gossip_status gossip_leave(gossip_node node, int32_t timeout_ms);
 // end.
 gossip_status gossip_leave_nowait(gossip_node node);
 
+// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+// Returns at once if the node has nothing to flush. For destructors and exit handlers.
+//
+// GOSSIP_ERR_TIMEOUT if shared values, journal entries or bans may be lost. GOSSIP_ERR_FAILED.
+gossip_status gossip_leave_flush(gossip_node node);
+
 // Closes the node and waits for its end, also if another thread or gossip_close_nowait has closed
 // it.
 //
 // Ends its sockets and subscriptions, and makes calls that wait for the node fail with
 // GOSSIP_ERR_CLOSED. When it returns, no callback of the node runs any more and every drop
 // function has run. Queues, lists and bytes stay valid. To other members, a node that closes
-// without gossip_leave has crashed.
+// without gossip_leave has crashed. A flush that is still running is abandoned.
 //
 // GOSSIP_ERR_CLOSED if another call closed the node. GOSSIP_ERR_WOULD_DEADLOCK inside a callback
 // of this node, which stays open; use gossip_close_nowait there. A callback may close another
@@ -476,7 +485,8 @@ gossip_status gossip_leave_nowait(gossip_node node);
 gossip_status gossip_close(gossip_node node);
 
 // Closes the node without waiting. Works everywhere, also inside callbacks. Callbacks may still
-// run until their drop functions are called. GOSSIP_ERR_CLOSED if the node was closed before.
+// run until their drop functions are called. A node that is leaving first completes its flush in
+// the background. GOSSIP_ERR_CLOSED if the node was closed before.
 gossip_status gossip_close_nowait(gossip_node node);
 
 // Waits until this node sees at least `alive` living members, itself included.

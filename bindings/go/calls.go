@@ -42,6 +42,8 @@ package clustergossip
 // #cgo nocallback shim_leave
 // #cgo noescape shim_leave_nowait
 // #cgo nocallback shim_leave_nowait
+// #cgo noescape shim_leave_flush
+// #cgo nocallback shim_leave_flush
 // #cgo noescape shim_close
 // #cgo nocallback shim_close
 // #cgo noescape shim_close_nowait
@@ -341,7 +343,8 @@ func gossip_self(node nodeID) ([]Member, error) {
 	return takeMembers(&result)
 }
 
-// Leaves the cluster: announces the departure and waits for acknowledgements.
+// Leaves the cluster: announces the departure, waits for acknowledgements, and flushes: it waits
+// until a member that stays holds the shared values, journals and bans of this node.
 func gossip_leave(node nodeID, timeoutMS int32) error {
 	result := C.shim_leave(node.c(), C.int32_t(timeoutMS))
 	return failure(&result)
@@ -350,6 +353,12 @@ func gossip_leave(node nodeID, timeoutMS int32) error {
 // Leaves the cluster without waiting.
 func gossip_leave_nowait(node nodeID) error {
 	result := C.shim_leave_nowait(node.c())
+	return failure(&result)
+}
+
+// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+func gossip_leave_flush(node nodeID) error {
+	result := C.shim_leave_flush(node.c())
 	return failure(&result)
 }
 

@@ -224,6 +224,14 @@ static inline shim_result shim_leave_nowait(gossip_node node)
     return result;
 }
 
+static inline shim_result shim_leave_flush(gossip_node node)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_leave_flush(node);
+    return result;
+}
+
 static inline shim_result shim_close(gossip_node node)
 {
     shim_result result = {0};

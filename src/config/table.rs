@@ -119,7 +119,8 @@ settings! {
         49 observer: bool = "off", Switch in "on off", Fixed;
 
         /// Minimum level of the log lines delivered to GOSSIP_EVENT_LOG subscriptions. The library
-        /// itself never prints anything. The debug level adds lease grants, ballots and handoffs.
+        /// itself prints only an otherwise unseen warning that leaving has lost data. The debug
+        /// level adds lease grants, ballots and handoffs.
         /// The trace level logs every frame, which costs CPU time on each packet.
         42 log_level: Option<Level> = "warn",
             Choice(&LEVELS) in "off error warn info debug trace", Live;
@@ -165,8 +166,10 @@ settings! {
         /// small partition contacts its seeds more often.
         31 seed_interval: Duration = "30s", Time in "100ms..24h", Live;
 
-        /// Maximum time a leaving node waits for acknowledgements. With 0, the node announces its
-        /// departure once and does not wait; members that miss the announcement see it as dead.
+        /// Maximum time a leaving node waits for acknowledgements, and to flush its shared values,
+        /// journals and bans to a member that stays. Raise it for large values on slow links. With
+        /// 0, the node announces its departure once and does not wait; members that miss the
+        /// announcement see it as dead, and its last writes may be lost.
         32 leave_timeout: Duration = "1s" (local "1s", wan "3s"), Time in "0ms..10m", Live;
 
         /// Number of members that must acknowledge this node's departure. In a small cluster, half

@@ -30,7 +30,7 @@ use crate::engine::timers::Timers;
 use crate::engine::tuning::Tuning;
 use crate::error::Status;
 use crate::model::event::Level;
-use crate::model::{Cause, Clocks, LifeId, NodeState};
+use crate::model::{Cause, Clocks, LifeId, MemberStatus, NodeState};
 use crate::store::Store;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Statement, kind};
@@ -133,7 +133,13 @@ impl Context {
     /// Whether this node takes part and is not leaving. A banned node takes part in the protocol,
     /// and rejoins after a partition too.
     pub(super) fn is_staying(&self) -> bool {
-        self.is_active() && self.store.state() != NodeState::Leaving
+        self.is_active() && self.store.state() != NodeState::Leaving && !self.is_exiting()
+    }
+
+    /// Whether this node has left unnoticed by its host, whose process exits or has dropped the
+    /// node. The engine then runs only what the flush needs, so that the host gets no events.
+    pub(super) fn is_exiting(&self) -> bool {
+        self.store.is_frozen() && self.members.local().claim.status == MemberStatus::Left
     }
 
     /// Sets the state of this node, and logs the change.

@@ -9,7 +9,6 @@ use std::net::SocketAddr;
 
 use crate::engine::members::claim::ClaimSource;
 use crate::model::{LifeId, MemberId};
-use crate::store::entries::entry::Entry;
 use crate::time::Time;
 use crate::wire::frame::Record;
 
@@ -35,10 +34,6 @@ pub(super) enum Effect {
     NeedsProof(Box<Record>),
     /// A record that this member has sent counts only if its life confirms it.
     NeedsConfirmation(Box<Record>, LifeId, ClaimSource),
-    /// The published bans have changed, or their publisher is gone.
-    BansChanged,
-    /// The publisher of these bans has departed.
-    BansBequeathed(LifeId, Entry),
     /// A member's entries were removed, with all that hosts had seen of them.
     Removed(MemberId),
     /// The address in a record is proven, so that it counts.
@@ -107,7 +102,7 @@ pub(super) struct Effects {
 }
 
 impl Effects {
-    /// Adds an effect that some room needs. `RingChanged` and `BansChanged` are queued only once.
+    /// Adds an effect that some room needs. `RingChanged` is queued only once.
     pub(super) fn push(&mut self, effect: Effect) {
         match effect {
             Effect::RingChanged if self.queue.iter().any(|e| matches!(e, Effect::RingChanged)) => {
@@ -116,8 +111,6 @@ impl Effects {
             Effect::Stated(_) if !self.wants_stated => return,
             Effect::RecordSeen(..) if !self.wants_record_seen => return,
             Effect::Answered { .. } if !self.wants_answered => return,
-            // Only the last one stays: it must follow the bans of all members that depart together.
-            Effect::BansChanged => self.queue.retain(|e| !matches!(e, Effect::BansChanged)),
             _ => {}
         }
         self.queue.push_back(effect);
@@ -129,23 +122,5 @@ impl Effects {
             self.queue.shrink_to(CAPACITY_KEPT);
         }
         self.queue.pop_front()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bans_change_once_and_after_all_departures() {
-        let mut effects = Effects::default();
-        for life in 1..3 {
-            effects.push(Effect::StatusChanged(LifeId(life)));
-            effects.push(Effect::BansChanged);
-        }
-        assert!(matches!(effects.pop(), Some(Effect::StatusChanged(_))));
-        assert!(matches!(effects.pop(), Some(Effect::StatusChanged(_))));
-        assert!(matches!(effects.pop(), Some(Effect::BansChanged)));
-        assert!(effects.pop().is_none());
     }
 }

@@ -71,6 +71,7 @@ use crate::error::Status;
 use crate::model::event::kind;
 use crate::model::{Claim, Contact, Family, JoinStage, LifeId, NodeState};
 use crate::store::Store;
+use crate::store::news::News;
 use crate::time::Time;
 use crate::wire::frame::Record;
 use crate::wire::{packet, sealed};
@@ -80,6 +81,7 @@ use context::Context;
 use coordination::bans::Bans;
 use coordination::delivery::Deliveries;
 pub use coordination::delivery::Outcome;
+use coordination::delivery::flush::Flush;
 use coordination::heartbeat::Heartbeat;
 use coordination::latest::Latest;
 use coordination::leases::Leases;
@@ -150,6 +152,7 @@ pub struct Engine {
     beacons: Beacons,
     remembering: Remembering,
     leaving: Option<Leaving>,
+    flush: Option<Flush>,
     observing: Observing,
     bans: Bans,
     heartbeat: Heartbeat,
@@ -248,6 +251,7 @@ impl Engine {
             readiness: Readiness::default(),
             announcement: Announcement::default(),
             leaving: None,
+            flush: None,
             observing: Observing::default(),
             bans: Bans::default(),
             heartbeat: Heartbeat::new(&mut cx),
@@ -271,7 +275,7 @@ impl Engine {
         };
         rejected::warn_of_unused_keys(&mut engine.cx);
         test_cut::on_changed(&mut engine.cx);
-        renaming::publish(&engine.cx);
+        renaming::publish(&mut engine.cx);
         local::drain(&mut engine.cx);
         engine.finish();
         engine
@@ -310,13 +314,6 @@ impl Engine {
         self.settle();
         self.announce_stage();
         self.announcement.start_if_requested(&mut self.cx);
-        if self.cx.store.has_questioned_lives() {
-            self.latest.on_questions(&mut self.cx, &mut self.sync);
-        }
-        if let Some(news) = self.cx.store.news.take() {
-            self.leases.on_news(&mut self.cx, news);
-            self.carrier.on_news(&mut self.cx, news);
-        }
         self.rumors.schedule(&mut self.cx);
         let expiry = self.cx.members.expiries.first().map_or(Time::NEVER, |(at, _)| *at);
         self.cx.timers.set(Timer::Expiry, expiry);
@@ -324,11 +321,26 @@ impl Engine {
         self.cx.sealer.end_packet();
     }
 
-    /// Hands each effect to the rooms that it concerns, in the order of arrival.
+    /// Settles effects, and then the news of the store, until neither is left.
     fn settle(&mut self) {
+        self.settle_effects();
+        while let Some(news) = self.cx.store.news.take() {
+            let cx = &mut self.cx;
+            self.bans.on_news(cx, news);
+            self.leases.on_news(cx, news);
+            self.carrier.on_news(cx, news);
+            self.roster.iter().for_each(|roster| roster.on_news(cx, news));
+            if news.has(News::JOURNAL_QUESTIONS) {
+                self.latest.on_questions(cx, &mut self.sync);
+            }
+            self.settle_effects();
+        }
+    }
+
+    /// Hands each effect to the rooms that it concerns, in the order of arrival.
+    fn settle_effects(&mut self) {
         while let Some(effect) = self.cx.effects.pop() {
             let cx = &mut self.cx;
-            self.roster.iter().for_each(|roster| roster.on_effect(cx, &effect));
             if !observer::needs_effect(cx.members.role(), &effect) {
                 continue;
             }
@@ -358,8 +370,6 @@ impl Engine {
                     self.joining.challenge(cx, &record, sender, source)
                 }
                 Effect::Proven(proven) => self.on_proven(*proven),
-                Effect::BansChanged => self.bans.on_changed(cx),
-                Effect::BansBequeathed(life, entry) => self.bans.on_bequeathed(cx, life, &entry),
                 Effect::Removed(id) => self.bans.on_removed(&id),
                 Effect::GenerationSeen(generation) => local::raise_generation(cx, generation),
                 Effect::GenerationRaised(former) => self.bans.on_generation_raised(cx, former),
@@ -422,6 +432,18 @@ impl Engine {
     }
 
     fn advance_leaving(&mut self) {
+        if let Some(flush) = &mut self.flush {
+            let cx = &mut self.cx;
+            if flush.must_republish(cx) {
+                self.bans.republish_all(cx);
+                self.carrier.republish_all(cx);
+                flush.on_republished(cx);
+            }
+            if let Some(flush) = self.flush.take_if(|flush| flush.advance(cx)) {
+                // This node may be the last one from which they can become synced.
+                flush.unsynced_holders().for_each(|peer| self.sync.request(cx, peer));
+            }
+        }
         if self.leaving.as_mut().is_some_and(|leaving| leaving.advance(&mut self.cx)) {
             self.leaving = None;
         }
@@ -543,6 +565,8 @@ impl Engine {
         self.sync.check_invariants(cx)?;
         self.leases.check_invariants(cx)?;
         self.roster.iter().try_for_each(|roster| roster.check_invariants(cx))?;
+        self.bans.check_invariants(cx)?;
+        self.carrier.check_invariants(cx)?;
         if self.observes() {
             return Ok(()); // the other rooms are not in use
         }

@@ -244,14 +244,15 @@ pub unsafe extern "C" fn gossip_self(
     })
 }
 
-/// Leaves the cluster: announces the departure and waits for acknowledgements.
+/// Leaves the cluster: announces the departure, waits for acknowledgements, and flushes: it waits
+/// until a member that stays holds the shared values, journals and bans of this node.
 ///
 /// The wait ends after leave_timeout or timeout_ms, whichever is shorter (-1: only leave_timeout,
 /// 0: no wait). The node can still be read; close it afterwards.
 ///
 /// GOSSIP_OK if enough members have acknowledged, or if there is no other member.
-/// GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead; gossip_wait_explain names the
-/// reason.
+/// GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead, or if the flush has failed;
+/// gossip_wait_explain names the reason.
 /// The departure is announced in both cases. GOSSIP_ERR_FAILED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_leave(node: gossip_node, timeout_ms: i32) -> gossip_status {
@@ -269,13 +270,22 @@ pub extern "C" fn gossip_leave_nowait(node: gossip_node) -> gossip_status {
     guard(|| handle::get::<NodeObject>(node.id)?.node.leave_nowait())
 }
 
+/// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+/// Returns at once if the node has nothing to flush. For destructors and exit handlers.
+///
+/// GOSSIP_ERR_TIMEOUT if shared values, journal entries or bans may be lost. GOSSIP_ERR_FAILED.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_leave_flush(node: gossip_node) -> gossip_status {
+    guard(|| handle::get::<NodeObject>(node.id)?.node.leave_flush())
+}
+
 /// Closes the node and waits for its end, also if another thread or gossip_close_nowait has closed
 /// it.
 ///
 /// Ends its sockets and subscriptions, and makes calls that wait for the node fail with
 /// GOSSIP_ERR_CLOSED. When it returns, no callback of the node runs any more and every drop
 /// function has run. Queues, lists and bytes stay valid. To other members, a node that closes
-/// without gossip_leave has crashed.
+/// without gossip_leave has crashed. A flush that is still running is abandoned.
 ///
 /// GOSSIP_ERR_CLOSED if another call closed the node. GOSSIP_ERR_WOULD_DEADLOCK inside a callback
 /// of this node, which stays open; use gossip_close_nowait there. A callback may close another
@@ -296,7 +306,8 @@ pub extern "C" fn gossip_close(node: gossip_node) -> gossip_status {
 }
 
 /// Closes the node without waiting. Works everywhere, also inside callbacks. Callbacks may still
-/// run until their drop functions are called. GOSSIP_ERR_CLOSED if the node was closed before.
+/// run until their drop functions are called. A node that is leaving first completes its flush in
+/// the background. GOSSIP_ERR_CLOSED if the node was closed before.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_close_nowait(node: gossip_node) -> gossip_status {
     guard(|| {

@@ -15,6 +15,7 @@ pub mod consensus;
 pub mod entries;
 pub mod events;
 pub mod export;
+mod flush;
 pub(crate) mod goal;
 pub mod leaders;
 pub mod members;
@@ -89,7 +90,10 @@ pub struct Store {
     terms: Mutex<BTreeSet<u64>>,
     shared: shared::Shared,
     /// Changes that the engine's services have not seen yet.
-    pub(crate) news: news::Inbox,
+    pub(crate) news: Arc<news::Inbox>,
+    /// The setting `roster_key`, which is fixed, for reads without a lock.
+    roster_key: Box<str>,
+    pub(crate) flush: flush::FlushState,
     shards: shards::Shards,
     types: interner::Interner,
     writer: Mutex<writer::Writer>,
@@ -124,6 +128,7 @@ impl Store {
         hub.set_log_level(settings.log_level);
         Store {
             own: life.nonce,
+            news: hub.journals().news.clone(),
             hub,
             checks: consensus::Checks::default(),
             announcements: announced::Tickets::default(),
@@ -131,7 +136,8 @@ impl Store {
             roster: Mutex::default(),
             terms: Mutex::default(),
             shared: shared::Shared::default(),
-            news: news::Inbox::default(),
+            roster_key: settings.roster_key.as_str().into(),
+            flush: flush::FlushState::default(),
             members,
             contacts,
             shards: shards::Shards::default(),
@@ -175,7 +181,10 @@ impl Store {
         target: &'static str,
         text: &str,
     ) {
-        self.hub.warn(cause, Some(level).filter(|level| self.logs(*level)), status, target, text);
+        if !self.is_frozen() {
+            let level = Some(level).filter(|level| self.logs(*level));
+            self.hub.warn(cause, level, status, target, text);
+        }
     }
 
     fn logs(&self, level: Level) -> bool {
@@ -485,11 +494,10 @@ impl Store {
 
     /// Lets the engine look at an entry that has come or gone, if a service of it owns the key.
     fn note_for_services(&self, entry: &Entry) {
-        let key = entry.key_bytes();
-        if key.starts_with(keys::SHARED_PREFIX.as_bytes()) {
-            self.note_shared(&entry.key()[keys::SHARED_PREFIX.len()..]);
-        } else if key.starts_with(keys::LEAD_PREFIX.as_bytes()) {
-            self.news.add(News::CANDIDATES);
+        match news::of_key(entry.key_bytes(), &self.roster_key) {
+            Some(News::SHARED) => self.note_shared(&entry.key()[keys::SHARED_PREFIX.len()..]),
+            Some(news) => self.news.add(news),
+            None => {}
         }
     }
 
@@ -541,7 +549,7 @@ impl Store {
 
     /// Notifies subscriptions and consensus checks of an entry whose time to live is over.
     pub fn notify_expired(&self, entry: &Entry, now: Time) {
-        if self.members.orphans.contains(entry.head().life.nonce) {
+        if self.is_frozen() || self.members.orphans.contains(entry.head().life.nonce) {
             return;
         }
         self.hub.entry_expired(entry, now);

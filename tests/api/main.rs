@@ -3,6 +3,7 @@
 mod agreement;
 mod alone;
 mod ffi;
+mod flush;
 mod former;
 mod hosts;
 mod idioms;

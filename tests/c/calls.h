@@ -111,6 +111,7 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_unshare, OUT_NUMBER(uint64_t, gossip_unshare(it, "k", 1, &out, NULL, 0)))             \
     X(gossip_leave, return gossip_leave(it, 0))                                                    \
     X(gossip_leave_nowait, return gossip_leave_nowait(it))                                         \
+    X(gossip_leave_flush, return gossip_leave_flush(it))                                           \
     X(gossip_close_nowait, return gossip_close_nowait(it))                                         \
     X(gossip_close, return gossip_close(it))
 

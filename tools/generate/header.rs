@@ -155,7 +155,9 @@ const BEGIN: &str = "\
  *   A callback that changes the mode must restore it.
  * - Exit: on Linux and macOS, a node that is open at exit announces its departure, after your exit
  *   handlers and static destructors; on Linux also at quick_exit. Your threads get no error from
- *   that. Only gossip_leave waits for acknowledgements and repeats a lost notice. The other members
+ *   that. The exit then waits up to leave_timeout for the flush of shared values, journals and
+ *   bans, and writes a warning to standard error if it fails.
+ *   Only gossip_leave waits for acknowledgements and repeats a lost notice. The other members
  *   see a crash after _exit, abort or a fatal signal, and on Windows: call gossip_leave first.
  * - Memory: a call that needs much memory for your data returns GOSSIP_ERR_NO_RESOURCES if the
  *   system has none. If another allocation fails, the process aborts. The settings max_* bound

@@ -37,6 +37,7 @@
     X(gossip_self) \
     X(gossip_leave) \
     X(gossip_leave_nowait) \
+    X(gossip_leave_flush) \
     X(gossip_close) \
     X(gossip_close_nowait) \
     X(gossip_wait_for_members) \

@@ -62,11 +62,12 @@ public:
         node(std::move(other)).id_.swap(id_);
         return *this;
     }
-    /// Announces the departure without waiting for acknowledgements, and closes the node. Waits for
-    /// a running callback, so hold no lock that the callback needs. Does not wait inside a callback
-    /// of this node.
+    /// Announces the departure without waiting for acknowledgements, flushes shared values,
+    /// journals and bans within leave_timeout, and closes the node. Waits for a running callback,
+    /// so hold no lock that the callback needs. Does not wait for the end inside a callback of this
+    /// node.
     ~node() {
-        gossip_leave_nowait(id_.get());
+        gossip_leave_flush(id_.get());
         if (gossip_close(id_.get()) == GOSSIP_ERR_WOULD_DEADLOCK) gossip_close_nowait(id_.get());
     }
 

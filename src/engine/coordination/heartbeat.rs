@@ -10,6 +10,7 @@ use std::time::Duration;
 use prost::Message;
 
 use crate::engine::context::Context;
+use crate::engine::membership::local;
 use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::MemberStatus;
@@ -75,8 +76,8 @@ impl Heartbeat {
             if_changed: !is_periodic,
             ..SetRequest::if_changed(HEARTBEAT_TYPE, &value)
         };
-        match cx.store.set_reserved(cx.now, key::HEARTBEAT, request) {
-            Ok(_) => self.last = Some(cx.now),
+        match local::publish(cx, key::HEARTBEAT, Some(request)) {
+            Ok(()) => self.last = Some(cx.now),
             Err(error) => {
                 if has_changed {
                     cx.store.statistics.note_changed();

@@ -11,4 +11,5 @@ pub(in crate::engine) mod latest;
 pub(in crate::engine) mod leases;
 pub(in crate::engine) mod roster;
 pub(in crate::engine) mod shared;
+mod succession;
 pub(in crate::engine) mod topology;

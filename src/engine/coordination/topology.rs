@@ -7,6 +7,7 @@ use prost::Message;
 use rand::Rng;
 
 use crate::engine::context::Context;
+use crate::engine::membership::local;
 use crate::engine::timers::Timer;
 use crate::model::NodeState;
 use crate::model::event::Level;
@@ -86,17 +87,12 @@ fn publish(cx: &mut Context, topology: TopologyDigest) {
     if cx.store.state() == NodeState::Starting {
         return cx.timers.set(Timer::Topology, cx.now + SETTLE_TIME);
     }
-    let result = if topology.members <= cx.settings.topology_members {
-        let value =
-            ClusterTopology { topology_hash: topology.hash, ..Default::default() }.encode_to_vec();
-        cx.store
-            .set_reserved(cx.now, key::TOPOLOGY, SetRequest::if_changed(TYPE_URL, &value))
-            .map(drop)
-    } else {
-        // No topology is better than an outdated one.
-        cx.store.delete_reserved(cx.now, key::TOPOLOGY)
-    };
-    if let Err(error) = result {
+    let value =
+        ClusterTopology { topology_hash: topology.hash, ..Default::default() }.encode_to_vec();
+    // No topology is better than an outdated one.
+    let is_small = topology.members <= cx.settings.topology_members;
+    let request = is_small.then(|| SetRequest::if_changed(TYPE_URL, &value));
+    if let Err(error) = local::publish(cx, key::TOPOLOGY, request) {
         cx.log(Level::Debug, || format!("the topology is not published: {error}"));
     }
 }

@@ -17,7 +17,7 @@ use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::inform;
-use crate::engine::membership::update;
+use crate::engine::membership::{local, update};
 use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
@@ -32,11 +32,11 @@ const EMPTY_TYPE_URL: &str = "type.googleapis.com/google.protobuf.Empty";
 
 /// Interval at which the notice is sent again to members that have not acknowledged it. Longer than
 /// most round trips, and short enough for many tries within `leave_timeout`.
-const REPEAT_INTERVAL: Duration = Duration::from_millis(100);
+pub(crate) const REPEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Time that a member has to acknowledge after its host has refused a TCP connection. A firewall
 /// may refuse TCP although the member is alive, so the notice is sent once or twice more.
-const REFUSED_TIMEOUT: Duration = Duration::from_millis(150);
+pub(crate) const REFUSED_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// Maximum number of members that are notified beyond the missing acknowledgements. More of them
 /// get past crashed members sooner, and make each round a larger burst.
@@ -90,12 +90,18 @@ impl fmt::Display for Progress {
 
 /// Publishes that this node has left, for readers of Proto.Actor's key, and refuses further writes.
 pub(crate) fn publish(cx: &mut Context) {
-    if let Err(error) =
-        cx.store.set_reserved(cx.now, key::LEFT, SetRequest::if_changed(EMPTY_TYPE_URL, &[]))
-    {
+    let request = SetRequest::if_changed(EMPTY_TYPE_URL, &[]);
+    if let Err(error) = local::publish(cx, key::LEFT, Some(request)) {
         cx.log(Level::Debug, || format!("{} is not published: {error}", key::LEFT));
     }
     cx.store.refuse_writes(Some(Status::Left));
+}
+
+/// Whether a member was declared dead only for its silence. It may be alive behind a partition, and
+/// hold this node dead.
+pub(crate) fn is_cut_off(claim: &Claim) -> bool {
+    let has_ended = matches!(claim.cause, Cause::Refused | Cause::Replaced);
+    claim.status == MemberStatus::Dead && !has_ended
 }
 
 impl Leaving {
@@ -157,11 +163,12 @@ impl Leaving {
     }
 
     /// Ends leaving if enough members have acknowledged, if nobody is left who could, or if the
-    /// time is over. Otherwise repeats the notice when it is due. Returns whether the node has
-    /// left.
+    /// time is over, and the flush has ended. Otherwise repeats the notice when it is due. Returns
+    /// whether the node has left.
     pub(crate) fn advance(&mut self, cx: &mut Context) -> bool {
         let progress = self.progress(cx);
-        if progress.is_complete() || cx.settings.leave_acks == 0 || self.until <= cx.now {
+        let is_known = progress.is_complete() || cx.settings.leave_acks == 0;
+        if (is_known || self.until <= cx.now) && !cx.store.flush.is_running() {
             let (is_known, why) = self.outcome(cx, progress);
             cx.set_left(is_known, &why);
             cx.timers.stop(Timer::Exchange);
@@ -171,13 +178,15 @@ impl Leaving {
         if self.repeat_at <= cx.now {
             self.notify(cx);
         }
-        cx.timers.set(Timer::Leave, self.repeat_at.min(self.until));
+        cx.timers.hasten(Timer::Leave, self.repeat_at.min(self.until));
         false
     }
 
     /// The acknowledgements so far, in words.
     pub(crate) fn describe(&self, cx: &Context) -> String {
-        self.progress(cx).to_string()
+        let is_flushing = cx.store.flush.is_running();
+        let flush = if is_flushing { "; its last writes are still being flushed" } else { "" };
+        format!("{}{flush}", self.progress(cx))
     }
 
     fn progress(&self, cx: &Context) -> Progress {
@@ -207,6 +216,9 @@ impl Leaving {
 
     /// Whether the departure is known as far as it has to be, and why, in words.
     fn outcome(&self, cx: &Context, progress: Progress) -> (bool, String) {
+        if let Some(why) = cx.store.flush.failure() {
+            return (false, why.to_owned());
+        }
         if cx.settings.leave_acks == 0 {
             return (true, "the setting leave_acks is 0, so this node waits for nobody".to_owned());
         }
@@ -217,11 +229,6 @@ impl Leaving {
         if progress.acknowledged > 0 {
             return (true, "enough members have acknowledged the departure".to_owned());
         }
-        // A member that was silent may be alive behind a partition, and holds this node dead.
-        let is_cut_off = |claim: &Claim| {
-            let has_ended = matches!(claim.cause, Cause::Refused | Cause::Replaced);
-            claim.status == MemberStatus::Dead && !has_ended
-        };
         match cx.members.others().filter(|(_, m)| is_cut_off(&m.claim)).count() {
             0 => (true, "there is no other member".to_owned()),
             n => (false, format!("no member can acknowledge the departure: {n} do not answer")),

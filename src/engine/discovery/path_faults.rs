@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::detector::Detector;
+use crate::engine::membership::local;
 use crate::model::keys::key;
 use crate::model::{LifeId, MemberStatus};
 use crate::store::entries::writer::SetRequest;
@@ -58,10 +59,8 @@ impl PathFaults {
 }
 
 /// Returns false if this node cannot write now, for example because it is banned.
-fn publish(cx: &Context, text: &str) -> bool {
-    if text.is_empty() {
-        return cx.store.delete_reserved(cx.now, key::PATHS).is_ok();
-    }
+fn publish(cx: &mut Context, text: &str) -> bool {
     let (type_url, value) = value::encode(Plain::Text(text));
-    cx.store.set_reserved(cx.now, key::PATHS, SetRequest::if_changed(type_url, &value)).is_ok()
+    let request = (!text.is_empty()).then(|| SetRequest::if_changed(type_url, &value));
+    local::publish(cx, key::PATHS, request).is_ok()
 }

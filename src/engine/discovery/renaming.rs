@@ -6,6 +6,7 @@
 //! members within moments, and follows from the present members alone: a rollback needs no rule.
 
 use crate::engine::context::Context;
+use crate::engine::membership::local;
 use crate::model::event::Level;
 use crate::model::keys::key;
 use crate::store::entries::writer::SetRequest;
@@ -13,12 +14,12 @@ use crate::wire::packet::cluster_tag;
 use crate::wire::value::{self, Plain};
 
 /// Publishes the name of a member that has an alias.
-pub(crate) fn publish(cx: &Context) {
+pub(crate) fn publish(cx: &mut Context) {
     if cx.settings.cluster_alias.is_empty() || !cx.members.role().writes() {
         return;
     }
     let (type_url, value) = value::encode(Plain::Text(&cx.settings.cluster));
-    let set = cx.store.set_reserved(cx.now, key::NAME, SetRequest::if_changed(type_url, &value));
+    let set = local::publish(cx, key::NAME, Some(SetRequest::if_changed(type_url, &value)));
     debug_assert!(set.is_ok(), "a new member may write: {set:?}");
 }
 

@@ -22,8 +22,6 @@ impl Engine {
         if !self.observes() {
             self.do_chores_of_member();
         }
-        // Finds what causes no effect, such as an entry that sync has repaired.
-        self.roster.iter_mut().for_each(|roster| roster.look(&mut self.cx));
         self.warn();
         self.hurry_seeds();
         self.prune_rooms();

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::config::settings::Settings;
 use crate::engine::Engine;
+use crate::engine::coordination::delivery::flush::Flush;
 use crate::engine::discovery::leave::{self, Leaving};
 use crate::engine::discovery::observer::{observing, serving};
 use crate::engine::input::housekeeping;
@@ -71,12 +72,12 @@ impl Engine {
         } else if self.cx.is_staying() {
             housekeeping::expire(&mut self.cx);
             self.remembering.write(&mut self.cx);
-            self.bans.flush(&mut self.cx);
+            self.bans.on_leave(&mut self.cx);
             self.leases.on_leave(&mut self.cx);
             self.carrier.on_leave(&mut self.cx);
             self.rumors.on_leave(&mut self.cx);
             leave::publish(&mut self.cx);
-            local::drain(&mut self.cx);
+            local::drain_written(&mut self.cx);
             self.settle();
             let seeds = self.joining.unknown_admissions(&self.cx);
             self.leaving = Some(Leaving::start(&mut self.cx, seeds));
@@ -84,6 +85,7 @@ impl Engine {
             self.settle();
             // The process may end after this call, so the rumor waits for no further claims.
             self.rumors.flush_claims(&mut self.cx);
+            self.flush = Flush::start(&mut self.cx);
             self.advance_leaving();
         }
         self.finish();

@@ -90,7 +90,8 @@ impl Engine {
 
     fn on_timer(&mut self, timer: Timer) {
         let cx = &mut self.cx;
-        if !needs_timer(cx.members.role(), timer) {
+        let serves_flush = matches!(timer, Timer::Rumor | Timer::Hop | Timer::Leave);
+        if !needs_timer(cx.members.role(), timer) || cx.is_exiting() && !serves_flush {
             return;
         }
         if matches!(
@@ -251,6 +252,7 @@ impl Engine {
             && !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to))
         {
             leaving.on_connected(cx.now, to, reached);
+            self.flush.iter_mut().for_each(|flush| flush.on_connected(cx, to, reached));
         }
     }
 
@@ -322,7 +324,10 @@ impl Engine {
         }
         if pause >= cx.settings.record_time() {
             let addresses = removal::forget_everybody(cx);
-            self.bans.forget_own(cx);
+            // Nobody can have lifted the bans of a node that was alone.
+            if !addresses.is_empty() {
+                self.bans.forget_own(cx);
+            }
             self.carrier.on_long_pause(cx.now);
             self.joining.rejoin(cx, addresses);
         }

@@ -33,10 +33,7 @@ pub(in crate::engine) fn needs_timer(role: Role, timer: Timer) -> bool {
 pub(in crate::engine) fn needs_effect(role: Role, effect: &Effect) -> bool {
     use Effect::*;
     role == Role::Member
-        || matches!(
-            effect,
-            RingChanged | BansChanged | Removed(_) | PathChanged(_) | Answered { .. }
-        )
+        || matches!(effect, RingChanged | Removed(_) | PathChanged(_) | Answered { .. })
 }
 
 impl Engine {

@@ -23,7 +23,9 @@ use crate::engine::telemetry::metrics;
 use crate::engine::{Engine, Path};
 use crate::model::{LifeId, NodeState, SealMode, claim_rank};
 use crate::wire::codec::Malformed;
-use crate::wire::frame::{Challenge, Frame, Ping, Purpose, Record, Statement, Vouch, kind};
+use crate::wire::frame::{
+    Challenge, Frame, Ping, Purpose, Readable, Record, Statement, Vouch, kind,
+};
 use crate::wire::packet::{self, Reject, STRANGER_MAX};
 use crate::wire::sealed;
 
@@ -219,6 +221,9 @@ impl Engine {
         self.cx.counters.frames_received[metrics::frame_slot(kind)] += 1;
         self.cx.trace_received(sender.source(), kind, body);
         self.cx.silence.on_received(kind);
+        if self.cx.is_exiting() && !serves_flush(kind) {
+            return Ok(());
+        }
         if !self.cx.members.contains(sender.life) && !is_introduction(kind) {
             if expects_answer(kind) {
                 identify(&mut self.cx, sender);
@@ -360,7 +365,7 @@ impl Engine {
             Frame::Orphans(records) => Sync::on_orphans(cx, &records, touched),
             Frame::Withholding => self.deliveries.on_withholding(cx, life),
             Frame::ReadableQuery(from) => proof::answer(cx, life, from),
-            Frame::Readable(readable) => self.deliveries.on_readable(cx, life, &readable),
+            Frame::Readable(readable) => self.handle_readable(life, &readable),
             Frame::Lease(lease) => self.leases.on_lease(cx, life, &lease),
             Frame::LeaseAnswer(answer) => self.leases.on_answer(cx, life, &answer),
             Frame::BootstrapVote(vote) => self.readiness.on_vote(cx, life, vote),
@@ -432,10 +437,21 @@ impl Engine {
         sender: (LifeId, Relation),
         statement: Statement,
     ) {
+        if let Some(flush) = &mut self.flush {
+            flush.on_rows(&mut self.cx, sender.0, &statement.rows);
+        }
         // The answer may be large, so one packet gets one.
         if statement.purpose != Purpose::Request || self.cx.reply.may_compare() {
             self.sync.on_statement(&mut self.cx, sender, statement);
         }
+        if self.flush.is_some() {
+            self.advance_leaving();
+        }
+    }
+
+    fn handle_readable(&mut self, sender: LifeId, readable: &Readable) {
+        self.deliveries.on_readable(&mut self.cx, sender, readable);
+        self.flush.iter_mut().for_each(|flush| flush.on_readable(sender, readable));
     }
 
     fn handle_records(&mut self, sender: LifeId, records: Vec<Record>, touched: &mut Touched) {
@@ -500,10 +516,17 @@ impl Engine {
         if cx.outbox.routes.towards(to.address) != sender.address && !sender.has_moved {
             cx.answer(sender.source(), &ack);
         }
-        if is_equal {
+        // Digests leave out a member that has left, so they are equal while its flush is under way.
+        if is_equal && (cx.store.is_synced() || cx.members.ring.contains(sender.life)) {
             self.sync.on_equal(cx, (sender.life, Relation::Member), cx.members.changes.head());
         }
     }
+}
+
+/// Whether the flush of an exiting process needs frames of this kind.
+fn serves_flush(kind: u8) -> bool {
+    use kind::{MEMBERS_REQUEST, READABLE, SALT, STATEMENT, TRANSFER_BEGIN, WITHHOLDING};
+    matches!(kind, STATEMENT | TRANSFER_BEGIN | MEMBERS_REQUEST | WITHHOLDING | READABLE | SALT)
 }
 
 /// Whether a sender that is not a member may send this kind of frame. Others are not decoded.

@@ -91,7 +91,7 @@ impl Log {
         if self.held.watermark >= self.doubts.end {
             self.settle_doubts(store, now);
         }
-        done.shown = self.release_quarantine(store, now);
+        self.release_quarantine(store, now);
         store.show_journals(to.life, self.shown_to());
         done.advanced = self.held != before || is_resetting || is_repairing;
         done

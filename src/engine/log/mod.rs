@@ -65,8 +65,6 @@ pub(super) struct Applied {
     pub new: usize,
     /// Number of entries that were known, or older than known ones.
     pub known: usize,
-    /// The last hidden entries were released.
-    pub shown: bool,
     /// Keys of refused entries, with the reason.
     pub refused: Vec<(String, String)>,
     /// Some were refused only because the entries of all members use too much memory.

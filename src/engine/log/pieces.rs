@@ -70,9 +70,9 @@ impl Log {
         self.relabel.is_some() || self.is_releasable()
     }
 
-    /// Makes the next piece. Returns whether the last hidden entry was released.
-    pub(crate) fn next_piece(&mut self, store: &Store, now: Time) -> bool {
+    /// Makes the next piece.
+    pub(crate) fn next_piece(&mut self, store: &Store, now: Time) {
         self.relabel(store);
-        self.release_quarantine(store, now)
+        self.release_quarantine(store, now);
     }
 }

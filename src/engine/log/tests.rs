@@ -774,5 +774,5 @@ fn hidden_reserved_keys_do_not_count() {
     let applied = receiver
         .log
         .apply(&Segment::decode(&body).unwrap(), &destination(&receiver.store, &limits, at(1)));
-    assert_eq!((applied.new, applied.refused, applied.shown), (3, vec![], true));
+    assert_eq!((applied.new, applied.refused), (3, vec![]));
 }

@@ -152,7 +152,7 @@ pub(crate) struct PeerContact {
     /// The last request to it, while it is not answered.
     pub request: Option<Box<Request>>,
     /// Watermark of this node's own entries at the peer, kept when the rest is forgotten.
-    held_of_local: u64,
+    pub held_of_local: u64,
     recent: Lazy<PeerRecent>,
 }
 

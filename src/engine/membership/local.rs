@@ -7,7 +7,10 @@ use crate::engine::effects::Effect;
 use crate::engine::membership::changes;
 use crate::engine::membership::{pieces, update};
 use crate::engine::timers::Timer;
+use crate::error::Result;
+use crate::model::keys::RESERVED_PREFIX;
 use crate::model::{Life, LifeRef};
+use crate::store::SetRequest;
 use crate::time::Time;
 
 /// Maximum number of entries that are drained at once. The rest follows at the next wake-up. More
@@ -22,6 +25,24 @@ pub(crate) const GENERATION_AHEAD_MAX: u64 = 100 * 365 * 24 * 3600 * 1000;
 /// If rumors are off: time that a new entry waits for further ones before it is compared. One step
 /// of the runtime's timers is enough for a loop of writes to share a comparison.
 const COALESCE_TIME: Duration = Duration::from_millis(1);
+
+/// Sets a reserved key of this node, or deletes it if `request` is `None`, and sends the change.
+pub(in crate::engine) fn publish(
+    cx: &mut Context,
+    key: &str,
+    request: Option<SetRequest<'_>>,
+) -> Result<()> {
+    debug_assert!(key.starts_with(RESERVED_PREFIX), "the engine writes only reserved keys");
+    let last = cx.store.last_seq();
+    match request {
+        Some(request) => _ = cx.store.set_reserved(cx.now, key, request)?,
+        None => cx.store.delete_reserved(cx.now, key)?,
+    }
+    if cx.store.last_seq() > last {
+        drain(cx);
+    }
+    Ok(())
+}
 
 /// Moves new entries of hosts from the store into the log, unless they wait for the next cut of a
 /// flood, or for a proof of delivery.
@@ -58,12 +79,12 @@ fn drain_piece(cx: &mut Context) {
         store.wake_engine();
     }
     if has_advanced {
-        publish(cx);
+        spread(cx);
     }
 }
 
 /// Sends this node's new numbers to others.
-fn publish(cx: &mut Context) {
+fn spread(cx: &mut Context) {
     cx.members.refresh_expiry(cx.me());
     cx.times.note_written(cx.now, cx.members.local().log.held().watermark);
     // A rumor sends the entries at once. The comparison at the gossip interval finds lost ones.
@@ -90,6 +111,14 @@ pub(in crate::engine) fn continue_above(cx: &mut Context, number: u64) -> u64 {
 /// Drains everything that was written. Call after writes are refused.
 pub(in crate::engine) fn drain_all(cx: &mut Context) {
     while cx.store.is_dirty() {
+        drain(cx);
+    }
+}
+
+/// Drains everything that was written before the call, even if hosts go on writing.
+pub(in crate::engine) fn drain_written(cx: &mut Context) {
+    let last = cx.store.last_seq();
+    while cx.store.is_dirty() && cx.members.local().log.held().watermark < last {
         drain(cx);
     }
 }

@@ -1,7 +1,6 @@
 //! Large logs that are changed in pieces, one for each wake-up; see [`crate::engine::log`].
 
 use crate::engine::context::Context;
-use crate::engine::effects::Effect;
 use crate::engine::log::Known;
 use crate::engine::members::member::Member;
 use crate::engine::membership::state::Backlog;
@@ -41,9 +40,8 @@ pub(crate) fn is_clearing(cx: &Context, life: LifeId) -> bool {
 pub(crate) fn on_timeout(cx: &mut Context) {
     let backlog = &mut cx.membership.backlog;
     if let Some(life) = backlog.changed.pop_first() {
-        let log = cx.members.get_mut(life).and_then(|member| member.log.get_mut());
-        if log.is_some_and(|log| log.next_piece(&cx.store, cx.now)) {
-            cx.effects.push(Effect::BansChanged);
+        if let Some(log) = cx.members.get_mut(life).and_then(|member| member.log.get_mut()) {
+            log.next_piece(&cx.store, cx.now);
         }
         add(cx, life);
     } else if let Some((life, mut log)) = backlog.removed.pop_first()

@@ -13,7 +13,6 @@ use crate::engine::members::member::Member;
 use crate::engine::membership::{pieces, update};
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::kind;
-use crate::model::keys::key;
 use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
 
@@ -37,12 +36,10 @@ pub(crate) fn later_life(cx: &Context, claim: &Claim) -> Option<LifeId> {
 /// Ends a life because a later one of its id has joined. Returns whether its state was here. Hosts
 /// see `later` in its place in the same step, so that the member is never missing.
 pub(crate) fn supersede(cx: &mut Context, life: LifeId, later: Option<LifeId>) -> bool {
-    update::bequeath_bans(cx, life);
     let Some(mut member) = take(cx, life) else { return false };
     update::show_together(cx, &[life], later.as_slice());
     forget_at_peers(cx, &[life]);
     let known = pieces::clear(cx, &mut member);
-    cx.effects.push(Effect::BansChanged);
     // Dead, because left is final. If this life is the later one after all, it can still refute.
     let mut claim = Claim::clone(&member.claim);
     claim.accuse(cx.now, MemberStatus::Dead, Cause::Replaced, cx.me());
@@ -73,7 +70,6 @@ pub(crate) fn discard(cx: &mut Context, life: LifeId) {
     let Some(mut member) = remove(cx, life) else { return };
     forget_at_peers(cx, &[life]);
     pieces::clear(cx, &mut member);
-    cx.effects.push(Effect::BansChanged);
     if let Some(mut view) = view {
         view.status = MemberStatus::Dead;
         cx.store.member_changed(kind::MEMBER_REMOVED, &view);
@@ -203,17 +199,12 @@ pub(crate) fn end_grace(cx: &mut Context, ends: impl Fn(&Member) -> bool) {
     }
     gone.sort_unstable();
     forget_at_peers(cx, &gone);
-    let mut had_bans = false;
     for life in gone {
         let Some(mut member) = remove(cx, life) else { continue };
-        had_bans |= cx.store.entry(key::BANNED, life).is_some();
         let known = pieces::clear(cx, &mut member);
         let view = member.claim.view(None, false);
         remember(cx, Claim::clone(&member.claim), known, DepartedRole::Member);
         cx.store.member_changed(kind::MEMBER_REMOVED, &view);
-    }
-    if had_bans {
-        cx.effects.push(Effect::BansChanged);
     }
 }
 
@@ -243,7 +234,6 @@ pub(crate) fn forget_everybody(cx: &mut Context) -> Vec<SocketAddr> {
     }
     cx.members.departed.clear();
     cx.members.dead = cx.members.dead.without_members();
-    cx.effects.push(Effect::BansChanged);
     addresses
 }
 

@@ -7,7 +7,6 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::membership::changes;
 use crate::model::event::kind;
-use crate::model::keys::key;
 use crate::model::{Claim, LifeId};
 use crate::store::members::MemberView;
 
@@ -63,15 +62,5 @@ pub(crate) fn report(cx: &mut Context, life: LifeId, event: u32) {
     let is_verdict = event & (kind::MEMBER_SUSPECTED | kind::MEMBER_ALIVE | kind::MEMBER_DEAD) != 0;
     changes::touch(cx, life, if is_verdict { changes::settle_time(cx) } else { Duration::ZERO });
     cx.store.member_changed(event, &view);
-    if matches!(event, kind::MEMBER_DEAD | kind::MEMBER_LEFT) && life != cx.me() {
-        bequeath_bans(cx, life);
-    }
     cx.effects.push(Effect::StatusChanged(life));
-}
-
-/// Hands over the bans of a departing member, because they are removed with its entries.
-pub(crate) fn bequeath_bans(cx: &mut Context, life: LifeId) {
-    if let Some(entry) = cx.store.entry(key::BANNED, life).filter(|_| cx.members.contains(life)) {
-        cx.effects.push(Effect::BansBequeathed(life, entry));
-    }
 }

@@ -6,13 +6,12 @@ use crate::engine::log::limits::Limits;
 use crate::engine::log::{Applied, Destination};
 use crate::engine::members::member::Member;
 use crate::engine::membership::changes;
-use crate::engine::membership::{pieces, update};
+use crate::engine::membership::pieces;
 use crate::engine::pace::repeat_guard::RepeatKey;
 use crate::engine::sync::requests::{Requests, request_from_owner};
 use crate::error::Status;
 use crate::model::LifeId;
 use crate::model::event::Level;
-use crate::model::keys::key;
 use crate::store::entries::entry::ENTRY_OVERHEAD;
 use crate::wire::frame::Part;
 use crate::wire::segment::Segment;
@@ -129,14 +128,6 @@ pub(super) fn apply(
     cx.members.refresh_expiry(owner);
     pieces::add(cx, owner);
     requests.on_entries(cx, sender, owner);
-    if applied.shown || segment.entries().any(|entry| entry.key == key::BANNED) {
-        cx.effects.push(Effect::BansChanged);
-        let is_news = applied.new > 0 || applied.shown;
-        if is_news && cx.members.get(owner).is_some_and(|member| !member.is_present()) {
-            // The notice of its departure can overtake the last bans that it has set or lifted.
-            update::bequeath_bans(cx, owner);
-        }
-    }
     report(cx, owner, applied);
     arrived
 }

@@ -192,9 +192,7 @@ fn note_owner_state(cx: &mut Context, sender: LifeId, row: &DigestRow) {
             let before = log.memory();
             let has_restarted = log.restart_above(row.held.end(), &cx.store, cx.now);
             cx.memory.note(before, log.memory());
-            if log.note_end(row.held.end(), &cx.store, cx.now) {
-                cx.effects.push(Effect::BansChanged);
-            }
+            log.note_end(row.held.end(), &cx.store, cx.now);
             if has_restarted {
                 changes::touch(cx, row.nonce, Duration::ZERO);
             }

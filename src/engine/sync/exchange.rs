@@ -27,8 +27,8 @@ use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::sync::compare::Plan;
 use crate::engine::sync::{Sync, ranges, refused};
 use crate::engine::timers::Timer;
-use crate::model::LifeId;
 use crate::model::event::Level;
+use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Statement};
 
@@ -171,6 +171,11 @@ impl Sync {
     }
 
     fn request_with(&mut self, cx: &mut Context, peer: LifeId, mut rows: Vec<DigestRow>) {
+        // The digest leaves out a node that has left. A joining peer would find itself equal, and
+        // become synced without the entries that are being flushed.
+        if cx.store.flush.is_running() {
+            return;
+        }
         self.requests.mark(cx, peer, &mut rows);
         let id = self.exchange.next_id;
         self.exchange.next_id = id.wrapping_add(1).max(1);
@@ -398,7 +403,14 @@ impl Sync {
             self.exchange.agreed = self.exchange.agreed.max(position);
         }
         let is_outdated = cx.is_outdated();
-        if let Some(member) = cx.members.get_mut(peer) {
+        let local = cx.members.local();
+        // After this node has left, the digest no longer covers its own entries.
+        let has_left = local.claim.status == MemberStatus::Left;
+        let held = (local.position() <= position).then(|| local.log.held().watermark);
+        if let Some(member) = cx.members.get_mut(peer).filter(|_| !has_left) {
+            if let Some(held) = held.filter(|_| !is_outdated && !is_observer) {
+                member.peer.contact_mut().held_of_local = held;
+            }
             if member.peer.contact().proven < position && !is_outdated {
                 member.peer.contact_mut().proven = position;
                 cx.counters.equal_proofs += 1;

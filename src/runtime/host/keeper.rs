@@ -34,7 +34,7 @@ const EXIT_WAIT_MAX: Duration = Duration::from_secs(5);
 pub(crate) trait Tenant: Send + Sync {
     /// The process exits.
     fn on_exit(&self);
-    /// All tenants have handled the exit. For work that may wait for the host.
+    /// All tenants have handled the exit. For work that may wait for the host or the network.
     fn after_exit(&self) {}
     /// The event loop has lost its descriptors, and runs no task any more.
     fn on_lost(self: Arc<Self>);
@@ -73,9 +73,10 @@ pub(crate) extern "C" fn at_exit() {
         return;
     };
     let start = std::time::Instant::now();
-    let wait = Duration::from_millis(process.exit_wait_ms.load(SeqCst));
+    // Read again and again, because a flush extends it.
+    let wait = || Duration::from_millis(process.exit_wait_ms.load(SeqCst));
     process.is_exiting.store(true, SeqCst);
-    while process.on_duty.load(SeqCst) > 0 && start.elapsed() < wait {
+    while process.on_duty.load(SeqCst) > 0 && start.elapsed() < wait() {
         // Repeated, because a keeper may miss a notification that comes without the lock.
         process.bell.notify_all();
         signals::uncancelled(|| std::thread::sleep(Duration::from_micros(200)));
@@ -130,6 +131,12 @@ impl Keeper {
     /// Lets an exit wait this long for a tenant that is blocked, within the limits above.
     pub(crate) fn allow_at_exit(&self, wait: Duration) {
         let wait_ms = wait.clamp(EXIT_WAIT_MIN, EXIT_WAIT_MAX).as_millis() as u64;
+        self.process.exit_wait_ms.fetch_max(wait_ms, SeqCst);
+    }
+
+    /// Lets the exit in progress wait for a flush that takes up to `timeout`, and for its report.
+    pub(crate) fn extend_exit(&self, timeout: Duration) {
+        let wait_ms = (timeout + EXIT_TIME).as_millis() as u64;
         self.process.exit_wait_ms.fetch_max(wait_ms, SeqCst);
     }
 

@@ -11,6 +11,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
+use crate::runtime::host::blocking::Job;
 use crate::runtime::host::clock;
 use crate::runtime::host::panics::caught;
 use crate::runtime::host::worker::{Cause, Task};
@@ -31,6 +32,8 @@ const DATAGRAMS_BUSY: usize = 8;
 /// Maximum time for datagrams after a turn that has left some. With equal turns, the busiest node
 /// of a process would fall seconds behind, and the others would accuse it.
 const CATCH_UP_TIME: Duration = Duration::from_millis(20);
+/// Maximum wait for a line on standard error, which may be a full pipe.
+const REPORT_WAIT: Duration = Duration::from_millis(100);
 /// Maximum size of a datagram in bytes.
 const BUFFER: usize = 64 << 10;
 
@@ -76,6 +79,14 @@ async fn end_node(shared: Arc<Shared>, tasks: Arc<Tasks>) {
         file.supervise(&shared.store, &file.save(&shared.store)).await;
     }
     let _ = caught(|| shared.store.warn_if_last_holder());
+    if shared.has_unreported_loss() {
+        let node = shared.clone();
+        let report = Job::start(move || {
+            node.report_loss();
+            Ok(())
+        });
+        let _ = timeout(REPORT_WAIT, report.ended()).await;
+    }
     tasks.end().await;
     // An engine that panicked may panic again while it is dropped.
     let core = shared.core.lock().take();
@@ -95,7 +106,7 @@ impl Driver {
         let next = RECEIVED.with_borrow_mut(|buffer| self.round(buffer, cause));
         if self.shared.is_closing() {
             self.shared.depart();
-            return None;
+            return self.shared.next_flush_turn().map(|turn| turn.min(next));
         }
         if cause.is_called && !self.shared.store.is_frozen() && self.tasks.reap() {
             panic!("a task of its streams or look-ups has panicked");
@@ -112,7 +123,8 @@ impl Driver {
         shared.core.let_others_in();
         let mut guard = shared.core.lock();
         let mut now = clock::now();
-        let Some(core) = guard.as_mut().filter(|_| !store.is_frozen()) else {
+        let Some(core) = guard.as_mut().filter(|_| !store.is_frozen() || store.flush.is_running())
+        else {
             return Time::NEVER;
         };
         core.note_sleep(now);

@@ -27,7 +27,7 @@ use crate::runtime::net::stats::Stats;
 use crate::runtime::task::dispatcher::{AtEnd, Dispatcher};
 use crate::runtime::task::shared_file::{SAVE_WAIT, SharedFile};
 use crate::runtime::task::state_file::{self, StateFile};
-use crate::runtime::task::tracer::Tracer;
+use crate::runtime::task::tracer::{self, Tracer};
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
 use crate::store::members::MemberView;
@@ -42,6 +42,9 @@ pub(crate) const DRAIN: usize = 256;
 /// Minimum sleep of the host that counts. Shorter ones are noise, because the two clocks are not
 /// read at the same moment.
 const SLEEP: Duration = Duration::from_millis(500);
+
+/// Time beyond `leave_timeout` in which a busy task ends the flush.
+const FLUSH_MARGIN: Duration = Duration::from_millis(500);
 
 const LOST: &str = "the program has closed the library's file descriptors";
 
@@ -216,6 +219,10 @@ pub(crate) struct Shared {
     phase: AtomicU8,
     /// The last handle was dropped while the node was open.
     is_dropped: AtomicBool,
+    /// A caller waits for the end of the node, so a flush does not delay it.
+    is_end_awaited: AtomicBool,
+    /// The host has been told that the flush has failed.
+    is_loss_reported: AtomicBool,
     /// The log has the line about closing.
     is_close_logged: AtomicBool,
     /// Set when the task has died.
@@ -251,6 +258,8 @@ impl Shared {
             shared_file,
             phase: AtomicU8::new(OPEN),
             is_dropped: AtomicBool::new(false),
+            is_end_awaited: AtomicBool::new(false),
+            is_loss_reported: AtomicBool::new(false),
             is_close_logged: AtomicBool::new(false),
             failed: AtomicBool::new(false),
             task_ended: AtomicBool::new(false),
@@ -378,7 +387,8 @@ impl Shared {
         self.begin_close();
     }
 
-    /// Announces the departure once, unless the host has closed the node. The engine stops then.
+    /// Announces the departure once, unless the host has closed the node. After that the engine
+    /// only flushes.
     ///
     /// The host notices nothing. At exit, an error in one of its threads would change the exit
     /// status, and a callback would find static objects destroyed.
@@ -394,6 +404,55 @@ impl Shared {
         core.note_sleep(now);
         core.engine.leave(now);
         core.drain(&self.store, now, usize::MAX);
+        drop(guard);
+        if self.store.flush.is_running() {
+            self.signals.wake_task();
+        }
+    }
+
+    /// When the task of a closing node must run again for its flush. `None` ends the task.
+    pub(crate) fn next_flush_turn(&self) -> Option<Time> {
+        let goes_on = self.store.flush.is_running() && !self.is_end_awaited.load(Ordering::SeqCst);
+        self.core.lock().as_ref().filter(|_| goes_on).map(|core| core.engine.next_timeout())
+    }
+
+    /// Notes that a caller waits for the end of the node, which abandons a flush.
+    pub(crate) fn await_end(&self) {
+        self.is_end_awaited.store(true, Ordering::SeqCst);
+        // The warning has reached a subscription or the log of the host.
+        let has_readers = self.store.hub.has_warning_readers() || tracer::subscriber().is_some();
+        if has_readers && !self.store.is_frozen() {
+            self.is_loss_reported.store(true, Ordering::SeqCst);
+        }
+        if self.is_closing() && !self.keeper.detect_loss() {
+            self.signals.wake_task();
+        }
+    }
+
+    /// Waits until the flush of a leaving node has ended, or the node's task.
+    pub(crate) fn wait_flushed(&self) {
+        let is_over = || !self.store.flush.is_running() || self.task_ended.load(Ordering::SeqCst);
+        // The flush has its own deadline. This one counts if the task cannot run.
+        let timeout = self.store.settings().leave_timeout + FLUSH_MARGIN;
+        self.signals.wait(Some(timeout), || is_over().then_some(()));
+    }
+
+    /// Whether [`Shared::report_loss`] has something to write.
+    pub(crate) fn has_unreported_loss(&self) -> bool {
+        self.store.flush.failure().is_some() && !self.is_loss_reported.load(Ordering::SeqCst)
+    }
+
+    /// Writes the warning of a failed flush to standard error, once. A host that exits, or reads no
+    /// warnings, would otherwise lose data in silence.
+    pub(crate) fn report_loss(&self) {
+        if let Some(why) = self.store.flush.failure()
+            && self.store.settings().log_level.is_some_and(|level| level >= Level::Warn)
+            && !self.is_loss_reported.swap(true, Ordering::SeqCst)
+        {
+            let line = format!("cluster_gossip: warning: member {:?} left: {why}\n", self.member);
+            // Nobody is left to report a failed write to.
+            let _ = std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes());
+        }
     }
 
     /// Starts the last write of the state file, if the node has one.
@@ -455,6 +514,7 @@ impl Shared {
     /// of the event loop.
     pub(crate) fn close(self: &Arc<Self>) {
         self.lease.lock().closers += 1;
+        self.await_end();
         let is_task_gone = self.task_ended.load(Ordering::SeqCst);
         self.begin_close();
         self.signals.wait(None, || self.has_ended().then_some(()));
@@ -476,6 +536,9 @@ impl Tenant for Shared {
         let save = || self.shared_file.as_ref().map(|file| file.save(&self.store));
         save();
         self.depart();
+        if self.store.flush.is_running() {
+            self.keeper.extend_exit(self.store.settings().leave_timeout);
+        }
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);
         }
@@ -485,6 +548,8 @@ impl Tenant for Shared {
     }
 
     fn after_exit(&self) {
+        self.wait_flushed();
+        self.report_loss();
         self.tracer.flush();
     }
 

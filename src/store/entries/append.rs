@@ -133,11 +133,6 @@ impl Store {
         self.journal_owner(member).is_some_and(is_new) && self.is_position_open(member, journal, at)
     }
 
-    /// Whether [`Store::take_questioned_lives`] has something to take.
-    pub fn has_questioned_lives(&self) -> bool {
-        self.hub.journals().has_questions()
-    }
-
     /// Takes the lives of which readers must know whether they are the latest of their member.
     pub fn take_questioned_lives(&self) -> Vec<LifeId> {
         self.hub.journals().take_questions()

@@ -14,7 +14,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::collections::hash::HashMap;
 use crate::collections::seq_map::SeqMap;
@@ -24,6 +23,7 @@ use crate::model::{LifeId, LifeRef};
 use crate::store::entries::ends::{End, Ends};
 use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
 use crate::store::entries::questions::Questions;
+use crate::store::news::{Inbox, News};
 use crate::wire::codec::Reader;
 
 /// Bits of a position that hold the sequence number. The others tell the lives of a member apart,
@@ -149,7 +149,8 @@ pub struct Journals {
     ends: Mutex<Ends>,
     /// Lives with questions that the engine has not taken.
     questioned: Mutex<Vec<LifeId>>,
-    has_questions: AtomicBool,
+    /// The store's news for the engine.
+    pub(in crate::store) news: Arc<Inbox>,
 }
 
 impl Journals {
@@ -284,7 +285,7 @@ impl Journals {
         }
         questions.add(bits);
         self.questioned.lock().push(life);
-        self.has_questions.store(true, Ordering::Release);
+        self.news.add(News::JOURNAL_QUESTIONS);
         false
     }
 
@@ -294,15 +295,9 @@ impl Journals {
         lives.get(&life).is_some_and(|of| of.questions.is_former(at >> SEQ_BITS).is_some())
     }
 
-    /// Whether questions wait for the engine.
-    pub(in crate::store) fn has_questions(&self) -> bool {
-        self.has_questions.load(Ordering::Acquire)
-    }
-
     /// Takes the lives of which readers must know whether they are the latest of their member.
     pub(in crate::store) fn take_questions(&self) -> Vec<LifeId> {
         let mut lives = self.lives.write();
-        self.has_questions.store(false, Ordering::Release);
         let questioned = std::mem::take(&mut *self.questioned.lock());
         for life in &questioned {
             lives.get_mut(life).into_iter().for_each(|of_life| of_life.questions.on_asked());

@@ -11,8 +11,8 @@ use crate::config::settings::Settings;
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::MutexGuard;
 use crate::model::keys::{
-    JOURNAL_PREFIX, RESERVED_PREFIX, RESERVED_VALUE, TYPE_URL_MAX, check_key, check_user_key,
-    is_of_service, is_reserved, key,
+    JOURNAL_PREFIX, RESERVED_PREFIX, RESERVED_VALUE, SHARED_PREFIX, TYPE_URL_MAX, check_key,
+    check_user_key, is_of_service, is_reserved, key,
 };
 use crate::model::{LifeId, LifeRef};
 use crate::store::Store;
@@ -130,6 +130,12 @@ pub(in crate::store) enum Write<'a> {
     Delete,
 }
 
+/// Whether a leaving node may still make this write, to hand off shared values or bans. Calls of
+/// hosts check [`Store::check_writable`] first.
+fn is_handoff(key: &str, write: Write<'_>) -> bool {
+    matches!(write, Write::Set(_)) && (key.starts_with(SHARED_PREFIX) || key == key::BANNED)
+}
+
 /// The parts of a new version that depend on the request.
 struct Version<'a> {
     type_url: &'a str,
@@ -233,6 +239,7 @@ impl Store {
             // A banned node still writes its reserved keys. Otherwise two members that ban each
             // other could never agree, and a ban for a missing heartbeat would never end.
             && !(status == Status::Banned && reserved)
+            && !(status == Status::Left && is_handoff(key, write))
         {
             return Err(status.into());
         }
@@ -320,7 +327,8 @@ impl Store {
     pub fn expire_own(&self, now: Time, expired: &Entry) {
         let mut writer = self.writer.lock();
         let key = expired.key();
-        if self.shards.get(key, writer.life.nonce).is_some_and(|e| e.same(expired)) {
+        let is_newest = self.shards.get(key, writer.life.nonce).is_some_and(|e| e.same(expired));
+        if is_newest && !self.is_frozen() {
             if !is_of_service(key) {
                 writer.usage = writer.usage.replace(Some(expired), None);
             }

@@ -338,6 +338,11 @@ impl Hub {
         self.registry.log_level.store(level.map_or(0, |level| level as i32), Ordering::Relaxed);
     }
 
+    /// Whether a subscription receives warnings, as such or as log lines.
+    pub(crate) fn has_warning_readers(&self) -> bool {
+        self.registry.wants(kind::WARNING | kind::LOG)
+    }
+
     /// Whether lines of this level are logged.
     pub(in crate::store) fn logs(&self, level: Level) -> bool {
         self.registry.logs(level)

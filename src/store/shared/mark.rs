@@ -1,10 +1,9 @@
 //! The entry `cluster:shares`, with which a member shows that it can inherit shared values.
 
-use crate::error::Result;
 use crate::model::LifeId;
 use crate::model::keys::key;
+use crate::store::Store;
 use crate::store::entries::entry::Entry;
-use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
 
@@ -20,6 +19,14 @@ pub(crate) struct Mark {
     pub has_orphans: bool,
 }
 
+impl Mark {
+    /// Type URL and value of the entry.
+    pub(crate) fn encode(self) -> (&'static str, Vec<u8>) {
+        let flags = i64::from(self.doubts) * DOUBTS + i64::from(self.has_orphans) * HAS_ORPHANS;
+        value::encode(Plain::Int(flags))
+    }
+}
+
 fn read(entry: &Entry) -> Mark {
     let flags = match value::read(entry.type_url(), entry.value(), false) {
         Plain::Int(flags) => flags,
@@ -32,13 +39,6 @@ impl Store {
     /// The mark of a member, if it has one.
     pub(crate) fn mark_of(&self, life: LifeId) -> Option<Mark> {
         self.entry(key::SHARES, life).as_ref().map(read)
-    }
-
-    /// Publishes the mark of this node.
-    pub(crate) fn set_mark(&self, now: Time, mark: Mark) -> Result<u64> {
-        let flags = i64::from(mark.doubts) * DOUBTS + i64::from(mark.has_orphans) * HAS_ORPHANS;
-        let (type_url, value) = value::encode(Plain::Int(flags));
-        self.set_reserved(now, key::SHARES, SetRequest::if_changed(type_url, &value))
     }
 
     /// Whether this node may lack shared values although it equals a peer. The marks of all heirs

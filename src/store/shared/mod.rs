@@ -178,9 +178,10 @@ impl Store {
         key: &str,
         request: Option<SetRequest<'_>>,
     ) -> Result<u64> {
+        let mut index = self.shared.index.write();
+        // Under the lock, so that a write is either refused or flushed by a leaving node.
         self.check_writable()?;
         self.check_synced()?;
-        let mut index = self.shared.index.write();
         let old = index.get(key).cloned();
         match (old.as_ref().filter(|old| old.is_visible(now)), request) {
             (None, None) => {

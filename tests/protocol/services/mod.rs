@@ -5,6 +5,7 @@ mod bans;
 mod comeback;
 pub(crate) mod deliveries;
 mod founding;
+mod handoff;
 mod heartbeat;
 mod joining;
 mod leaders;

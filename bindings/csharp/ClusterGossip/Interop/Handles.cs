@@ -58,11 +58,15 @@ namespace ClusterGossip.Interop
             GC.SuppressFinalize(this);
         }
 
-        /// <summary>Announces at exit that each open node leaves, without waiting.</summary>
+        /// <summary>
+        /// Makes each open node leave at exit. Waits only for the flush of its shared values,
+        /// journals and bans.
+        /// </summary>
         internal static void AbandonAll()
         {
             foreach (ulong id in Open.Keys)
             {
+                Native.gossip_leave_flush(id);
                 Abandon(id);
             }
         }

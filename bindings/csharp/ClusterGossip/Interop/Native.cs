@@ -372,7 +372,8 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_self(ulong node, IntPtr* @out);
 
         /// <summary>
-        /// Leaves the cluster: announces the departure and waits for acknowledgements.
+        /// Leaves the cluster: announces the departure, waits for acknowledgements, and flushes: it
+        /// waits until a member that stays holds the shared values, journals and bans of this node.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_leave(ulong node, int timeoutMs);
@@ -380,6 +381,13 @@ namespace ClusterGossip.Interop
         /// <summary>Leaves the cluster without waiting.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_leave_nowait(ulong node);
+
+        /// <summary>
+        /// Leaves the cluster, and waits only for the flush of gossip_leave, for at most
+        /// leave_timeout.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_leave_flush(ulong node);
 
         /// <summary>
         /// Closes the node and waits for its end, also if another thread or gossip_close_nowait has

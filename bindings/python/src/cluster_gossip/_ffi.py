@@ -84,10 +84,13 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_is_synced": (c_int32, (c_uint64, POINTER(c_int32))),
     # Reads the node's own member record, as a list of one: id, address, tags.
     "gossip_self": (c_int32, (c_uint64, POINTER(c_void_p))),
-    # Leaves the cluster: announces the departure and waits for acknowledgements.
+    # Leaves the cluster: announces the departure, waits for acknowledgements, and flushes: it waits
+    # until a member that stays holds the shared values, journals and bans of this node.
     "gossip_leave": (c_int32, (c_uint64, c_int32)),
     # Leaves the cluster without waiting.
     "gossip_leave_nowait": (c_int32, (c_uint64,)),
+    # Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+    "gossip_leave_flush": (c_int32, (c_uint64,)),
     # Closes the node and waits for its end, also if another thread or gossip_close_nowait has
     # closed it.
     "gossip_close": (c_int32, (c_uint64,)),

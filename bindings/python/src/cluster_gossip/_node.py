@@ -33,10 +33,14 @@ if TYPE_CHECKING:
     from ._options import LiveSettings, Settings
 
 
-def _abandon(library: ctypes.CDLL, node: c_uint64) -> None:
-    """Leaves and closes a node without waiting, when it is collected or still open at exit."""
+def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> None:
+    """Leaves and closes a node when it is collected, or still open at exit.
+
+    Only an exit waits for the flush. After a collection it goes on in the background.
+    """
     try:
-        library.gossip_leave_nowait(node)
+        is_collected = owner() is None
+        (library.gossip_leave_nowait if is_collected else library.gossip_leave_flush)(node)
     finally:
         library.gossip_close_nowait(node)
 
@@ -142,7 +146,8 @@ class Node(Members):
         self._library = _loader.load()
         self._handle = c_uint64()
         # Not __del__: at exit it would run in an interpreter that is already partly torn down.
-        self._finalizer = weakref.finalize(self, _abandon, self._library, self._handle)
+        owner = weakref.ref(self)
+        self._finalizer = weakref.finalize(self, _abandon, self._library, self._handle, owner)
 
     def _begin(self) -> None:
         self._id = self._handle.value
@@ -277,9 +282,13 @@ class Node(Members):
     def leave(self, timeout: Optional[Seconds] = None) -> bool:
         """Leaves the cluster: announces the departure and waits for acknowledgements.
 
+        It also flushes: it waits until a member that stays holds this node's shared values,
+        journals and bans.
+
         The wait ends after the setting ``leave_timeout`` or ``timeout`` seconds, whichever is
-        shorter. Returns True if enough members have acknowledged, otherwise False; the departure is
-        announced in both cases. The node can still be read, but not written.
+        shorter. Returns True if enough members have acknowledged and the flush is complete,
+        otherwise False; the departure is announced in both cases. The node can still be read, but
+        not written.
         """
         left = wait_seconds(timeout)
         check(self._library.gossip_leave_nowait(self._id))

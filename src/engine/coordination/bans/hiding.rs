@@ -52,6 +52,7 @@ impl Bans {
     fn apply(&mut self, cx: &mut Context, id: &str, before: Option<&Hidden>) {
         let Some(life) = latest_life(cx, id) else { return };
         let is_banned = before.is_none();
+        debug_assert_eq!(is_banned, self.in_force.contains_key(id), "only a change is applied");
         if is_banned {
             let shown = cx.members.get(life).into_iter().flat_map(|m| m.log.shown());
             let seen: Arc<[Entry]> =

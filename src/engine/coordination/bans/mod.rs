@@ -9,40 +9,36 @@
 //! writes the same register, which names that heartbeat. The ban ends with the next heartbeat, and
 //! no member needs to lift it.
 //!
+//! The bans of a departed member are handed off by the rule of `succession`.
+//!
 //! May call the table of members and the store. No frames, because bans are entries.
 
 mod hiding;
+mod lists;
 mod own;
 mod registers;
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::engine::context::Context;
-use crate::engine::effects::Effect;
+use crate::engine::coordination::succession::{Successors, TURN};
 use crate::engine::membership::removal::latest_life;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::Level;
 use crate::model::keys::{RESERVED_VALUE, key};
-use crate::model::{Ban, BanOptions, LifeId, MemberId};
-use crate::store::entries::entry::Entry;
+use crate::model::{Ban, BanOptions, MemberId};
+use crate::store::news::News;
 use crate::time::Time;
 use hiding::Hidden;
+use lists::Lists;
 use own::Own;
 use registers::{
-    HEARTBEAT, Place, Rank, Register, Registers, decode, is_reason, lift_ended, merge, of_id, size,
+    HEARTBEAT, Place, Rank, Register, Registers, bytes_of, is_reason, lift_ended, merge, of_id,
+    size,
 };
-
-/// Number of present members that inherit the bans of a departed one. Two of them may end before
-/// they have published the bans.
-const HEIRS: usize = 3;
-
-/// Time in which the heirs publish the bans of a departed member: many rounds of sync. Until then
-/// all others keep them in force, so that no ban ends for a moment.
-const INHERITANCE_TIME: Duration = Duration::from_secs(10);
 
 /// Maximum size in bytes of the bans that a host sets. The rest of the value is for inherited and
 /// lifted ones.
@@ -53,15 +49,15 @@ const SET_BYTES_MAX: usize = RESERVED_VALUE / 2;
 pub(crate) struct Bans {
     /// Registers that this node publishes.
     own: Own,
-    /// Registers of all other members and bequeathed ones, merged at their last change.
+    lists: Lists,
+    /// The registers of `lists`, merged at their last change.
     others: Registers,
     /// Banned ids.
     in_force: HashMap<String, Hidden>,
     /// Some bans are for heartbeats, and begin or end without notice.
     has_heartbeats: bool,
-    /// Registers of departed members that others inherit, and when those should have published
-    /// them.
-    bequeathed: VecDeque<(Time, Registers)>,
+    /// The bans in force must be computed again at the next news.
+    is_stale: bool,
 }
 
 fn check_id(id: &str) -> Result<()> {
@@ -98,13 +94,6 @@ fn is_outdated(cx: &Context, id: &str, rank: Rank) -> bool {
 /// Whether a register is a ban in force.
 fn is_in_force(cx: &Context, (id, origin): &Place, rank: Rank) -> bool {
     !rank.lifted && (origin != HEARTBEAT || !is_outdated(cx, id, rank))
-}
-
-/// Registers of all other members whose state is here.
-fn of_others(cx: &Context) -> impl Iterator<Item = (LifeId, Registers)> + '_ {
-    cx.members
-        .others()
-        .filter_map(|(life, _)| Some((life, decode(&cx.store.entry(key::BANNED, life)?))))
 }
 
 /// The versions that count of these registers.
@@ -188,7 +177,7 @@ impl Bans {
     /// Bans members whose heartbeat has expired, unless they are banned for it already, or that ban
     /// was lifted.
     pub(crate) fn ban_expired(&mut self, cx: &mut Context, expired: &[String]) {
-        if expired.is_empty() {
+        if expired.is_empty() || !cx.is_staying() {
             return;
         }
         let all = self.all(cx);
@@ -223,14 +212,14 @@ impl Bans {
         all.map(ban).collect()
     }
 
-    /// Publishes the changes that wait, and ends the bans whose time is over.
+    /// Publishes the changes that wait, takes over orphans, and ends expired bans.
     pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
         self.flush(cx);
-        cx.effects.push(Effect::BansChanged);
+        self.update(cx);
     }
 
     /// Publishes the changes of this node's bans that wait for further ones.
-    pub(crate) fn flush(&mut self, cx: &mut Context) {
+    fn flush(&mut self, cx: &mut Context) {
         if let Err(error) = self.own.flush(cx) {
             warn(cx, "the bans of this node cannot be published", &error);
         }
@@ -249,12 +238,10 @@ impl Bans {
     /// Removes registers that this node no longer needs to publish: those with a later version
     /// elsewhere, outdated heartbeats, and lifted bans that no member can bring back.
     pub(crate) fn prune(&mut self, cx: &mut Context) {
-        let before = self.bequeathed.len();
-        self.bequeathed.retain(|(published, _)| *published > cx.now);
-        if self.has_heartbeats || self.bequeathed.len() < before {
-            cx.effects.push(Effect::BansChanged);
+        if self.has_heartbeats {
+            self.update(cx);
         }
-        if self.own.registers().is_empty() || !cx.is_active() {
+        if self.own.registers().is_empty() || !cx.is_staying() {
             return;
         }
         if self.own.due.is_none() {
@@ -262,15 +249,14 @@ impl Bans {
         }
         let mut later: HashMap<Place, Rank> = HashMap::default();
         let mut banned_elsewhere: HashSet<Place> = HashSet::default();
-        for (life, registers) in of_others(cx) {
-            let is_present = cx.members.get(life).is_some_and(|member| member.is_present());
-            for (place, Register { rank, .. }) in registers {
+        for (registers, is_present) in self.lists.stored() {
+            for (place, &Register { rank, .. }) in registers {
                 if !rank.lifted {
                     banned_elsewhere.insert(place.clone());
                 }
                 // The registers of a departed member are removed with its entries.
                 if is_present {
-                    let known = later.entry(place).or_insert(rank);
+                    let known = later.entry(place.clone()).or_insert(rank);
                     *known = rank.max(*known);
                 }
             }
@@ -314,6 +300,8 @@ impl Bans {
     /// Forgets this node's registers after an absence longer than lifted bans are remembered. Bans
     /// in force were taken over by other members.
     pub(crate) fn forget_own(&mut self, cx: &mut Context) {
+        // The lists of the former members are just as old, and must not become orphans.
+        (self.lists, self.is_stale) = (Lists::default(), true);
         let in_force = self.own.registers().iter().filter(|(_, register)| !register.rank.lifted);
         let mut ids: Vec<String> = in_force.map(|(place, _)| place.0.clone()).collect();
         if ids.is_empty() {
@@ -331,26 +319,102 @@ impl Bans {
         }
     }
 
-    /// Inherits the bans of a departed member, if this node is one of its heirs.
-    pub(crate) fn on_bequeathed(&mut self, cx: &mut Context, life: LifeId, entry: &Entry) {
-        let mut heirs = cx.members.ring.iter().filter(|heir| **heir != life).take(HEIRS);
-        if !heirs.any(|heir| *heir == cx.me()) {
-            let sizes = self.bequeathed.iter().map(|(_, registers)| size(registers, |_| true));
-            // The heirs have no room for more either.
-            if sizes.sum::<usize>() < RESERVED_VALUE {
-                let registers = decode(entry);
-                self.others = merged(self.others.iter().chain(&registers), cx.now);
-                self.bequeathed.push_back((cx.now + INHERITANCE_TIME, registers));
-            }
-            return;
+    /// Publishes the waiting changes and all orphans, because this node may be the last that has
+    /// them.
+    pub(crate) fn on_leave(&mut self, cx: &mut Context) {
+        debug_assert!(cx.is_staying(), "orphans are published before the departure");
+        self.flush(cx);
+        self.inherit(cx, Time::NEVER);
+    }
+
+    /// Publishes every known ban, because no other synced member stays.
+    pub(crate) fn republish_all(&mut self, cx: &mut Context) {
+        debug_assert!(!cx.is_staying(), "only a leaving node duplicates other members' bans");
+        self.adopt(cx, self.others.clone(), "no other synced member stays");
+    }
+
+    /// Republishes the orphans whose turn has come, and returns the time of the next turn.
+    fn hand_off(&mut self, cx: &mut Context) -> Time {
+        self.settle_orphans(cx);
+        if self.lists.orphans.is_empty() || !cx.is_staying() {
+            return Time::NEVER;
         }
+        // Members of every release can publish bans. All bans have one order of successors, so that
+        // a departure changes one entry and not one per member.
+        let successors = Successors::among(cx, cx.members.ring.iter().copied());
+        if !cx.members.role().writes() {
+            // An observer only bridges the time until a member has republished them.
+            let total = successors.total();
+            self.lists.orphans.retain(|orphans| cx.now < orphans.since + total);
+            return self.lists.orphans.first().map_or(Time::NEVER, |first| first.since + total);
+        }
+        let wait = successors.wait(cx, key::BANNED);
+        self.inherit(cx, cx.now.back(wait));
+        // Orphans whose turn has passed did not fit the list of this node. It tries again.
+        let next = |due: Time| if due > cx.now { due } else { cx.now + TURN };
+        let turns = self.lists.orphans.iter().map(|orphans| next(orphans.since + wait));
+        turns.min().unwrap_or(Time::NEVER)
+    }
+
+    fn settle_orphans(&mut self, cx: &Context) {
+        self.lists.settle(self.own.registers(), |(id, origin), register| {
+            origin != HEARTBEAT || !is_outdated(cx, id, register.rank)
+        });
+    }
+
+    /// Republishes the registers that have been orphans `since` then or longer.
+    fn inherit(&mut self, cx: &mut Context, since: Time) {
+        let due = self.lists.orphans.iter().filter(|orphans| orphans.since <= since);
+        let due = merged(due.flat_map(|orphans| &orphans.registers), cx.now);
+        let adopted = self.adopt(cx, due, "no present member publishes them");
+        // Publishing may evict old lifted bans, which must not be inherited again and again.
+        self.lists.settle(&adopted, |_, _| true);
+        self.settle_orphans(cx);
+    }
+
+    /// Adds as many registers as fit to the list of this node, and returns them.
+    fn adopt(&mut self, cx: &mut Context, mut registers: Registers, why: &str) -> Registers {
+        debug_assert!(cx.members.role().writes(), "an observer publishes no bans");
         let mut own = self.own.registers().clone();
-        for (place, register) in decode(entry) {
-            merge(&mut own, place, register);
+        registers.retain(|place, new| own.get(place).is_none_or(|known| known.rank < new.rank));
+        let (wanted, mut bytes) = (registers.len(), size(&own, |_| true));
+        registers.retain(|place, register| {
+            bytes += bytes_of(place, register);
+            bytes <= RESERVED_VALUE
+        });
+        if registers.len() < wanted {
+            let text = format!("the list of this node would exceed {RESERVED_VALUE} bytes");
+            warn(cx, "some bans wait for another successor", &Error::new(Status::Limit, text));
         }
+        if registers.is_empty() {
+            return registers;
+        }
+        own.extend(registers.clone());
         if let Err(error) = self.own.publish(cx, own) {
             warn(cx, "the bans of a departed member cannot be taken over", &error);
+            return Registers::default();
         }
+        cx.log(Level::Debug, || format!("handoff: republished {} bans: {why}", registers.len()));
+        registers
+    }
+
+    /// Checks the banned ids, the orphans and the timer. For the simulator.
+    pub(crate) fn check_invariants(&self, cx: &Context) -> std::result::Result<(), String> {
+        let (banned, timer) = (&cx.members.banned, cx.timers.get(Timer::Bans));
+        let broken = if banned.len() != self.in_force.len() {
+            "the member table bans other ids than the registers"
+        } else if !self.own.is_consistent() {
+            "the counts of this node's list are wrong"
+        } else if self.own.due.is_some_and(|due| due < timer) {
+            "a change is due before the timer"
+        } else if self.lists.has_publisher_changed(cx) && !cx.store.is_frozen() {
+            "the departure or return of a publisher went unnoticed"
+        } else if !self.lists.orphans.is_empty() && cx.is_staying() && timer == Time::NEVER {
+            "an orphan has no turn planned"
+        } else {
+            return Ok(());
+        };
+        Err(format!("bans: {broken}"))
     }
 
     /// Forgets which entries hosts saw of a removed member. When it returns, all its entries are
@@ -358,19 +422,30 @@ impl Bans {
     pub(crate) fn on_removed(&mut self, id: &MemberId) {
         if let Some(hidden) = self.in_force.get_mut(id.as_str()) {
             hidden.seen = Arc::default();
+            // A ban for a heartbeat ends with its member.
+            self.is_stale |= self.has_heartbeats;
         }
     }
 
-    /// Computes the bans in force, after registers have changed or ended, or their publisher is
-    /// gone.
-    pub(crate) fn on_changed(&mut self, cx: &mut Context) {
-        self.others = merged(self.bequeathed.iter().flat_map(|(_, registers)| registers), cx.now);
-        for (place, register) in of_others(cx).flat_map(|(_, registers)| registers) {
-            merge(&mut self.others, place, register);
+    /// Follows changes of ban lists, and of their publishers.
+    pub(crate) fn on_news(&mut self, cx: &mut Context, news: News) {
+        if news.has(News::BANS)
+            || self.is_stale
+            || news.has(News::VIEW) && self.lists.has_publisher_changed(cx)
+        {
+            self.update(cx);
         }
+    }
+
+    /// Reads the lists, takes this node's turn for orphans, and applies the bans in force.
+    fn update(&mut self, cx: &mut Context) {
+        self.is_stale = false;
+        self.lists.read(cx);
+        let next_turn = self.hand_off(cx);
+        self.others = merged(self.lists.registers(), cx.now);
         let mut next: HashMap<String, Hidden> = HashMap::default();
         self.has_heartbeats = false;
-        let mut first_end = Time::NEVER;
+        let mut first_end = next_turn;
         for (place, register) in self.all(cx) {
             // A newcomer may get such a ban before the record of its member.
             self.has_heartbeats |= place.1 == HEARTBEAT && last_heartbeat(cx, &place.0).is_none();

@@ -9,7 +9,6 @@ use crate::engine::context::Context;
 use crate::engine::coordination::bans::registers::{
     Place, Register, Registers, bytes_of, encode, evict_lifted, lift_ended, size,
 };
-use crate::engine::effects::Effect;
 use crate::engine::membership::local;
 use crate::engine::timers::Timer;
 use crate::error::Result;
@@ -59,6 +58,10 @@ impl Own {
 
     /// Replaces some registers, and publishes them now or soon. On failure nothing changes.
     pub(super) fn change(&mut self, cx: &mut Context, changes: Registers) -> Result<()> {
+        if !cx.is_staying() {
+            // The store still accepts this key from a leaving node, for the handoff.
+            cx.store.check_writable()?;
+        }
         let unpublished = self.unpublished + changes.len();
         let bytes = self.bytes + size(&changes, |_| true);
         // The host must get the error of a publication that fails.
@@ -80,6 +83,14 @@ impl Own {
         Ok(())
     }
 
+    /// Whether the cached size matches the registers, and waiting changes are counted.
+    pub(super) fn is_consistent(&self) -> bool {
+        // The simulator calls this after each step, so a long list is not summed.
+        let is_short = self.registers.len() <= 4 * REGISTERS_PER_CHANGE;
+        (!is_short || self.set_bytes == size(&self.registers, |register| !register.rank.lifted))
+            && (self.due.is_none() || self.unpublished > 0)
+    }
+
     /// Publishes the changes that wait.
     pub(super) fn flush(&mut self, cx: &mut Context) -> Result<()> {
         self.due = None;
@@ -91,16 +102,11 @@ impl Own {
     pub(super) fn publish(&mut self, cx: &mut Context, mut registers: Registers) -> Result<()> {
         lift_ended(&mut registers, cx.now);
         evict_lifted(&mut registers, 2 * cx.members.len() + LIFTED_SPARE);
-        if registers.is_empty() {
-            cx.store.delete_reserved(cx.now, key::BANNED)?;
-        } else {
-            let value = encode(cx.now, &registers);
-            cx.store.set_reserved(cx.now, key::BANNED, SetRequest::if_changed(TYPE_URL, &value))?;
-        }
+        let value = encode(cx.now, &registers);
+        let request = (!registers.is_empty()).then(|| SetRequest::if_changed(TYPE_URL, &value));
+        local::publish(cx, key::BANNED, request)?;
         let set_bytes = size(&registers, |register| !register.rank.lifted);
         *self = Own { set_bytes, bytes: size(&registers, |_| true), registers, ..Own::default() };
-        local::drain(cx);
-        cx.effects.push(Effect::BansChanged);
         Ok(())
     }
 }

@@ -1,12 +1,13 @@
 //! Bans in one engine.
 
 use super::own::TYPE_URL;
-use super::registers::encode;
+use super::registers::{decode, encode};
 use super::*;
 use crate::config::settings::Settings;
+use crate::engine::effects::Effect;
 use crate::engine::testing::{START, engine, record};
-use crate::model::{MemberStatus, NodeState};
-use crate::store::entries::entry::{EntryHead, Origin, TypeUrl};
+use crate::model::{LifeId, MemberStatus, NodeState};
+use crate::store::entries::entry::{Entry, EntryHead, Origin, TypeUrl};
 
 /// The entry in which a member publishes its bans.
 fn published(cx: &Context, author: LifeId, bans: &Registers) -> Entry {
@@ -35,7 +36,6 @@ fn banned_node_stays_banned_after_raising_its_generation() {
     engine.merge_for_test(now, LifeId(2), record(LifeId(2), 1, MemberStatus::Alive));
     let bans = Registers::from_iter([ban_of("me".to_owned())]);
     engine.cx.store.apply(&published(&engine.cx, LifeId(2), &bans), now);
-    engine.cx.effects.push(Effect::BansChanged);
     engine.handle_dirty(now);
     let me = engine.cx.me();
     let banned = |cx: &Context| (cx.store.state(), cx.store.members.status(me));
@@ -87,31 +87,18 @@ fn waiting_bans_are_published_soon_or_when_the_node_leaves() {
 }
 
 #[test]
-fn bequeathed_bans_end_although_members_go_on_departing() {
+fn orphans_are_bounded_and_a_successor_publishes_those_that_fit() {
     let mut engine = engine(Settings::default());
-    let is_heir =
-        |cx: &Context| cx.members.ring.iter().take(HEIRS + 1).any(|heir| *heir == cx.me());
-    for life in (2..).map(LifeId) {
-        engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
-        if !is_heir(&engine.cx) {
-            break;
-        }
-    }
     let (cx, bans) = (&mut engine.cx, &mut engine.bans);
-    for second in 0..30 {
-        cx.now = START + Duration::from_secs(second);
-        let ban = Registers::from_iter([ban_of(format!("x{second}"))]);
-        let entry = published(cx, LifeId(2), &ban);
-        bans.on_bequeathed(cx, LifeId(2), &entry);
-        bans.prune(cx);
-    }
-    bans.on_changed(cx);
-    assert_eq!(bans.list(cx).len() as u64, INHERITANCE_TIME.as_secs());
-    let many = |n: usize| (0..2000).map(move |i| ban_of(format!("{n}-{i}-{}", "x".repeat(200))));
     for n in 0..9 {
-        let entry = published(cx, LifeId(2), &many(n).collect());
-        bans.on_bequeathed(cx, LifeId(2), &entry);
+        let many = (0..2000).map(|i| ban_of(format!("{n}-{i}-{}", "x".repeat(200))));
+        bans.lists.add_orphans(cx, many.collect());
     }
-    let sizes = bans.bequeathed.iter().map(|(_, registers)| size(registers, |_| true));
-    assert!(sizes.sum::<usize>() < 2 * RESERVED_VALUE);
+    assert!(bans.lists.orphan_bytes() < lists::ORPHAN_BYTES_MAX + RESERVED_VALUE);
+    let kept = bans.lists.registers().count();
+    bans.update(cx);
+    let published = decode(&cx.store.entry(key::BANNED, cx.me()).unwrap()).len();
+    assert!((2000..kept).contains(&published), "{published} of {kept}");
+    assert_eq!(bans.list(cx).len(), kept, "the others stay in force");
+    bans.check_invariants(cx).unwrap();
 }

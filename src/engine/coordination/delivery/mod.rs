@@ -8,6 +8,8 @@
 //! Uses the frames `STATEMENT` with the purpose `QUERY`, `WITHHOLDING`, `READABLE_QUERY` and
 //! `READABLE`, and the timer `Delivery`.
 
+pub(in crate::engine) mod flush;
+mod keepers;
 pub(in crate::engine) mod proof;
 mod standstill;
 
@@ -23,6 +25,7 @@ use crate::engine::members::member::Member;
 use crate::engine::rumor::tree::TREE_FANOUT;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
+use crate::model::keys::SHARED_PREFIX;
 use crate::model::{Holders, LifeId, MemberStatus, NodeState};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals;
@@ -80,6 +83,8 @@ pub(crate) struct Deliveries {
     /// The member that was queried last.
     queried: LifeId,
     standstill: Option<Standstill>,
+    /// Runs after a host has begun to wait for a shared value.
+    keepers: Option<keepers::Search>,
 }
 
 impl Deliveries {
@@ -96,6 +101,9 @@ impl Deliveries {
         }
         let seq = written(cx, seq)?;
         let need = Need::of(cx, seq);
+        if self.keepers.is_none() && is_shared_value(cx, seq) {
+            self.keepers = keepers::Search::start(cx);
+        }
         let holds = |life: &LifeId| {
             proof::held_by(cx, *life).is_some_and(|held| need.judge(&held) == Verdict::Held)
         };
@@ -149,6 +157,9 @@ impl Deliveries {
 
     /// Handles `READABLE`.
     pub(crate) fn on_readable(&mut self, cx: &mut Context, peer: LifeId, readable: &Readable) {
+        if self.keepers.take().is_some() {
+            self.schedule(cx);
+        }
         let me = cx.me();
         let Some(member) = cx.members.get_mut(peer) else { return };
         if readable.is_whole && std::mem::take(&mut member.peer.contact_mut().withholds) {
@@ -216,6 +227,7 @@ impl Deliveries {
         if self.standstill.as_ref().is_some_and(|standstill| standstill.until <= cx.now) {
             self.end_standstill(cx);
         }
+        self.keepers.take_if(|search| search.advance(cx));
         let (mut missing, mut numbers) = (BTreeSet::new(), BTreeSet::new());
         for delivery in self.open.iter_mut().filter(|delivery| delivery.next <= cx.now) {
             missing.extend(delivery.missing(cx));
@@ -266,7 +278,9 @@ impl Deliveries {
 
     fn next_timeout(&self) -> Time {
         let end = self.standstill.as_ref().map(|standstill| standstill.until);
-        self.open.iter().map(|delivery| delivery.next).chain(end).min().unwrap_or(Time::NEVER)
+        let search = self.keepers.as_ref().map(|search| search.next);
+        let rounds = self.open.iter().map(|delivery| delivery.next);
+        rounds.chain(end).chain(search).min().unwrap_or(Time::NEVER)
     }
 
     fn schedule(&mut self, cx: &mut Context) {
@@ -427,6 +441,15 @@ fn written(cx: &Context, number: u64) -> Result<u64> {
          number is {last}"
     );
     Err(Error::new(Status::InvalidArgument, message))
+}
+
+/// Whether a write of this node may be a shared value. The key of a write that was replaced, or is
+/// not in the log yet, is unknown.
+fn is_shared_value(cx: &Context, seq: u64) -> bool {
+    match cx.members.local().log.entry(seq) {
+        Some(entry) => entry.key().starts_with(SHARED_PREFIX),
+        None => cx.store.shared_size().0 > 0,
+    }
 }
 
 /// Names some members, for a host.

@@ -38,7 +38,7 @@ impl List {
     }
 
     /// Whether a member has another entry than the listed one.
-    pub(super) fn has_news(&self, cx: &Context, life: LifeId) -> bool {
+    fn has_news(&self, cx: &Context, life: LifeId) -> bool {
         entry_of(cx, life).is_some_and(|new| !self.entries.get(&life).is_some_and(|e| e.same(&new)))
     }
 
@@ -84,6 +84,15 @@ impl List {
             cx.store.set_roster(self.entries.values().cloned().collect());
         }
     }
+}
+
+/// Whether the entry of a member has overtaken its earlier entries, which may include the mark of a
+/// voter. If they do not, their arrival is no news for the roster.
+pub(super) fn has_undecided_guest(cx: &Context) -> bool {
+    cx.members.others().any(|(life, member)| {
+        let is_early = |entry: Entry| member.log.held().watermark < entry.seq();
+        member.is_present() && entry_of(cx, life).is_some_and(is_early) && !takes_part(cx, life)
+    })
 }
 
 /// The members that may be listed as guests now.

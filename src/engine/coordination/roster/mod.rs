@@ -27,13 +27,13 @@ use rand::seq::IteratorRandom;
 
 use crate::config::RosterRule;
 use crate::engine::context::Context;
-use crate::engine::effects::Effect;
 use crate::engine::membership::{inform, local};
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
 use crate::model::keys::key;
 use crate::model::{Life, LifeId, NodeState};
 use crate::store::entries::writer::SetRequest;
+use crate::store::news::News;
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
 use decision::{Decision, Situation};
@@ -81,7 +81,7 @@ impl Roster {
         if votes(cx) {
             let (type_url, value) = value::encode(Plain::Text(&cx.settings.roster_key));
             let request = SetRequest::if_changed(type_url, &value);
-            let set = cx.store.set_reserved(cx.now, key::ROSTER, request);
+            let set = local::publish(cx, key::ROSTER, Some(request));
             debug_assert!(set.is_ok(), "a new member may write: {set:?}");
         }
         cx.timers.set(Timer::Roster, cx.now + COALESCE_TIME);
@@ -98,16 +98,9 @@ impl Roster {
         }))
     }
 
-    /// Plans a look if an effect may concern the roster.
-    pub(in crate::engine) fn on_effect(&self, cx: &mut Context, effect: &Effect) {
-        let has_news = |life| self.peers.has_news(cx, life) || self.list.has_news(cx, life);
-        let is_due = match effect {
-            Effect::StatusChanged(_) | Effect::BansChanged => true,
-            Effect::EntriesArrived(owner) => has_news(*owner),
-            Effect::LocalEntries => has_news(cx.me()),
-            _ => false,
-        };
-        if is_due {
+    /// Plans a look if the news may concern the roster.
+    pub(in crate::engine) fn on_news(&self, cx: &mut Context, news: News) {
+        if news.has(News::ROSTER) || news.has(News::VIEW) || news.has(News::BANS) {
             cx.timers.hasten(Timer::Roster, cx.now + COALESCE_TIME);
         }
     }
@@ -135,7 +128,8 @@ impl Roster {
             self.publish(cx);
         }
         self.contact_silent(cx);
-        if !self.is_ready || self.decision.is_open() || self.peers.silent().len() > 0 {
+        let is_waiting = self.decision.is_open() || list::has_undecided_guest(cx);
+        if !self.is_ready || is_waiting || self.peers.silent().len() > 0 {
             cx.timers.hasten(Timer::Roster, cx.now + WAIT_INTERVAL);
         }
     }
@@ -392,9 +386,8 @@ impl Roster {
             return;
         }
         let request = SetRequest::if_changed(vote::TYPE_URL, &value);
-        match cx.store.set_reserved(cx.now, key::VOTE, request) {
-            Ok(_) => local::drain(cx),
-            Err(error) => cx.log(Level::Warn, || format!("the vote is not published: {error}")),
+        if let Err(error) = local::publish(cx, key::VOTE, Some(request)) {
+            cx.log(Level::Warn, || format!("the vote is not published: {error}"));
         }
         // Its own step may let this node take the next one.
         cx.timers.hasten(Timer::Roster, cx.now + COALESCE_TIME);

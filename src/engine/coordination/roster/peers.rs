@@ -36,12 +36,6 @@ fn status(cx: &Context, life: LifeId) -> Option<MemberStatus> {
 }
 
 impl Peers {
-    /// Whether a member has published another vote than the one that was read.
-    pub(super) fn has_news(&self, cx: &Context, life: LifeId) -> bool {
-        let seq = cx.store.entry(key::VOTE, life).map(|entry| entry.seq());
-        life != cx.me() && seq != self.votes.get(&life).map(|(seq, _)| *seq)
-    }
-
     /// Reads the votes that have changed.
     pub(super) fn read(&mut self, cx: &mut Context) {
         let mut former = std::mem::take(&mut self.votes);

@@ -28,6 +28,16 @@ impl Agenda {
         self.order.first().map_or(Time::NEVER, |(at, _)| *at)
     }
 
+    /// When a key is due.
+    pub(super) fn time_of(&self, key: &str) -> Option<Time> {
+        self.times.get(key).copied()
+    }
+
+    /// Whether both indexes have the same number of keys.
+    pub(super) fn is_consistent(&self) -> bool {
+        self.times.len() == self.order.len()
+    }
+
     /// Removes a key that is due.
     pub(super) fn pop(&mut self, now: Time) -> Option<Arc<str>> {
         let (_, key) = (self.next() <= now).then(|| self.order.pop_first())??;

@@ -14,19 +14,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::coordination::succession::{Successors, TURN, precedence};
 use crate::engine::membership::local;
 use crate::engine::timers::Timer;
-use crate::error::Status;
+use crate::error::{Status, shown};
 use crate::model::event::Level;
+use crate::model::keys::{key, shared_key};
 use crate::model::{LifeId, MemberStatus, NodeState};
+use crate::store::SetRequest;
 use crate::store::entries::entry::Entry;
 use crate::store::news::News;
-use crate::store::shared::index::{carried_rank, rank};
+use crate::store::shared::index::{Rank, carried_rank, rank};
 use crate::store::shared::mark::Mark;
 use crate::time::Time;
 use agenda::Agenda;
 use doubt::Doubt;
-use heirs::{Heirs, precedence};
 
 /// Time for which a copy stays after its write, even if it is outdated. A host has that long to
 /// begin its wait for a proof of delivery, which the deletion of the copy would satisfy too.
@@ -35,12 +37,17 @@ const LINGER: Duration = Duration::from_secs(5);
 /// Maximum number of keys in one look, so that packets and timers do not wait for long.
 const KEYS_MAX: usize = 2048;
 
+/// Maximum number of orphans that one check of the invariants reads.
+const CHECKED_MAX: usize = 64;
+
 /// This node as a carrier.
 #[derive(Debug, Default)]
 pub(crate) struct Carrier {
     agenda: Agenda,
     /// Keys whose winner has no carrier, and since when.
     orphans: BTreeMap<Box<str>, Time>,
+    /// The orphans that a joining node must wait for.
+    urgent: BTreeSet<Box<str>>,
     /// The members with copies, and whether each counted as a carrier at the last look.
     carriers: BTreeMap<LifeId, bool>,
     /// Keys with copies of banned members, which count when the ban is lifted.
@@ -59,7 +66,7 @@ struct Look {
     /// The lowest sequence number whose delivery a host waits for.
     awaited: Option<u64>,
     /// Read at the first orphan.
-    heirs: Option<Heirs>,
+    heirs: Option<Successors>,
     /// This node leaves, so it cannot wait for its turn.
     is_last: bool,
 }
@@ -106,12 +113,12 @@ impl Carrier {
             return;
         }
         // Only newcomers need it, and each change is a message to all.
-        let has_orphans =
-            (self.is_reviewing || !self.orphans.is_empty()) && heirs::has_newcomer(cx);
+        let has_orphans = (self.is_reviewing || !self.urgent.is_empty()) && heirs::has_newcomer(cx);
         let mark = Mark { doubts: self.doubt.is_some(), has_orphans };
         // Fails only if this node has left or failed, and then it inherits nothing.
-        if former != Some(mark) && cx.store.set_mark(cx.now, mark).is_ok() {
-            local::drain(cx);
+        if former != Some(mark) {
+            let (type_url, value) = mark.encode();
+            let _ = local::publish(cx, key::SHARES, Some(SetRequest::if_changed(type_url, &value)));
         }
     }
 
@@ -131,11 +138,41 @@ impl Carrier {
 
     /// Publishes the winners that nobody carries, because this node may be the last that has them.
     pub(crate) fn on_leave(&mut self, cx: &mut Context) {
+        debug_assert!(cx.is_staying(), "orphans are published before the departure");
         if self.doubt.take_if(|doubt| !doubt.has_witness(cx)).is_some() {
             self.review_all(cx);
         }
         self.orphans.keys().for_each(|key| self.agenda.hasten(key, cx.now));
         self.look(cx, &mut Look { awaited: Some(0), heirs: None, is_last: true }, usize::MAX);
+    }
+
+    /// Publishes every winner, because no other synced member stays.
+    pub(crate) fn republish_all(&self, cx: &mut Context) {
+        debug_assert!(!cx.is_staying(), "only a leaving node duplicates other members' copies");
+        for key in cx.store.shared_keys() {
+            let winner = cx.store.shared_version(&key).filter(|one| !self.is_doubted(cx, one));
+            let own = cx.store.entry(&shared_key(&key), cx.me());
+            if own.and_then(|own| carried_rank(&own, cx.now)) < winner.as_ref().map(rank) {
+                carry(cx, &key, "no other synced member stays");
+            }
+        }
+    }
+
+    /// Checks the agenda, the orphans and the timer. For the simulator.
+    pub(crate) fn check_invariants(&self, cx: &Context) -> Result<(), String> {
+        let is_planned = |key: &str| self.agenda.time_of(key).is_some();
+        let broken = if !self.agenda.is_consistent() {
+            "the indexes of the agenda differ"
+        } else if cx.timers.get(Timer::Shared) > self.agenda.next().max(cx.now) {
+            "a key is due before the timer"
+        } else if !self.orphans.keys().take(CHECKED_MAX).all(|key| is_planned(key)) {
+            "an orphan has no turn planned"
+        } else if !self.urgent.iter().take(CHECKED_MAX).all(|key| self.orphans.contains_key(key)) {
+            "joining nodes wait for a key that is not an orphan"
+        } else {
+            return Ok(());
+        };
+        Err(format!("shared values: {broken}"))
     }
 
     /// Notes a pause that was longer than deletions are remembered.
@@ -240,6 +277,7 @@ impl Carrier {
         }
         let winner = cx.store.shared_version(key).filter(|winner| !self.is_doubted(cx, winner));
         let (own, orphaned) = (copies.iter().find(is_own), self.orphans.remove(key));
+        let was_urgent = self.urgent.remove(key);
         let Some(winner) = winner else {
             return own.into_iter().for_each(|own| _ = cx.store.put_down(now, own));
         };
@@ -251,8 +289,16 @@ impl Carrier {
             (carried_rank(copy, now), precedence(key, &life.id, life.nonce))
         };
         let best = copies.iter().max_by_key(standing);
-        if best.and_then(|best| carried_rank(best, now)) < Some(rank(&winner)) {
-            return self.inherit(cx, look, key, orphaned.unwrap_or(now));
+        let carried = best.and_then(|best| carried_rank(best, now));
+        if carried < Some(rank(&winner)) {
+            // A review finds the versions whose carrier has departed.
+            let is_urgent = was_urgent
+                || self.is_reviewing && orphaned.is_none()
+                || !is_plain_expiry(cx, &winner, carried);
+            if !is_urgent && !winner.head().deleted {
+                return; // its expiry causes the next look
+            }
+            return self.inherit(cx, look, key, (orphaned.unwrap_or(now), is_urgent));
         }
         let Some(own) = own.filter(|_| !best.is_some_and(|best| is_own(&best))) else { return };
         // An outdated copy must be gone long before the deletion that replaces it is forgotten.
@@ -262,21 +308,45 @@ impl Carrier {
         if now < due {
             self.agenda.hasten(key, due);
         } else {
+            debug_assert!(carried >= Some(rank(&winner)), "a copy goes only if another carries it");
+            cx.log(Level::Debug, || format!("handoff: another member carries {}", shown(key)));
             // Fails only if this node has left or failed, and then nobody counts its copies.
             let _ = cx.store.put_down(now, own);
         }
     }
 
     /// Carries a winner that nobody has carried `since` then, if it is this node's turn.
-    fn inherit(&mut self, cx: &mut Context, look: &mut Look, key: &str, since: Time) {
-        let due = since + look.heirs.get_or_insert_with(|| Heirs::read(cx)).wait(cx, key);
+    fn inherit(&mut self, cx: &mut Context, look: &mut Look, key: &str, orphan: (Time, bool)) {
+        let (since, is_urgent) = orphan;
+        debug_assert!(can_write(cx), "only a synced member that stays inherits shared values");
+        debug_assert!(since <= cx.now, "a value became an orphan in the past");
+        let due = since + look.heirs.get_or_insert_with(|| heirs::successors(cx)).wait(cx, key);
         if cx.now < due && !look.is_last {
             self.orphans.insert(key.into(), since);
+            self.urgent.extend(is_urgent.then(|| key.into()));
             return self.agenda.hasten(key, due);
         }
-        match cx.store.carry(cx.now, key) {
-            Ok(()) => cx.counters.shared_inherited += 1,
-            Err(error) => cx.log(Level::Warn, || format!("a shared value is not carried: {error}")),
-        }
+        carry(cx, key, "no present member carries it");
     }
+}
+
+fn carry(cx: &mut Context, key: &str, why: &str) {
+    match cx.store.carry(cx.now, key) {
+        Ok(()) => {
+            cx.counters.shared_inherited += 1;
+            cx.log(Level::Debug, || format!("handoff: republished {}: {why}", shown(key)));
+        }
+        Err(error) => cx.log(Level::Warn, || format!("a shared value is not carried: {error}")),
+    }
+}
+
+/// Whether a winner lacks a carrier only because its value expires. A joining node reads the same
+/// without it, so it need not wait. `carried`: the rank of the best present copy.
+fn is_plain_expiry(cx: &Context, winner: &Entry, carried: Option<Rank>) -> bool {
+    let is_published = |copy: &Entry| carried_rank(copy, cx.now) == Some(rank(winner));
+    let is_same_write = |(stamp, writer, _): Rank| (stamp, writer, true) == rank(winner);
+    // The carrier deletes its copy when the value expires there, which may be a little earlier.
+    (winner.head().deleted || winner.head().expires <= cx.now + TURN)
+        && carried.is_none_or(is_same_write)
+        && !cx.store.shared_copies(winner.key()).iter().any(is_published)
 }

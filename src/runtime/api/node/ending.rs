@@ -4,18 +4,20 @@ use std::future::ready;
 use std::time::Duration;
 
 use super::Node;
-use crate::error::{Result, Status};
+use crate::error::{Error, Result, Status};
 use crate::runtime::api::turn::in_turn;
 use crate::runtime::host::worker;
 use crate::store::goal::Goal;
 
 /// Leaving and closing.
 impl Node {
-    /// Leaves the cluster, and waits until enough members have acknowledged the departure.
+    /// Leaves the cluster, and waits until enough members have acknowledged the departure and a
+    /// member that stays holds this node's shared values, journals and bans.
     /// `timeout` `None` waits as long as the setting `leave_timeout` allows.
     ///
     /// # Errors
-    /// `Timeout`: this node has left, but too few members have acknowledged the departure in time.
+    /// `Timeout`: this node has left, but too few members have acknowledged the departure in time,
+    /// or its last writes may be lost.
     pub fn leave(&self, timeout: Option<Duration>) -> Result<()> {
         self.leave_nowait()?;
         self.wait_explained(Goal::Left, timeout)
@@ -39,6 +41,27 @@ impl Node {
         let shared = self.open_shared()?;
         shared.store.thaw();
         shared.with_engine(|engine, now| engine.leave(now))
+    }
+
+    /// Starts to leave, and waits only until a member that stays holds this node's shared values,
+    /// journals and bans. Returns at once if there are none. For destructors and exit handlers.
+    ///
+    /// # Errors
+    /// `Timeout`: they were not handed off within `leave_timeout`, and may be lost.
+    pub fn leave_flush(&self) -> Result<()> {
+        self.leave_nowait()?;
+        let shared = self.shared();
+        if shared.store.flush.is_running() && worker::serves_nodes() {
+            return Err(Status::WouldDeadlock.into());
+        }
+        shared.wait_flushed();
+        match shared.store.flush.failure() {
+            Some(why) => Err(Error::new(Status::Timeout, why)),
+            None if shared.store.flush.is_running() => {
+                shared.check().and(Err(Status::Timeout.into()))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Ends the node, and waits until its tasks, sockets and callbacks have ended. Closing it again
@@ -69,6 +92,7 @@ impl Node {
         if self.shared().dispatcher.wait_for().is_none() {
             return Err(Status::WouldDeadlock.into());
         }
+        self.shared().await_end();
         self.close_nowait()?;
         let shared = self.shared();
         in_turn(shared.signals.wait_async(|| shared.has_ended().then_some(()))).await;
@@ -81,7 +105,8 @@ impl Node {
         !self.shared().is_own_process() || self.shared().is_closing()
     }
 
-    /// Ends the node without waiting. Works inside callbacks.
+    /// Ends the node without waiting. Works inside callbacks. A node that is leaving first
+    /// completes its flush in the background.
     ///
     /// # Errors
     /// `Forked`.

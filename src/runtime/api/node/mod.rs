@@ -45,10 +45,11 @@ pub(in crate::runtime) fn next_subscription() -> u64 {
 /// often another that ends in `_nowait`.
 ///
 /// [`Node::close`] ends the node. The other members see a crash unless [`Node::leave`] came first.
-/// Dropping the last handle announces the departure and ends the node, without waiting. A callback
-/// that holds a handle keeps the node open until its subscription ends.
+/// Dropping the last handle announces the departure, flushes shared values, journals and bans in
+/// the background, and ends the node. A callback that holds a handle keeps the node open until
+/// its subscription ends.
 ///
-/// On Linux and macOS, a node that is open at exit announces its departure too. Only
+/// On Linux and macOS, a node that is open at exit announces its departure and flushes too. Only
 /// [`Node::leave`] waits for acknowledgements and repeats a lost notice.
 ///
 /// After `fork`, every call in the child fails with `Forked`. The child may open nodes of its own.

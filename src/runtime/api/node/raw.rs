@@ -75,6 +75,8 @@ impl Node {
         if !self.shared().begin_close() {
             return Err(crate::error::node_closed());
         }
+        // In this thread, because exit handlers call this and the process may end right away.
+        self.shared().report_loss();
         self.shared().when_ended(Box::new(at_end));
         Ok(())
     }

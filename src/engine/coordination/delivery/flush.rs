@@ -1,0 +1,366 @@
+//! The flush of a leaving node: it stays until a member that is not leaving holds its shared
+//! values, journals and bans.
+//!
+//! The departure is announced first, so a process that cannot wait is not taken for crashed. The
+//! node then queries its peers for two rows, its own and the peer's. One answer proves a handoff if
+//! it shows that the peer holds the entries, knows of the departure, and has not left itself.
+//!
+//! All three are needed. Example: A and B leave together, and C stays. If B answers before it
+//! leaves, it knows that the values of A have no publisher, and flushes them with its own. If B
+//! answers afterwards, it does not count, and A waits for C.
+//!
+//! Uses the frames `STATEMENT` with the purpose `QUERY`, `READABLE_QUERY` and `READABLE`, and the
+//! timer `Leave`.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::engine::Reached;
+use crate::engine::context::Context;
+use crate::engine::coordination::delivery::{keepers, labels, proof};
+use crate::engine::discovery::leave::{REFUSED_TIMEOUT, REPEAT_INTERVAL, is_cut_off};
+use crate::engine::members::member::Member;
+use crate::engine::membership::{inform, local};
+use crate::engine::timers::Timer;
+use crate::error::Status;
+use crate::model::event::Level;
+use crate::model::keys::{JOURNAL_PREFIX, SHARED_PREFIX, key};
+use crate::model::{JoinStage, LifeId, MemberStatus};
+use crate::store::entries::entry::Entry;
+use crate::time::Time;
+use crate::wire::frame::{DigestRow, Frame, Purpose, Readable};
+
+/// Number of peers that are queried together. In a cluster of up to this size every member gets the
+/// entries before the node ends; in a larger cluster, rumors pass them on.
+const PEERS_MAX: usize = 32;
+
+/// Time without a packet, besides a round trip, after which a peer is not waited for if another
+/// peer holds the entries. It covers three queries.
+const SILENCE: Duration = Duration::from_millis(250);
+
+/// What a peer has shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Answer {
+    Pending,
+    Holds,
+    /// Its limits refuse some of the entries.
+    Refuses,
+    /// It is leaving, or its process has ended.
+    Gone,
+}
+
+#[derive(Debug)]
+struct Peer {
+    life: LifeId,
+    answer: Answer,
+    /// It has the cluster's state, so it needs only what this node publishes.
+    is_synced: bool,
+    /// Its release keeps shared values.
+    keeps_shared: bool,
+    /// A `READABLE` has shown that it can read all the entries.
+    reads_all: bool,
+    /// Time of the first query.
+    queried: Time,
+    /// It was queried between two rounds.
+    is_confirming: bool,
+    /// A TCP connection shows whether its process still runs.
+    is_connecting: bool,
+    refused: Option<Time>,
+}
+
+impl Peer {
+    fn heard(&self, cx: &Context) -> Time {
+        let heard = cx.members.get(self.life).map(|member| member.peer.contact().heard);
+        heard.map_or(self.queried, |heard| heard.max(self.queried))
+    }
+
+    /// Whether it has yet to answer, and probably will.
+    fn is_awaited(&self, cx: &Context) -> bool {
+        let silence = SILENCE + cx.members.rtt(self.life).unwrap_or_default();
+        self.answer == Answer::Pending && cx.now < self.heard(cx) + silence
+    }
+
+    fn is_usable(&self, cx: &Context) -> bool {
+        self.answer == Answer::Holds || self.is_awaited(cx)
+    }
+}
+
+/// What a leaving node knows that others may have published.
+#[derive(Clone, Copy, Debug)]
+struct Knowledge {
+    shared: bool,
+    bans: bool,
+}
+
+impl Knowledge {
+    /// Whether a member probably knows the same.
+    fn is_known_to(self, cx: &Context, member: &Member) -> bool {
+        if self.shared {
+            return cx.store.mark_of(member.claim.nonce).is_some();
+        }
+        !self.bans || member.claim.stage == JoinStage::Synced
+    }
+}
+
+/// A flush in progress.
+#[derive(Debug)]
+pub(crate) struct Flush {
+    until: Time,
+    repeat_at: Time,
+    /// Sequence numbers of the entries that must outlive this node, ascending.
+    seqs: Vec<u64>,
+    knows: Knowledge,
+    /// This node has republished everything that it knows.
+    has_republished: bool,
+    peers: Vec<Peer>,
+    /// Members that are not queried yet, and whether each is synced; the best last.
+    reserve: Vec<(bool, LifeId)>,
+}
+
+fn outlives_owner(entry: &Entry) -> bool {
+    let is_handed_off = entry.key().starts_with(SHARED_PREFIX) || entry.key() == key::BANNED;
+    entry.key().starts_with(JOURNAL_PREFIX) || is_handed_off && !entry.head().deleted
+}
+
+/// Moves all writes so far into the log, and returns the numbers of those to flush.
+fn collect(cx: &mut Context) -> Vec<u64> {
+    local::drain_written(cx);
+    cx.members.local().log.shown().filter(|e| outlives_owner(e)).map(Entry::seq).collect()
+}
+
+fn may_hold(cx: &Context, member: &Member) -> bool {
+    member.is_present() && !cx.members.banned.contains(member.claim.life.id.as_str())
+}
+
+impl Flush {
+    /// Starts to flush, after the departure was announced. `None` if nothing can be lost.
+    pub(crate) fn start(cx: &mut Context) -> Option<Flush> {
+        debug_assert!(!cx.is_staying(), "a flush follows the announcement of the departure");
+        // Members ignore the values and journals of a banned member.
+        if cx.members.banned.contains(cx.members.local().claim.life.id.as_str()) {
+            return None;
+        }
+        // This takes the lock of shared values, so it waits for a write that began before `leave`.
+        let shared = cx.store.shared_size().0 > 0;
+        let knows = Knowledge { shared, bans: !cx.members.banned.is_empty() };
+        let seqs = collect(cx);
+        let peers = cx.members.others().filter(|(_, member)| may_hold(cx, member));
+        let mut reserve: Vec<_> = peers.map(|(life, m)| (knows.is_known_to(cx, m), life)).collect();
+        if seqs.is_empty() && reserve.iter().all(|(is_synced, _)| *is_synced) {
+            return None;
+        }
+        // Each node has another order, so that nodes that leave together use different peers.
+        reserve.sort_unstable_by_key(|(is_synced, life)| (*is_synced, life.0 ^ cx.me().0));
+        // At exit other threads may still write. A newer version would leave a gap in place of an
+        // entry, and a peer that holds the gap holds neither version.
+        cx.pace.flood.hold(true);
+        cx.store.flush.begin();
+        cx.log(Level::Debug, || format!("handoff: flushing {} entries", seqs.len()));
+        let (until, peers) = (cx.now + cx.settings.leave_timeout, Vec::new());
+        let has_republished = !knows.shared && !knows.bans;
+        let mut flush =
+            Flush { until, repeat_at: cx.now, seqs, knows, has_republished, peers, reserve };
+        flush.add_peers(cx);
+        Some(flush)
+    }
+
+    /// The watermark that proves all entries.
+    fn goal(&self) -> u64 {
+        self.seqs.last().copied().unwrap_or(0)
+    }
+
+    fn add_peers(&mut self, cx: &Context) {
+        let members = std::iter::from_fn(|| self.reserve.pop())
+            .filter(|(_, life)| cx.members.get(*life).is_some_and(|member| may_hold(cx, member)));
+        self.peers.extend(members.take(PEERS_MAX).map(|(is_synced, life)| Peer {
+            life,
+            answer: Answer::Pending,
+            is_synced,
+            keeps_shared: cx.store.mark_of(life).is_some(),
+            reads_all: false,
+            queried: cx.now,
+            is_confirming: false,
+            is_connecting: false,
+            refused: None,
+        }));
+        self.repeat_at = cx.now;
+    }
+
+    /// Handles the rows of a statement.
+    pub(crate) fn on_rows(&mut self, cx: &mut Context, sender: LifeId, rows: &[DigestRow]) {
+        let Some(at) = self.peers.iter().position(|peer| peer.life == sender) else { return };
+        let row_of = |life| rows.iter().find(|row| row.nonce == life);
+        let (goal, peer) = (self.goal(), &mut self.peers[at]);
+        if peer.answer != Answer::Pending {
+            return;
+        }
+        if row_of(sender).is_some_and(|row| row.status == MemberStatus::Left) {
+            peer.answer = Answer::Gone;
+            return;
+        }
+        let Some(own) = row_of(cx.me()).filter(|row| row.held.watermark >= goal) else { return };
+        let withholds = cx.members.get(sender).is_some_and(|m| m.peer.contact().withholds);
+        let is_proof = own.status == MemberStatus::Left && row_of(sender).is_some();
+        if is_proof && (peer.reads_all || !withholds) {
+            peer.answer = Answer::Holds;
+        } else if !std::mem::replace(&mut peer.is_confirming, true) {
+            self.query(cx, sender);
+        }
+    }
+
+    /// Handles `READABLE`.
+    pub(crate) fn on_readable(&mut self, sender: LifeId, readable: &Readable) {
+        let (first, goal) = (self.seqs.first().copied().unwrap_or(1), self.goal());
+        let Some(peer) = self.peers.iter_mut().find(|peer| peer.life == sender) else { return };
+        peer.keeps_shared = true;
+        let has_entry = |(from, to): &(u64, u64)| {
+            self.seqs.get(self.seqs.partition_point(|seq| seq <= from)).is_some_and(|seq| seq <= to)
+        };
+        if peer.answer == Answer::Pending && readable.refused.iter().any(has_entry) {
+            peer.answer = Answer::Refuses;
+        }
+        peer.reads_all = readable.range.0 < first && readable.range.1 >= goal;
+    }
+
+    /// Notes the result of a TCP connection.
+    pub(crate) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
+        let is_there =
+            |peer: &&mut Peer| cx.members.claim(peer.life).is_some_and(|c| c.address == to);
+        if matches!(reached, Reached::Refused | Reached::Other) {
+            self.peers.iter_mut().filter(is_there).for_each(|peer| peer.refused = Some(cx.now));
+        }
+    }
+
+    /// Whether this node must republish all shared values and bans, also those that other members
+    /// publish. True at most once; call [`Flush::on_republished`] afterwards.
+    ///
+    /// Example: C has just joined through B, and A and B leave together. A does not know C, so only
+    /// B can give it the values that A publishes.
+    pub(crate) fn must_republish(&mut self, cx: &Context) -> bool {
+        self.notice_departures(cx);
+        if !self.reserve.is_empty() && !self.peers.iter().any(|peer| peer.is_usable(cx)) {
+            self.add_peers(cx);
+        }
+        let mut usable = self.peers.iter().filter(|peer| peer.is_usable(cx)).peekable();
+        !self.has_republished && usable.peek().is_some() && usable.all(|peer| !peer.is_synced)
+    }
+
+    /// Adds the republished entries to the flush.
+    pub(crate) fn on_republished(&mut self, cx: &mut Context) {
+        let goal = self.goal();
+        (self.seqs, self.has_republished) = (collect(cx), true);
+        if self.goal() > goal {
+            self.repeat_at = cx.now;
+            for peer in &mut self.peers {
+                peer.reads_all = false;
+                if peer.answer == Answer::Holds {
+                    peer.answer = Answer::Pending;
+                }
+            }
+        }
+    }
+
+    fn notice_departures(&mut self, cx: &Context) {
+        for peer in self.peers.iter_mut().filter(|peer| peer.answer == Answer::Pending) {
+            // A firewall may refuse TCP although the member answers datagrams.
+            let has_ended = |at: Time| at + REFUSED_TIMEOUT <= cx.now && peer.heard(cx) < at;
+            if peer.refused.is_some_and(has_ended)
+                || !cx.members.get(peer.life).is_some_and(|member| may_hold(cx, member))
+            {
+                peer.answer = Answer::Gone;
+            }
+        }
+    }
+
+    /// Repeats the queries when they are due, or ends the flush. Returns whether it has ended.
+    pub(crate) fn advance(&mut self, cx: &mut Context) -> bool {
+        let is_pending = self.peers.iter().any(|peer| peer.answer == Answer::Pending);
+        let is_awaited = self.peers.iter().any(|peer| peer.is_awaited(cx));
+        let is_needless = self.seqs.is_empty() || self.holders().any(|peer| self.is_safe_at(peer));
+        if !is_pending || is_needless && !is_awaited || self.until <= cx.now {
+            self.end(cx);
+            return true;
+        }
+        if self.repeat_at <= cx.now {
+            self.repeat(cx);
+        }
+        cx.timers.hasten(Timer::Leave, self.repeat_at.min(self.until));
+        false
+    }
+
+    fn holders(&self) -> impl Iterator<Item = &Peer> {
+        self.peers.iter().filter(|peer| peer.answer == Answer::Holds)
+    }
+
+    /// The peers that hold the entries, but may not have been synced.
+    pub(crate) fn unsynced_holders(&self) -> impl Iterator<Item = LifeId> {
+        self.holders().filter(|peer| !peer.is_synced).map(|peer| peer.life)
+    }
+
+    fn is_safe_at(&self, holder: &Peer) -> bool {
+        holder.keeps_shared || !self.knows.shared
+    }
+
+    fn repeat(&mut self, cx: &mut Context) {
+        self.repeat_at = cx.now + REPEAT_INTERVAL;
+        let mut pending = Vec::new();
+        for peer in self.peers.iter_mut().filter(|peer| peer.answer == Answer::Pending) {
+            peer.is_confirming = false;
+            pending.push(peer.life);
+            if peer.heard(cx) + REPEAT_INTERVAL <= cx.now
+                && let Some(to) = cx.members.target(peer.life)
+                && !std::mem::replace(&mut peer.is_connecting, true)
+            {
+                cx.connect(to, self.until.since(cx.now));
+            }
+        }
+        pending.into_iter().for_each(|peer| self.query(cx, peer));
+    }
+
+    /// Queries a peer. Its answer also makes sync send the entries that it lacks.
+    fn query(&self, cx: &mut Context, peer: LifeId) {
+        let Some(to) = cx.members.target(peer) else { return };
+        inform::send_records(cx, to, &[cx.me()]);
+        cx.send(to, &Frame::ReadableQuery(self.seqs.first().map_or(0, |first| first - 1)));
+        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me(), peer]));
+    }
+
+    fn end(&self, cx: &mut Context) {
+        let holders: Vec<LifeId> = self.holders().map(|peer| peer.life).collect();
+        let failure = if holders.is_empty() { self.failure(cx) } else { None };
+        if let Some(why) = &failure {
+            cx.warn_now("leave", Status::Timeout, why.clone());
+        } else if !holders.is_empty() {
+            cx.log(Level::Debug, || format!("handoff: flushed to {}", labels(cx, &holders)));
+            if !self.holders().any(|peer| self.is_safe_at(peer)) {
+                keepers::warn(cx);
+            }
+        }
+        cx.store.end_flush(failure);
+    }
+
+    /// Why entries may be lost if no peer has confirmed the handoff. `None` if nobody stays, or if
+    /// a member that may stay had received them earlier.
+    fn failure(&self, cx: &Context) -> Option<String> {
+        let answer = |life| self.peers.iter().find(|peer| peer.life == life).map(|p| p.answer);
+        let may_stay = |(life, member): &(LifeId, &Member)| {
+            is_cut_off(&member.claim) || may_hold(cx, member) && answer(*life) != Some(Answer::Gone)
+        };
+        let staying: Vec<LifeId> =
+            cx.members.others().filter(may_stay).map(|(life, _)| life).collect();
+        let held = |life: &LifeId| proof::held_by(cx, *life).map_or(0, |held| held.watermark);
+        let most = staying.iter().map(held).max().filter(|most| *most < self.goal())?;
+        let missing = self.seqs.len() - self.seqs.partition_point(|seq| *seq <= most);
+        let names = labels(cx, &staying);
+        let cause = if staying.iter().all(|life| answer(*life) == Some(Answer::Refuses)) {
+            format!("the limits of {names} refuse them; give all members the same limits")
+        } else {
+            let timeout = cx.settings.leave_timeout.as_secs_f64();
+            format!(
+                "{names} did not confirm them within {timeout} s; check the network, or raise \
+                 leave_timeout"
+            )
+        };
+        Some(format!("{missing} shared values, journal entries or ban lists may be lost: {cause}"))
+    }
+}

@@ -1,0 +1,303 @@
+//! Handoff: shared values, journals and bans outlive a member that leaves or dies.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster_gossip::config::settings::Settings;
+use cluster_gossip::engine::Outcome;
+use cluster_gossip::model::event::{Level, kind};
+use cluster_gossip::model::keys::key;
+use cluster_gossip::model::{Held, Holders, MemberStatus};
+use cluster_gossip::wire::frame::{DigestRow, Frame, Purpose, Statement};
+use gossip_sim::checks::journals::JOURNAL;
+use gossip_sim::checks::shared::{read, write};
+use gossip_sim::faults::forge::{Forger, raw, record_of};
+use gossip_sim::run::{MS, SECOND, all_hold, cluster, converge, seeds};
+use gossip_sim::world::{Latency, Network, World};
+
+use crate::helpers::{deployment, noise, subscribe, texts_of, warnings};
+
+/// A settled cluster whose engines check their invariants after each step. Messages that are under
+/// way when their sender ends are lost.
+fn settled(seed: u64, members: usize, change: impl FnOnce(&mut Settings)) -> World {
+    let mut world = deployment(seed);
+    (world.invariants, world.net.shared) = (true, true);
+    change(&mut world.base);
+    cluster(&mut world, members);
+    converge(&mut world, seed, 20 * SECOND);
+    world.run(6 * SECOND);
+    world
+}
+
+fn share(world: &mut World, node: usize, key: &str, size: usize) -> u64 {
+    write(world, node, key, Some((&noise(size, size), None))).unwrap()
+}
+
+/// Runs until the nodes have left. Returns whether all report success, and the time it took.
+fn await_left(world: &mut World, nodes: &[usize]) -> (bool, Duration) {
+    let start = world.now;
+    let result = |world: &World, node: &usize| world.nodes[*node].store.leave_result();
+    assert!(world.run_until(90 * SECOND, MS, |w| nodes.iter().all(|n| result(w, n).is_some())));
+    assert_eq!(world.violations, [""; 0]);
+    (nodes.iter().all(|node| result(world, node) == Some(true)), world.now.since(start))
+}
+
+fn leave(world: &mut World, nodes: &[usize]) -> (bool, Duration) {
+    nodes.iter().for_each(|node| world.leave(*node));
+    await_left(world, nodes)
+}
+
+/// Number of shared keys at a node, whether it is synced or not.
+fn stored(world: &World, node: usize) -> usize {
+    world.nodes[node].store.shared_size().0
+}
+
+#[test]
+fn writes_right_before_leaving_reach_all_members() {
+    let writes = [(1, 100), (1, 5000), (1, 1_000_000), (300, 1000)];
+    for (seed, (count, size)) in seeds(16).into_iter().zip(writes.into_iter().cycle()) {
+        let mut world = settled(seed, 3, |s| s.leave_timeout = 30 * SECOND);
+        world.net.loss = if seed < 8 { 0.0 } else { 0.1 };
+        for n in 0..count {
+            share(&mut world, 2, &format!("k{n}"), size);
+            world.append(2, 1000, size).unwrap();
+        }
+        assert!(leave(&mut world, &[2]).0, "seed {seed}");
+        world.run(60 * SECOND);
+        for node in [0, 1] {
+            let journal = world.nodes[node].store.read_journal(world.now, "m2", JOURNAL, 0, 1000);
+            assert_eq!((read(&world, node).len(), journal.len()), (count, count), "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn flush_on_a_slow_link_completes_or_reports_the_loss() {
+    for (seed, timeout) in seeds(3).into_iter().zip([30 * SECOND, SECOND, Duration::ZERO]) {
+        let mut world = settled(seed, 3, |s| s.leave_timeout = timeout);
+        world.net = Network { latency: Latency::constant(40 * MS), bandwidth: 250e3, ..world.net };
+        share(&mut world, 2, "k", 1_000_000);
+        let (is_ok, took) = leave(&mut world, &[2]);
+        world.run(5 * SECOND);
+        let warned = warnings(&world, 2).concat();
+        assert_eq!(is_ok, timeout == 30 * SECOND, "seed {seed}: {warned}");
+        assert_eq!(is_ok, stored(&world, 0) == 1, "seed {seed}");
+        assert_eq!(is_ok, !warned.contains("raise leave_timeout"), "seed {seed}: {warned}");
+        assert!(took <= timeout + MS, "seed {seed}: {took:?}");
+        assert!(all_hold(&world, "m2", MemberStatus::Left), "seed {seed}");
+    }
+}
+
+#[test]
+fn peer_that_leaves_too_is_not_a_safe_holder() {
+    for seed in seeds(24) {
+        let mut world = settled(seed, 4, |s| s.leave_timeout = 30 * SECOND);
+        // The only member that stays gets nothing for a while.
+        world.pause(0, SECOND);
+        for node in 1..4 {
+            share(&mut world, node, &format!("k{node}"), 100_000);
+        }
+        for node in 1..4 {
+            world.leave(node);
+            world.run(MS * (seed * seed) as u32);
+        }
+        assert!(await_left(&mut world, &[1, 2, 3]).0, "seed {seed}");
+        world.run(20 * SECOND);
+        assert_eq!(read(&world, 0).len(), 3, "seed {seed}");
+    }
+}
+
+#[test]
+fn nobody_waits_for_the_timeout_if_all_leave_or_one_is_silent() {
+    for (seed, members) in seeds(12).into_iter().zip([1, 2, 3, 8].into_iter().cycle()) {
+        let mut world = settled(seed, members, |s| s.leave_timeout = 60 * SECOND);
+        let all: Vec<usize> = (0..members).collect();
+        all.iter().for_each(|node| _ = share(&mut world, *node, &format!("k{node}"), 100_000));
+        let (is_ok, took) = leave(&mut world, &all);
+        assert!(is_ok && took < SECOND, "seed {seed}: {took:?}");
+    }
+    let mut world = settled(0, 4, |s| s.leave_timeout = 60 * SECOND);
+    world.lose_host(0);
+    share(&mut world, 3, "k", 100_000);
+    let (is_ok, took) = leave(&mut world, &[3]);
+    assert!(is_ok && took < SECOND && stored(&world, 1) == 1, "{took:?}");
+}
+
+#[test]
+fn leave_warns_only_of_writes_that_no_member_has() {
+    for has_new_write in [false, true] {
+        let mut world = settled(0, 3, |_| ());
+        share(&mut world, 2, "old", 10);
+        world.run(5 * SECOND);
+        world.partition(&[2]);
+        if has_new_write {
+            share(&mut world, 2, "new", 10);
+        }
+        assert!(!leave(&mut world, &[2]).0);
+        let warned = warnings(&world, 2).concat();
+        assert_eq!(warned.contains("1 shared values, journal"), has_new_write, "{warned}");
+    }
+}
+
+#[test]
+fn leave_reports_a_value_that_the_other_members_refuse() {
+    let mut world = settled(0, 1, |s| s.leave_timeout = 60 * SECOND);
+    world.start("small", &[0], |s| s.max_value_size = 2000);
+    world.run(6 * SECOND);
+    share(&mut world, 0, "k", 5000);
+    let (is_ok, took) = leave(&mut world, &[0]);
+    let warned = warnings(&world, 0).concat();
+    assert!(!is_ok && took < SECOND && warned.contains("refuse them"), "{took:?}: {warned}");
+}
+
+/// As in a reload of all workers. The new member may know only one of the old members.
+#[test]
+fn member_that_has_just_joined_gets_all_values_and_bans() {
+    for seed in seeds(24) {
+        let mut world = settled(seed, 3, |s| s.leave_timeout = 30 * SECOND);
+        for node in 0..3 {
+            share(&mut world, node, &format!("k{node}"), 300_000);
+            world.call(node, |engine, now| engine.ban(now, &format!("x{node}"))).unwrap();
+        }
+        world.run(2 * SECOND);
+        world.net.bandwidth = 10e6;
+        let new = world.start("new", &[0], |_| ());
+        let has_joined = |world: &World| world.nodes[new].store.members.present() > 1;
+        assert!(world.run_until(SECOND, MS / 10, has_joined));
+        world.run(MS / 4 * seed as u32);
+        (0..3).for_each(|node| world.leave(node));
+        let is_synced = |world: &World| world.nodes[new].store.is_synced();
+        assert!(world.run_until(30 * SECOND, MS, is_synced), "seed {seed}");
+        assert_eq!(read(&world, new).len(), 3, "seed {seed}");
+        await_left(&mut world, &[0, 1, 2]);
+        world.run(world.base.departed_grace + 10 * SECOND);
+        assert_eq!(world.nodes[new].engine.bans().len(), 3, "seed {seed}");
+    }
+}
+
+/// The first successors are dead, so the values and bans have no publisher when the node leaves.
+#[test]
+fn leaving_member_hands_off_what_it_holds_for_others() {
+    for seed in seeds(8) {
+        let mut world = settled(seed, 5, |s| s.departed_grace = 3 * SECOND);
+        world.partition(&[0]);
+        (0..20).for_each(|n| _ = share(&mut world, 4, &format!("k{n}"), 100));
+        world.call(4, |engine, now| engine.ban(now, "x")).unwrap();
+        world.run(100 * MS);
+        [2, 3].into_iter().for_each(|node| world.lose_host(node));
+        leave(&mut world, &[4]);
+        world.heal();
+        assert!(leave(&mut world, &[1]).1 <= SECOND + MS, "seed {seed}");
+        world.run(60 * SECOND);
+        let kept = (read(&world, 0).len(), world.nodes[0].engine.bans().len());
+        assert_eq!(kept, (20, 1), "seed {seed}");
+    }
+}
+
+#[test]
+fn ban_lasts_while_any_member_that_knows_it_runs() {
+    for seed in seeds(6) {
+        let mut world = settled(seed, 12, |s| s.departed_grace = SECOND);
+        for node in 2..12 {
+            world.call(node, |engine, now| engine.ban(now, &format!("x{node}"))).unwrap();
+        }
+        world.run(SECOND);
+        (2..12).for_each(|node| if seed < 3 { world.kill(node) } else { world.lose_host(node) });
+        let has_gap = |w: &World| [0, 1].iter().any(|n| w.nodes[*n].engine.bans().len() != 10);
+        assert!(!world.run_until(90 * SECOND, 50 * MS, has_gap), "seed {seed}");
+        let late = world.start("late", &[0], |_| ());
+        world.run(SECOND);
+        assert_eq!(world.nodes[late].engine.bans().len(), 10, "seed {seed}");
+        assert_eq!(world.violations, [""; 0], "seed {seed}");
+    }
+}
+
+#[test]
+fn one_successor_republishes_bans_and_logs_it() {
+    let mut world = settled(0, 6, |s| s.log_level = Some(Level::Debug));
+    world.call(5, |engine, now| engine.ban(now, "x")).unwrap();
+    world.run(SECOND);
+    let logs: Vec<_> = (0..5).map(|node| subscribe(&world, node, kind::LOG)).collect();
+    world.kill(5);
+    world.run(10 * SECOND);
+    assert_eq!(world.nodes[0].store.get(world.now, None, key::BANNED, false).len(), 1);
+    let lines = logs.iter().flat_map(|log| texts_of(&world, log));
+    assert_eq!(lines.filter(|line| line.starts_with("handoff: republished 1 bans")).count(), 1);
+}
+
+#[test]
+fn lone_member_keeps_its_bans_across_a_long_sleep() {
+    let mut world = settled(0, 1, |_| ());
+    world.call(0, |engine, now| engine.ban(now, "x")).unwrap();
+    let slept = 2 * world.base.departed_record;
+    world.call(0, |engine, now| engine.handle_sleep(now, slept));
+    assert_eq!(world.nodes[0].engine.bans().len(), 1);
+}
+
+#[test]
+fn expiring_values_do_not_delay_a_join() {
+    for seed in seeds(2) {
+        let mut world = settled(seed, 5, |_| ());
+        let mut written = 0;
+        let mut step = |world: &mut World| {
+            written += 1;
+            write(world, 0, &format!("session/{written}"), Some((b"v", Some(SECOND)))).unwrap();
+            world.run(2 * MS);
+        };
+        (0..1000).for_each(|_| step(&mut world));
+        for id in ["x", "y", "z"] {
+            let new = world.start(id, &[0], |_| ());
+            let is_synced = (0..500).any(|_| {
+                step(&mut world);
+                world.nodes[new].store.is_synced()
+            });
+            assert!(is_synced, "seed {seed}: {id}");
+            world.kill(new);
+        }
+        assert_eq!(world.violations, [""; 0], "seed {seed}");
+    }
+}
+
+/// Answers as member 1 would in a release without shared values: it holds all entries of member 0,
+/// but publishes no mark and ignores `READABLE_QUERY`.
+fn acknowledge_as_older_member(world: &mut World) {
+    let row = |node: usize| DigestRow {
+        nonce: world.nodes[node].nonce,
+        incarnation: record_of(world, node).incarnation,
+        status: if world.nodes[node].leaving { MemberStatus::Left } else { MemberStatus::Alive },
+        held: Held { watermark: world.nodes[node].store.last_seq(), above: Vec::new() },
+        floor: 0,
+        reset: None,
+        part: None,
+        asked: false,
+    };
+    let statement = Frame::Statement(Statement::of_rows(Purpose::Inform, vec![row(0), row(1)]));
+    Forger::member(world, 1).send(world, 0, &[raw(&statement)]);
+}
+
+#[test]
+fn write_that_only_older_members_hold_gives_a_warning() {
+    for (is_older, leaves) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut world = settled(0, 2, |_| ());
+        if is_older {
+            world.pause(1, 10 * SECOND);
+        }
+        let (seq, outcome) = (share(&mut world, 0, "k", 10), Outcome::default());
+        let watch = Arc::clone(&outcome);
+        world
+            .call(0, |engine, now| engine.add_delivery(now, 1, (seq, Holders::All), watch))
+            .unwrap();
+        for step in 0..12 {
+            if is_older && world.nodes[0].running() {
+                acknowledge_as_older_member(&mut world);
+            }
+            world.run(100 * MS);
+            if leaves && step == 0 {
+                world.leave(0);
+            }
+        }
+        assert_eq!(outcome.get(), Some(&None));
+        let warned = warnings(&world, 0).concat();
+        assert_eq!(warned.contains("no other member will keep"), is_older, "{leaves}: {warned}");
+    }
+}
