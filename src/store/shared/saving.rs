@@ -70,10 +70,13 @@ impl Store {
         }
     }
 
-    /// Whether another save is needed: values have changed, or the last save has failed.
+    /// Whether another save is needed: values have changed, the last save has failed, or a caller
+    /// waits for one.
     pub(crate) fn needs_save(&self) -> bool {
         let progress = self.shared.saving.progress.lock();
-        self.shared.saving.is_dirty.load(Ordering::SeqCst) || progress.failure.is_some()
+        self.shared.saving.is_dirty.load(Ordering::SeqCst)
+            || progress.failure.is_some()
+            || progress.awaited > progress.begun
     }
 
     /// Whether a caller waits for a save that has not begun.
@@ -152,8 +155,8 @@ impl Store {
         let has_peer = self.members.find_address(|_| true).is_some();
         if !has_peer && !self.shared.saving.has_warned.swap(true, Ordering::Relaxed) {
             let text = format!(
-                "this node is the last member that holds {count} shared values, and they are lost \
-                 when it stops; set shared_file to keep them"
+                "this node is the last member that holds the shared values (keys: {count}), and \
+                 they are lost when it stops; set shared_file to keep them"
             );
             self.warn_shared("shared_file", Status::BadSetting, &text);
         }

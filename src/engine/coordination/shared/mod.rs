@@ -252,6 +252,17 @@ impl Carrier {
         self.doubt.as_ref().is_some_and(|doubt| doubt.covers(cx, version))
     }
 
+    /// Deletes this node's copy of a key that has no winner here. A tombstone that the index had no
+    /// room for first gets time to spread; otherwise the other members would keep the value.
+    fn withdraw(&mut self, cx: &Context, key: &str, own: &Entry) {
+        let due = own.head().received + LINGER;
+        if cx.now < due && carried_rank(own, cx.now).is_some_and(|(_, _, deleted)| deleted) {
+            self.agenda.hasten(key, due);
+        } else {
+            let _ = cx.store.put_down(cx.now, own);
+        }
+    }
+
     /// The copies of a key that carriers have.
     fn present_copies(&mut self, cx: &Context, key: &str) -> Vec<Entry> {
         let mut copies = cx.store.shared_copies(key);
@@ -279,7 +290,7 @@ impl Carrier {
         let (own, orphaned) = (copies.iter().find(is_own), self.orphans.remove(key));
         let was_urgent = self.urgent.remove(key);
         let Some(winner) = winner else {
-            return own.into_iter().for_each(|own| _ = cx.store.put_down(now, own));
+            return own.into_iter().for_each(|own| self.withdraw(cx, key, own));
         };
         if !can_write(cx) {
             return;
