@@ -3,6 +3,7 @@
 package clustergossip
 
 import (
+	"context"
 	"runtime"
 	"strings"
 )
@@ -15,6 +16,26 @@ import (
 // setting max_shared_size.
 func (n *Node) Share(key string, value Value, options ...SetOption) (uint64, error) {
 	return n.write(key, value, options, true)
+}
+
+// ShareDefault writes a default: a shared value that loses to every real write or deletion of the
+// key, earlier or later. It does nothing if the key has a value or was deleted. A node that is not
+// synced yet accepts the default, and writes it when it is.
+//
+// It returns a sequence number for [Node.WaitHeld] if the call has published the value, or else 0.
+// It fails like [Node.Share], but never with ErrNotReady.
+func (n *Node) ShareDefault(key string, value Value) (uint64, error) {
+	defer runtime.KeepAlive(n)
+	return n.id.set(key, value, 0, shareDefault, true)
+}
+
+// WaitSaved waits until the shared values that the node holds now are in its shared_file. Without
+// this call, the node saves shortly after each change, and when it leaves or closes.
+//
+// It fails with ErrNoResources if the save fails, as on a full disk, with ErrBadSetting if the node
+// has no file, and with an error that wraps the context's if the context ends first.
+func (n *Node) WaitSaved(ctx context.Context) error {
+	return n.await(ctx, waitSaved, 0)
 }
 
 // Unshare deletes a shared value, whoever has written it, and returns a sequence number for

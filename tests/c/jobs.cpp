@@ -2,6 +2,7 @@
 #include "cluster_gossip.hpp"
 
 #include <atomic>
+#include <filesystem>
 #include <thread>
 
 #include "jobs.h"
@@ -191,6 +192,22 @@ TEST(shared_values_are_written_read_and_viewed) {
     CHECK_SOON(!*a.try_get_shared("f/xy"));
 }
 
+TEST(saved_value_survives_a_restart_and_beats_a_default) {
+    std::string folder = (std::filesystem::temp_directory_path() / "jobs-XXXXXX").string();
+    CHECK(mkdtemp(folder.data()) != nullptr);
+    const std::string path = folder + "/shared";
+    {
+        auto first = *cg::node::try_open({{"bind", "127.0.0.1:0"}, {"shared_file", path}});
+        CHECK(first.try_share("limit", 20) && *first.try_wait_saved(patience));
+        auto second = *cg::node::try_open({{"bind", "127.0.0.1:0"}, {"shared_file", path}});
+        CHECK(*second.try_share_default("limit", 10) == 0);
+        CHECK(*second.try_share_default("other", 10) != 0);
+        CHECK((*second.try_get_shared("limit"))->integer() == 20);
+    }
+    std::filesystem::remove_all(folder);
+    CHECK(fails(open("a").try_wait_saved(patience), GOSSIP_ERR_BAD_SETTING, "shared_file"));
+}
+
 TEST(errors_name_the_argument) {
     const auto invalid = GOSSIP_ERR_INVALID_ARGUMENT;
     auto node = open("a");
@@ -253,6 +270,7 @@ int main() {
     RUN(lost_term_stays_over_while_its_candidate_leads_again);
     RUN(end_of_the_node_ends_term_and_waits);
     RUN(shared_values_are_written_read_and_viewed);
+    RUN(saved_value_survives_a_restart_and_beats_a_default);
     RUN(errors_name_the_argument);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(throwing_forms_work_and_an_exception_resigns);

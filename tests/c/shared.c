@@ -165,11 +165,30 @@ TEST(bad_arguments_change_nothing) {
     CHECK_OK(gossip_close(node));
 }
 
+TEST(default_waits_for_the_sync_and_has_no_ttl) {
+    gossip_node seed;
+    const gossip_node node = open_with("a", ""), waiting = open_unsynced(&seed);
+    CHECK_OK(share(waiting, "k", "early", 0, GOSSIP_SHARE_DEFAULT));
+    CHECK(seq == 0);
+    CHECK_REFUSED(share(node, "k", "1", 1000, GOSSIP_SHARE_DEFAULT), GOSSIP_ERR_INVALID_ARGUMENT,
+                  "TTL");
+    CHECK_OK(share(node, "k", "1", 0, GOSSIP_SHARE_DEFAULT));
+    CHECK_OK(wait_held(node));
+    CHECK_OK(share(node, "k", "2", 0, GOSSIP_SHARE_DEFAULT));
+    CHECK_TEXT(table(node, ""), "k=1@a;");
+    CHECK_REFUSED(gossip_wait_saved(node, 0, message, sizeof message), GOSSIP_ERR_BAD_SETTING,
+                  "shared_file");
+    CHECK_OK(gossip_close(waiting));
+    CHECK_OK(gossip_close(seed));
+    CHECK_OK(gossip_close(node));
+}
+
 int main(void) {
     RUN(last_write_wins_and_outlives_its_writer);
     RUN(type_time_to_live_and_flag_apply);
     RUN(view_has_one_row_for_a_key);
     RUN(unsynced_node_neither_reads_nor_writes);
     RUN(bad_arguments_change_nothing);
+    RUN(default_waits_for_the_sync_and_has_no_ttl);
     return check_end();
 }

@@ -101,10 +101,27 @@ public:
 
     /// Writes a value that belongs to the cluster: the last writer wins, and the value stays when
     /// its writer is gone. Otherwise like try_set, but keys are of another space and have up to 246
-    /// bytes. All four calls fail with GOSSIP_ERR_NOT_READY while the node is not synced.
+    /// bytes. Reads, writes and deletions fail with GOSSIP_ERR_NOT_READY until the node is synced.
     template <class V>
     result<std::uint64_t> try_share(std::string_view key, const V &content, set_options how = {}) {
         return set_view(key, detail::view_of(content), how, true);
+    }
+    /// Writes a default: a shared value that loses to every real write or deletion of the key. Does
+    /// nothing if the key has a value or was deleted. A node that is not synced yet accepts the
+    /// default, and writes it when it is. Returns 0 unless the call has published the value.
+    template <class V>
+    result<std::uint64_t> try_share_default(std::string_view key, const V &content) {
+        return set_view(key, detail::view_of(content), {}, true, GOSSIP_SHARE_DEFAULT);
+    }
+    /// Waits until the shared values that this node holds now are in its shared_file. False if the
+    /// timeout passes first. GOSSIP_ERR_NO_RESOURCES if the save fails, as on a full disk;
+    /// GOSSIP_ERR_BAD_SETTING if the node has no file.
+    result<bool> try_wait_saved(milliseconds timeout) const {
+        char message[GOSSIP_ERRBUF];
+        const auto status =
+            gossip_wait_saved(self(), detail::timeout(timeout), message, sizeof message);
+        if (status == GOSSIP_OK || status == GOSSIP_ERR_TIMEOUT) return status == GOSSIP_OK;
+        return error(status, message);
     }
     /// Deletes a shared value, whoever has written it. Returns a sequence number for wait_held.
     /// GOSSIP_ERR_NOT_FOUND if there is none.
@@ -209,6 +226,11 @@ public:
     std::uint64_t share(std::string_view key, const V &content, set_options how = {}) {
         return try_share(key, content, how).value();
     }
+    template <class V>
+    std::uint64_t share_default(std::string_view key, const V &content) {
+        return try_share_default(key, content).value();
+    }
+    bool wait_saved(milliseconds timeout) const { return try_wait_saved(timeout).value(); }
     std::uint64_t unshare(std::string_view key) { return try_unshare(key).value(); }
     maybe_entry get_shared(std::string_view key) const { return try_get_shared(key).value(); }
     entries get_shared_prefix(std::string_view prefix) const {
@@ -232,10 +254,10 @@ private:
     }
 
     result<std::uint64_t> set_view(std::string_view key, const value_view &view,
-                                   set_options options, bool is_shared) {
+                                   set_options options, bool is_shared, std::uint32_t flags = 0) {
         const auto put_plain = is_shared ? gossip_share_plain : gossip_set_plain;
         const auto put_typed = is_shared ? gossip_share : gossip_set_with;
-        const std::uint32_t flags = options.if_changed ? GOSSIP_SET_IF_CHANGED : 0;
+        if (options.if_changed) flags |= GOSSIP_SET_IF_CHANGED;
         const std::int64_t ttl = options.ttl.limit().count();
         if (ttl < 0)
             return error(GOSSIP_ERR_INVALID_ARGUMENT,

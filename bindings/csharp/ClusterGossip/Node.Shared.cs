@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
 using ClusterGossip.Interop;
 
 namespace ClusterGossip
@@ -14,13 +16,46 @@ namespace ClusterGossip
         /// <see cref="SetValue{T}"/>.
         /// </summary>
         /// <returns>A sequence number for <see cref="WaitHeld"/>.</returns>
-        public unsafe ulong Share<T>(string key, T value, TimeSpan? ttl = null,
-            bool ifChanged = false)
+        public ulong Share<T>(string key, T value, TimeSpan? ttl = null, bool ifChanged = false) =>
+            WriteShared(key, value, ttl, ifChanged ? Constants.SetIfChanged : 0);
+
+        /// <summary>
+        /// Writes a default: a shared value that loses to every real write or deletion of the key,
+        /// earlier or later. Does nothing if the key has a value or was deleted. A node that is not
+        /// synced yet accepts the default, and writes it when it is.
+        /// </summary>
+        /// <returns>
+        /// A sequence number for <see cref="WaitHeld"/> if the call has published the value.
+        /// </returns>
+        public ulong? ShareDefault<T>(string key, T value)
+        {
+            ulong seq = WriteShared(key, value, null, Constants.ShareDefault);
+            return seq == 0 ? (ulong?)null : seq;
+        }
+
+        /// <summary>
+        /// Waits until the shared values that this node holds now are in its <c>shared_file</c>.
+        /// Without this call, the node saves shortly after each change, and when it leaves or
+        /// closes. The arguments are as in <see cref="WaitSynced"/>.
+        /// </summary>
+        /// <exception cref="GossipException">
+        /// <see cref="GossipStatus.NoResources"/>: the save has failed, as on a full disk.
+        /// <see cref="GossipStatus.BadSetting"/>: the node has no file.
+        /// </exception>
+        public void WaitSaved(TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default) =>
+            Wait(Constants.WaitSaved, 0, timeout, cancellationToken);
+
+        /// <summary>Like <see cref="WaitSaved"/>, without blocking a thread.</summary>
+        public Task WaitSavedAsync(TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default) =>
+            WaitAsync(Constants.WaitSaved, 0, timeout, cancellationToken);
+
+        private unsafe ulong WriteShared<T>(string key, T value, TimeSpan? ttl, uint flags)
         {
             NotNull(value);
             NewValue made = NewValue.Of(
                 Codecs.IsRegistered(typeof(T)) ? Codecs.ToMessage(value) : (object)value!, Codecs);
-            uint flags = ifChanged ? Constants.SetIfChanged : 0;
             UIntPtr size = (UIntPtr)made.Content.Length, room = (UIntPtr)Constants.Errbuf;
             ulong seq;
             fixed (byte* k = Scratch.Current.Key(key, out int length), v = made.Content,

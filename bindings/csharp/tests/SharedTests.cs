@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Concurrent;
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
 
 namespace ClusterGossip.Tests
@@ -34,6 +35,25 @@ namespace ClusterGossip.Tests
             node.Share("key", new ReadOnlyMemory<byte>(new byte[] { 3 }));
             Check.Equal(new byte[] { 3 }, node.GetShared("key").Value);
 #endif
+        }
+
+        public void SavedValueSurvivesARestartAndBeatsADefault()
+        {
+            string folder = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
+            Directory.CreateDirectory(folder);
+            var settings = new NodeSettings { SharedFile = Path.Combine(folder, "shared") };
+            using (Node first = Open(settings))
+            {
+                first.Share("limit", 20);
+                first.WaitSaved(Patience);
+                using Node second = Open(settings);
+                Check.Equal(false, second.ShareDefault("limit", 10).HasValue);
+                Check.Equal(true, second.ShareDefault("other", 10).HasValue);
+                second.WaitSavedAsync(Patience).Wait();
+                Check.Equal(20, second.GetShared("limit").As<int>());
+                Check.Equal(10, second.GetShared("other").As<int>());
+            }
+            Directory.Delete(folder, true);
         }
 
         public void ValueStaysWhenItsWriterIsGone()
