@@ -11,7 +11,7 @@ use crate::no_access::explain;
 use crate::options::Access;
 use crate::output::{note, time};
 use crate::progress::Progress;
-use crate::sources::{is_option, lacks_name};
+use crate::sources::{self, is_option, lacks_name};
 
 /// Interval at which the progress is looked at.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -92,6 +92,19 @@ pub fn observer_and_spare(access: &Access) -> Outcome<(Node, Option<String>)> {
 pub fn member(access: &Access) -> Outcome<Node> {
     let Guest { config, spare } = member_settings(access)?;
     open(access, config, spare.as_deref())
+}
+
+/// Opens a member that uses the service's `shared_file`, as one more worker of the service would.
+pub fn saving_member(access: &Access) -> Outcome<Node> {
+    let mut service = sources::read_leniently(access, &[])?;
+    sources::apply_options(&mut service, access)?;
+    let path = service.get("shared_file")?;
+    if path.is_empty() {
+        let text = "--wait-saved needs a file: pass the service's --config, or -o shared_file=PATH";
+        return Err(Failure::Usage(text.into()));
+    }
+    let Guest { config, spare } = member_settings(access)?;
+    open(access, config.shared_file(path), spare.as_deref())
 }
 
 /// Opens a member that stays. With a `bind` of its own it may be the first of the seeds, which

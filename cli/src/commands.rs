@@ -14,7 +14,7 @@ use crate::look::Selection;
 use crate::members::MemberFilter;
 use crate::options::Options;
 use crate::owners::Question;
-use crate::share::NewValue;
+use crate::share::{NewValue, Saving};
 
 const AFTER_HELP: &str = "\
 Node settings are read from --config, then from environment variables such as
@@ -106,6 +106,8 @@ pub enum Command {
     Unshare {
         /// Key of the shared value.
         key: String,
+        #[command(flatten)]
+        saving: Saving,
     },
     /// Run a program on only one host at a time, using leader election.
     ///

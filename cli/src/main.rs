@@ -69,7 +69,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Snapshot { file } => look::snapshot(options, &mut out, file.as_deref()),
         Command::Set(entry) => change::set(options, &mut out, entry),
         Command::Share(new) => share::share(options, &mut out, new),
-        Command::Unshare { key } => share::unshare(options, &mut out, key),
+        Command::Unshare { key, saving } => share::unshare(options, &mut out, key, *saving),
         Command::Lead(job) => lead::run(options, job),
         Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
         Command::Unban(target) => change::ban(options, &mut out, target, None),

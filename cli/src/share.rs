@@ -7,7 +7,7 @@ use clap::Args;
 use cluster_gossip::{ErrorKind, Holders, Node, SetOptions};
 use serde_json::json;
 
-use crate::access::{member, witness};
+use crate::access::{member, saving_member, witness};
 use crate::change::value;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Kind, Options, duration};
@@ -40,52 +40,75 @@ pub struct NewValue {
     /// Time to live (TTL) of the value, such as 90s or 1h.
     #[arg(long = "for", visible_alias = "ttl", value_name = "TIME", value_parser = duration)]
     time: Option<Duration>,
+    /// Write a default, which changes nothing if the key has a value or was deleted.
+    #[arg(long, conflicts_with = "time")]
+    default: bool,
+    #[command(flatten)]
+    saving: Saving,
+}
+
+/// The option of `share` and `unshare` that makes a change durable.
+#[derive(Args, Clone, Copy, Debug)]
+pub struct Saving {
+    /// Also save the change to the shared_file of the settings, and wait until it is on disk.
+    #[arg(long)]
+    wait_saved: bool,
 }
 
 /// Writes a shared value.
 pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
     let value = value(new.kind, &new.value)?;
     let how = new.time.map_or_else(SetOptions::new, |time| SetOptions::new().ttl(time));
-    publish(options, &new.key, new.time, |node| node.share_with(&new.key, value, how))?;
-    let text = format!("{} is shared", escape(&new.key));
-    out.result(&text, &json!({ "key": new.key, "shared": true }))
+    let is_written =
+        publish(options, &new.key, (new.time, new.saving), |node| match new.default {
+            true => node.share_default(&new.key, value),
+            false => node.share_with(&new.key, value, how).map(Some),
+        })?;
+    let outcome = if is_written { "is shared" } else { "has a value or was deleted; unchanged" };
+    let text = format!("{} {outcome}", escape(&new.key));
+    out.result(&text, &json!({ "key": new.key, "shared": is_written }))
 }
 
 /// Deletes a shared value.
-pub fn unshare(options: &Options, out: &mut Output, key: &str) -> Outcome {
-    publish(options, key, None, |node| node.unshare(key))?;
+pub fn unshare(options: &Options, out: &mut Output, key: &str, saving: Saving) -> Outcome {
+    publish(options, key, (None, saving), |node| node.unshare(key).map(Some))?;
     let text = format!("{} is no longer shared", escape(key));
     out.result(&text, &json!({ "key": key, "shared": false }))
 }
 
-/// Makes a change as a member, and leaves when the others will keep it.
+/// Makes a change as a member, and leaves when the others will keep it. Returns whether
+/// `write` has changed something.
 fn publish(
     options: &Options,
     key: &str,
-    ttl: Option<Duration>,
-    write: impl FnOnce(&Node) -> cluster_gossip::Result<u64>,
-) -> Outcome {
+    (ttl, saving): (Option<Duration>, Saving),
+    write: impl FnOnce(&Node) -> cluster_gossip::Result<Option<u64>>,
+) -> Outcome<bool> {
     let (witness, timeout) = (witness(&options.access)?, options.access.timeout);
-    let node = member(&options.access)?;
+    let node = if saving.wait_saved { saving_member } else { member }(&options.access)?;
     let (own_id, former) = (node.id().to_owned(), copies(&witness, key)?);
     let written = Instant::now();
     let outcome = match write(&node) {
-        Ok(seq) => confirm(&node, seq, timeout),
+        Ok(Some(seq)) => confirm(&node, seq, timeout).map(|()| true),
+        Ok(None) => Ok(false),
         Err(e) if e.kind() == ErrorKind::NotFound => Err(Failure::NotFound(e.message().into())),
         Err(error) => Err(error.into()),
     };
+    let saved = if saving.wait_saved { node.wait_saved(Some(timeout)) } else { Ok(()) };
     let left = node.leave(None);
-    outcome.and(left.map_err(Failure::from))?;
+    let is_written = outcome?;
+    saved.map_err(|e| Failure::Other(format!("the change is shared, but not saved: {e}")))?;
+    left?;
     // A newcomer gets the change only from a member that carries it, and the next command of a
     // script is one. The change is safe already, so a late heir is no failure.
     let start = Instant::now();
-    while start.elapsed() < timeout && ttl.is_none_or(|ttl| written.elapsed() < ttl) {
+    while is_written && start.elapsed() < timeout && ttl.is_none_or(|ttl| written.elapsed() < ttl) {
         if copies(&witness, key)?.difference(&former).any(|(id, _)| *id != own_id) {
             break;
         }
         std::thread::sleep(LOOK_INTERVAL);
     }
-    Ok(())
+    Ok(is_written)
 }
 
 /// The members that carry a version of a key, with the sequence numbers of their copies.

@@ -70,6 +70,26 @@ fn until_status(witness: &Node, id: &str, status: MemberStatus) {
 }
 
 #[test]
+fn agent_keeps_shared_values_across_its_restart() {
+    let folder = Folder::new("agent-shared");
+    let file = folder.write("conf", &format!("shared_file={}", folder.path("shared")));
+    for is_restart in [false, true] {
+        let mut agent = Agent::start(&["--config", &file, "-c", "cli-agent-shared"]);
+        let started = agent.next("started");
+        let config = Config::new().cluster("cli-agent-shared").bind("127.0.0.1:0");
+        let node =
+            Node::open(&config.seeds([started["member"]["address"].as_str().unwrap()])).unwrap();
+        node.wait_synced(Some(LONG)).unwrap();
+        assert_eq!(node.get_shared("flag").unwrap().is_some(), is_restart);
+        let seq = node.share("flag", true).unwrap();
+        node.wait_held(seq, cluster_gossip::Holders::All, Some(LONG)).unwrap();
+        node.leave(Some(LONG)).unwrap();
+        signal(&agent.process, "-TERM");
+        assert_eq!(end(&mut agent.process).0, 0);
+    }
+}
+
+#[test]
 fn agent_is_a_seed_and_leaves_on_each_signal() {
     for name in ["-TERM", "-INT"] {
         let mut agent = Agent::start(&["-o", "id=seed", "--set", "motto=a=b"]);

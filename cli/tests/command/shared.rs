@@ -61,3 +61,30 @@ fn share_fails_if_no_member_can_inherit() {
         output.status.code() == Some(4) && why.contains("no other present member can inherit")
     });
 }
+
+#[test]
+fn default_changes_only_an_unset_key() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-default"));
+    let share = ["-a", &seed, "--timeout", "60", "--json", "share", "--default", "k"];
+    assert_eq!(json(&[&share[..], &["first"]].concat())["shared"], true);
+    assert_eq!(json(&[&share[..], &["second"]].concat())["shared"], false);
+    assert_eq!(a.get_shared("k").unwrap().unwrap().value(), Some("first".into()));
+    assert_eq!(failure(&[&share[..], &["third", "--for", "1h"]].concat()).0, 2);
+}
+
+#[test]
+fn file_of_a_service_is_used_only_with_wait_saved() {
+    let config = Config::new().cluster("cli-saved");
+    let ((_nodes, seed), folder) = (cluster(&config), Folder::new("saved"));
+    let path = folder.path("shared");
+    let file = folder.write("conf", &format!("shared_file={path}"));
+    let access = ["-a", &seed, "--timeout", "60", "--config", &file];
+    text(&[&access[..], &["share", "k", "1"]].concat());
+    assert!(!std::fs::exists(&path).unwrap());
+    text(&[&access[..], &["share", "k", "2", "--wait-saved"]].concat());
+    let restored = Node::open(&config.bind("127.0.0.1:0").shared_file(&path)).unwrap();
+    assert_eq!(restored.get_shared("k").unwrap().unwrap().value(), Some("2".into()));
+    restored.close().unwrap();
+    let (status, why) = failure(&["-a", &seed, "--timeout", "60", "unshare", "k", "--wait-saved"]);
+    assert!(status == 2 && why.contains("shared_file"), "{why}");
+}
