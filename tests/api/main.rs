@@ -23,6 +23,7 @@ mod sealed;
 mod serde;
 mod settings;
 mod shared;
+mod shared_file;
 mod test_cut;
 mod trace;
 mod version;

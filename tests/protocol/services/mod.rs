@@ -16,4 +16,5 @@ mod proofs;
 mod readiness;
 mod roster;
 mod shared;
+mod shared_file;
 mod topology;

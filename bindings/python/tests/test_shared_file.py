@@ -1,0 +1,158 @@
+"""Durable shared values: defaults, waiting for a save, exits, crashes and disk faults."""
+
+from __future__ import annotations
+
+import asyncio
+import fcntl
+import os
+import random
+import subprocess
+from pathlib import Path
+
+import cluster_gossip as cg
+import pytest
+from conftest import PATIENCE, Open, ending, program, run
+
+OPEN = """
+node = Node(cluster="durable", bind="127.0.0.1:0", shared_file=sys.argv[1])
+"""
+
+WORKER = (
+    OPEN
+    + """
+for count in range(10**9):
+    node.share(sys.argv[2], count)
+    node.wait_saved()
+    print(count)
+"""
+)
+
+
+def saved(path: Path) -> dict[str, object]:
+    with cg.Node(cluster="durable", bind="127.0.0.1:0", shared_file=str(path)) as node:
+        return {entry.key: entry.value for entry in node.shared_entries()}
+
+
+def test_default_yields_to_writes_and_deletions(open_node: Open, tmp_path: Path) -> None:
+    node = open_node(shared_file=str(tmp_path / "shared"))
+    assert node.share_default("limit", 10) is not None
+    assert node.share_default("limit", 11) is None
+    node.share("flag", True)
+    node.unshare("flag")
+    asyncio.run(node.wait_saved_async(PATIENCE))
+    node.close()
+    node = open_node(shared_file=str(tmp_path / "shared"))
+    assert node.share_default("flag", False) is None
+    assert {entry.key: entry.value for entry in node.shared_entries()} == {"limit": 10}
+
+
+def test_wait_without_a_file_names_the_setting(node: cg.Node) -> None:
+    with pytest.raises(cg.BadSettingError, match="shared_file"):
+        node.wait_saved(PATIENCE)
+
+
+@pytest.mark.parametrize("end", ["pass", "node.leave(); os._exit(0)", "node.close(); os._exit(0)"])
+def test_write_right_before_the_end_is_saved(tmp_path: Path, end: str) -> None:
+    run(f"{OPEN}\nnode.share('k', 'v')\n{end}", str(tmp_path / "shared"))
+    assert saved(tmp_path / "shared") == {"k": "v"}
+
+
+def kill_workers(path: Path, workers: int, kills: int) -> None:
+    seed = random.randrange(1 << 32)
+    print("seed", seed)
+    draw, confirmed = random.Random(seed), {}
+    running = {f"w{n}": program(WORKER, str(path), f"w{n}") for n in range(workers)}
+    try:
+        for number in range(workers, workers + kills):
+            key = draw.choice(sorted(running))
+            lines = [running[key].stdout.readline() for _ in range(draw.randint(1, 3))]
+            running[key].kill()
+            _, out, err = ending(running.pop(key))
+            assert err == ""
+            confirmed[key] = max(int(line) for line in lines + out.splitlines()[1:])
+            running[f"w{number}"] = program(WORKER, str(path), f"w{number}")
+    finally:
+        for process in running.values():
+            process.kill()
+            ending(process)
+    found = saved(path)
+    assert [key for key, count in confirmed.items() if found.get(key, -1) < count] == []
+    assert not list(path.parent.glob("*.broken*"))
+
+
+def test_killed_workers_lose_no_saved_write(tmp_path: Path) -> None:
+    kill_workers(tmp_path / "shared", workers=2, kills=2)
+
+
+@pytest.mark.slow
+def test_eight_workers_killed_200_times_lose_no_saved_write(tmp_path: Path) -> None:
+    kill_workers(tmp_path / "shared", workers=8, kills=200)
+
+
+@pytest.mark.slow
+def test_stuck_lock_fails_the_save_but_not_the_open(open_node: Open, tmp_path: Path) -> None:
+    with open(tmp_path / "shared.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        node = open_node(shared_file=str(tmp_path / "shared"))
+        node.share("k", 1)
+        with pytest.raises(cg.NoResourcesError, match="another process has held"):
+            node.wait_saved(PATIENCE)
+    node.wait_saved(PATIENCE)
+
+
+def in_small_file_system(folder: Path, code: str) -> None:
+    """Runs a program in a mount namespace of its own, where `folder` has room for 256 KiB."""
+    unshare = ["unshare", "-m" if os.getuid() == 0 else "-rm"]
+    mount = ["mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", str(folder)]
+    try:
+        subprocess.run([*unshare, *mount], check=True, capture_output=True)
+    except (OSError, subprocess.CalledProcessError) as error:
+        pytest.skip(f"no mount namespace: {error}")
+    start = f"""
+import subprocess
+from cluster_gossip import BadSettingError, NoResourcesError
+if len(sys.argv) == 2:
+    again = open("/proc/self/cmdline").read().split("\\0")[:-1]
+    os.execvp("unshare", {unshare} + again + ["inside"])
+subprocess.run({mount}, check=True)
+"""
+    status, out, err = ending(program(start + code, str(folder / "shared")))
+    assert (status, out) == (0, "done\n"), err
+
+
+def test_full_disk_is_reported_and_destroys_nothing(tmp_path: Path) -> None:
+    code = f"""{OPEN}
+node.share("old", 1)
+node.wait_saved()
+before = open(sys.argv[1], "rb").read()
+subprocess.run(["cp", "/dev/zero", sys.argv[1] + "-filler"], stderr=subprocess.DEVNULL)
+node.share("new", 2)
+try:
+    node.wait_saved()
+    sys.exit("the save has succeeded")
+except NoResourcesError as error:
+    assert "No space left" in str(error), error
+assert open(sys.argv[1], "rb").read() == before
+with Node(cluster="durable", bind="127.0.0.1:0", shared_file=sys.argv[1]) as second:
+    assert [entry.key for entry in second.shared_entries()] == ["old"]
+os.remove(sys.argv[1] + "-filler")
+node.wait_saved()
+node.close()
+{OPEN}
+assert [entry.key for entry in node.shared_entries()] == ["new", "old"]
+print("done")
+"""
+    in_small_file_system(tmp_path, code)
+
+
+def test_read_only_disk_fails_the_open(tmp_path: Path) -> None:
+    code = f"""{OPEN}
+node.close()
+subprocess.run(["mount", "-o", "remount,ro", os.path.dirname(sys.argv[1])], check=True)
+try:
+    {OPEN.strip()}
+except BadSettingError as error:
+    assert "Read-only" in str(error), error
+    print("done")
+"""
+    in_small_file_system(tmp_path, code)

@@ -1,0 +1,262 @@
+//! The shared values file with real nodes. bindings/python/tests/test_shared_file.py has the tests
+//! that need several processes.
+
+use std::fs;
+use std::time::Duration;
+
+use cluster_gossip::wire::shared_file::{Unreadable, decode, encode};
+use cluster_gossip::{Config, ErrorKind, Event, EventKinds, Filter, Node, SetOptions, Value};
+
+const LONG: Option<Duration> = Some(Duration::from_secs(60));
+
+/// A path in an empty directory, and settings with that path.
+fn prepare(name: &str) -> (String, Config) {
+    let directory = format!("{}/shared-file-{name}", env!("CARGO_TARGET_TMPDIR"));
+    let _ = fs::remove_dir_all(&directory);
+    fs::create_dir_all(&directory).unwrap();
+    let path = format!("{directory}/shared");
+    (path.clone(), Config::new().cluster("golden").bind("127.0.0.1:0").shared_file(path))
+}
+
+fn golden() -> Vec<u8> {
+    let hex: String = include_str!("../golden/shared-file-1.hex").split_whitespace().collect();
+    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
+}
+
+fn keys(node: &Node) -> Vec<String> {
+    node.get_shared_prefix("").unwrap().iter().map(|entry| entry.key().to_owned()).collect()
+}
+
+fn value(node: &Node, key: &str) -> Option<Value> {
+    node.get_shared(key).unwrap().and_then(|entry| entry.value())
+}
+
+/// The keys that have a value in a file.
+fn saved_keys(path: &str) -> Vec<String> {
+    let records = decode(&fs::read(path).unwrap()).unwrap().records;
+    records.into_iter().filter(|record| !record.deleted).map(|record| record.key).collect()
+}
+
+/// Closes a node, and returns its warnings about the file.
+fn close(node: Node) -> Vec<String> {
+    let changes = node.changes(Filter::new(EventKinds::WARNING)).unwrap();
+    node.close().unwrap();
+    let text = |event| match event {
+        Event::Warning(warning) => Some(warning.message().to_owned()),
+        _ => None,
+    };
+    changes.filter_map(text).filter(|text| text.contains("shared_file")).collect()
+}
+
+#[test]
+fn golden_file_opens_and_encodes_to_the_same_bytes() {
+    assert_eq!(encode(&decode(&golden()).unwrap()), golden());
+    let (path, config) = prepare("golden");
+    fs::write(&path, golden()).unwrap();
+    let node = Node::open(&config).unwrap();
+    assert_eq!(keys(&node), ["bytes", "default", "expiring", "flag"]);
+    assert_eq!(value(&node, "bytes"), Some(vec![0u8, 255].into()));
+    let flag = node.get_shared("flag").unwrap().unwrap();
+    assert_eq!((flag.value(), flag.member()), (Some(true.into()), "web-1"));
+    for gone in ["deleted", "expired"] {
+        assert_eq!(node.share_default(gone, 1).unwrap(), None, "{gone} is remembered");
+    }
+}
+
+#[test]
+fn close_and_leave_save_values_deletions_and_ttls() {
+    let (path, config) = prepare("restart");
+    let node = Node::open(&config).unwrap();
+    node.share("deleted", 1).unwrap();
+    node.wait_saved(LONG).unwrap();
+    node.unshare("deleted").unwrap();
+    node.share("kept", "text").unwrap();
+    node.share_with("lasting", 2, SetOptions::new().ttl(Duration::from_secs(3600))).unwrap();
+    node.share_with("passing", 3, SetOptions::new().ttl(Duration::from_millis(500))).unwrap();
+    assert_eq!(close(node), [""; 0]);
+
+    let node = Node::open(&config).unwrap();
+    crate::node::until("the TTL is over", || keys(&node) == ["kept", "lasting"]);
+    assert_eq!(value(&node, "kept"), Some("text".into()));
+    node.share("last", 4).unwrap();
+    node.leave(LONG).unwrap();
+    assert_eq!(saved_keys(&path), ["kept", "last", "lasting"]);
+    #[cfg(unix)]
+    assert_eq!(std::os::unix::fs::MetadataExt::mode(&fs::metadata(&path).unwrap()) & 0o777, 0o600);
+}
+
+#[test]
+fn change_is_saved_without_a_wait() {
+    let (path, config) = prepare("background");
+    let node = Node::open(&config).unwrap();
+    node.wait_saved(LONG).unwrap();
+    node.share("k", 1).unwrap();
+    crate::node::until("the file has it", || saved_keys(&path) == ["k"]);
+}
+
+#[test]
+fn nodes_on_one_path_merge_their_writes() {
+    let (_, config) = prepare("merge");
+    let (a, b) = (Node::open(&config).unwrap(), Node::open(&config).unwrap());
+    for (node, key, text) in [(&a, "a", "a"), (&a, "both", "old"), (&b, "both", "new")] {
+        node.share(key, text).unwrap();
+    }
+    b.close().unwrap();
+    a.close().unwrap();
+    let node = Node::open(&config).unwrap();
+    assert_eq!([value(&node, "a"), value(&node, "both")], [Some("a".into()), Some("new".into())]);
+}
+
+#[test]
+fn deletion_reaches_the_file_although_its_tombstone_was_dropped() {
+    let (path, config) = prepare("churn");
+    let node = Node::open(&config.max_shared_size(1024)).unwrap();
+    node.share("first", 1).unwrap();
+    node.wait_saved(LONG).unwrap();
+    node.unshare("first").unwrap();
+    for key in (0..200).map(|n| format!("k{n}")) {
+        node.share(&key, 1).and_then(|_| node.unshare(&key)).unwrap();
+    }
+    node.wait_saved(LONG).unwrap();
+    let records = decode(&fs::read(&path).unwrap()).unwrap().records;
+    let left: Vec<_> = records.iter().map(|record| (&*record.key, record.deleted)).collect();
+    assert_eq!(left, [("k197", true), ("k198", true), ("k199", true)]);
+}
+
+#[test]
+fn every_truncation_and_bit_flip_is_detected() {
+    let whole = golden();
+    for at in 0..whole.len() {
+        assert_eq!(decode(&whole[..at]), Err(Unreadable::Corrupt), "cut at {at}");
+        for bit in 0..8 {
+            let mut flipped = whole.clone();
+            flipped[at] ^= 1 << bit;
+            assert!(decode(&flipped).is_err(), "bit {bit} of byte {at}");
+        }
+    }
+}
+
+fn truncated_files_are_reported_and_kept(name: &str, step: usize) {
+    let ((path, config), whole) = (prepare(name), golden());
+    for (count, end) in (0..whole.len()).step_by(step).enumerate() {
+        fs::write(&path, &whole[..end]).unwrap();
+        let node = Node::open(&config).unwrap();
+        assert_eq!(keys(&node), [""; 0]);
+        let warnings = close(node);
+        assert!(matches!(&warnings[..], [w] if w.contains("corrupt")), "{end}: {warnings:?}");
+        let suffix = if count == 0 { String::new() } else { format!(".{}", count + 1) };
+        assert_eq!(fs::read(format!("{path}.broken{suffix}")).unwrap(), whole[..end]);
+        assert_eq!(saved_keys(&path), [""; 0]);
+    }
+}
+
+#[test]
+fn truncated_file_is_reported_and_kept() {
+    truncated_files_are_reported_and_kept("cut", 97);
+}
+
+#[test]
+#[ignore = "slow"]
+fn file_truncated_at_each_byte_is_reported_and_kept() {
+    truncated_files_are_reported_and_kept("cut-all", 1);
+}
+
+#[test]
+fn unusable_file_fails_the_open_and_stays_as_it_is() {
+    let (path, config) = prepare("unusable");
+    let directory = path.strip_suffix("/shared").unwrap();
+    let mut later = golden();
+    later["cluster-gossip shared values\n".len()] = 2;
+    let cases = [
+        (b"buy milk\n".to_vec(), config.clone(), "is not a shared values file"),
+        (later, config.clone(), "format version 2"),
+        (golden(), config.clone().cluster("other"), "belongs to the cluster \"golden\""),
+        (golden(), config.clone().max_keys_per_member(2), "max_keys_per_member is 2"),
+        (golden(), config.clone().max_value_size(1), "max_value_size is 1"),
+        (golden(), config.clone().shared_file(directory), "is a directory"),
+        (golden(), config.clone().shared_file(format!("{path}-none/x")), "cannot be written"),
+    ];
+    for (bytes, config, expected) in cases {
+        fs::write(&path, &bytes).unwrap();
+        let error = Node::open(&config).unwrap_err();
+        let is_clear = error.message().contains(expected) && error.message().contains(directory);
+        assert!(error.kind() == ErrorKind::BadSetting && is_clear, "{error}");
+        assert_eq!(fs::read(&path).unwrap(), bytes);
+        assert_eq!(fs::read_dir(directory).unwrap().count(), 1, "{expected}");
+    }
+}
+
+#[test]
+fn file_beyond_the_limit_opens_unless_the_limit_was_lowered() {
+    let (_, config) = prepare("limit");
+    let config = config.max_shared_size(2048);
+    // Like the sides of a partition, the nodes do not see each other's writes.
+    let nodes = ["a", "b"].map(|key| (key, Node::open(&config).unwrap()));
+    for (key, node) in nodes {
+        node.share(key, vec![0u8; 1500]).unwrap();
+        node.close().unwrap();
+    }
+    let error = Node::open(&config.clone().max_shared_size(2000)).unwrap_err();
+    assert!(error.message().contains("max_shared_size is 2000"), "{error}");
+    assert_eq!(keys(&Node::open(&config).unwrap()), ["a", "b"]);
+}
+
+#[test]
+fn file_follows_a_renamed_cluster() {
+    let (path, config) = prepare("rename");
+    fs::write(&path, golden()).unwrap();
+    let renamed = config.cluster("renamed");
+    Node::open(&renamed.clone().cluster_alias("golden")).unwrap().close().unwrap();
+    assert_eq!(value(&Node::open(&renamed).unwrap(), "flag"), Some(true.into()));
+}
+
+#[test]
+fn failed_save_ends_the_wait_and_is_retried() {
+    let (path, config) = prepare("replaced");
+    let node = Node::open(&config).unwrap();
+    node.wait_saved(LONG).unwrap();
+    fs::write(&path, "buy milk\n").unwrap();
+    node.share("k", 1).unwrap();
+    let error = node.wait_saved(LONG).unwrap_err();
+    assert!(error.message().contains("is not a shared values file"), "{error}");
+    assert_eq!(fs::read_to_string(&path).unwrap(), "buy milk\n");
+    fs::remove_file(&path).unwrap();
+    crate::node::until("the retry has saved", || fs::exists(&path).unwrap());
+    assert_eq!(saved_keys(&path), ["k"]);
+    assert_eq!(close(node).len(), 1, "one warning for all attempts");
+}
+
+#[test]
+fn observer_ignores_the_file() {
+    let (path, config) = prepare("observer");
+    let member = Node::open(&config.clone().shared_file("")).unwrap();
+    fs::write(&path, golden()).unwrap();
+    let observer = Node::open(&config.observer(true).seeds([member.address().unwrap()])).unwrap();
+    observer.wait_synced(LONG).unwrap();
+    assert_eq!(keys(&observer), [""; 0]);
+    for node in [&observer, &member] {
+        assert_eq!(node.wait_saved(LONG).unwrap_err().kind(), ErrorKind::BadSetting);
+    }
+    observer.close().unwrap();
+    assert_eq!(fs::read(&path).unwrap(), golden());
+}
+
+#[test]
+fn only_the_last_holder_without_a_file_warns() {
+    let config = prepare("last").1.shared_file("");
+    for leaves in [false, true] {
+        let a = Node::open(&config).unwrap();
+        a.share("k", 1).unwrap();
+        let b = Node::open(&config.clone().seeds([a.address().unwrap()])).unwrap();
+        b.wait_synced(LONG).unwrap();
+        a.leave(LONG).unwrap();
+        assert_eq!(close(a), [""; 0]);
+        crate::node::until("b is alone", || b.members().unwrap().len() == 1);
+        if leaves {
+            b.leave(LONG).unwrap();
+        }
+        let warnings = close(b);
+        assert!(matches!(&warnings[..], [w] if w.contains("last member")), "{warnings:?}");
+    }
+    assert_eq!(close(Node::open(&config).unwrap()), [""; 0], "it has no values");
+}

@@ -1,0 +1,256 @@
+//! Shared values across full restarts, defaults, tombstone budgets and refused versions.
+
+use std::time::Duration;
+
+use cluster_gossip::store::SetRequest;
+use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::queue::Queue;
+use gossip_sim::checks::shared::{carriers, read, write};
+use gossip_sim::run::{MS, SECOND, at_rest, seeds};
+use gossip_sim::world::{Disk, Network, Start, World};
+
+fn share(world: &mut World, node: usize, key: &str, value: &str) {
+    write(world, node, key, Some((value.as_bytes(), None))).unwrap();
+}
+
+fn share_default(world: &mut World, node: usize, key: &str, value: &str) -> Option<u64> {
+    let request = SetRequest::bytes(value.as_bytes());
+    let seq = world.nodes[node].store.share_default(world.now, key, request).unwrap();
+    world.call(node, |_, _| ());
+    seq
+}
+
+/// What a node reads, as `key=value` with blanks between.
+fn table(world: &World, node: usize) -> String {
+    let pair = |(key, value)| format!("{key}={}", String::from_utf8(value).unwrap());
+    read(world, node).into_iter().map(pair).collect::<Vec<_>>().join(" ")
+}
+
+fn assert_all_read(context: &str, world: &World, expected: &str) {
+    for node in world.members() {
+        assert_eq!(table(world, node), expected, "{context}, node {node}");
+    }
+}
+
+/// Starts a node with a file, whose seeds are the running members.
+fn start(world: &mut World, disk: Disk) -> usize {
+    let seeds = world.members().iter().map(|n| world.nodes[*n].address.to_string()).collect();
+    let id = format!("n{}", world.nodes.len());
+    world.spawn_from_disk(Start { id, seeds, ..Start::default() }, disk, |_| ())
+}
+
+fn forgetful_world(seed: u64) -> World {
+    let mut world = World::new(seed, Network::default());
+    (world.base.departed_grace, world.base.departed_record) = (20 * SECOND, 120 * SECOND);
+    world
+}
+
+/// Runs three members that stop one after the other, long apart. Returns their disks.
+fn disks_of_three_ages(world: &mut World) -> [Disk; 3] {
+    let nodes = [(); 3].map(|()| start(world, Disk::new()));
+    world.run(2 * SECOND);
+    ["changed", "deleted", "expired", "kept", "back"]
+        .into_iter()
+        .for_each(|key| share(world, 0, key, "1"));
+    nodes.map(|node| {
+        if node == 1 {
+            share(world, 1, "changed", "2");
+            ["back", "deleted"].into_iter().for_each(|key| _ = write(world, 1, key, None).unwrap());
+            write(world, 1, "expired", Some((b"2", Some(400 * SECOND)))).unwrap();
+        } else if node == 2 {
+            ["changed", "back"].into_iter().for_each(|key| share(world, 2, key, "3"));
+        }
+        world.run(SECOND);
+        let disk = world.disk(node);
+        world.kill(node);
+        world.run(300 * SECOND);
+        disk
+    })
+}
+
+#[test]
+fn no_start_order_of_old_disks_reverts_or_revives_a_value() {
+    let orders = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]];
+    for (seed, order) in seeds(6).into_iter().zip(orders) {
+        let (mut world, context) = (forgetful_world(seed), format!("seed {seed}, {order:?}"));
+        let disks = disks_of_three_ages(&mut world);
+        for disk in order {
+            start(&mut world, disks[disk].clone());
+            world.run(200 * SECOND);
+        }
+        let expected = "back=3 changed=3 kept=1";
+        assert_all_read(&context, &world, expected);
+
+        // A new disk learns the deletions, and outlives all that have seen them.
+        let (former, fresh) = (world.members(), start(&mut world, Disk::new()));
+        world.run(10 * SECOND);
+        former.into_iter().for_each(|node| world.kill(node));
+        world.run(200 * SECOND);
+        start(&mut world, disks[0].clone());
+        world.run(100 * SECOND);
+        assert_all_read(&context, &world, expected);
+        assert_eq!(carriers(&world, fresh, "deleted"), 1, "{context}");
+    }
+}
+
+#[test]
+fn newcomer_without_a_file_is_synced_only_with_the_restored_values() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network::default(), 1);
+        (0..5000).for_each(|n| share(&mut world, 0, &format!("k{n}"), "v"));
+        let disk = world.disk(0);
+        world.kill(0);
+        let restored = start(&mut world, disk);
+        assert!(world.nodes[restored].store.has_restored_shared());
+        let newcomer = world.start("newcomer", &[restored], |_| ());
+        assert!(world.run_until(30 * SECOND, MS, |w| w.nodes[newcomer].store.is_synced()));
+        assert_eq!(read(&world, newcomer).len(), 5000, "seed {seed}");
+        assert!(!world.nodes[newcomer].store.has_restored_shared());
+    }
+}
+
+#[test]
+fn subscriber_sees_no_outdated_restored_value_or_default() {
+    let mut world = at_rest(0, Network::default(), 1);
+    ["changed", "deleted", "kept"].into_iter().for_each(|key| share(&mut world, 0, key, "old"));
+    let disk = world.disk(0);
+    ["changed", "set"].into_iter().for_each(|key| share(&mut world, 0, key, "new"));
+    write(&mut world, 0, "deleted", None).unwrap();
+    let (node, queue) = (start(&mut world, disk), Queue::new(0));
+    let filter = Filter { shared: true, view: true, ..Filter::default() };
+    world.nodes[node].store.subscribe(world.now, filter, &queue, 1 << 31, 0).unwrap();
+    for key in ["deleted", "set", "unset"] {
+        assert_eq!(share_default(&mut world, node, key, "default"), None);
+    }
+    let mut seen = Vec::new();
+    for _ in 0..2000 {
+        let events = queue.take(0, Some(Duration::ZERO), &|| world.now).unwrap_or_default();
+        let views = events.iter().filter_map(|event| event.entry.as_ref());
+        seen.extend(views.map(|v| format!("{}={}", v.key(), v.entry.value().escape_ascii())));
+        world.run(MS);
+    }
+    seen.sort();
+    assert_eq!(seen.join(" "), "changed=new kept=old set=new unset=default");
+    assert_all_read("", &world, &seen.join(" "));
+}
+
+#[test]
+fn default_loses_to_each_write_and_concurrent_defaults_converge() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network::default(), 2);
+        world.partition(&[0]);
+        ["deleted", "written"].into_iter().for_each(|key| share(&mut world, 0, key, "real"));
+        write(&mut world, 0, "deleted", None).unwrap();
+        ["both", "confirmed"]
+            .into_iter()
+            .for_each(|key| _ = share_default(&mut world, 0, key, "a").unwrap());
+        let (same, wall_us) = (SetRequest::if_changed("", b"a"), 1);
+        world.nodes[0].store.share(world.now, wall_us, "confirmed", same).unwrap();
+        world.run(SECOND);
+        for key in ["both", "confirmed", "deleted", "written"] {
+            assert!(share_default(&mut world, 1, key, "b").is_some());
+            assert_eq!(share_default(&mut world, 1, key, "again"), None);
+        }
+        world.heal();
+        world.run(30 * SECOND);
+        let both = if world.nodes[0].nonce > world.nodes[1].nonce { "a" } else { "b" };
+        let expected = format!("both={both} confirmed=a written=real");
+        assert_all_read(&format!("seed {seed}"), &world, &expected);
+    }
+}
+
+#[test]
+fn node_with_a_file_keeps_its_values_after_a_long_isolation() {
+    let mut world = forgetful_world(0);
+    world.start("a", &[], |_| ());
+    world.start("b", &[0], |_| ());
+    let saver = start(&mut world, Disk::new());
+    world.run(2 * SECOND);
+    share(&mut world, 0, "common", "v");
+    world.run(SECOND);
+    world.partition(&[saver]);
+    share(&mut world, saver, "only", "v");
+    world.run(300 * SECOND);
+    world.heal();
+    world.run(200 * SECOND);
+    assert_all_read("", &world, "common=v only=v");
+}
+
+#[test]
+fn refused_version_hides_the_old_one_and_it_is_not_handed_on() {
+    // The second size is refused at its first part, without being read.
+    for (size, writer) in [(2000, 0), (2000, 1), (3 << 20, 0), (3 << 20, 1)] {
+        let mut world = at_rest(0, Network::default(), 2);
+        let small = world.start("small", &[0], |settings| settings.max_value_size = 1000);
+        world.run(2 * SECOND);
+        ["k", "other"].into_iter().for_each(|key| share(&mut world, 0, key, "old"));
+        world.run(SECOND);
+        share(&mut world, writer, "k", &"x".repeat(size));
+        world.run(3 * SECOND);
+        assert_eq!(table(&world, small), "other=old", "{size} bytes by {writer}");
+        assert_eq!(read(&world, 1 - writer)["k"].len(), size);
+        [0, 1].into_iter().for_each(|node| world.leave(node));
+        world.run(10 * SECOND);
+        let newcomer = world.start("newcomer", &[small], |_| ());
+        world.run(5 * SECOND);
+        assert_all_read(&format!("{size} bytes by {writer}"), &world, "other=old");
+        share(&mut world, newcomer, "k", "fits");
+        world.run(SECOND);
+        assert_all_read(&format!("{size} bytes by {writer}"), &world, "k=fits other=old");
+    }
+}
+
+#[test]
+fn age_counts_from_the_write_across_handoffs_and_restarts() {
+    let mut world = at_rest(0, Network::default(), 2);
+    let written = world.now;
+    share(&mut world, 0, "k", "v");
+    world.run(100 * SECOND);
+    world.leave(0);
+    world.run(100 * SECOND);
+    let disk = world.disk(1);
+    let check = |world: &mut World, seed: usize| {
+        let node = world.start(&format!("reader{seed}"), &[seed], |_| ());
+        world.run(5 * SECOND);
+        let seen = world.nodes[node].store.shared_version("k").unwrap().head().written();
+        assert!(seen.since(written).max(written.since(seen)) < SECOND, "{seen:?}, {written:?}");
+    };
+    check(&mut world, 1);
+    world.members().into_iter().for_each(|node| world.kill(node));
+    world.run(100 * SECOND);
+    let restored = start(&mut world, disk);
+    check(&mut world, restored);
+}
+
+#[test]
+fn expired_and_deleted_keys_never_block_a_write_or_return() {
+    for seed in seeds(2) {
+        let mut world = World::new(seed, Network::default());
+        world.base.max_shared_size = 4096;
+        world.start("a", &[], |_| ());
+        world.start("b", &[0], |_| ());
+        start(&mut world, Disk::new());
+        world.run(2 * SECOND);
+        share(&mut world, 1, "first", "v");
+        world.run(SECOND);
+        // The tombstone has to make room before it has left its node.
+        write(&mut world, 0, "first", None).unwrap();
+        for key in (0..100).map(|n| format!("deleted{n}")) {
+            share(&mut world, 0, &key, "v");
+            write(&mut world, 0, &key, None).unwrap();
+        }
+        for n in 0..600 {
+            write(&mut world, n % 3, &format!("k{n}"), Some((b"v", Some(100 * MS)))).unwrap();
+            world.run(20 * MS);
+        }
+        share(&mut world, 0, "large", &"x".repeat(3000));
+        world.run(60 * SECOND);
+        let inherited = world.sum("shared_inherited");
+        world.run(60 * SECOND);
+        assert_eq!(world.sum("shared_inherited"), inherited, "seed {seed}: no endless handoffs");
+        for node in world.members() {
+            assert_eq!(Vec::from_iter(read(&world, node).into_keys()), ["large"], "seed {seed}");
+            assert!(world.nodes[node].store.shared_size().1 <= 2 * 4096, "seed {seed}");
+        }
+    }
+}
