@@ -4,10 +4,13 @@ RUN apt-get update && apt-get install --yes --no-install-recommends python3-pip
 COPY . /source
 # The wheel contains the native library.
 RUN python3 -m pip wheel --no-deps --wheel-dir /wheels /source/bindings/python
+# The CLI, for kubernetes/agent.yaml.
+RUN cargo install --locked --path /source/cli --root /cli
 
 FROM python:3.13-slim-bookworm
 COPY --from=build /wheels /wheels
 RUN python3 -m pip install --no-index /wheels/*.whl
+COPY --from=build /cli/bin/cluster-gossip /usr/local/bin/
 COPY examples/deploy/shop.py /app/shop.py
 USER 10001:10001
 EXPOSE 4711/udp 4711/tcp 8080/tcp

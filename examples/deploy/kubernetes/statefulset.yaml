@@ -30,6 +30,7 @@ spec:
             - {name: CLUSTER_GOSSIP_KEYS_FILE, value: /etc/shop/keys}
             - {name: CLUSTER_GOSSIP_LOG_LEVEL, value: info}
             - {name: CLUSTER_GOSSIP_STATE_FILE, value: /var/lib/shop/members}
+            - {name: CLUSTER_GOSSIP_SHARED_FILE, value: /var/lib/shop/shared}
             - name: CLUSTER_GOSSIP_ID
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}

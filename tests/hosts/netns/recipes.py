@@ -33,6 +33,12 @@ def remembers(container: Container, other: Container) -> bool:
     return file.exists() and address in file.read_text()
 
 
+def has_shared_file(container: Container) -> bool:
+    """Whether a container has been able to create its shared values file on its volume."""
+    path = Path(container.program.environment["CLUSTER_GOSSIP_SHARED_FILE"])
+    return (container.volumes[str(path.parent)] / path.name).exists()
+
+
 def pods_one_by_one() -> Lab:
     with kubernetes("pods_one_by_one", "deployment.yaml", 7) as cluster:
         # The former version of the service has no node.
@@ -108,6 +114,7 @@ def stateful_set() -> Lab:
             cluster.add(cluster.create(first.name))
             cluster.site.whole()
         assert sorted(last.get("/members")[1]) == names
+        assert has_shared_file(last)
         cluster.site.nobody_was_dead()
         cluster.site.refuses_plain_packets(8)
     return cluster.lab
@@ -248,6 +255,7 @@ def systemd() -> Lab:
         until("the state files are written", lambda: all(remembers(one, kept) for one in moving))
         with hosts.lab.step("all stop, the seeds are gone, and one host keeps its address"):
             hosts.stop(*services)
+            assert all(has_shared_file(service) for service in services)
             for service in services:
                 if service is not kept:
                     hosts.lab.unplug(service.host)
