@@ -322,6 +322,7 @@ def test_subscription_without_initial_leaves_out_kept_messages():
     [
         ("state", "state"),
         ("shared", "flags"),
+        ("shared", "durable"),
         ("events", "events"),
         ("owners", "shards"),
         ("agreement", "converge"),
