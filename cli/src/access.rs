@@ -73,7 +73,7 @@ fn open_within(
     let node = guest::open(&config, access)?;
     match catch_up(&node, start, timeout, spare) {
         Ok(()) => Ok(node),
-        Err(why) => Err(Failure::NoAccess(format!("no access to the cluster {why}"))),
+        Err(why) => Err(Failure::NoAccess(format!("cannot connect to the cluster {why}"))),
     }
 }
 
@@ -146,7 +146,7 @@ pub fn visit(access: &Access, cluster: &str, address: &str) -> Outcome<Node> {
     config.set("cluster", cluster)?;
     config.set("seeds", address)?;
     let node = guest::open(&config, access)?;
-    let failed = |why| Failure::NoAccess(format!("no access {why}"));
+    let failed = |why| Failure::NoAccess(format!("cannot connect {why}"));
     catch_up(&node, Instant::now(), access.timeout, None).map_err(failed)?;
     Ok(node)
 }
@@ -196,7 +196,7 @@ fn catch_up(
             // No member announces the size of the state.
             bar.sweep(&format!("reading the state: {members} members, {mib:.1} MiB"));
         } else {
-            let text = format!("waiting for an answer, {} at most", time(timeout));
+            let text = format!("waiting up to {} for a response", time(timeout));
             bar.fill(last.elapsed().div_duration_f64(timeout), &text);
         }
     }

@@ -82,7 +82,7 @@ pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
     }
     node.set(&entry.key, value)?;
     let key = escape(&entry.key);
-    let text = format!("{key} is set by member {} until this command ends", node.id());
+    let text = format!("{key} is set by member {} until this command exits", node.id());
     out.result(&text, &json!({ "member": node.id(), "key": entry.key }))?;
     let start = Instant::now();
     while !is_over.load(Ordering::Relaxed) && entry.time.is_none_or(|time| start.elapsed() < time) {
@@ -114,12 +114,12 @@ pub fn ban(options: &Options, out: &mut Output, target: &Target, ban: Option<&Ne
     let is_banned = ban.is_some() && !has_ended;
     let state = match (is_banned, has_ended) {
         (true, _) => "banned",
-        (false, true) => "not banned: the ban has ended already",
+        (false, true) => "not banned: the ban has already expired",
         (false, false) => "not banned",
     };
     let mut note = String::new();
     if !is_known && (ban.is_some() || !directory.has(id)) {
-        note += "; no member has this id now: see `members --all`";
+        note += "; no current member has this id: see `members --all`";
     }
     if is_banned {
         note += &format!("; `unban {}` lifts the ban", escape(directory.short(id)));
@@ -136,7 +136,7 @@ fn other_bans(node: &Node, directory: &Directory) -> Outcome<String> {
     if lines.is_empty() {
         return Ok(String::new());
     }
-    let head = "A ban keeps only the id of a member that has ended. These are banned:";
+    let head = "Once a banned member is gone, only its id is known. These are banned:";
     Ok(format!("\n{head}\n  {}", lines.join("\n  ")))
 }
 

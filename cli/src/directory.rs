@@ -188,9 +188,9 @@ impl Directory {
         }
         let mut message = nobody(text);
         if is_pattern {
-            message += ". A * is no wildcard here";
+            message += ". Wildcards are not supported here";
         }
-        message += ". For the whole id of an absent member, add --exact-id";
+        message += ". If this is the full id of an absent member, add --exact-id";
         if !near.is_empty() {
             message += &format!("\nDid you mean:{}", self.lines(&near));
         }
@@ -229,7 +229,7 @@ impl Directory {
 
     fn ambiguous(&self, text: &str, ids: &[&str]) -> Failure {
         let (count, lines) = (ids.len(), self.lines(ids));
-        Failure::Usage(format!("{text:?} fits {count} members. Give one of these ids:{lines}"))
+        Failure::Usage(format!("{text:?} matches {count} members. Use one of these ids:{lines}"))
     }
 
     /// A line for each candidate, to append to a message.
@@ -310,7 +310,7 @@ mod tests {
         }
         let slips =
             [("wbe-2", "web-2"), ("WEB-2", "web-2"), ("web-*", "web-2"), ("bd-12", "db-12")];
-        for (text, meant) in slips.into_iter().chain([("x*", "wildcard")]) {
+        for (text, meant) in slips.into_iter().chain([("x*", "Wildcards")]) {
             let Err(Failure::NotFound(why)) = directory.resolve(text) else { panic!("{text}") };
             assert!(why.contains(meant) && why.contains("--exact-id"), "{why}");
         }

@@ -21,12 +21,12 @@ pub fn leader(options: &Options, out: &mut Output, name: &str) -> Outcome {
             return out.result(&text(&Directory::read(&node)?, election), &leader_json(leader));
         }
         Some(election) => candidates_text(election),
-        None => "no member is a candidate".to_owned(),
+        None => "there are no candidates".to_owned(),
     };
     if out.is_json() {
         out.json(&Value::Null)?;
     }
-    Err(Failure::NotFound(format!("nobody leads {name:?}: {why}")))
+    Err(Failure::NotFound(format!("no leader for {name:?}: {why}")))
 }
 
 /// An election for people: `web-1 (5f3a9c01) leads "cron" in term 7; candidates: 3, ...`.
@@ -37,7 +37,7 @@ pub fn text(directory: &Directory, election: &Election) -> String {
             let label = directory.label(member.id());
             format!("{label} leads \"{name}\" in term {term}; {candidates}")
         }
-        None => format!("nobody leads \"{name}\"; {candidates}"),
+        None => format!("no leader for \"{name}\"; {candidates}"),
     }
 }
 

@@ -33,7 +33,7 @@ impl Failure {
     pub fn output(error: io::Error) -> Failure {
         match error.kind() {
             io::ErrorKind::BrokenPipe => Failure::Closed,
-            _ => Failure::Other(format!("the output cannot be written: {error}")),
+            _ => Failure::Other(format!("cannot write the output: {error}")),
         }
     }
 

@@ -50,8 +50,8 @@ pub fn read(access: &Access) -> Outcome<Guest> {
         config.set("seal", "accept")?;
     }
     if config.get("seeds")?.is_empty() {
-        let text = "the address of a member is missing: --address HOST:PORT\n\
-                    For `cluster-gossip agent` on this machine: --address 127.0.0.1:4711";
+        let text = "no member address given: pass --address HOST:PORT\nFor a `cluster-gossip \
+                    agent` on this machine, use --address 127.0.0.1:4711";
         return Err(Failure::Usage(text.into()));
     }
     Ok(Guest { config, spare })

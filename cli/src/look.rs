@@ -109,7 +109,7 @@ pub fn watch(
     };
     if let Some(id) = owner(&directory, selection)? {
         if !directory.has(&id) {
-            note(&format!("no member has the id {id:?} now; waiting for it"));
+            note(&format!("no current member has the id {id:?}; waiting for it to join"));
         }
         filter = filter.member(id);
     }
@@ -184,7 +184,7 @@ pub fn snapshot(options: &Options, out: &mut Output, file: Option<&Path>) -> Out
     };
     match file {
         None if !out.is_json() && stdout().is_terminal() => {
-            note("a terminal gets the bytes as escapes: give a FILE, or use --json");
+            note("escaping binary output for the terminal; pass a FILE, or use --json");
             out.line(&state.escape_ascii().to_string())
         }
         None => out.bytes(&state),

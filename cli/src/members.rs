@@ -210,7 +210,7 @@ pub fn members(options: &Options, out: &mut Output, filter: &MemberFilter) -> Ou
         out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "VERSION", "TAGS"], &rows)?;
     }
     if is_missing {
-        let text = "no member passes the filters: `members --all` lists all";
+        let text = "no member matches the filters; `members --all` lists all members";
         return Err(Failure::NotFound(text.into()));
     }
     Ok(())

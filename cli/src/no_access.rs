@@ -14,8 +14,8 @@ const SILENT: &str = "UDP is blocked on the way, the process is stopped, or it h
 pub fn explain(node: &Node, found: Option<&str>, spare: Option<&str>) -> Result<String> {
     let name = node.setting("cluster")?;
     if node.state() == NodeState::Joined {
-        let text = "a member has answered, but its state does not arrive. The member is \
-                    overloaded or has just ended, or TCP does not reach it";
+        let text = "a member responded, but did not send the state. The member is overloaded, has \
+                    just exited, or is unreachable over TCP";
         return Ok(text.to_owned());
     }
     let mut seeds = node.seed_results()?;
@@ -25,25 +25,30 @@ pub fn explain(node: &Node, found: Option<&str>, spare: Option<&str>) -> Result<
     let has_keys = !node.setting("keys")?.is_empty();
     Ok(match found {
         Some(found) if found != name => {
-            format!("the cluster there is named {found:?}, not {name:?}: use --cluster {found}")
+            format!(
+                "the cluster at that address is named {found:?}, not {name:?}: use --cluster \
+                 {found}"
+            )
         }
         Some(_) if node.setting("seal")? == "require" => {
-            "the member there answers plain packets, but no sealed ones: it lacks these keys".into()
+            "the member responds to plaintext packets but not to encrypted ones: it does not have \
+             these keys"
+                .into()
         }
         Some(_) => format!(
-            "a member of {name:?} runs there, but has not let this command in: see its log, and \
-             its max_observers and max_members\n{seeds}"
+            "a member of {name:?} is running there, but did not admit the CLI: check its log, \
+             max_observers and max_members\n{seeds}"
         ),
         // A member of another plain cluster would have answered with its name. One of a sealed
         // cluster shows a stranger nothing, so it cannot be told from another program.
         None => {
             let sealed = match has_keys {
-                true => format!("its keys or its cluster's name differ (here: {name:?})"),
-                false => "its cluster is sealed and needs --keys-file and --cluster".to_owned(),
+                true => format!("its keys or cluster name differ (using {name:?})"),
+                false => "its cluster is encrypted and needs --keys-file and --cluster".to_owned(),
             };
-            let stranger = format!("the process there is no member, or {sealed}");
+            let stranger = format!("the process there is not a member, or {sealed}");
             let silent =
-                format!("UDP is blocked, the process is stopped or no member, or {sealed}");
+                format!("UDP is blocked, the process is paused or is not a member, or {sealed}");
             seeds.replace(STRANGER, &stranger).replace(SILENT, &silent)
         }
     })

@@ -46,7 +46,9 @@ pub fn duration(text: &str) -> Result<Duration, String> {
         Ok(seconds) => Duration::try_from_secs_f64(seconds).ok(),
         Err(_) => Config::parse_duration(text),
     };
-    time.ok_or_else(|| "write a time such as 500ms, 5s or 1h30m, or a number of seconds".into())
+    time.ok_or_else(|| {
+        "expected a duration such as 500ms, 5s or 1h30m, or a number of seconds".into()
+    })
 }
 
 /// Type of a value.

@@ -104,7 +104,7 @@ pub fn show(value: Option<&Value>) -> String {
         Some(Value::Message { type_url, bytes }) => {
             format!("({}, {} bytes)", escape(type_url), bytes.len())
         }
-        Some(_) => "(of a later version)".to_owned(),
+        Some(_) => "(unknown type from a newer version)".to_owned(),
     }
 }
 

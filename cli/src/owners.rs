@@ -27,11 +27,11 @@ pub struct Question {
 }
 
 fn count(text: &str) -> Result<usize, &'static str> {
-    text.parse().ok().filter(|count| *count > 0).ok_or("write a whole number, at least 1")
+    text.parse().ok().filter(|count| *count > 0).ok_or("expected a whole number, at least 1")
 }
 
 fn tag(text: &str) -> Result<(String, String), &'static str> {
-    let (name, value) = text.split_once('=').ok_or("write NAME=VALUE, as in role=cache")?;
+    let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, such as role=cache")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
@@ -46,7 +46,7 @@ pub fn owners(options: &Options, out: &mut Output, question: &Question) -> Outco
     }
     let owners = match observer(&options.access)?.owners_with(&question.key, &wanted) {
         Ok(owners) if !owners.is_empty() => owners,
-        Ok(_) => return none(out, "no member can own the key"),
+        Ok(_) => return none(out, "no member is eligible to own the key"),
         // The observer is synced, so members are missing.
         Err(error) if error.kind() == ErrorKind::NotReady => return none(out, error.message()),
         Err(error) => return Err(error.into()),

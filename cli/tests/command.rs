@@ -253,7 +253,10 @@ fn ban_stays_after_the_command_has_left() {
     until("it is banned", || a.bans().unwrap().iter().any(|ban| ban.member == "b"));
     text(&["-a", &seed, "unban", "b", "--timeout", "60"]);
     until("the ban is lifted", || a.bans().unwrap().is_empty() && b.set("k", 1).is_ok());
-    assert!(text(&["-a", &seed, "ban", "x", "--timeout", "60"]).contains("no member has this id"));
+    assert!(
+        text(&["-a", &seed, "ban", "x", "--timeout", "60"])
+            .contains("no current member has this id")
+    );
 }
 
 #[test]
@@ -369,11 +372,11 @@ fn check_finds_keys_that_protect_nothing() {
     let config = Config::new().cluster("cli-unsealed").keys(&new_key().unwrap()).unwrap();
     let ([a, b], seed) = cluster(&config);
     let remedy = || diagnosis(&seed, &["unsealed"])["remedy"].as_str().unwrap().to_owned();
-    assert!(remedy().contains("seal=accept at all members"));
+    assert!(remedy().contains("seal=accept on all members"));
     for node in [&a, &b] {
         node.reconfigure("seal", "accept").unwrap();
     }
-    until("only the last step is left", || remedy() == "Set seal=require at all members.");
+    until("only the last step is left", || remedy() == "Set seal=require on all members.");
 }
 
 /// Sends a request, and returns status and body of the answer.
@@ -527,7 +530,7 @@ fn long_wait_shows_a_bar_in_a_terminal_only() {
     assert!(status == 3 && !why.contains('\r'), "{why:?}");
     let lines = BufReader::new(child.0.stdout.take().unwrap()).split(b'\r');
     let mut lines = lines.map(|line| String::from_utf8(line.unwrap()).unwrap());
-    assert!(lines.any(|line| line.contains("[#") && line.contains("-] waiting for an answer")));
+    assert!(lines.any(|line| line.contains("[#") && line.contains("-] waiting up to")));
 }
 
 #[test]

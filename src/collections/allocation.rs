@@ -20,7 +20,7 @@ pub(crate) fn check(bytes: usize) -> Result<()> {
     // The compiler must not remove the allocation, though nothing is written to it.
     std::hint::black_box(&buffer);
     reserved.map_err(|_| {
-        Error::new(Status::NoResources, format!("the system has no {bytes} bytes of memory left"))
+        Error::new(Status::NoResources, format!("out of memory: cannot allocate {bytes} bytes"))
     })
 }
 

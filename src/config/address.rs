@@ -55,13 +55,13 @@ impl HostPort {
             let is_word = scheme.len() < 10 && scheme.bytes().all(|b| b.is_ascii_alphanumeric());
             let scheme = if is_word { scheme } else { "" };
             return Err(format!(
-                "has the URL {}; write host:port without {scheme}://",
+                "contains the URL {}; write host:port without {scheme}://",
                 shown(text)
             ));
         }
         let (host, ports) = split(text)?;
         let ports = ports.map(Ports::parse).transpose();
-        let ports = ports.map_err(|why| format!("has {}, where {why}", shown(text)))?;
+        let ports = ports.map_err(|why| format!("contains {}, where {why}", shown(text)))?;
         Ok(HostPort { host: Host::parse(text, host)?, ports })
     }
 
@@ -73,7 +73,7 @@ impl HostPort {
             Host::Scoped(ip, _) if ip.is_multicast() => "multicast",
             _ => return Ok(()),
         };
-        Err(format!("has a {group} address, which stands for many hosts; write the address of one"))
+        Err(format!("contains a {group} address; use the address of a single host"))
     }
 }
 
@@ -88,12 +88,13 @@ impl Host {
         {
             return Ok(Host::Ip(ip));
         }
-        let none =
-            |what: &str| Err(format!("has {}, where {} is no {what}", shown(text), shown(host)));
+        let none = |what: &str| {
+            Err(format!("contains {}, where {} is not a valid {what}", shown(text), shown(host)))
+        };
         if let Some(name) = host.strip_prefix(INTERFACE) {
             // Windows has names with spaces and brackets, in all languages.
             if name.is_empty() || name.len() > HOST_MAX || name.contains(char::is_control) {
-                return none("interface, as in interface+eth0");
+                return none("interface, such as interface+eth0");
             }
             return Ok(Host::Interface(name.to_owned()));
         }
@@ -102,7 +103,7 @@ impl Host {
             let bits_max = if ip.is_ipv4() { 32 } else { 128 };
             return match bits.parse() {
                 Ok(prefix) if prefix <= bits_max => Ok(Host::Subnet(ip, prefix)),
-                _ => none("subnet, as in 10.0.0.0/8 or fd00::/8"),
+                _ => none("subnet, such as 10.0.0.0/8 or fd00::/8"),
             };
         }
         if let Some((ip, scope)) = host.split_once('%') {
@@ -110,7 +111,7 @@ impl Host {
             let is_scope = (1..=SCOPE_MAX).contains(&scope.len()) && scope.chars().all(legal);
             return match ip.parse::<Ipv6Addr>() {
                 Ok(ip) if is_scope => Ok(Host::Scoped(ip, scope.to_owned())),
-                _ => none("IPv6 address with the name of an interface, as in fe80::1%eth0"),
+                _ => none("IPv6 address with an interface name, such as fe80::1%eth0"),
             };
         }
         if host.contains(':') || text.starts_with('[') {
@@ -137,12 +138,14 @@ impl Host {
 fn split(text: &str) -> Parsed<(&str, Option<&str>)> {
     if let Some(rest) = text.strip_prefix('[') {
         let Some((host, after)) = rest.split_once(']') else {
-            return Err(format!("has {}, where the bracket is not closed", shown(text)));
+            return Err(format!("contains {}, which has no closing bracket", shown(text)));
         };
         return match after.strip_prefix(':') {
             Some(port) => Ok((host, Some(port))),
             None if after.is_empty() => Ok((host, None)),
-            None => Err(format!("has {}; after the bracket comes :port", shown(text))),
+            None => {
+                Err(format!("contains {}; only :port may follow the closing bracket", shown(text)))
+            }
         };
     }
     match text.split_once(':') {
@@ -151,7 +154,7 @@ fn split(text: &str) -> Parsed<(&str, Option<&str>)> {
             if ip.parse::<Ipv6Addr>().is_ok() && !text[ip.len()..].contains(':') {
                 return Ok((text, None));
             }
-            let why = "an IPv6 address with a port stands in brackets, as in [::1]:4711";
+            let why = "an IPv6 address with a port must be in brackets, as in [::1]:4711";
             Err(format!("has {}; {why}", shown(text)))
         }
         Some((host, port)) => Ok((host, Some(port))),

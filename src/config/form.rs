@@ -51,7 +51,7 @@ impl Form for Size {
     const KIND: Type = Type::Size;
 
     fn read(&self, bounds: &str, text: &str) -> Parsed<usize> {
-        within(bounds, text, "a size (as 1400, 64KiB, 16MiB, 10MB)", parse::size)
+        within(bounds, text, "a size (such as 1400, 64KiB, 16MiB, 10MB)", parse::size)
     }
 
     fn show(&self, _: &str, value: &usize) -> String {
@@ -67,7 +67,7 @@ impl Form for Time {
     const KIND: Type = Type::Duration;
 
     fn read(&self, bounds: &str, text: &str) -> Parsed<Duration> {
-        let what = "a duration (as 300ms, 1.5s, 10m, 2h; without a unit, whole ms)";
+        let what = "a duration (such as 300ms, 1.5s, 10m, 2h, or whole ms without a unit)";
         let millis = |text: &str| u64::try_from(parse::duration(text)?.as_millis()).ok();
         within(bounds, text, what, millis).map(Duration::from_millis)
     }
@@ -86,11 +86,11 @@ fn within<T: TryFrom<u64>>(
 ) -> Parsed<T> {
     let (min, max) = bounds.split_once("..").expect("the bounds of a number are min..max");
     let bound = |text| read(text).expect("bounds have the form of their setting");
-    let number = read(text.trim()).ok_or_else(|| format!("is not {what} of {min} to {max}"))?;
+    let number = read(text.trim()).ok_or_else(|| format!("is not {what} from {min} to {max}"))?;
     T::try_from(number)
         .ok()
         .filter(|_| (bound(min)..=bound(max)).contains(&number))
-        .ok_or_else(|| format!("is not within {min} to {max}"))
+        .ok_or_else(|| format!("is outside the range {min} to {max}"))
 }
 
 /// One of the words in the bounds. Has their values, in the same order.
@@ -109,7 +109,7 @@ impl<T: Copy + PartialEq> Form for Choice<T> {
     fn read(&self, bounds: &str, text: &str) -> Parsed<T> {
         let given = parse::word(text);
         let found = self.pairs(bounds).find(|(word, _)| *word == given);
-        found.map(|(_, value)| value).ok_or_else(|| format!("is none of: {bounds}"))
+        found.map(|(_, value)| value).ok_or_else(|| format!("is not one of: {bounds}"))
     }
 
     fn show(&self, bounds: &str, value: &T) -> String {

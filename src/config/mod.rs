@@ -142,7 +142,7 @@ impl Config {
         if checked.tags != self.settings.tags {
             return Err(Error::new(
                 Status::BadSetting,
-                "tags: a value has a comma, or a space at an end",
+                "tags: a value contains a comma, or begins or ends with a space",
             ));
         }
         check_relations(&checked)?;
@@ -177,7 +177,7 @@ pub fn apply_live(settings: &mut Settings, name: &str, value: &str) -> Result<()
         ));
     }
     if name == "keys" && !settings.keys_file.is_empty() {
-        let text = "keys: the keys come from keys_file; change them there";
+        let text = "keys: this node reads its keys from keys_file; change them there";
         return Err(Error::new(Status::BadSetting, text));
     }
     let mut changed = settings.clone();
@@ -188,7 +188,7 @@ pub fn apply_live(settings: &mut Settings, name: &str, value: &str) -> Result<()
         return Err(Error::new(
             Status::BadSetting,
             format!(
-                "seal: {} cannot follow {} while the node is open; open a new node",
+                "seal: cannot change to {} from {} while the node is open; open a new node",
                 changed.seal.word(),
                 settings.seal.word()
             ),
@@ -228,7 +228,7 @@ fn write(settings: &mut Settings, row: &Setting, value: &str) -> Result<()> {
     let bad = |why: String| Error::new(Status::BadSetting, format!("{}: {why}", row.name()));
     if value.len() > VALUE_LEN_MAX {
         return Err(bad(format!(
-            "the value has {} bytes; at most {VALUE_LEN_MAX} are allowed",
+            "the value is {} bytes long; at most {VALUE_LEN_MAX} are allowed",
             value.len()
         )));
     }
@@ -242,7 +242,10 @@ fn refusal(row: &Setting, value: &str, why: &str) -> Error {
         format!("{name}: the value {why}")
     } else if has_key(value) {
         // `why` may repeat a part of the value.
-        format!("{name}: the value has a key, so it is not shown; use the setting keys for keys")
+        format!(
+            "{name}: the value contains an encryption key, so it is not shown; put keys in the \
+             keys setting"
+        )
     } else {
         format!("{name}: {} {why}", shown(value))
     };
@@ -285,8 +288,10 @@ fn check_relations(settings: &Settings) -> Result<()> {
     }
     if settings.cluster_alias == settings.cluster {
         let name = shown(&settings.cluster);
-        let text =
-            format!("cluster and cluster_alias are both {name}; the alias is the other name");
+        let text = format!(
+            "cluster and cluster_alias are both {name}; set cluster_alias to the cluster's other \
+             name"
+        );
         return Err(Error::new(Status::BadSetting, text));
     }
     if settings.observer && settings.seeds.is_empty() {
@@ -301,13 +306,13 @@ fn check_relations(settings: &Settings) -> Result<()> {
 fn check_record(settings: &Settings) -> Result<()> {
     let zone = &settings.zone;
     if let Some(tag) = settings.tags.get(ZONE_TAG).filter(|tag| !zone.is_empty() && *tag != zone) {
-        let text = format!("zone is {zone:?}, but the tag zone is {tag:?}; set only one of them");
+        let text = format!("zone is {zone:?}, but the zone tag is {tag:?}; set only one of them");
         return Err(Error::new(Status::BadSetting, text));
     }
     let tags = parse::tags_size(&settings.published_tags());
     if tags > TAGS_MAX {
         let text =
-            format!("zone, weight and tags make {tags} bytes; at most {TAGS_MAX} are allowed");
+            format!("zone, weight and tags take {tags} bytes; at most {TAGS_MAX} are allowed");
         return Err(Error::new(Status::BadSetting, text));
     }
     let needed = settings.smallest_packet();
@@ -372,14 +377,14 @@ mod tests {
         let error = |config: Config| config.settings().unwrap_err().message().to_owned();
         assert!(error(config.clone().tag("zone", "us")).contains("set only one"));
         let full = ["a", "b", "c"].iter().fold(config, |c, name| c.tag(*name, "x".repeat(194)));
-        assert!(error(full).contains("zone, weight and tags make 608 bytes"));
+        assert!(error(full).contains("zone, weight and tags take 608 bytes"));
     }
 
     #[test]
     fn errors_name_line_setting_value_and_bounds() {
         let error = Config::from_text("cluster=a\n\ngossip_fanout=0").unwrap_err();
         assert_eq!(error.status(), Status::BadSetting);
-        assert_eq!(error.message(), "line 3: gossip_fanout: \"0\" is not within 1 to 100");
+        assert_eq!(error.message(), "line 3: gossip_fanout: \"0\" is outside the range 1 to 100");
         let error = Config::from_text("cluster").unwrap_err();
         assert_eq!(error.message(), "line 1: \"cluster\" is not of the form name=value");
         let error = Config::new().set("gossip-intervall", "1s").unwrap_err();
@@ -543,7 +548,7 @@ mod tests {
         let key = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
         for name in ["keys_file", "state_file"] {
             let error = Config::new().set(name, key).unwrap_err();
-            assert!(error.message().contains("use the setting keys"), "{}", error.message());
+            assert!(error.message().contains("the keys setting"), "{}", error.message());
             assert!(!error.message().contains(&key[..6]), "{}", error.message());
         }
     }

@@ -41,11 +41,11 @@ pub(crate) fn lan_port(seed: &str) -> Option<u16> {
 pub(super) fn check(settings: &Settings) -> Result<()> {
     for port in settings.lan_ports() {
         let why = if settings.cluster == Settings::default().cluster {
-            "needs a name in the setting cluster: with the default name, this node would join \
-             each other program on the network that has it too"
+            "requires the cluster setting: with the default name, this node would join every other \
+             application on the network that also uses the default"
         } else if settings.bound_ports().is_some_and(|ports| ports.contains(&port)) {
-            "has a port of the setting bind. All nodes of a host share the port of beacons, so \
-             choose another one"
+            "uses the same port as bind. All nodes on a host share the beacon port, so choose a \
+             different one"
         } else {
             continue;
         };
@@ -62,8 +62,8 @@ mod tests {
     fn lan_needs_a_name_and_a_port_of_its_own() {
         let checked = |text| Config::from_text(text).and_then(|config| config.settings());
         let error = |text| checked(text).unwrap_err().message().to_owned();
-        assert!(error("seeds=db1,lan+4710").contains("setting cluster"));
-        assert!(error("cluster=a\nseeds=lan+4710\nbind=:4700-4720").contains("setting bind"));
+        assert!(error("seeds=db1,lan+4710").contains("cluster setting"));
+        assert!(error("cluster=a\nseeds=lan+4710\nbind=:4700-4720").contains("same port as bind"));
         let settings = checked("seeds=db1,lan+4710\nbind=:4711-4720\ncluster=a").unwrap();
         assert_eq!((settings.lan_ports(), settings.port_range()), (vec![4710], Some(4711..=4720)));
     }

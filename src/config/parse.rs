@@ -109,13 +109,13 @@ pub(super) fn show_size(bytes: u64) -> String {
 /// Checks a name: at most `max` bytes, no control characters, no space at either end.
 pub(super) fn name(text: &str, max: usize) -> Parsed<String> {
     if text.len() > max {
-        return Err(format!("has {} bytes; at most {max} are allowed", text.len()));
+        return Err(format!("is {} bytes long; at most {max} are allowed", text.len()));
     }
     if text.trim() != text {
         return Err("begins or ends with a space".into());
     }
     if text.chars().any(char::is_control) {
-        return Err("holds a control character".into());
+        return Err("contains a control character".into());
     }
     Ok(text.into())
 }
@@ -131,7 +131,7 @@ pub(super) fn cluster(text: &str) -> Parsed<String> {
 /// Checks the name of a zone, which becomes the value of a tag.
 pub(super) fn zone(text: &str) -> Parsed<String> {
     if text.contains(',') {
-        return Err("has a comma; a node is in one zone".into());
+        return Err("contains a comma; a node can be in only one zone".into());
     }
     name(text, NAME_MAX)
 }
@@ -139,7 +139,7 @@ pub(super) fn zone(text: &str) -> Parsed<String> {
 /// Checks the key of the roster, which hosts must be able to write.
 pub(super) fn roster_key(text: &str) -> Parsed<String> {
     if text.starts_with(crate::model::keys::RESERVED_PREFIX) {
-        return Err("is a key that is kept for the library; choose another one".into());
+        return Err("is a key reserved for the library; choose another key".into());
     }
     name(text, crate::model::keys::KEY_MAX)
 }
@@ -147,7 +147,7 @@ pub(super) fn roster_key(text: &str) -> Parsed<String> {
 /// Checks the path of the file with the keys.
 pub(super) fn keys_file(text: &str) -> Parsed<String> {
     if keys(text).is_ok_and(|keys| !keys.is_empty()) {
-        return Err("is a key, not the path of a file; use the setting keys".into());
+        return Err("is an encryption key, not a file path; use the keys setting".into());
     }
     name(text, PATH_MAX)
 }
@@ -155,7 +155,7 @@ pub(super) fn keys_file(text: &str) -> Parsed<String> {
 /// Checks a path that warnings may show.
 pub(super) fn path(text: &str) -> Parsed<String> {
     if has_key(text) {
-        return Err("has a key".into());
+        return Err("contains an encryption key".into());
     }
     name(text, PATH_MAX)
 }
@@ -171,7 +171,7 @@ fn items(text: &str) -> impl Iterator<Item = &str> {
 pub(super) fn keys(text: &str) -> Parsed<KeyRing> {
     let items = list::items(text);
     if items == [""] {
-        return Err("has a separator without a key".into());
+        return Err("contains a separator but no key".into());
     }
     KeyRing::parse(&Zeroizing::new(items.join(",")))
 }
@@ -209,31 +209,36 @@ pub(super) fn tags(text: &str) -> Parsed<Tags> {
     let mut tags = Tags::new();
     for item in items(text) {
         let Some((name, value)) = item.split_once('=') else {
-            return Err(format!("has the item {}; tags are name=value,name=value", shown(item)));
+            return Err(format!(
+                "contains the item {}; write tags as name=value,name=value",
+                shown(item)
+            ));
         };
         let (name, value) = (name.trim_end(), value.trim_start());
         let is_valid = name.chars().all(|c| is_in_tag_name(c) || c == ':');
         if name.is_empty() || name.len() > TAG_PART_MAX || !is_valid {
             return Err(format!(
-                "has the tag name {}; names are 1 to {TAG_PART_MAX} of A-Z a-z 0-9 _ . - / :",
+                "contains the tag name {}; names must be 1 to {TAG_PART_MAX} characters from A-Z \
+                 a-z 0-9 _ . - / :",
                 shown(name)
             ));
         }
         if value.len() > TAG_PART_MAX || value.chars().any(char::is_control) {
             return Err(format!(
-                "has a value of {} bytes for the tag {name}; values are up to {TAG_PART_MAX} \
-                 bytes without control characters",
+                "has a value of {} bytes for the tag {name}; values must be at most {TAG_PART_MAX} \
+                 bytes, without control characters",
                 value.len()
             ));
         }
         if tags.insert(name.into(), value.into()).is_some() {
-            return Err(format!("names the tag {name} twice"));
+            return Err(format!("sets the tag {name} twice"));
         }
     }
     let total = tags_size(&tags);
     if total > TAGS_MAX {
         return Err(format!(
-            "makes {total} bytes of tags; at most {TAGS_MAX} are allowed, so that they fit a packet"
+            "contains {total} bytes of tags; at most {TAGS_MAX} are allowed, so that they fit in a \
+             packet"
         ));
     }
     Ok(tags)
@@ -259,7 +264,7 @@ pub(super) fn seeds(text: &str) -> Parsed<Vec<String>> {
         }
     }
     if seeds.len() > SEEDS_MAX {
-        return Err(format!("names {} seeds; at most {SEEDS_MAX} are allowed", seeds.len()));
+        return Err(format!("lists {} seeds; at most {SEEDS_MAX} are allowed", seeds.len()));
     }
     Ok(seeds)
 }
@@ -314,7 +319,7 @@ pub(super) fn advertise(text: &str) -> Parsed<String> {
             Err("is a wildcard address, which other members cannot reach".into())
         }
         _ if address.ports.is_some_and(Ports::is_range) => {
-            Err("has a range of ports; leave it out to advertise the bound port".into())
+            Err("has a port range; leave it out to advertise the bound port".into())
         }
         _ if address.ports == Some(Ports::one(0)) => {
             Err("has port 0; leave the port out to advertise the bound port".into())

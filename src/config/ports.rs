@@ -28,7 +28,7 @@ impl Ports {
 
     /// Reads a port or a range. The error is a clause that begins with `text`.
     pub(super) fn parse(text: &str) -> Result<Ports, String> {
-        let not = |what: &str| format!("{} is no {what}", shown(text));
+        let not = |what: &str| format!("{} is not a {what}", shown(text));
         let Some((first, last)) = text.split_once('-') else {
             return port(text).map(Ports::one).ok_or_else(|| not("port (0 to 65535)"));
         };
@@ -36,7 +36,7 @@ impl Ports {
             (Some(first @ 1..), Some(last)) if first <= last && last - first < RANGE_MAX => {
                 Ok(Ports { first, last })
             }
-            _ => Err(not(&format!("range of 1 to {RANGE_MAX} ports, as in 4711-4720"))),
+            _ => Err(not(&format!("range of 1 to {RANGE_MAX} ports, such as 4711-4720"))),
         }
     }
 

@@ -42,7 +42,9 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
     let lacks_keys = settings.keys_file.is_empty() && changed.keys.is_empty();
     if lacks_keys && !wanted.keys_file.is_empty() && wanted.seal != SealMode::Off {
         let mode = wanted.seal.word();
-        let text = format!("seal={mode} needs the keys of keys_file, which needs a restart");
+        let text = format!(
+            "seal={mode} needs the keys in keys_file, and changing keys_file requires a restart"
+        );
         return Err(Error::new(Status::BadSetting, text));
     }
     // Checks the direction of `seal`, and all new values against each other.
@@ -101,7 +103,7 @@ mod tests {
     #[test]
     fn sealing_with_a_new_keys_file_needs_a_restart() {
         let error = reloaded(&mut opened(""), "keys_file=/keys\nseal=accept").unwrap_err();
-        assert!(error.message().contains("keys_file, which needs a restart"), "{error}");
+        assert!(error.message().contains("keys_file requires a restart"), "{error}");
     }
 
     #[test]

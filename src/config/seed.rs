@@ -31,7 +31,7 @@ impl SeedSource {
     /// # Errors
     /// The end of a sentence that begins with the setting's name and value.
     pub fn parse(text: &str) -> Parsed<SeedSource> {
-        let bad = |why: &str| Err(format!("has the seed {}; {why}", shown(text)));
+        let bad = |why: &str| Err(format!("contains the seed {}; {why}", shown(text)));
         let is_word = |word: &str| word.bytes().all(|b| b.is_ascii_alphanumeric());
         let Some((prefix, rest)) = text.split_once('+').filter(|(word, _)| is_word(word)) else {
             return host(text).map(SeedSource::Host);
@@ -41,7 +41,7 @@ impl SeedSource {
             // Other programs have the second form to look the targets up later, and not at once.
             "dnssrv" | "dnssrvnoa" => match host(rest)? {
                 HostPort { host: Host::Name(name), ports } => Ok(SeedSource::Srv { name, ports }),
-                _ => bad("SRV records have a name, as in dnssrv+_gossip._udp.example.org"),
+                _ => bad("dnssrv+ needs a DNS name, as in dnssrv+_gossip._udp.example.org"),
             },
             "file" if rest.is_empty() || rest.contains(char::is_control) => {
                 bad("write a path without control characters, as in file+/etc/seeds")
@@ -53,7 +53,7 @@ impl SeedSource {
                 }
                 _ => bad("write one port from 1 to 65535, as in lan+4710"),
             },
-            _ => bad("the prefixes are dns+, dnssrv+, file+ and lan+"),
+            _ => bad("the supported prefixes are dns+, dnssrv+, file+ and lan+"),
         }
     }
 }
@@ -68,7 +68,7 @@ pub(crate) fn awaited(seed: &str) -> &'static str {
 
 /// Reads an address or a name, with or without ports.
 fn host(text: &str) -> Parsed<HostPort> {
-    let bad = |why: &str| Err(format!("has the seed {}; {why}", shown(text)));
+    let bad = |why: &str| Err(format!("contains the seed {}; {why}", shown(text)));
     let seed = HostPort::parse(text)?;
     seed.check_single()?;
     match &seed.host {
@@ -78,9 +78,9 @@ fn host(text: &str) -> Parsed<HostPort> {
             bad("a seed needs a host before its port, as in db1:4711")
         }
         Host::Subnet(..) | Host::Interface(_) => {
-            bad("a seed is a host name or an IP address, not a subnet or an interface")
+            bad("a seed must be a host name or an IP address, not a subnet or an interface")
         }
-        _ if seed.ports == Some(Ports::one(0)) => bad("no member listens at port 0"),
+        _ if seed.ports == Some(Ports::one(0)) => bad("a seed cannot have port 0"),
         _ => Ok(seed),
     }
 }
@@ -119,13 +119,13 @@ mod tests {
         for (text, remedy) in [
             ("tcp://db1:4711", "without tcp://"),
             ("dns+udp://db1", "without udp://"),
-            ("srv+db1", "the prefixes are"),
+            ("srv+db1", "supported prefixes are"),
             ("dns+", "needs a host"),
             ("4711", "needs a host"),
             ("db1:0", "port 0"),
-            ("db1:9-1", "as in 4711-4720"),
+            ("db1:9-1", "such as 4711-4720"),
             ("10.0.0.0/8", "not a subnet"),
-            ("dnssrv+10.0.0.7", "have a name"),
+            ("dnssrv+10.0.0.7", "needs a DNS name"),
             ("file+", "write a path"),
             ("lan+0", "one port"),
             ("lan+1-2", "one port"),

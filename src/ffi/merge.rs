@@ -43,7 +43,7 @@ pub const GOSSIP_MERGE_SUM_REAL: i32 = 9;
 fn merge(number: i32) -> Result<Merge> {
     let index = usize::try_from(number).ok().and_then(|number| number.checked_sub(1));
     let found = index.and_then(|index| Merge::ALL.into_iter().chain(Merge::REAL).nth(index));
-    found.ok_or_else(|| invalid(format!("{number} is no GOSSIP_MERGE_*")))
+    found.ok_or_else(|| invalid(format!("{number} is not a valid GOSSIP_MERGE_* constant")))
 }
 
 /// Merges the values that all present members have under a key. `merge` is one of GOSSIP_MERGE_*.

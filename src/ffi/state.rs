@@ -223,7 +223,7 @@ pub(super) fn set_options(ttl_ms: i64, flags: u32) -> Result<SetOptions> {
 pub(super) fn plain(kind: i32, value: &[u8]) -> Result<Plain<'_>> {
     let number = || {
         <[u8; 8]>::try_from(value).map_err(|_| {
-            invalid(format!("the value of a number has {} bytes; it must have 8", value.len()))
+            invalid(format!("a numeric value is {} bytes long; it must be 8", value.len()))
         })
     };
     match kind {
@@ -236,15 +236,14 @@ pub(super) fn plain(kind: i32, value: &[u8]) -> Result<Plain<'_>> {
         }
         GOSSIP_VALUE_BOOL => match value {
             [byte] => Ok(Plain::Bool(*byte != 0)),
-            _ => Err(invalid(format!(
-                "the value of a boolean has {} bytes; it must have 1",
-                value.len()
-            ))),
+            _ => {
+                Err(invalid(format!("a boolean value is {} bytes long; it must be 1", value.len())))
+            }
         },
         GOSSIP_VALUE_INT => number().map(|n| Plain::Int(i64::from_ne_bytes(n))),
         GOSSIP_VALUE_DOUBLE => number().map(|n| Plain::Double(f64::from_ne_bytes(n))),
         _ => Err(invalid(format!(
-            "value_kind is {kind}, which is no kind of plain value; use gossip_set_with for \
+            "value_kind is {kind}, which is not a plain value kind; use gossip_set_with for \
              messages"
         ))),
     }
@@ -385,7 +384,7 @@ pub unsafe extern "C" fn gossip_get(
             let shared = flags & GOSSIP_GET_SHARED != 0;
             let found = match member {
                 _ if shared && (departed || member.is_some()) => {
-                    return Err(invalid("shared values belong to no member"));
+                    return Err(invalid("shared values do not belong to a member"));
                 }
                 _ if shared => EntryViews::Many(store.get_shared(now, key, prefix)?),
                 Some(member) if !prefix => store.get_of(now, member, key, departed).into(),

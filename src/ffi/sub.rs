@@ -91,19 +91,19 @@ unsafe fn filter(
 ) -> Result<Filter> {
     // CONSENSUS passes, although only watches report it: released programs request it here.
     if kinds & (kind::HELD | kind::ASKED) != 0 {
-        let text = "events of a consensus or a delivery come only from its own object: \
-                    subscribe to the changes of that";
+        let text = "consensus and delivery events come only from their own watch; subscribe to \
+                    that watch instead";
         return Err(invalid(text));
     }
     // Masks include kinds of later versions; INITIAL_DONE and CLOSED cannot be requested.
     let known = GOSSIP_EVENTS_ALL | GOSSIP_EVENT_WARNING | GOSSIP_EVENT_LOG | GOSSIP_EVENT_APPENDED;
     let unknown = kinds & !known;
     if unknown != 0 {
-        return Err(invalid(format!("0x{unknown:x} is no kind of event that can be requested")));
+        return Err(invalid(format!("0x{unknown:x} is not an event kind that can be requested")));
     }
     let kinds = kinds & kind::VALID;
     if kinds == 0 {
-        return Err(invalid("no kind of event is requested"));
+        return Err(invalid("no event kind was requested"));
     }
     let known = GOSSIP_SUB_INITIAL | GOSSIP_SUB_NO_SELF | GOSSIP_SUB_PREFIX | GOSSIP_SUB_VIEW;
     let flags = self::flags(flags, known | GOSSIP_SUB_SHARED)?;
@@ -324,7 +324,8 @@ fn positions(lines: &str) -> Result<BTreeMap<String, u64>> {
         let (position, member) = line.split_once(' ')?;
         Some((member.to_owned(), position.parse().ok()?))
     };
-    let wrong = |line| invalid(format!("{line:?} is no position, space and member id"));
+    let wrong =
+        |line| invalid(format!("{line:?} is not a position followed by a space and a member id"));
     let lines = lines.lines().filter(|line| !line.is_empty());
     lines.map(|line| read(line).ok_or_else(|| wrong(line))).collect()
 }

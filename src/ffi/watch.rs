@@ -158,7 +158,7 @@ pub unsafe extern "C" fn gossip_watch_consensus(
             let key = if key.is_null() { None } else { Some(key_part(key, key_len, field)?) };
             let tag = optional_text("the tag", tag, 2 * SHORT_TEXT_MAX)?.map(|tag| {
                 let pair = tag.split_once('=').map(|(name, value)| (name.into(), value.into()));
-                pair.ok_or_else(|| invalid("the tag has no \"=\", as in \"role=web\""))
+                pair.ok_or_else(|| invalid("the tag has no \"=\"; write it as \"role=web\""))
             });
             let voters = Voters { min: members_min, tag: tag.transpose()? };
             let id = add(node, |object, id| object.node.watch_consensus(id, voters, key))?;
@@ -359,7 +359,9 @@ pub unsafe extern "C" fn gossip_watch_answer(
 fn filter(watch: gossip_watch, kinds: u32) -> Result<Filter> {
     match kinds & !(kind::WATCH | kind::NODE_STATE) {
         0 if kinds != 0 => Ok(watch::events(watch.id, kinds)),
-        _ => Err(invalid("a watch has the events CONSENSUS, HELD, ASKED, LEADER and NODE_STATE")),
+        _ => Err(invalid(
+            "a watch supports only the events CONSENSUS, HELD, ASKED, LEADER and NODE_STATE",
+        )),
     }
 }
 

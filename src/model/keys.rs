@@ -60,8 +60,10 @@ pub fn journal_of(key: &str) -> Option<&str> {
 pub fn check_journal(key: &str) -> Result<()> {
     check_user_key(key)?;
     if key.len() > JOURNAL_KEY_MAX {
-        let message =
-            format!("the key has {} bytes; a journal's has up to {JOURNAL_KEY_MAX}", key.len());
+        let message = format!(
+            "the key is {} bytes long; a journal key can be at most {JOURNAL_KEY_MAX}",
+            key.len()
+        );
         return Err(Error::new(Status::InvalidKey, message));
     }
     Ok(())
@@ -87,7 +89,8 @@ pub fn lead_key(name: &str) -> String {
 pub fn check_shared(key: &str) -> Result<()> {
     let (length, max) = (key.len(), KEY_MAX - SHARED_PREFIX.len());
     if !(1..=max).contains(&length) {
-        let message = format!("the key has {length} bytes; that of a shared value has 1 to {max}");
+        let message =
+            format!("the key is {length} bytes long; a shared value's key must be 1 to {max}");
         return Err(Error::new(Status::InvalidKey, message));
     }
     check_user_key(key)
@@ -97,7 +100,8 @@ pub fn check_shared(key: &str) -> Result<()> {
 pub fn check_election(name: &str) -> Result<()> {
     let (length, max) = (name.len(), KEY_MAX - LEAD_PREFIX.len());
     if !(1..=max).contains(&length) {
-        let message = format!("the name has {length} bytes; that of a leader has 1 to {max}");
+        let message =
+            format!("the name is {length} bytes long; an election name must be 1 to {max}");
         return Err(Error::new(Status::InvalidArgument, message));
     }
     Ok(())
@@ -136,7 +140,7 @@ pub fn check_key(key: &str) -> Result<()> {
         )),
         n => Err(Error::new(
             Status::InvalidKey,
-            format!("the key has {n} bytes; a key is 1 to 255 bytes of UTF-8"),
+            format!("the key is {n} bytes long; a key is 1 to 255 bytes of UTF-8"),
         )),
     }
 }
@@ -148,7 +152,7 @@ pub fn check_user_key(key: &str) -> Result<()> {
         return Err(Error::new(
             Status::ReservedKey,
             format!(
-                "{} begins with {RESERVED_PREFIX:?}, which is kept for the library; choose \
+                "{} begins with {RESERVED_PREFIX:?}, which is reserved for the library; choose \
                  another key",
                 shown(key)
             ),

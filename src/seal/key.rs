@@ -92,7 +92,7 @@ impl KeyRing {
         let items = text.split(',').map(str::trim).filter(|_| !text.trim().is_empty());
         for (item, number) in items.zip(1..) {
             let key = Key::parse(item).ok_or_else(|| {
-                format!("has no key at place {number}; a key is 32 bytes as base64")
+                format!("has an invalid key at position {number}; a key is 32 bytes in base64")
             })?;
             if !keys.contains(&key) {
                 keys.push(key);
@@ -188,9 +188,9 @@ mod tests {
         let good = text(1);
         for bad in ["x", "", &good[..43], &good.replace('=', "A"), &format!("{good}=")] {
             let error = error(&format!("{good},{bad}"));
-            assert!(error.contains("at place 2") && !error.contains(&good[..6]), "{error}");
+            assert!(error.contains("at position 2") && !error.contains(&good[..6]), "{error}");
         }
-        assert!(error(&format!("{good},{good},x")).contains("at place 3"));
+        assert!(error(&format!("{good},{good},x")).contains("at position 3"));
         let many: Vec<String> = (0..9).map(text).collect();
         assert!(error(&many.join(",")).contains("9 keys"));
     }

@@ -132,7 +132,7 @@ impl Store {
     pub(crate) fn why_over(&self) -> Option<Error> {
         let progress = self.progress.lock();
         let (status, text) = match progress.state {
-            NodeState::Leaving => (Status::Left, "this node leaves the cluster"),
+            NodeState::Leaving => (Status::Left, "this node is leaving the cluster"),
             NodeState::Left => (Status::Left, "this node has left the cluster"),
             NodeState::Banned => (Status::Banned, "this node is banned"),
             NodeState::Failed => (Status::Failed, "this node has failed"),
@@ -146,7 +146,9 @@ impl Store {
         let progress = self.progress.lock();
         let (status, text) = match (progress.leave, progress.state) {
             (Some(true), _) => return Some(Ok(())),
-            (Some(false), _) => (Status::Left, "this node has left, but not all know"),
+            (Some(false), _) => {
+                (Status::Left, "this node has left, but not all members acknowledged it")
+            }
             (None, NodeState::Failed) => (Status::Failed, "this node has failed"),
             (None, _) => return None,
         };

@@ -393,7 +393,7 @@ impl Store {
     pub fn thaw(&self) {
         if self.is_frozen.swap(false, Ordering::SeqCst) {
             self.refuse_writes(Some(Status::Left));
-            self.set_left(true, "the process exits");
+            self.set_left(true, "the process is exiting");
         }
     }
 

@@ -18,7 +18,7 @@ impl Store {
     /// Checks a question for owners. Returns the number of members that an answer needs.
     fn check_choice(&self, choice: &Choice<'_>) -> Result<usize> {
         if choice.count == 0 {
-            let text = "the count of owners is 0; ask for at least 1";
+            let text = "the owner count is 0; ask for at least 1";
             return Err(Error::new(Status::InvalidArgument, text));
         }
         choice.tag.map(check_tag).transpose()?;

@@ -22,7 +22,7 @@ impl Store {
     /// `BadSetting`: the node has no roster. `Banned`, `Excluded`.
     pub fn roster_version(&self) -> Result<u64> {
         if self.settings().roster_key.is_empty() {
-            let text = "this node has no roster; open it with the setting roster_key";
+            let text = "this node has no roster; open it with the roster_key setting";
             return Err(Error::new(Status::BadSetting, text));
         }
         // The exclusion follows a ban at once, and must not change the error from call to call.

@@ -52,7 +52,7 @@ impl Store {
             return Err(Error::new(
                 Status::InvalidArgument,
                 format!(
-                    "the name of a statistic is 1 to {STATISTIC_NAME_MAX} bytes without a NUL; \
+                    "a statistic name must be 1 to {STATISTIC_NAME_MAX} bytes without a NUL; \
                      {name:?} has {}",
                     name.len()
                 ),
@@ -68,7 +68,8 @@ impl Store {
                     return Err(Error::new(
                         Status::Limit,
                         format!(
-                            "{name:?} = {value} would be statistic {} of this node; at most {MAX}",
+                            "setting {name:?} = {value} would give this node {} statistics; at \
+                             most {MAX} are allowed",
                             MAX + 1
                         ),
                     ));

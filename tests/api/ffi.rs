@@ -230,7 +230,7 @@ fn failed_open_explains_itself_and_returns_no_id() {
         is(gossip_open_text(null(), &mut node, buffer, len), InvalidArgument);
         is(gossip_open_text(c"".as_ptr(), null_mut(), buffer, len), InvalidArgument);
         is(gossip_open(gossip_config { id: 0 }, &mut node, buffer, len), InvalidHandle);
-        assert_eq!(message(&errbuf), "the id names no configuration");
+        assert_eq!(message(&errbuf), "the id does not refer to any configuration");
     }
     assert_eq!(node.id, 77, "written on failure");
 }
@@ -250,7 +250,7 @@ fn checks_name_the_wrong_argument() {
         ok(gossip_filter_check(all, null(), null(), 0, 0, buffer, len));
         ok(gossip_filter_check(all, c"m".as_ptr(), key, 1, GOSSIP_SUB_PREFIX, buffer, len));
         for (what, member, key_len, flags, status, words) in [
-            (0, null(), 1, 0, InvalidArgument, "no kind"),
+            (0, null(), 1, 0, InvalidArgument, "no event kind"),
             (0x4000_0000, null(), 1, 0, InvalidArgument, "0x40000000"),
             (all, c"".as_ptr(), 1, 0, InvalidArgument, "member id"),
             (all, null(), 0, 0, InvalidKey, "key is empty"),
@@ -380,7 +380,7 @@ fn invalid_key_length_or_flag_is_refused() {
         is(set(null(), 3), InvalidArgument);
         is(set(null(), GOSSIP_NUL), InvalidArgument);
         is(set(long.as_ptr().cast(), 256), InvalidKey);
-        assert_eq!(message(&errbuf), "the key has 256 bytes; at most 255 are allowed");
+        assert_eq!(message(&errbuf), "the key is 256 bytes long; at most 255 are allowed");
         is(set(long_c.as_ptr(), GOSSIP_NUL), InvalidKey);
         is(set(c"\xff".as_ptr(), 1), InvalidKey);
         is(set(c"cluster:x".as_ptr(), GOSSIP_NUL), ReservedKey);
@@ -530,7 +530,7 @@ fn error_message_of_any_length_fits_errbuf() {
         let reserved = format!("cluster:{}", &part.repeat(247 / part.len()));
         for (k, value, wanted, end) in [
             (&reserved, 1, ReservedKey, "choose another key"),
-            (&long, 11, ValueTooLarge, "has 11 bytes; max_value_size is 10"),
+            (&long, 11, ValueTooLarge, "is 11 bytes long; max_value_size is 10"),
         ] {
             let (status, text) = ask(k, c"", &vec![0; value], 0);
             assert_eq!(status, Some(wanted));
@@ -543,7 +543,7 @@ fn error_message_of_any_length_fits_errbuf() {
         let (status, text) = ask(&long, c"", b"", -1);
         assert_eq!(
             (status, text.as_str()),
-            (Some(InvalidArgument), "ttl_ms is -1; use 0 for no time to live")
+            (Some(InvalidArgument), "ttl_ms is -1; use 0 for no expiry")
         );
     }
     ok(gossip_close(node));

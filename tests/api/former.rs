@@ -97,7 +97,8 @@ fn duration_without_a_unit_is_milliseconds() {
     node.reconfigure("leave_timeout", "2000").unwrap();
     assert_eq!(node.setting("leave_timeout").unwrap(), "2s");
     // Whoever means seconds gets an error, unless the number is a valid time in milliseconds.
-    for (value, why) in [("5", "not within 100ms to 1h"), ("0.5", "without a unit, whole ms")] {
+    for (value, why) in [("5", "outside the range 100ms to 1h"), ("0.5", "whole ms without a unit")]
+    {
         let error = Config::new().set("probe_interval", value).unwrap_err();
         assert!(error.status() == Status::BadSetting && error.message().contains(why), "{error}");
     }

@@ -22,7 +22,7 @@ fn successor_has_a_higher_term_and_is_named() {
         std::thread::yield_now();
     }
     let error = second.lead(Some(Duration::ZERO)).unwrap_err();
-    assert!(error.message().contains(&format!("leads, in term {term}")), "{error}");
+    assert!(error.message().contains(&format!("is the leader, in term {term}")), "{error}");
     drop(first);
     let lead = second.lead(LONG).unwrap();
     assert!(lead.term() > term && lead.is_held() && !lead.wait_end(Some(Duration::ZERO)));
@@ -54,7 +54,7 @@ fn bad_input_changes_nothing() {
     for (error, part) in [
         (refusal("", plain), "1 to 242"),
         (refusal(&"n".repeat(243), plain), "243 bytes"),
-        (refusal("n", plain.quorum(usize::MAX)), "is impossible"),
+        (refusal("n", plain.quorum(usize::MAX)), "can never be reached"),
         (refusal("n", plain.lease(Duration::from_millis(499))), "499ms"),
     ] {
         assert!(

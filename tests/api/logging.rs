@@ -34,7 +34,7 @@ impl<F: Fn(String) + Send + Sync + 'static> tracing::Subscriber for Calls<F> {
     fn exit(&self, _: &span::Id) {}
 }
 
-const CLOSE: &str = "close: the node ends";
+const CLOSE: &str = "close: the node is shutting down";
 
 /// Makes the engine write a line in this thread, while it is locked.
 fn log_line(node: &Node) {

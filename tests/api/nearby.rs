@@ -135,7 +135,7 @@ fn unusable_file_gives_one_warning_and_is_replaced_only_if_it_is_ours() {
         ("empty", Some(""), "damaged", true),
         ("cut", Some(ours), "damaged", true),
         ("huge", Some(huge.as_str()), "damaged", true),
-        ("notes", Some("buy milk\n"), "is no state file", false),
+        ("notes", Some("buy milk\n"), "is not a state file", false),
         ("later", Some("cluster-gossip state 2\n"), "version 2", false),
         ("foreign", Some("cluster-gossip state 1\ncluster b\nend\n"), "cluster \"b\"", false),
         ("", None, "is a directory", false),

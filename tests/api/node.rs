@@ -528,7 +528,10 @@ fn first_log_subscription_gets_each_line_since_opening_once() {
     };
     let (first, second) = (lines(&mut first), lines(&mut second));
     assert!(first[0].starts_with("runtime: open: ") && first[0].contains(node.id()), "{first:?}");
-    assert!(first.iter().any(|line| line == "runtime: close: the node ends"), "{first:?}");
+    assert!(
+        first.iter().any(|line| line == "runtime: close: the node is shutting down"),
+        "{first:?}"
+    );
     let mut once = first.clone();
     once.sort();
     once.dedup();

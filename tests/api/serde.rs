@@ -90,7 +90,7 @@ fn config_names_what_is_wrong() {
         (r#"{"cluster": 1.10}"#, "put it in quotes"),
         (r#"{"tags": {"version": 1.10}}"#, "put it in quotes"),
         (r#"{"tags": {"a": "1,b=2"}}"#, "comma"),
-        (r#"{"tags": {"a=b": "1"}}"#, "a name with ="),
+        (r#"{"tags": {"a=b": "1"}}"#, "a name that contains ="),
         (r#"{"max_members": true}"#, "takes a number"),
         (r#"{"gossip_interval": 1.5}"#, "gossip_interval: \"1.5\""),
         (r#"["cluster"]"#, "must be a map"),
@@ -147,6 +147,6 @@ fn no_output_of_a_sealed_node_shows_a_key() {
     for event in changes {
         output += &format!("{event} {event:?} {}", to_string(&event).unwrap());
     }
-    assert!(output.contains("close: the node ends"));
+    assert!(output.contains("close: the node is shutting down"));
     keys.iter().for_each(|key| assert_hidden(key, &output));
 }

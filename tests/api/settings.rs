@@ -52,18 +52,18 @@ fn doubt_about_a_file_reaches_the_host() {
     let node = Node::open(&config).unwrap();
     let mut changes = node.changes(EventKinds::WARNING).unwrap();
     let Some(Event::Warning(warning)) = changes.next() else { panic!("no warning") };
-    assert!(warning.message().contains("line 3: name replaces the value of line 2"), "{warning}");
+    assert!(warning.message().contains("line 3: name overrides the value on line 2"), "{warning}");
 }
 
 #[test]
 fn file_that_cannot_be_read_is_named_with_the_cause() {
     let error = Config::from_file("no/such.conf").unwrap_err();
     assert_eq!(error.kind(), ErrorKind::BadSetting);
-    assert!(error.message().contains("\"no/such.conf\" cannot be read"), "{error}");
+    assert!(error.message().contains("cannot read the settings file \"no/such.conf\""), "{error}");
     let cause = error.source().and_then(|e| e.downcast_ref::<std::io::Error>());
     assert_eq!(cause.unwrap().kind(), std::io::ErrorKind::NotFound);
     let error = Config::from_file(saved("large", "#".repeat(2 << 20))).unwrap_err();
-    assert!(error.message().contains("more than 1048576 bytes"), "{error}");
+    assert!(error.message().contains("larger than 1048576 bytes"), "{error}");
     let key = new_key().unwrap();
     let error = Config::from_file(format!("keys={key}")).unwrap_err();
     assert!(!error.message().contains(&key[..8]), "{error}");

@@ -80,7 +80,7 @@ fn write_beyond_a_limit_changes_nothing() {
         (
             node.changes(Filter::shared().no_self()).map(|_| 0),
             ErrorKind::InvalidArgument,
-            "no member",
+            "do not belong to a member",
         ),
     ] {
         let error = error.unwrap_err();

@@ -157,7 +157,7 @@ TEST(bad_arguments_change_nothing) {
                  invalid);
     CHECK_REFUSED(gossip_filter_check(GOSSIP_EVENTS_ENTRIES, "a", NULL, 0, GOSSIP_SUB_SHARED,
                                       message, sizeof message),
-                  invalid, "no member");
+                  invalid, "do not belong to a member");
     CHECK(seq == 0 && list == NULL);
     CHECK_TEXT(table(node, ""), "k=1@a;");
     CHECK_SOON(strcmp(table(observer, ""), "k=1@a;") == 0);

@@ -92,7 +92,7 @@ def test_blocks_of_the_page_work(host: Host) -> None:
     host.start("input", "cat lines - | cluster-gossip agent -a 127.0.0.1 --stdin")
     for text in ('set limits {"cpu": 2', "set busy true", "set digest (2 bytes)"):
         host.expect("seed", text)
-    assert "ignored" not in (host.folder / "input").read_text()
+    assert "skipped line" not in (host.folder / "input").read_text()
 
     host.start("on-change", blocks.pop("on-change"))
     host.expect("changes.jsonl", "\n")

@@ -229,7 +229,7 @@ def test_one_port_for_all_workers_names_the_range(
 ) -> None:
     with cluster.running(GUNICORN, bind=cluster.node.address) as program:
         assert program.wait(LIMIT_SECONDS) != 0
-    assert "need a range of ports" in capfd.readouterr().err
+    assert "need a port range" in capfd.readouterr().err
 
 
 def test_django_does_not_start_without_its_node(
@@ -237,7 +237,7 @@ def test_django_does_not_start_without_its_node(
 ) -> None:
     with cluster.running(f"uvicorn --fd {{fd}} {DJANGO}", bind=cluster.node.address) as program:
         assert program.wait(LIMIT_SECONDS) != 0
-    assert "need a range of ports" in capfd.readouterr().err
+    assert "need a port range" in capfd.readouterr().err
 
 
 @pytest.mark.parametrize("method", ["fork", "spawn", "forkserver"])

@@ -31,7 +31,7 @@ fn late_connection_to_a_suspect_gives_the_warning_of_blocked_udp() {
         world.nodes[4].tcp_blocked = false;
         world.run(10 * SECOND);
         let mut texts = queues.iter().flat_map(|queue| taken(&world, queue)).filter_map(|e| e.text);
-        assert!(texts.any(|text| text.contains("answers no UDP packet")), "seed {seed}");
+        assert!(texts.any(|text| text.contains("does not respond over UDP")), "seed {seed}");
     }
 }
 

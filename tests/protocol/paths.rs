@@ -31,7 +31,7 @@ fn blocked_tcp_with_working_udp_gives_warning() {
         let warned = |e: &Event| {
             e.text
                 .as_ref()
-                .is_some_and(|t| t.contains("answers UDP packets but can not be reached by TCP"))
+                .is_some_and(|t| t.contains("responds over UDP but is unreachable over TCP"))
         };
         assert!(events.iter().any(warned), "seed {seed}");
         assert!(
@@ -52,7 +52,9 @@ fn death_during_transfer_gives_no_tcp_warning() {
         world.run(30 * SECOND);
         let events: Vec<_> = queues.iter().flat_map(|queue| taken(&world, queue)).collect();
         assert!(
-            events.iter().all(|e| !e.text.as_ref().is_some_and(|t| t.contains("by TCP"))),
+            events
+                .iter()
+                .all(|e| !e.text.as_ref().is_some_and(|t| t.contains("unreachable over TCP"))),
             "seed {seed}"
         );
     }
@@ -71,7 +73,7 @@ fn failing_tcp_gives_warning() {
     world.set(0, "large", &vec![7; 100_000], None);
     world.run(20 * SECOND);
     let texts = warnings(&world, 0);
-    assert!(texts.iter().any(|text| text.contains("answers UDP packets")), "{texts:?}");
+    assert!(texts.iter().any(|text| text.contains("responds over UDP")), "{texts:?}");
     assert!((0..3).all(|n| all_hold(&world, &format!("m{n}"), MemberStatus::Alive)));
 }
 
@@ -136,7 +138,7 @@ fn values_of_all_sizes_arrive_without_tcp() {
             world.run(10 * SECOND);
             let texts = all_warnings(&world);
             let names = |part: &str| texts.iter().any(|text| text.contains(part));
-            assert!(names("can not be reached by TCP"), "seed {seed}: {texts:?}");
+            assert!(names("unreachable over TCP"), "seed {seed}: {texts:?}");
             assert!(!names("MTU"), "seed {seed}: {texts:?}");
             assert!(all_hold(&world, "late", MemberStatus::Alive));
         }
@@ -162,7 +164,7 @@ fn black_hole_for_large_packets_delays_nothing_for_long() {
             let texts = all_warnings(&world);
             assert!(texts.iter().any(|text| text.contains("MTU")), "seed {seed}: {texts:?}");
             assert!(
-                !texts.iter().any(|text| text.contains("TCP blocked")),
+                !texts.iter().any(|text| text.contains("blocks TCP")),
                 "seed {seed}: {texts:?}"
             );
         }
@@ -224,7 +226,7 @@ fn own_failure_to_send_is_not_taken_for_a_firewall() {
         world.run(10 * SECOND);
         let texts = all_warnings(&world);
         assert!(texts.iter().any(|text| text.contains(part)), "{texts:?}");
-        assert!(!texts.iter().any(|text| text.contains("TCP blocked")), "{texts:?}");
+        assert!(!texts.iter().any(|text| text.contains("blocks TCP")), "{texts:?}");
     }
 }
 
@@ -284,7 +286,7 @@ fn loss_is_not_taken_for_a_narrow_path() {
         }
         converge(&mut world, seed, 30 * SECOND);
         let texts = all_warnings(&world);
-        for wrong in ["MTU", "by TCP", "only through others"] {
+        for wrong in ["MTU", "unreachable over TCP", "only through others"] {
             assert!(!texts.iter().any(|text| text.contains(wrong)), "seed {seed}: {texts:?}");
         }
     }

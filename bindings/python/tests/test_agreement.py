@@ -29,7 +29,7 @@ def test_consensus_is_reached_changes_and_is_lost(pair: List[Node]) -> None:
         assert consensus.entry is None, "an own set counts at once"
         change = next(changes)
         assert (change.consensus, change.entry) == (ConsensusChange.LOST, None)
-        with pytest.raises(cg.TimeoutError, match="another value"):
+        with pytest.raises(cg.TimeoutError, match="a different value"):
             consensus.wait(timeout=0)
 
 
@@ -239,7 +239,7 @@ def test_topology_is_read_as_one_set(open_node: Open) -> None:
     assert [member.id for member in topology.members] == ["a", "b"]
     assert [member.id for member in topology.tagged("role", "web")] == ["b"]
     assert topology.member("c") is None and topology.joined == topology.left == []
-    with pytest.raises(cg.TimeoutError, match="the members are the same"):
+    with pytest.raises(cg.TimeoutError, match="the member list has not changed"):
         first.wait_topology(topology, timeout=0)
     second.close()
     first.wait_topology(topology, timeout=PATIENCE)

@@ -430,7 +430,7 @@ def test_log_has_each_line_since_opening_once(
     "wanted, words",
     [
         ({"kinds": 0x40000000}, "0x40000000"),
-        ({"kinds": 0}, "no kind"),
+        ({"kinds": 0}, "no event kind"),
         ({"member": ""}, "member id"),
         ({"key": ""}, "key is empty"),
     ],

@@ -170,7 +170,7 @@ def test_fold_waits_until_the_node_is_synced(open_node: Open) -> None:
 
 def test_any_with_the_type_of_json_must_be_json(node: Node) -> None:
     for write in (node.set, node.append):
-        with pytest.raises(cg.InvalidArgumentError, match="JSON text is wrong at byte 1"):
+        with pytest.raises(cg.InvalidArgumentError, match="JSON text is invalid at byte 1"):
             write("key", cg.Any("application/json", b"{"))
 
 

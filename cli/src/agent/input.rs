@@ -42,7 +42,7 @@ struct Binary {
 pub fn start(node: Node, notes: Notes) -> JoinHandle<()> {
     std::thread::spawn(move || {
         if let Err(error) = read(&node, &notes) {
-            notes.warn(&format!("the standard input cannot be read: {error}"));
+            notes.warn(&format!("cannot read standard input: {error}"));
         }
     })
 }
@@ -56,12 +56,12 @@ fn read(node: &Node, notes: &Notes) -> io::Result<()> {
             0 => break,
             LINE_MAX if !line.ends_with(b"\n") => {
                 input.skip_until(b'\n')?;
-                Err(format!("it has more than {} MiB", LINE_MAX >> 20))
+                Err(format!("it is longer than {} MiB", LINE_MAX >> 20))
             }
             _ => publish(node, &line),
         };
         if let Err(why) = result {
-            notes.warn(&format!("line {number} of the standard input is ignored: {why}"));
+            notes.warn(&format!("skipped line {number} of standard input: {why}"));
         }
     }
     Ok(())
@@ -77,7 +77,8 @@ fn publish(node: &Node, line: &[u8]) -> Result<(), String> {
         .map_err(|e| format!("{}; {FORM}", e.to_string().replace(" line 1", "")))?;
     let mut options = SetOptions::new();
     if let Some(ttl) = line.ttl {
-        let ttl = Duration::try_from_secs_f64(ttl).map_err(|_| "ttl is no number of seconds")?;
+        let ttl = Duration::try_from_secs_f64(ttl)
+            .map_err(|_| "ttl must be a non-negative number of seconds")?;
         options = options.ttl(ttl);
     }
     let result = match value(line.value.get(), line.kind.as_deref())? {
@@ -106,9 +107,9 @@ fn value(json: &str, kind: Option<&str>) -> Result<Option<Value>, String> {
         Some((type_url, STANDARD.decode(base64).ok()?))
     };
     let (value, form) = match kind {
-        "text" => (serde_json::from_str(json).ok().map(Value::Text), "a string of Unicode"),
+        "text" => (serde_json::from_str(json).ok().map(Value::Text), "a valid Unicode string"),
         "bool" => (json.parse().ok().map(Value::Bool), "true or false"),
-        "int" => (json.parse().ok().map(Value::Int), "a whole number of 64 bits with a sign"),
+        "int" => (json.parse().ok().map(Value::Int), "a signed integer of at most 64 bits"),
         // The quotes are those of "NaN" and "Infinity".
         "double" => (json.trim_matches('"').parse().ok().map(Value::Double), "a number"),
         "json" => return Ok(Some(Value::Json(json.to_owned()))),
@@ -119,10 +120,10 @@ fn value(json: &str, kind: Option<&str>) -> Result<Option<Value>, String> {
         ),
         _ => {
             let types = "text int double bool json bytes message";
-            return Err(format!("the type {kind:?} is none of: {types}"));
+            return Err(format!("unknown type {kind:?}; use one of: {types}"));
         }
     };
-    value.map(Some).ok_or_else(|| format!("a value of the type {kind} must be {form}"))
+    value.map(Some).ok_or_else(|| format!("a value of type {kind} must be {form}"))
 }
 
 #[cfg(test)]
@@ -155,6 +156,6 @@ mod tests {
         assert!(value("9223372036854775808", None).unwrap_err().contains("64 bits"));
         assert!(value("1.5", Some("int")).is_err());
         assert!(value(r#"{"base64":"?"}"#, Some("bytes")).is_err());
-        assert!(value("1", Some("number")).unwrap_err().contains("none of"));
+        assert!(value("1", Some("number")).unwrap_err().contains("use one of"));
     }
 }

@@ -69,14 +69,14 @@ impl Log {
         let directory = Directory::read(node)?;
         let (me, cluster, bind) = (node.me()?, node.setting("cluster")?, node.setting("bind")?);
         let (label, address) = (directory.label_as(me.id(), me.name()), me.address());
-        let text = format!("{label} of the cluster {cluster:?} at {address}, bound to {bind}");
+        let text = format!("{label} in cluster {cluster:?} at {address}, bound to {bind}");
         let fields = json!({ "member": member_json(&me), "cluster": cluster, "bind": bind });
         notes.add("started", &text, fields);
         let (out, lost) = (Output::new(is_json), notes.lost.clone());
         let printer = Printer { out, directory, waiting, lost, was_synced, has_failed: false };
         let thread = std::thread::spawn(move || {
             if printer.run(changes).is_err() {
-                note("the standard output is closed, so the agent leaves");
+                note("standard output is closed, so the agent is leaving");
             }
         });
         Ok(Log { notes, thread })
@@ -128,8 +128,9 @@ impl Printer {
         match self.lost.swap(0, Ordering::Relaxed) {
             0 => Ok(()),
             lost => {
-                let text =
-                    format!("{lost} lines are lost: they came faster than the output took them");
+                let text = format!(
+                    "dropped {lost} lines because the output is not being read fast enough"
+                );
                 self.print_own(own_event("warning", &text, json!({})))
             }
         }
@@ -143,7 +144,7 @@ impl Printer {
                 if self.was_synced || matches!(event, Event::Synced) =>
             {
                 self.was_synced = false;
-                own_event("synced", "this member has the cluster's state", json!({}))
+                own_event("synced", "this member has received the cluster's state", json!({}))
             }
             Event::NodeState { state, reason, .. } => {
                 let text = format!("{state}{}{reason}", if reason.is_empty() { "" } else { ", " });

@@ -79,13 +79,13 @@ fn supervise(
         // Fails only if the node has ended, and then with the reason.
         node.wait_for_members(0, Some(Duration::ZERO))?;
         if signals.stop.load(Ordering::SeqCst) {
-            break "a signal has come";
+            break "received a signal";
         }
         if input.as_ref().is_some_and(|input| input.is_finished()) {
-            break "the standard input has ended";
+            break "standard input has ended";
         }
         if log.is_closed() {
-            break "the standard output is closed";
+            break "standard output is closed";
         }
         if signals.reload.swap(false, Ordering::SeqCst) {
             settings.reload(node, &log.notes);

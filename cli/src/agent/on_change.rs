@@ -32,7 +32,7 @@ pub struct OnChange {
 impl OnChange {
     pub fn start(node: &Node, agent: &Agent, line: &str, notes: Notes) -> Outcome<OnChange> {
         if line.trim().is_empty() {
-            return Err(Failure::Usage("--on-change is empty; give a line for the shell".into()));
+            return Err(Failure::Usage("--on-change is empty; pass a shell command".into()));
         }
         let changes = node.changes(agent.filter(EventKinds::MEMBERS))?;
         let stopped = Arc::<OnceLock<Instant>>::default();
@@ -89,7 +89,7 @@ impl Runner {
         let why = match self.run_once(json_text(&change) + "\n") {
             Ok(None) => return,
             Ok(Some(why)) => why,
-            Err(error) => format!("cannot be run: {error}"),
+            Err(error) => format!("could not be run: {error}"),
         };
         let subject = match event.entry() {
             Some(entry) => format!("{:?} of {}", entry.key(), directory.label(entry.member())),
@@ -108,15 +108,16 @@ impl Runner {
         let is_stopped = || self.stopped.get().is_some_and(|at| at.elapsed() >= STOP_TIMEOUT);
         let Some(status) = shell.wait_unless(|| is_late() || is_stopped())? else {
             let seconds = start.elapsed().as_secs_f64();
-            let cause = if is_late() { "by --on-change-timeout" } else { "as the agent stops" };
-            return Ok(Some(format!("was ended after {seconds:.1} s, {cause}")));
+            let cause =
+                if is_late() { "by --on-change-timeout" } else { "because the agent is stopping" };
+            return Ok(Some(format!("was terminated after {seconds:.1} s {cause}")));
         };
         Ok(match status.code() {
             Some(0) => None,
-            Some(126) => Some("ended with status 126, which means: not executable".into()),
-            Some(127) => Some("ended with status 127, which means: not found".into()),
-            Some(code) => Some(format!("ended with status {code}")),
-            None => Some(format!("ended by {status}")),
+            Some(126) => Some("exited with status 126: not executable".into()),
+            Some(127) => Some("exited with status 127: not found".into()),
+            Some(code) => Some(format!("exited with status {code}")),
+            None => Some(format!("was terminated by {status}")),
         })
     }
 }

@@ -38,7 +38,7 @@ pub struct Agent {
 }
 
 fn key_and_value(text: &str) -> Result<(String, String), &'static str> {
-    let (key, value) = text.split_once('=').ok_or("write KEY=VALUE, as in role=web")?;
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as role=web")?;
     Ok((key.to_owned(), value.to_owned()))
 }
 

@@ -68,13 +68,13 @@ impl Settings<'_> {
             }
             Err(e) if e.kind() != ErrorKind::Bind => Err(e.into()),
             Err(e) if config.get("seeds")?.is_empty() => Err(Failure::Other(format!(
-                "{}\nTo join a member at that port, add --address 127.0.0.1{BIND}. \
-                 For another port, add --setting bind=:PORT.",
+                "{}\nTo join the member on that port, add --address 127.0.0.1{BIND}. To use \
+                 another port, add --setting bind=:PORT.",
                 e.message()
             ))),
             // An agent that joins others is found at any port.
             Err(_) => {
-                note(&format!("{BIND} is not free, so the system chooses the port"));
+                note(&format!("{BIND} is in use, so the operating system will assign a port"));
                 Ok(Node::open(&config)?)
             }
         }
@@ -94,7 +94,8 @@ impl Settings<'_> {
                 notes.add("reloaded", &text, json!({ "changed": changed, "not_live": not_live }));
             }
             Err(failure) => {
-                let text = format!("{}; all settings stay", failure.text().unwrap_or_default());
+                let text =
+                    format!("{}; no settings were changed", failure.text().unwrap_or_default());
                 notes.add("reload_failed", &text, json!({}));
             }
         }
@@ -105,7 +106,7 @@ impl Settings<'_> {
         if let Some(path) = &self.access.config
             && path.metadata().is_ok_and(|file| !file.is_file())
         {
-            let text = format!("{} is no regular file, so it is read only once", path.display());
+            let text = format!("{} is not a regular file, so it is read only once", path.display());
             return Err(Failure::Usage(text));
         }
         let config = self.with_chosen(given(self.access)?)?;
@@ -113,7 +114,7 @@ impl Settings<'_> {
         if let Some(why) = empty_file(&config)
             && empty_file(&self.first).is_none()
         {
-            return Err(Failure::Usage(format!("{why}, but had some at the start")));
+            return Err(Failure::Usage(format!("{why}, but had some at startup")));
         }
         config.warnings().iter().for_each(|text| notes.warn(text));
         Ok(node.reload(&config)?)

@@ -26,7 +26,9 @@ impl Signals {
     pub fn catch() -> Outcome<Signals> {
         let [stop, reload, ends_at_once] = [false, false, true].map(|is_on| Arc::new(is_on.into()));
         let signals = Signals { stop, reload, ends_at_once };
-        signals.register().map_err(|e| Failure::Other(format!("signals cannot be caught: {e}")))?;
+        signals
+            .register()
+            .map_err(|e| Failure::Other(format!("cannot install signal handlers: {e}")))?;
         Ok(signals)
     }
 

@@ -8,23 +8,23 @@ use crate::elections::{common_options, options_text};
 /// The problem of an election, if it has one.
 pub(super) fn examine(election: &Election) -> Option<Finding> {
     let (name, count) = (&election.name, election.candidates.len());
-    let stand = |quorum| format!("\"{name}\" has the quorum {quorum}, and candidates: {count}");
+    let stand = |quorum| format!("\"{name}\" has quorum {quorum} and {count} candidate(s)");
     let (kind, text, remedy) = match common_options(election).map(|options| options.quorum) {
         None => (
             "options",
-            format!("the candidates of \"{name}\" differ: {}", sides(election)),
-            "Give all candidates the same quorum and lease. For new ones, use a new name.".into(),
+            format!("the candidates for \"{name}\" use different options: {}", sides(election)),
+            "Give all candidates the same quorum and lease. To change them, use a new name.".into(),
         ),
         Some(quorum) if count < quorum => (
             "quorum",
-            format!("{}, so nobody can lead", stand(quorum)),
+            format!("{}, so no leader can be elected", stand(quorum)),
             format!("Start {} more, or repair the network to them.", quorum - count),
         ),
         Some(quorum) if quorum > 0 && count >= 2 * quorum => (
             "surplus",
-            format!("{}, so a partition can give two leaders", stand(quorum)),
+            format!("{}, so a partition can produce two leaders", stand(quorum)),
             format!(
-                "Run at most {}, or use a new name with the quorum {}.",
+                "Run at most {}, or use a new name with quorum {}.",
                 2 * quorum - 1,
                 count / 2 + 1
             ),

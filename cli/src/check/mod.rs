@@ -105,13 +105,13 @@ fn of_sealing(members: &[Member]) -> Option<Finding> {
     let is_open = |member: &&Member| member.has_keys() && member.seal() != SealMode::Require;
     let open: Vec<Member> = members.iter().filter(is_open).cloned().collect();
     let remedy = match members.iter().all(|member| member.seal() != SealMode::Off) {
-        true => "Set seal=require at all members.",
-        false => "Set keys and seal=accept at all members, and then seal=require.",
+        true => "Set seal=require on all members.",
+        false => "Set keys and seal=accept on all members, and then seal=require.",
     };
     Some(Finding {
         kind: "unsealed",
         subject: open.first()?.id().to_owned(),
-        text: format!("anybody can join, because keys are not enforced at {}", names(&open)),
+        text: format!("anyone can join, because encryption is not enforced on {}", names(&open)),
         remedy: remedy.to_owned(),
     })
 }
@@ -119,26 +119,29 @@ fn of_sealing(members: &[Member]) -> Option<Finding> {
 /// `side`: the list of a visited member in which the accused member is alive.
 fn of_accusation(accusation: &Accusation, side: Option<&[Member]>) -> Finding {
     let (kind, remedy) = match (side, accusation.cause) {
-        (Some(_), _) if accusation.status == MemberStatus::Suspect => {
-            ("suspected", "It runs. If this recurs, look for lost packets or a busy host.".into())
-        }
+        (Some(_), _) if accusation.status == MemberStatus::Suspect => (
+            "suspected",
+            "It is running. If this recurs, look for packet loss or an overloaded host.".into(),
+        ),
         (Some(side), _) => {
             let remedy = "Repair the network or firewall between the sides.";
-            ("partition", format!("It runs, and its side has {}. {remedy}", names(side)))
+            ("partition", format!("It is running, and its side has {}. {remedy}", names(side)))
         }
         (None, Cause::Refused | Cause::Replaced) => {
-            ("crashed", "It ended without leaving. Read its log, and start it again.".into())
+            ("crashed", "It exited without leaving. Check its log, and restart it.".into())
         }
         (None, Cause::Stalled) => {
-            ("stalled", "Its process is stopped or starved, or a firewall drops UDP.".into())
+            ("stalled", "Its process is paused or starved of CPU, or a firewall drops UDP.".into())
         }
         (None, Cause::None) => {
-            let remedy = "Its host is lost, or its process is stopped or has ended. Look there.";
+            let remedy =
+                "Its host is down, or its process is paused or has exited. Check that host.";
             ("unreachable", remedy.into())
         }
-        (None, _) => {
-            ("unreachable", "Its host is down or cut off. Run this command on that host.".into())
-        }
+        (None, _) => (
+            "unreachable",
+            "Its host is down or partitioned. Run this command on that host.".into(),
+        ),
     };
     Finding { kind, subject: accusation.member.clone(), text: accusation.to_string(), remedy }
 }
@@ -152,7 +155,7 @@ fn of_seed(seed: &str, view: &Outcome<Vec<Member>>, members: &[Member]) -> Optio
         Ok(view) => (
             "split",
             format!("{seed} lists {}, but another seed lists {}", names(view), names(members)),
-            "Give all members the same seeds, and let packets pass between them.",
+            "Give all members the same seeds, and allow traffic between them.",
         ),
         Err(failure) => (
             "seed",
@@ -168,6 +171,6 @@ fn of_ban(directory: &Directory, ban: &Ban) -> Finding {
         kind: "banned",
         subject: ban.member.clone(),
         text: format!("{}, so its entries are hidden", ban_text(directory, ban)),
-        remedy: "The command `unban` lifts the ban.".to_owned(),
+        remedy: "Run `unban` to lift the ban.".to_owned(),
     }
 }

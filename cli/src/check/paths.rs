@@ -96,8 +96,8 @@ fn of_cut(to: &Member, from: &str) -> Finding {
     Finding {
         kind: "cut",
         subject: to.id().to_owned(),
-        text: format!("{} answers other members, but not {from}", label(to)),
-        remedy: "Let UDP and TCP pass between them, in both directions.".to_owned(),
+        text: format!("{} responds to other members, but not to {from}", label(to)),
+        remedy: "Allow UDP and TCP between them, in both directions.".to_owned(),
     }
 }
 
@@ -106,7 +106,7 @@ fn of_tcp(to: &Member, from: &str) -> Finding {
     Finding {
         kind: "tcp",
         subject: to.id().to_owned(),
-        text: format!("{} answers over UDP, but TCP from {from} does not reach it", label(to)),
-        remedy: format!("Open port {port} for TCP too, and keep proxies and sidecars off it."),
+        text: format!("{} responds over UDP, but TCP from {from} does not reach it", label(to)),
+        remedy: format!("Open port {port} for TCP too, and exclude it from proxies and sidecars."),
     }
 }

@@ -26,8 +26,8 @@ const REASONS_MAX: usize = 4;
 /// Stands until the program ends by itself, or a signal comes.
 pub fn run(options: &Options, job: &Job) -> Outcome {
     launch::check(&job.program[0])?;
-    let mut signals =
-        Signals::catch().map_err(|e| Failure::Other(format!("signals cannot be caught: {e}")))?;
+    let mut signals = Signals::catch()
+        .map_err(|e| Failure::Other(format!("cannot install signal handlers: {e}")))?;
     let node = resident(&options.access)?;
     signals.defer();
     let warnings = node.changes(EventKinds::WARNING)?;
@@ -77,15 +77,19 @@ fn stand(node: &Node, job: &Job, signals: &mut Signals, log: &mut Log) -> Outcom
             Err(error) => return Err(error.into()),
         };
         let term = lead.term();
-        log.add("leading", Some(term), &format!("leads {:?} in term {term}", job.name));
+        log.add("leading", Some(term), &format!("elected leader of {:?} in term {term}", job.name));
         let end = program::run(job, lead, signals, &mut || log.add_warnings())
-            .map_err(|e| Failure::Other(format!("the program cannot run: {e}")))?;
+            .map_err(|e| Failure::Other(format!("cannot run the program: {e}")))?;
         if !end.is_lost || signals.is_ending() {
-            let text = format!("the program has ended with status {}", end.status);
+            let text = format!("the program exited with status {}", end.status);
             log.add("ended", Some(term), &text);
             return Ok(end.status);
         }
-        log.add("lost", Some(term), "the lease was not renewed in time, so the program is stopped");
+        log.add(
+            "lost",
+            Some(term),
+            "the lease was not renewed in time, so the program was stopped",
+        );
         reasons.clear();
     }
 }

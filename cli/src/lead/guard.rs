@@ -84,7 +84,7 @@ impl Guard {
             match self.socket.read(&mut [0]) {
                 Ok(1) => self.has_acted = true,
                 Err(error) if is_silence(&error) => {}
-                _ => return Err(io::Error::other("the process that guards it has ended")),
+                _ => return Err(io::Error::other("its guard process has exited")),
             }
         }
         Ok(self.has_acted)
@@ -114,7 +114,7 @@ pub fn run(args: &[OsString]) -> Option<Outcome> {
     let watched = watch(socket, group, lease);
     // It fails only if the processes have ended already.
     let _ = kill_process_group(group, Signal::KILL);
-    Some(watched.map_err(|e| Failure::Other(format!("the program cannot be guarded: {e}"))))
+    Some(watched.map_err(|e| Failure::Other(format!("cannot guard the program: {e}"))))
 }
 
 /// Returns when the program must be killed.

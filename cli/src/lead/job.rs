@@ -28,5 +28,5 @@ pub struct Job {
 }
 
 fn quorum(text: &str) -> Result<usize, &'static str> {
-    text.parse().map_err(|_| "write a whole number: more than half of the candidates, or 0")
+    text.parse().map_err(|_| "expected a whole number: a majority of the candidates, or 0")
 }

@@ -31,10 +31,10 @@ pub fn check(program: &OsStr) -> Outcome {
         path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
     };
     let why = if program.as_encoded_bytes().contains(&b'/') {
-        (!runs(Path::new(program))).then_some("is no executable file")
+        (!runs(Path::new(program))).then_some("is not an executable file")
     } else {
         let lacks = |all| !std::env::split_paths(&all).any(|folder| runs(&folder.join(program)));
-        let text = "is not in PATH; give its path, or `sh -c LINE` for a line of the shell";
+        let text = "is not in PATH; pass its full path, or use `sh -c COMMAND` for a shell command";
         std::env::var_os("PATH").is_some_and(lacks).then_some(text)
     };
     why.map_or(Ok(()), |why| Err(Failure::Usage(format!("the program {program:?} {why}"))))
@@ -49,10 +49,10 @@ pub fn run(args: &[OsString]) -> Option<Outcome> {
     let _ = rustix::process::set_parent_process_death_signal(Some(Signal::KILL));
     // The guard lets this process go on, so that the program never runs without one.
     if getppid() != parent || kill_process(getpid(), Signal::STOP).is_err() || getppid() != parent {
-        return Some(Err(Failure::Other("the command has ended before its program began".into())));
+        return Some(Err(Failure::Other("`lead` exited before its program started".into())));
     }
     let error = Command::new(program).args(args).exec();
-    note(&format!("the program {program:?} cannot be started: {error}"));
+    note(&format!("cannot start the program {program:?}: {error}"));
     // As in a shell.
     Some(Err(Failure::Program(if error.kind() == ErrorKind::NotFound { 127 } else { 126 })))
 }

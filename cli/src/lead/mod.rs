@@ -34,6 +34,7 @@ pub fn run_helper() -> Option<Outcome> {
 
 #[cfg(not(unix))]
 pub fn run(_: &crate::options::Options, _: &Job) -> Outcome {
-    let text = "lead needs the signals and process groups of Unix. Lead in the program instead.";
+    let text = "lead requires Unix signals and process groups. Use the library's leader election \
+                instead.";
     Err(crate::failure::Failure::Usage(text.into()))
 }

@@ -54,7 +54,7 @@ pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr) -> Outcome
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build();
     runtime.map_err(other)?.block_on(async {
-        let failed = |e| Failure::Usage(format!("cannot listen at {listen}: {e}"));
+        let failed = |e| Failure::Usage(format!("cannot listen on {listen}: {e}"));
         let listener = tokio::net::TcpListener::bind(listen).await.map_err(failed)?;
         let address = listener.local_addr().map_err(other)?;
         let url = format!("http://{address}");
@@ -96,7 +96,8 @@ async fn only_local_names(request: Request, next: Next) -> Response {
     if name == "localhost" || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback()) {
         return next.run(request).await;
     }
-    let text = format!("{name:?} is no loopback address. --listen serves other addresses too.\n");
+    let text =
+        format!("{name:?} is not a loopback address. Use --listen to serve other addresses.\n");
     (StatusCode::FORBIDDEN, text).into_response()
 }
 
@@ -212,7 +213,7 @@ async fn members(
 ) -> Answer<Json> {
     let status: Vec<_> = status.iter().flat_map(|all| all.split(',')).map(String::from).collect();
     if let Some(wrong) = status.iter().find(|word| !STATUSES.contains(&word.as_str())) {
-        let text = format!("{wrong:?} is no status: use {}", STATUSES.join(", "));
+        let text = format!("unknown status {wrong:?}; use one of: {}", STATUSES.join(", "));
         return Err(Failure::Usage(text).into());
     }
     let filter = MemberFilter { all: true, status, tag: Vec::from_iter(tag), name, zone, member };

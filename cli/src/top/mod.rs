@@ -22,7 +22,7 @@ use screen::{INTERVAL, Screen};
 /// Shows the cluster until `q` or an interruption.
 pub fn top(options: &Options) -> Outcome {
     if !stdout().is_terminal() || options.json {
-        let text = "top needs a terminal, and prints no JSON. Use watch instead.";
+        let text = "top needs a terminal and has no JSON output. Use watch instead.";
         return Err(Failure::Usage(text.into()));
     }
     let node = observer(&options.access)?;
@@ -63,5 +63,5 @@ fn failed(error: std::io::Error) -> Failure {
         // Nothing is left to restore, and ratatui panics if it cannot report that.
         std::process::exit(1);
     }
-    Failure::Other(format!("the terminal cannot be used: {error}"))
+    Failure::Other(format!("cannot use the terminal: {error}"))
 }

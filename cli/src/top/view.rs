@@ -49,7 +49,7 @@ pub fn draw(frame: &mut Frame, screen: &Screen) {
 
 fn summary(screen: &Screen) -> Line<'_> {
     if screen.is_stale() {
-        let text = "  no member answers: this is what was known last";
+        let text = "  no member responds: showing the last known state";
         return Line::from(vec![escape(&screen.cluster).bold(), text.red()]);
     }
     let state = screen.state.word().green();
@@ -189,5 +189,5 @@ fn help(screen: &Screen) -> Paragraph<'_> {
         (false, false) => format!("filter: {}", escape(&screen.filter)),
         (false, true) => "/: filter entries".to_owned(),
     };
-    Paragraph::new(format!("q: quit   {filter}   Esc: no filter").dim())
+    Paragraph::new(format!("q: quit   {filter}   Esc: clear filter").dim())
 }

@@ -137,7 +137,7 @@ fn sighup_reloads_all_or_nothing() {
     let key = new_key().unwrap();
     let keys = folder.write("keys", &key);
     reload(&format!("id=x\nkeys_file={keys}\nseal=accept"));
-    assert!(agent.text("reload_failed").contains("keys_file, which needs a restart"));
+    assert!(agent.text("reload_failed").contains("keys_file requires a restart"));
 
     reload(&format!("id=y\ntags=role=db\nkeys={key}"));
     let event = agent.next("reloaded");
@@ -279,5 +279,5 @@ fn command_that_ignores_sigterm_does_not_outlive_the_agent() {
     until("it runs", || std::path::Path::new(&folder.path("runs")).exists());
     signal(&agent.process, "-TERM");
     assert_eq!(end(&mut agent.process).0, 0);
-    assert!(agent.text("command_failed").contains("as the agent stops"));
+    assert!(agent.text("command_failed").contains("because the agent is stopping"));
 }

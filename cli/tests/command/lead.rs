@@ -139,7 +139,7 @@ fn program_dies_with_the_command_or_its_guard() {
     let run = site.run_after(0);
     signal("-KILL", guard(&first, run));
     assert_eq!(status(&mut first), Some(4));
-    assert!(run.is_gone() && site.read("first.log").contains("guards it has ended"));
+    assert!(run.is_gone() && site.read("first.log").contains("guard process has exited"));
 
     let second = site.lead("second", "--lease 60s", &script);
     let run = site.run_after(run.term);
@@ -220,7 +220,7 @@ fn wrong_arguments_are_refused_before_anything_runs() {
     for (args, text) in [
         ("job", "PROGRAM"),
         ("job -- no-such-program", "not in PATH"),
-        ("job -- /", "no executable file"),
+        ("job -- /", "not an executable file"),
         ("job --quorum -1 -- true", "whole number"),
         ("job --quorum 99999999 -- true", "impossible"),
         ("job --lease 100ms -- true", "500 ms to 60 s"),

@@ -58,7 +58,7 @@ fn share_fails_if_no_member_can_inherit() {
         let output = run(&["-a", &seed, "--timeout", "1", "share", "k", &large]);
         assert!(!output.status.success() && output.stdout.is_empty(), "{output:?}");
         let why = String::from_utf8(output.stderr).unwrap();
-        output.status.code() == Some(4) && why.contains("no other present member can inherit")
+        output.status.code() == Some(4) && why.contains("no other member can keep")
     });
 }
 

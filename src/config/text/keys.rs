@@ -26,19 +26,24 @@ pub(crate) fn keys_of_file(text: &str) -> Parsed<KeyRing> {
             Some((row, rest)) if row.secret => rest,
             Some(_) => {
                 let number = line.number;
-                return Err(format!("has a setting in line {number}; it must have only keys"));
+                return Err(format!(
+                    "contains a setting on line {number}; it must contain only keys"
+                ));
             }
             None => content,
         };
         let comment = &line.text[line.text.find(" ;").unwrap_or(line.text.len())..];
         if !comment.contains('#') && has_key(comment) {
-            return Err(format!("has a key after a ; in line {}; give it a line", line.number));
+            return Err(format!(
+                "has a key after a ; on line {}; put the key on its own line",
+                line.number
+            ));
         }
         for word in content.split(separates).filter(|word| !word.is_empty()) {
             if Key::parse(word).is_none() {
                 return Err(format!(
-                    "has no key in line {}, but a word of {} characters; a key is 32 bytes as \
-                     base64, 44 characters that end in =, as `cluster-gossip keygen` prints it",
+                    "has an invalid key on line {} ({} characters); a key is 32 bytes in base64, \
+                     44 characters ending in =, as printed by `cluster-gossip keygen`",
                     line.number,
                     word.chars().count()
                 ));
@@ -48,7 +53,7 @@ pub(crate) fn keys_of_file(text: &str) -> Parsed<KeyRing> {
         }
     }
     match KeyRing::parse(keys.trim_end_matches(','))? {
-        keys if keys.is_empty() => Err("has no key".into()),
+        keys if keys.is_empty() => Err("contains no key".into()),
         keys => Ok(keys),
     }
 }

@@ -84,11 +84,12 @@ fn check_section(section: &str, row: &Setting) -> Result<()> {
     let name = row.name();
     match (section.to_ascii_lowercase().as_str(), name) {
         ("cluster", "name" | "id") => Err(bad(format!(
-            "{name} is that of this member, also in the section cluster; write cluster = NAME for \
-             the cluster, or move {name} to another section"
+            "{name} sets this member's {name}, even in the cluster section; write cluster = NAME \
+             to name the cluster, or move {name} to another section"
         ))),
         ("labels" | "meta" | "metadata", _) => Err(bad(format!(
-            "{name} would be a setting, not a tag; name the section tags, or move {name} out of it"
+            "{name} would be read as a setting, not a tag; rename the section to tags, or move \
+             {name} out of it"
         ))),
         _ => Ok(()),
     }
@@ -111,7 +112,7 @@ fn read_one<'a>(first: Content<'a>, rest: &mut &[Content]) -> Result<Found<'a>> 
         });
     }
     if first.text.starts_with('{') {
-        return Err(bad("settings are not JSON; write one name = value in each line"));
+        return Err(bad("settings cannot be JSON; write one name = value per line"));
     }
     let Some((name, separator, value)) = split(first.text) else {
         return Err(bad(format!("{} is not of the form name=value", shown_name(first.text))));
@@ -126,7 +127,10 @@ fn read_one<'a>(first: Content<'a>, rest: &mut &[Content]) -> Result<Found<'a>> 
     let value = match without_comment(row, value)? {
         "null" | "~" if is_yaml => "",
         "|" | "|-" | ">" | ">-" if is_yaml => {
-            return Err(bad(format!("{}: write the value after the colon", row.name())));
+            return Err(bad(format!(
+                "{}: put the value on the same line, after the colon",
+                row.name()
+            )));
         }
         value => value,
     };
@@ -209,7 +213,8 @@ fn without_comment<'a>(row: &Setting, value: &'a str) -> Result<&'a str> {
             (Some(closing), _) => quote = (c != closing).then_some(closing),
             (None, ';') if before.is_whitespace() && row.kind() == Type::List => {
                 return Err(bad(format!(
-                    "{}: a ; after a blank may begin a comment or an item; write # or a comma",
+                    "{}: a ; after a space is ambiguous; use # for a comment, or a comma between \
+                     items",
                     row.name()
                 )));
             }

@@ -101,7 +101,8 @@ impl Config {
         let first = earlier.get(name).filter(|first| first.value != value);
         if let Some(first) = first.filter(|first| first.section != line.section) {
             return Err(bad(format!(
-                "{name} has another value in line {}; all sections count, so keep one of the two",
+                "{name} has a different value on line {}; all sections apply, so keep only one of \
+                 the two",
                 first.line
             )));
         }
@@ -119,7 +120,7 @@ impl Config {
             }
             // Programs append lines to a text to override it; in a file, this is mostly a slip.
             Some(first) if variables.is_some() || line.row.secret => {
-                warnings.push(format!("{name} replaces the value of line {}", first.line));
+                warnings.push(format!("{name} overrides the value on line {}", first.line));
             }
             _ => {}
         }
@@ -141,7 +142,9 @@ impl Config {
             };
             if let Some((other, _)) = seen.insert(row.name(), (name, text)).filter(|s| s.1 != text)
             {
-                return Err(bad(format!("{other} and {name} are one setting; remove one of them")));
+                return Err(bad(format!(
+                    "{other} and {name} are the same setting; remove one of them"
+                )));
             }
             let mut warnings = Vec::new();
             lines::of_variable(row, text)

@@ -44,8 +44,8 @@ pub(super) fn check_tag(name: &str) -> std::result::Result<(), String> {
     match setting(name).map(Setting::name) {
         None | Some("name" | "zone") => Ok(()),
         Some(name) => Err(format!(
-            "has {name}, which may be a tag or the setting; write the setting in a line before \
-             the tags, or the tag's name in quotes"
+            "contains {name}, which could be a tag or the setting; move the setting to a line \
+             before the tags, or quote the tag name"
         )),
     }
 }

@@ -9,14 +9,14 @@ use crate::seal::key::has_key;
 /// which refuses it.
 pub(super) fn read(text: &str, warnings: &mut Vec<String>) -> Parsed<String> {
     if has_key(text) {
-        return Err("has a key, which all members would see".into());
+        return Err("contains an encryption key, which all members would see".into());
     }
     let mut rest = without_brackets(text);
     let mut items = Vec::new();
     while !rest.is_empty() {
         let (item, after) = item(rest, warnings)?;
         if item.contains(',') {
-            return Err("has a comma in the value of a tag, which no tag can hold".into());
+            return Err("has a comma in a tag value, which is not allowed".into());
         }
         items.push(item);
         let after = after.trim_start();
@@ -50,7 +50,7 @@ fn item<'a>(text: &'a str, warnings: &mut Vec<String>) -> Parsed<(String, &'a st
             (inner.to_string(), after)
         }
         None if rest.trim_start().starts_with('"') => {
-            return Err("has a quote that is not closed".into());
+            return Err("has an unclosed quote".into());
         }
         _ => {
             let (value, rest) = rest.split_at(bare_length(rest, separator, warnings));
@@ -73,7 +73,7 @@ fn bare_length(text: &str, separator: char, warnings: &mut Vec<String>) -> usize
     match next {
         Some((at, _)) if !value[..at].contains('=') => {
             // The author of `type=text/html; charset=utf-8` means one tag.
-            let text = "tags: a blank or ; before name= begins another tag; separate tags by \
+            let text = "tags: a space or ; before name= starts another tag; separate tags with \
                         commas, or put the value in quotes";
             if warnings.last().is_none_or(|last| last != text) {
                 warnings.push(text.into());
@@ -83,7 +83,7 @@ fn bare_length(text: &str, separator: char, warnings: &mut Vec<String>) -> usize
         Some(_) => {
             // A connection string or a query looks like this.
             let text = "tags: a value with several = counts as one tag; put it in quotes, or \
-                        separate the tags by commas";
+                        separate the tags with commas";
             warnings.push(text.into());
             value.len()
         }

@@ -128,14 +128,14 @@ fn variables_are_filled_in_once_and_only_in_files() {
     means("id", "web-1", &["id=${POD}", "id=$POD", "id=\"${POD:-x}\"", "id=${NONE:-web-1}"]);
     means("name", "a # \"b\" $POD", &["name=${ODD}"]);
     let error = Config::from_text("id=${POD}").unwrap_err();
-    assert!(error.message().contains("only in a settings file"), "{error}");
+    assert!(error.message().contains("only in settings files"), "{error}");
 }
 
 #[test]
 fn ambiguous_lines_are_refused_with_their_cause() {
     for (text, cause) in [
-        ("id=${NONE}", "variable NONE, which is not set"),
-        ("id=$EMPTY", "variable EMPTY, which is not set"),
+        ("id=${NONE}", "variable NONE, which is unset"),
+        ("id=$EMPTY", "variable EMPTY, which is unset"),
         ("id=${POD", "without its }"),
         ("id=${POD:?}", "in a form other than"),
         ("id=$(hostname)", "placeholder"),
@@ -146,27 +146,30 @@ fn ambiguous_lines_are_refused_with_their_cause() {
         ("id=%H", "placeholder"),
         ("id={hostname}", "placeholder"),
         ("id=<%= @host %>", "placeholder"),
-        ("id=#random", "may have a comment"),
-        ("cluster=shop# live", "may have a comment"),
-        ("cluster=shop #2 is live", "may have a comment"),
+        ("id=#random", "may contain a comment"),
+        ("cluster=shop# live", "may contain a comment"),
+        ("cluster=shop #2 is live", "may contain a comment"),
         ("cluster => shop", "a separator"),
-        ("[tags]\na=b\n\nseal=require", "line 5 has seal, which may be a tag or the setting"),
-        ("tags=a=b,\n  id=7", "may be a tag or the setting"),
-        ("tags=a=b \\\nseal=require", "may be a tag or the setting"),
-        ("tags=a=b seal=require", "may be a tag or the setting"),
-        (&format!("tags=a=b,k={KEY}"), "has a key"),
-        ("cluster=\"shop", "a quote that"),
-        ("cluster=shop\"", "a quote that"),
-        ("cluster=\"shop\" x", "a quote that"),
+        (
+            "[tags]\na=b\n\nseal=require",
+            "line 5 contains seal, which could be a tag or the setting",
+        ),
+        ("tags=a=b,\n  id=7", "could be a tag or the setting"),
+        ("tags=a=b \\\nseal=require", "could be a tag or the setting"),
+        ("tags=a=b seal=require", "could be a tag or the setting"),
+        (&format!("tags=a=b,k={KEY}"), "an encryption key"),
+        ("cluster=\"shop", "unmatched quote"),
+        ("cluster=shop\"", "unmatched quote"),
+        ("cluster=\"shop\" x", "unmatched quote"),
         ("cluster=shop;", "a separator"),
         ("cluster==shop", "a separator"),
         ("cluster=shop\u{200b}", "U+200B"),
         ("cluster=shop seeds=a:1", "setting seeds, which needs its own line"),
-        ("seeds=a:1 ; primary", "a comment or an item"),
+        ("seeds=a:1 ; primary", "is ambiguous"),
         ("tags=a=\"b,c\"", "a comma"),
-        ("tags=a=\"b", "not closed"),
+        ("tags=a=\"b", "unclosed quote"),
         ("name: |", "after the colon"),
-        ("{\"cluster\": \"shop\"}", "not JSON"),
+        ("{\"cluster\": \"shop\"}", "cannot be JSON"),
         ("CLUSTER_GOSSIP_SEED=a:1", "did you mean seeds"),
     ] {
         let error = file(&format!("# one\r{text}")).expect_err(text);
@@ -177,7 +180,7 @@ fn ambiguous_lines_are_refused_with_their_cause() {
         assert!(file(text).unwrap_err().message().starts_with("f: line 2: name "), "{text}");
     }
     let error = file("[live]\ncluster=a\n[test]\ncluster=b").unwrap_err();
-    assert!(error.message().starts_with("f: line 4: cluster has another value in line 2"));
+    assert!(error.message().starts_with("f: line 4: cluster has a different value on line 2"));
 }
 
 #[test]
@@ -185,7 +188,7 @@ fn doubtful_lines_give_a_warning() {
     let config = file("cluster=a\ncluster=b\ntags=dsn=host=a port=5").unwrap();
     assert_eq!(config.get("cluster").unwrap(), "b");
     assert_eq!(config.get("tags").unwrap(), "dsn=host=a port=5");
-    assert_eq!(config.warnings()[0], "f: line 2: cluster replaces the value of line 1");
+    assert_eq!(config.warnings()[0], "f: line 2: cluster overrides the value on line 1");
     assert!(config.warnings()[1].starts_with("f: line 3: tags: a value with several ="));
     assert!(Config::from_text("cluster=a\ncluster=b").unwrap().warnings().is_empty());
     assert_eq!(file("# cluster=a\n").unwrap().warnings(), ["f has no settings"]);
@@ -223,7 +226,10 @@ fn variables_with_the_prefix_are_settings() {
     assert_eq!(format!("{:?}", config.unwrap()), r#"Config { cluster: "shop", id: "web-1" }"#);
     for (all, begin) in [
         (&[("CLUSTER_GOSSIP_PORT", "4711")][..], "CLUSTER_GOSSIP_PORT: there is no setting"),
-        (&[("CLUSTER_GOSSIP_ID", "$(POD)")], "CLUSTER_GOSSIP_ID: id: \"$(POD)\" has a placeholder"),
+        (
+            &[("CLUSTER_GOSSIP_ID", "$(POD)")],
+            "CLUSTER_GOSSIP_ID: id: \"$(POD)\" contains a placeholder",
+        ),
         (&[("CLUSTER_GOSSIP_ID", "a"), ("cluster_gossip_id", "b")], "CLUSTER_GOSSIP_ID and"),
     ] {
         let error = pairs(all).unwrap_err();
@@ -246,10 +252,10 @@ fn keys_file_is_read_in_every_form() {
         assert_eq!(keys.to_text(), format!("{KEY},{OTHER}"), "{form:?}");
     }
     for (text, cause) in [
-        (format!("# a\n{}", &KEY[..43]), "no key in line 2, but a word of 43 characters"),
-        (format!("cluster=shop\nkeys={KEY}"), "a setting in line 1"),
+        (format!("# a\n{}", &KEY[..43]), "invalid key on line 2 (43 characters)"),
+        (format!("cluster=shop\nkeys={KEY}"), "a setting on line 1"),
         (format!("{KEY} ; {OTHER}"), "a key after a ;"),
-        (format!("# {KEY}"), "has no key"),
+        (format!("# {KEY}"), "contains no key"),
     ] {
         let why = keys_of_file(&text).unwrap_err();
         assert!(why.contains(cause) && !why.contains(&KEY[4..10]), "{why}");

@@ -25,7 +25,7 @@ pub(super) fn read(
     warnings: &mut Vec<String>,
 ) -> Result<Zeroizing<String>> {
     if text.len() > VALUE_LEN_MAX {
-        return Err(bad(format!("{}: the value has more than {VALUE_LEN_MAX} bytes", row.name())));
+        return Err(bad(format!("{}: the value is longer than {VALUE_LEN_MAX} bytes", row.name())));
     }
     let value = unwrapped(row, text, variables, warnings).and_then(|value| match row.name() {
         "tags" => tags::read(&value, warnings).map(Zeroizing::new),
@@ -48,13 +48,15 @@ fn unwrapped(
         _ => Zeroizing::new(check_bare(text)?.to_owned()),
     };
     if let Some(c) = value.chars().find(|c| INVISIBLE.contains(c)) {
-        return Err(format!("has the invisible character U+{:04X}; remove it", u32::from(c)));
+        return Err(format!("contains the invisible character U+{:04X}; remove it", u32::from(c)));
     }
     let is_identity = ["cluster", "cluster_alias", "id"].contains(&row.name());
     if is_identity && quoted(text).is_none() && may_have_comment(text) {
-        return Err("may have a comment; begin a comment with a blank, # and a blank, or put the \
-                    value in quotes"
-            .into());
+        return Err(
+            "may contain a comment; start a comment with a # between spaces, or put the value in \
+             quotes"
+                .into(),
+        );
     }
     let mut whole = Zeroizing::new(String::with_capacity(value.len()));
     let mut rest = value.as_str();
@@ -62,8 +64,8 @@ fn unwrapped(
         let (open, literal) = if is_list { up_to_literal(rest) } else { (rest, "") };
         rest = &rest[open.len() + literal.len()..];
         if is_template(open) || is_identity && has_loose_placeholder(open) {
-            let why = "has a placeholder that no shell or template has filled in; write ${NAME} \
-                       for a variable, or put the value in single quotes to keep it as it stands";
+            let why = "contains a placeholder that was not expanded; write ${NAME} for a variable, \
+                       or put the value in single quotes to keep it literally";
             // Routes and rules in tags have such forms.
             if row.name() != "tags" || open.contains("$(") {
                 return Err(why.into());
@@ -122,14 +124,16 @@ fn check_bare(text: &str) -> Parsed<&str> {
     let remedy = "if it is part of the value, put the whole value in quotes";
     let odd = |quote: char| text.ends_with(quote) && text.matches(quote).count() == 1;
     if text.starts_with(|c| closing_quote(c).is_some()) || odd('"') {
-        return Err(format!("has a quote that does not enclose it; {remedy}"));
+        return Err(format!("has an unmatched quote; {remedy}"));
     }
     if text.starts_with('=') || text.starts_with("> ") || text.ends_with([',', ';']) {
-        return Err(format!("has a separator at one end; {remedy}"));
+        return Err(format!("begins or ends with a separator; {remedy}"));
     }
     let mut words = text.split([' ', '\t', ',', ';']).skip(1);
     match words.find_map(|word| setting(word.split_once('=')?.0)) {
-        Some(other) => Err(format!("has the setting {}, which needs its own line", other.name())),
+        Some(other) => {
+            Err(format!("contains the setting {}, which needs its own line", other.name()))
+        }
         None => Ok(text),
     }
 }
@@ -172,7 +176,9 @@ fn filled(mut text: &str, variables: Option<Variables>) -> Parsed<Zeroizing<Stri
             text = after;
         }
         if value.len() > VALUE_LEN_MAX {
-            return Err(format!("has more than {VALUE_LEN_MAX} bytes with its variables"));
+            return Err(format!(
+                "is longer than {VALUE_LEN_MAX} bytes after expanding its variables"
+            ));
         }
     }
     value.push_str(text);
@@ -186,17 +192,17 @@ fn variable(reference: &str, variables: Option<Variables>) -> Parsed<Zeroizing<S
     };
     let is_name = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
     if !is_name || name.len() > NAME_SHOWN_MAX || default.is_some_and(|text| text.contains('$')) {
-        return Err("has a variable in a form other than ${NAME} or ${NAME:-default}".into());
+        return Err("contains a variable in a form other than ${NAME} or ${NAME:-default}".into());
     }
     let Some(variables) = variables else {
         return Err(format!(
-            "has the variable {name}, which is filled in only in a settings file; open from a \
-             file, or put the value in single quotes to keep it as it stands"
+            "contains the variable {name}, but variables are expanded only in settings files; use \
+             a file, or put the value in single quotes to keep it literally"
         ));
     };
     let value = variables(name).filter(|value| !value.is_empty());
     value.or(default.map(str::to_owned)).map(Zeroizing::new).ok_or_else(|| {
         let remedy = "export it, or write ${NAME:-default}";
-        format!("has the variable {name}, which is not set or empty; {remedy}")
+        format!("contains the variable {name}, which is unset or empty; {remedy}")
     })
 }

@@ -72,8 +72,8 @@ impl Unreached {
         if self.may_warn(cx.now, newcomer.nonce) {
             let (id, why) = (shown(&record.id), flaw(advertised, from, own));
             let text = format!(
-                "a newcomer at {from} advertises {advertised}, which does not answer: {why}. \
-                 Correct the setting advertise of {id}, or let UDP pass"
+                "a joining node at {from} advertises {advertised}, which does not respond: {why}. \
+                 Correct the advertise setting of {id}, or allow UDP"
             );
             cx.warn_now("unreached", Status::Timeout, text);
         }
@@ -185,8 +185,8 @@ fn report(cx: &mut Context, id: &str, to: Target, advertised: SocketAddr) {
     let why = flaw(advertised, from, cx.members.local().claim.address);
     cx.warn("unreached", Status::Timeout, || {
         format!(
-            "member {} at {from} advertises {advertised}, which does not answer: {why}. Correct \
-             its setting advertise, or let UDP pass",
+            "member {} at {from} advertises {advertised}, which does not respond: {why}. Correct \
+             its advertise setting, or allow UDP",
             shown(id)
         )
     });
@@ -215,9 +215,9 @@ pub(crate) fn on_own_row(cx: &mut Context, sender: LifeId, row: &DigestRow) {
     if failed.tries >= MOVE_TRIES && failed.first + UNCONFIRMED_AFTER <= cx.now {
         cx.warn("advertise", Status::Advertise, || {
             format!(
-                "the members keep the former address of this node, because they cannot reach it \
-                 at {own}, which it advertises now. Set advertise to an address at which other \
-                 hosts reach this node, correct the DNS record of its name, or let UDP pass"
+                "other members still use this node's previous address, because they cannot reach \
+                 it at its advertised address {own}. Set advertise to an address that other hosts \
+                 can reach, correct the DNS record, or allow UDP"
             )
         });
     }
@@ -227,13 +227,12 @@ pub(crate) fn on_own_row(cx: &mut Context, sender: LifeId, row: &DigestRow) {
 pub(crate) fn notice(cx: &Context, peer: SocketAddr) -> String {
     let own = cx.members.local().claim.address;
     let why = match own == peer {
-        true => "this is the address of that node itself",
+        true => "that is the peer's own address",
         false => flaw(own, peer, peer),
     };
     format!(
-        "{peer} receives the packets of this node, but cannot reach it at {own}, which it \
-         advertises: {why}. Set advertise to an address at which other hosts reach this node, or \
-         let UDP pass"
+        "{peer} receives this node's packets, but cannot reach it at its advertised address {own}: \
+         {why}. Set advertise to an address that other hosts can reach, or allow UDP"
     )
 }
 
@@ -241,11 +240,11 @@ pub(crate) fn notice(cx: &Context, peer: SocketAddr) -> String {
 /// from the node at `own`.
 fn flaw(advertised: SocketAddr, from: SocketAddr, own: SocketAddr) -> &'static str {
     if advertised == own {
-        "it is the address of this node"
+        "that is this node's own address"
     } else if advertised.ip().is_loopback() && !from.ip().is_loopback() {
         "processes on other hosts cannot reach a loopback address"
     } else if advertised.is_ipv4() != from.is_ipv4() {
-        "it is of another IP version than its packets"
+        "its packets use a different IP version"
     } else if advertised == from {
         "a firewall drops packets to it"
     } else if advertised.ip() == from.ip() {
@@ -351,7 +350,7 @@ mod tests {
             flaw(advertised.parse().unwrap(), from.parse().unwrap(), "10.0.0.1:1".parse().unwrap())
         };
         for (advertised, from, part) in [
-            ("10.0.0.1:1", "10.0.0.2:1", "of this node"),
+            ("10.0.0.1:1", "10.0.0.2:1", "own address"),
             ("127.0.0.1:1", "10.0.0.2:1", "loopback"),
             ("[fd00::2]:1", "10.0.0.2:1", "IP version"),
             ("10.0.0.2:1", "10.0.0.2:1", "a firewall"),

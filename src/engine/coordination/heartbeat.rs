@@ -86,7 +86,7 @@ impl Heartbeat {
                 cx.timers.set(Timer::Heartbeat, cx.now + next);
                 cx.warn("heartbeat", error.status(), || {
                     format!(
-                        "the heartbeat cannot be published: {error}; next try in {:.1} s",
+                        "cannot publish the heartbeat: {error}; retrying in {:.1} s",
                         next.as_secs_f64()
                     )
                 });
@@ -104,9 +104,8 @@ impl Heartbeat {
             return expired;
         }
         for id in expired.iter().filter(|id| reported.binary_search(id).is_err()) {
-            let text = format!(
-                "the heartbeat of member {id:?} has expired; ban it if it should no longer count"
-            );
+            let text =
+                format!("the heartbeat of member {id:?} has expired; ban the member to exclude it");
             cx.warn_now("heartbeat_expired", Status::Timeout, text);
         }
         self.reported = expired;

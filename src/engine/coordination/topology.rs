@@ -93,6 +93,6 @@ fn publish(cx: &mut Context, topology: TopologyDigest) {
     let is_small = topology.members <= cx.settings.topology_members;
     let request = is_small.then(|| SetRequest::if_changed(TYPE_URL, &value));
     if let Err(error) = local::publish(cx, key::TOPOLOGY, request) {
-        cx.log(Level::Debug, || format!("the topology is not published: {error}"));
+        cx.log(Level::Debug, || format!("cannot publish the topology: {error}"));
     }
 }

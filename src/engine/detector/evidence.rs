@@ -146,20 +146,20 @@ impl Detector {
         let is_hidden = self.is_behind_proxy(cx, to);
         if cause == Cause::Stalled {
             let sign =
-                if is_hidden { "has a host that answers" } else { "accepts TCP connections" };
+                if is_hidden { "is on a host that responds" } else { "accepts TCP connections" };
             cx.warn("stalled", Status::Timeout, || {
                 format!(
-                    "{name} {sign} but answers no UDP packet: its process is stopped or starved, \
-                     or UDP is blocked on the way"
+                    "{name} {sign} but does not respond over UDP: its process is paused or starved \
+                     of CPU, or UDP is blocked"
                 )
             });
         } else if cause == Cause::None && is_hidden && cx.settings.tcp_probes {
             cx.warn("proxy", Status::Timeout, || {
                 format!(
-                    "a proxy, such as the sidecar of a service mesh, accepts the TCP connections \
-                     to {name}, so they do not show whether it is only stopped. Unless its host \
-                     answers a ping, it is dead as soon as a lost host. Exclude port {} from the \
-                     proxy, or set tcp_probes=off to accept this",
+                    "a proxy, such as a service mesh sidecar, accepts TCP connections for {name}, \
+                     so they cannot show whether it is only paused. Unless its host answers a \
+                     ping, it is declared dead as quickly as a failed host. Exclude port {} from \
+                     the proxy, or set tcp_probes=off to accept this",
                     to.port()
                 )
             });

@@ -516,7 +516,7 @@ fn warn_if_separated(cx: &mut Context, relayed: usize) {
     cx.warn("separated", Status::Timeout, || {
         format!(
             "this node reaches {relayed} of {others} members only through others: a firewall or a \
-             missing route cuts it off from them. Entries still arrive, but slowly"
+             missing route blocks the direct path. Entries still arrive, but slowly"
         )
     });
 }

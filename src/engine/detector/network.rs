@@ -23,7 +23,7 @@ impl Detector {
         self.judge(cx, to, reached);
         let lacking = cx.outbox.paths.without_streams().find(|life| is_at(cx, *life, to));
         match (reached, lacking) {
-            (Reached::Other, _) => self.on_greeting_failed(cx, to, "they are closed at once"),
+            (Reached::Other, _) => self.on_greeting_failed(cx, to, "they are closed immediately"),
             (Reached::Refused, Some(life)) => {
                 self.check_path(cx, life, Lost::Connection("connection refused"))
             }
@@ -49,7 +49,7 @@ impl Detector {
             cx.counters.connects_other += 1;
             self.judge(cx, to, Reached::Other);
         }
-        self.on_greeting_failed(cx, to, "nothing is answered on them");
+        self.on_greeting_failed(cx, to, "they get no response");
     }
 
     /// Handles the answer of the expected life to a greeting: bytes pass in both directions.
@@ -88,7 +88,7 @@ impl Detector {
 
     /// Warns the host that datagrams have brought a peer what streams have not.
     pub(crate) fn on_streams_dropped(cx: &mut Context, life: LifeId) {
-        path::warn_of_proxy(cx, life, "the bytes do not arrive");
+        path::warn_of_proxy(cx, life, "the data does not arrive");
     }
 
     /// Notes that a message of a member is arriving. Only a process on its host can send it.

@@ -29,7 +29,7 @@ pub(super) enum Lost {
 pub(super) fn on_answered(cx: &mut Context, life: LifeId, lost: &Lost) {
     match lost {
         Lost::Stream(SendFailure::NoProgress, error) => {
-            if !narrow(cx, life, &format!("takes no bytes from a TCP connection ({error})")) {
+            if !narrow(cx, life, &format!("accepts no data over TCP ({error})")) {
                 lose_streams(cx, life, error);
             }
         }
@@ -39,10 +39,10 @@ pub(super) fn on_answered(cx: &mut Context, life: LifeId, lost: &Lost) {
             }
         }
         Lost::Greeting(symptom) => return warn_of_proxy(cx, life, symptom),
-        Lost::Control => return warn_of_proxy(cx, life, "they are closed at once"),
+        Lost::Control => return warn_of_proxy(cx, life, "they are closed immediately"),
         Lost::Stream(_, error) => lose_streams(cx, life, error),
         Lost::Connection(result) => return warn_no_stream(cx, life, result),
-        Lost::Datagrams => _ = narrow(cx, life, "acknowledges no larger ones"),
+        Lost::Datagrams => _ = narrow(cx, life, "does not acknowledge larger ones"),
     }
     cx.effects.push(Effect::PathChanged(life));
 }
@@ -58,9 +58,9 @@ fn narrow(cx: &mut Context, life: LifeId, symptom: &str) -> bool {
     let name = name(cx, life);
     cx.warn("mtu", Status::Timeout, || {
         format!(
-            "{name} answers small packets but {symptom}: the MTU of the path is probably smaller \
-             than max_packet assumes, and ICMP is blocked. Packets to it now have at most {limit} \
-             bytes; set max_packet={limit} at all members, or correct the MTU"
+            "{name} responds to small packets but {symptom}: the path MTU is probably smaller than \
+             max_packet assumes, and ICMP is blocked. Packets to it are now limited to {limit} \
+             bytes; set max_packet={limit} on all members, or correct the MTU"
         )
     });
     true
@@ -86,10 +86,10 @@ pub(super) fn warn_of_proxy(cx: &mut Context, life: LifeId, symptom: &str) {
     let (name, port) = (name(cx, life), to.address.port());
     cx.warn("proxy", Status::Timeout, || {
         format!(
-            "{name} answers UDP packets, and TCP connections to it are accepted but fail \
-             ({symptom}): probably a proxy is on the way, such as the sidecar of a service mesh. \
-             Large values, and many entries at once, reach it slowly in small packets. Exclude \
-             port {port} from the proxy, or let it pass plain TCP"
+            "{name} responds over UDP, and TCP connections to it are accepted but fail \
+             ({symptom}): a proxy, such as a service mesh sidecar, is probably intercepting them. \
+             Bulk transfers fall back to small packets, which is slow. Exclude port {port} from \
+             the proxy, or configure it to pass plain TCP"
         )
     });
 }
@@ -98,8 +98,8 @@ fn warn_no_stream(cx: &mut Context, life: LifeId, error: &str) {
     let name = name(cx, life);
     cx.warn("stream", Status::Timeout, || {
         format!(
-            "{name} answers UDP packets but can not be reached by TCP ({error}): is TCP blocked \
-             on the way? Large values, and many entries at once, reach it slowly in small packets"
+            "{name} responds over UDP but is unreachable over TCP ({error}): check whether a \
+             firewall blocks TCP. Bulk transfers fall back to small packets, which is slow"
         )
     });
 }
@@ -120,8 +120,8 @@ pub(super) fn on_own_failure(
             cx.warn("resources", Status::NoResources, || {
                 format!(
                     "this process cannot open a TCP connection to {name}: {error}. Until it has \
-                     free file descriptors and memory, large values reach others slowly in small \
-                     packets"
+                     free file descriptors and memory, bulk transfers fall back to small packets, \
+                     which is slow"
                 )
             });
             true

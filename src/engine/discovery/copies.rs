@@ -182,9 +182,9 @@ impl Copies {
             CopyStep::Taken(token) if token == self.token && self.until > cx.now => {
                 cx.send(back, &Frame::Copy(CopyStep::Ended(token, own.incarnation)));
                 let text = format!(
-                    "this process is a copy of the one at {from}, as when a snapshot of a virtual \
-                     machine is resumed twice, and only one can be the member {:?}; close this \
-                     node and open a new one, with another id or none",
+                    "this process is a clone of the one at {from}, for example because a VM \
+                     snapshot was resumed twice, and only one of them can be member {:?}; close \
+                     this node and open a new one, with a different id or none",
                     cx.members.local().claim.life.id
                 );
                 newcomer::give_up_id(cx, &text);
@@ -204,6 +204,8 @@ fn take_back(cx: &mut Context, copy: SocketAddr, incarnation: u64) {
     cx.sealer.end_salt();
     cx.effects.push(Effect::MayBeRestored);
     if cx.warnings.allow(cx.now, "copy") {
-        cx.log(Level::Warn, || format!("a copy of this process has run at {copy}, and has ended"));
+        cx.log(Level::Warn, || {
+            format!("a clone of this process was running at {copy}, and has stopped")
+        });
     }
 }

@@ -63,12 +63,12 @@ impl Isolation {
                 "isolated",
                 Status::Timeout,
                 format!(
-                    "{lost} of {all} members that were there lately are out of reach: this node is \
-                     probably cut off from the cluster"
+                    "{lost} of the {all} members that were recently present are unreachable: this \
+                     node is probably cut off from the cluster"
                 ),
             );
         } else {
-            cx.log(Level::Warn, || "most members are within reach again".to_owned());
+            cx.log(Level::Warn, || "most members are reachable again".to_owned());
         }
     }
 

@@ -42,6 +42,6 @@ pub(crate) fn follow(cx: &mut Context) {
     let is_known = |name: &&str| takes_any || settings.cluster_names().any(|own| own == *name);
     let name = names.filter(is_known).min().unwrap_or(&settings.cluster);
     if cx.members.set_hash_seed(cluster_tag(name)) {
-        cx.log(Level::Info, || format!("the ring now follows the cluster name {name:?}"));
+        cx.log(Level::Info, || format!("the ring now uses the cluster name {name:?}"));
     }
 }

@@ -39,7 +39,9 @@ impl Engine {
         if has_resealed {
             observing::report_record(cx);
             let (mode, keys) = (settings.seal.word(), settings.sealing().keys);
-            cx.log(Level::Info, || format!("sealing has changed: seal={mode}, key ids {keys:?}"));
+            cx.log(Level::Info, || {
+                format!("encryption settings changed: seal={mode}, key ids {keys:?}")
+            });
         }
         if old.test_cut != settings.test_cut {
             test_cut::on_changed(cx);

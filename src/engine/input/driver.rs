@@ -282,7 +282,7 @@ impl Engine {
 
     pub(in crate::engine) fn on_echo(&mut self, to: SocketAddr, is_answered: bool) {
         let to = self.cx.outbox.routes.advertised(to);
-        self.cx.log(Level::Debug, || format!("echo of the host of {to}: {is_answered}"));
+        self.cx.log(Level::Debug, || format!("ping to the host of {to} answered: {is_answered}"));
         self.detector.on_echo(&mut self.cx, to, is_answered);
     }
 
@@ -412,7 +412,7 @@ fn narrow(cx: &mut Context, to: SocketAddr, size: impl Fn(usize) -> usize) {
         // All large datagrams of a burst are reported.
         if limit < before {
             cx.outbox.paths.narrow(cx.now, life, limit);
-            cx.log(Level::Info, || format!("the path to {to} carries datagrams of {limit} bytes"));
+            cx.log(Level::Info, || format!("the path to {to} limits datagrams to {limit} bytes"));
             forget_flights(cx, to);
         }
     }

@@ -180,6 +180,6 @@ impl Engine {
         }
         let store = &self.cx.store;
         store.refuse_writes(Some(Status::Left));
-        self.cx.set_left(true, "an observer waits for no acknowledgement");
+        self.cx.set_left(true, "an observer does not wait for acknowledgements");
     }
 }

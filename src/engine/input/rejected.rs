@@ -87,9 +87,9 @@ impl ForeignKey {
         };
         let (id, own) = (head.key, cx.settings.keys.ids());
         cx.warn("key", Status::BadSetting, || {
-            let same = if own.contains(id) { ", though one has the same id" } else { "" };
+            let same = if own.contains(id) { ", although one of them has the same id" } else { "" };
             format!(
-                "packets from {from} are sealed with the key {id:02x}, which is not among this \
+                "packets from {from} are encrypted with key {id:02x}, which is not among this \
                  node's `keys` ({own}){same}"
             )
         });
@@ -100,8 +100,8 @@ impl ForeignKey {
 pub(in crate::engine) fn warn_of_unused_keys(cx: &mut Context) {
     if cx.settings.seal == SealMode::Off && !cx.settings.keys.is_empty() {
         cx.warn("unsealed", Status::BadSetting, || {
-            "this node has keys, but seal=off: its packets are plain, and anybody can join. Set \
-             seal=require; in a running cluster, seal=accept at all members first"
+            "this node has keys, but seal=off: its packets are not encrypted, and anyone can join. \
+             Set seal=require; in a running cluster, first set seal=accept on all members"
                 .to_owned()
         });
     }
@@ -125,8 +125,8 @@ pub(in crate::engine) fn count_former(cx: &mut Context, from: SocketAddr, id: &s
     cx.counters.dropped_version += 1;
     cx.warn("version", Status::NotSupported, || {
         format!(
-            "{} at {from} cannot join: it runs an older release of the library, with another \
-             version of the wire format, and the two cannot form one cluster. Upgrade that program",
+            "{} at {from} cannot join: it runs an older release of the library with an \
+             incompatible wire format. Upgrade that application",
             shown(id)
         )
     });
@@ -141,8 +141,8 @@ pub(in crate::engine) fn count(cx: &mut Context, from: SocketAddr, reject: Rejec
             cx.counters.dropped_cluster += 1;
             cx.warn("cluster", Status::InvalidArgument, || {
                 format!(
-                    "packets of another cluster come from {from}; its setting `cluster` differs \
-                     from this node's (counted in dropped_cluster)"
+                    "received packets for another cluster from {from}; its `cluster` setting \
+                     differs from this node's (counted in dropped_cluster)"
                 )
             });
         }
@@ -150,8 +150,8 @@ pub(in crate::engine) fn count(cx: &mut Context, from: SocketAddr, reject: Rejec
             cx.counters.dropped_version += 1;
             cx.warn("version", Status::NotSupported, || {
                 format!(
-                    "packets of version {version} of the wire format come from {from}; this node \
-                     reads only {}",
+                    "received packets with wire format version {version} from {from}; this node \
+                     supports only version {}",
                     packet::VERSION
                 )
             });
@@ -160,8 +160,8 @@ pub(in crate::engine) fn count(cx: &mut Context, from: SocketAddr, reject: Rejec
             cx.counters.dropped_sealed += 1;
             cx.warn("sealed", Status::BadSetting, || {
                 format!(
-                    "sealed packets come from {from}, but this node has no keys. Set the \
-                     cluster's `keys`, and `seal` as there"
+                    "received encrypted packets from {from}, but this node has no keys. Set `keys` \
+                     and `seal` to match the cluster"
                 )
             });
         }
@@ -173,8 +173,8 @@ pub(in crate::engine) fn count(cx: &mut Context, from: SocketAddr, reject: Rejec
             }
             cx.warn("plain", Status::BadSetting, || {
                 format!(
-                    "plain packets come from {from}, but this node has seal=require. Set `keys` \
-                     and `seal` there too"
+                    "received plaintext packets from {from}, but this node has seal=require. Set \
+                     `keys` and `seal` on the sender too"
                 )
             });
         }

@@ -57,9 +57,10 @@ impl Replays {
         if self.count == MANY && cx.warnings.allow(cx.now, "replayed") {
             let member = cx.members.claim(life).map(|claim| format!("member {}", claim.label()));
             let text = format!(
-                "many sealed packets are dropped as replays, the last one of {} from {from}: the \
-                 network or an attacker repeats them, or that process was copied or restored from \
-                 a snapshot. Restart it if it stays out (counted in dropped_replayed)",
+                "many encrypted packets were dropped as replays, most recently from {} at {from}: \
+                 the network or an attacker is repeating them, or that process was cloned or \
+                 restored from a snapshot. Restart it if it does not rejoin (counted in \
+                 dropped_replayed)",
                 member.as_deref().unwrap_or("an unknown node")
             );
             cx.warn_now("replayed", Status::InvalidArgument, text);
@@ -76,9 +77,9 @@ pub(in crate::engine) fn on_salt(cx: &mut Context, from: SocketAddr, salt: Salt)
     if cx.warnings.allow(cx.now, "restored") {
         cx.log(Level::Warn, || {
             format!(
-                "the node at {from} has received packets of this member that this process has not \
-                 sealed: it was restored from a snapshot, or another process uses its name. It \
-                 seals under a later salt now"
+                "the node at {from} received packets from this member that this process did not \
+                 send: this process was restored from a snapshot, or another process is using its \
+                 identity. It now encrypts with a newer salt"
             )
         });
     }

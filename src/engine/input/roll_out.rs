@@ -82,7 +82,7 @@ impl Engine {
         }
         let text = format!(
             "this would cut off {}; give them a common key and seal=accept first, or set \
-             seal_force=on to lose them",
+             seal_force=on to disconnect them anyway",
             lists.join(", and ")
         );
         Err(Error::new(Status::BadSetting, text))

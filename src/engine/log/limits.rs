@@ -38,7 +38,7 @@ impl Limits {
         if keys::is_reserved(wire.key) {
             let max = keys::RESERVED_VALUE;
             return (length > max)
-                .then(|| format!("its value has {length} bytes; {max} are the most"));
+                .then(|| format!("its value is {length} bytes long; the limit is {max}"));
         }
         // The owner keeps its limits. But segments and resets may bring a key before the delete
         // that made room for it, so twice the limit is allowed here. That still bounds an owner
@@ -49,12 +49,9 @@ impl Limits {
                 (keys.saturating_sub(reserved_keys), bytes.saturating_sub(reserved_bytes));
         }
         if length > self.value {
-            Some(format!("its value has {length} bytes; max_value_size is {}", self.value))
+            Some(format!("its value is {length} bytes long; max_value_size is {}", self.value))
         } else if keys > 2 * self.keys {
-            Some(format!(
-                "it would be key {keys} of its member; max_keys_per_member is {}",
-                self.keys
-            ))
+            Some(format!("its member would have {keys} keys; max_keys_per_member is {}", self.keys))
         } else if bytes > 2 * self.bytes {
             Some(format!(
                 "its member would have {bytes} bytes; max_state_size_per_member is {}",

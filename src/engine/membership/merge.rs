@@ -344,7 +344,10 @@ pub(crate) fn merge_new_life(
         cx.counters.members_refused += 1;
         let max = cx.settings.max_members;
         cx.warn("max_members", Status::Limit, || {
-            format!("member {} is not added: there are {max} already (max_members)", record.id)
+            format!(
+                "cannot add member {}: the cluster already has {max} members (max_members)",
+                record.id
+            )
         });
         return MergeOutcome::Stale;
     }

@@ -57,8 +57,8 @@ pub(crate) fn warn_if_unreachable(cx: &mut Context, claim: &Claim) {
     }
     cx.warn("ip_version", Status::NotSupported, || {
         format!(
-            "member {:?} advertises {}, but this node has {} only, so messages between them take \
-             detours. Bind this node to every address (bind=:PORT), or let all members advertise \
+            "member {:?} advertises {}, but this node has only {}, so messages between them are \
+             relayed. Bind this node to all addresses (bind=:PORT), or have all members advertise \
              the same IP version",
             claim.life.id,
             claim.address,
@@ -71,8 +71,8 @@ pub(crate) fn warn_if_unreachable(cx: &mut Context, claim: &Claim) {
 /// is failed.
 pub(super) fn displace(cx: &mut Context, other: &Claim) {
     let text = format!(
-        "member id {:?} has been taken over by a later process at {}; give each process an id of \
-         its own, or none",
+        "member id {:?} has been taken over by a newer process at {}; give each process its own \
+         id, or none",
         other.life.id, other.address
     );
     give_up_id(cx, &text);

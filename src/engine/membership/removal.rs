@@ -130,9 +130,9 @@ fn warn_evicted(cx: &mut Context, claim: &Claim, max: usize) {
     let id = claim.life.id.clone();
     cx.warn("departed", Status::Limit, || {
         format!(
-            "member {id:?}, which departed {} s ago, is forgotten before the {} s of \
-             departed_record: {max} later departures are remembered at most. A member that was \
-             cut off for longer may revive it. Give processes that restart often a fixed `id`",
+            "member {id:?}, which departed {} s ago, was forgotten before departed_record ({} s), \
+             because at most {max} departures are remembered. A member returning from a longer \
+             partition may revive it. Give processes that restart often a fixed `id`",
             age.as_secs(),
             time.as_secs()
         )
@@ -180,7 +180,7 @@ pub(crate) fn make_room(cx: &mut Context) -> bool {
 pub(crate) fn end_grace_of(cx: &mut Context, id: &str) -> Result<()> {
     let Some(life) = latest_life(cx, id) else { return Ok(()) };
     if cx.members.get(life).is_some_and(|m| m.is_present()) {
-        let text = format!("member {} is not dead and has not left; a ban hides it", shown(id));
+        let text = format!("member {} is not dead and has not left; ban it to hide it", shown(id));
         return Err(Error::new(Status::InvalidArgument, text));
     }
     end_grace(cx, |m| m.claim.nonce == life);

@@ -49,7 +49,7 @@ impl Engine {
         let (state, why) = cx.store.state_and_why();
         writeln!(page, "state: {}{}{why}", state.word(), if why.is_empty() { "" } else { ": " })?;
         if self.isolation.is_cut_off() {
-            writeln!(page, "most members that were there lately are out of reach")?;
+            writeln!(page, "most of the members that were recently present are unreachable")?;
         }
         for address in &cx.settings.test_cut {
             writeln!(page, "test_cut: nothing is sent to {address}")?;
@@ -95,7 +95,7 @@ impl Engine {
         }
         match members.get(follow::server(&self.cx)) {
             Some(server) => writeln!(page, "observer, served by {}", server.claim.label()),
-            None => writeln!(page, "observer, served by nobody"),
+            None => writeln!(page, "observer, not served by any member"),
         }
     }
 
@@ -125,7 +125,7 @@ impl Engine {
         for claim in self.unsealed().take(MEMBER_LINES_MAX) {
             let role =
                 if !self.cx.members.role_of(claim.nonce).is_listed() { "observer " } else { "" };
-            writeln!(page, "  {role}{} sends plain packets", claim.label())?;
+            writeln!(page, "  {role}{} sends plaintext packets", claim.label())?;
         }
         Ok(())
     }
@@ -327,7 +327,7 @@ impl Engine {
             gauge("members_unsynced", "Present members that are not synced yet", unsynced),
             gauge(
                 "isolated",
-                "1 if most members that were there lately are out of reach",
+                "1 if most of the members that were recently present are unreachable",
                 usize::from(self.isolation.is_cut_off()),
             ),
             gauge("observers", "Observers that this node serves", cx.members.observers.len()),
@@ -335,59 +335,64 @@ impl Engine {
                 .placed(Place::FlatOnly),
             gauge(
                 "departed_records",
-                "Departed members that are only remembered",
+                "Departed members whose state was dropped, but whose record is kept",
                 cx.members.departed.len(),
             ),
             gauge(
                 "health",
-                "Points against this node's own health; 0 is healthy",
+                "Local health score of this node; 0 is healthy",
                 cx.pace.health.score() as usize,
             ),
             gauge(
                 "load_lag_microseconds",
-                "Time that entries of this node need to spread while many members write; 0 without \
-                 such load",
+                "Propagation time of this node's entries while many members are writing; otherwise \
+                 0",
                 usize::try_from(cx.pace.spread_time(cx.now).as_micros()).unwrap_or(usize::MAX),
             )
             .placed(Place::AlsoInSeconds("load_lag_seconds")),
             gauge(
                 "writes_behind",
-                "Writes of present members that this node lacks, although it has later ones",
+                "Writes by present members that this node is missing, although it has later writes",
                 usize::try_from(self.writes_behind()).unwrap_or(usize::MAX),
             ),
-            gauge("keys", "Entries of all members that are not deleted", keys),
-            gauge("state_bytes", "Size of their keys, values and type URLs in bytes", bytes),
+            gauge("keys", "Entries of all members, excluding deleted entries", keys),
+            gauge(
+                "state_bytes",
+                "Total size of the keys, values and type URLs of all entries, in bytes",
+                bytes,
+            ),
             gauge(
                 "entry_memory",
-                "Memory of the entries of all members in bytes, deleted ones included; \
-                 max_state_size limits it",
+                "Memory used by all entries in bytes, including deleted entries; limited by \
+                 max_state_size",
                 cx.members.iter().map(|(_, m)| m.log.memory()).sum(),
             ),
             gauge(
                 "members_unsealed",
-                "Other present members, and observers served here, that send plain packets, so \
-                 that seal=require would cut them off",
+                "Other present members and served observers that send plaintext packets, which \
+                 seal=require would cut off",
                 self.unsealed().count(),
             ),
             gauge(
                 "keys_unenforced",
-                "1 if this node has keys, but takes plain packets: seal is not require",
+                "1 if this node has keys but accepts plaintext packets, because seal is not \
+                 require",
                 usize::from(!cx.settings.keys.is_empty() && cx.settings.seal != SealMode::Require),
             ),
             gauge(
                 "path_faults",
-                "Paths to members that carry no UDP or no TCP, although the members are alive",
+                "Paths to live members on which UDP or TCP is blocked",
                 self.path_faults.count(cx.now),
             ),
             gauge("datagram_limit", "Maximum size of a datagram in bytes", cx.outbox.limit()),
             gauge(
                 "paths_narrow",
-                "Peers whose path carries only smaller datagrams than max_packet",
+                "Peers whose path MTU limits datagrams to less than max_packet",
                 cx.outbox.paths.narrowed(),
             ),
             gauge(
                 "paths_without_streams",
-                "Peers to which TCP fails, so that they get everything in datagrams",
+                "Peers that are unreachable over TCP, and receive everything in datagrams",
                 cx.outbox.paths.without_streams().count(),
             ),
         ]

@@ -157,7 +157,8 @@ fn report(cx: &mut Context, owner: LifeId, applied: Applied) {
     }
     for (key, reason) in applied.refused {
         let Some(view) = cx.members.view(owner) else { break };
-        let text = format!("{key:?} of member {} is not kept here: {reason}", view.label());
+        let text =
+            format!("{key:?} of member {} is not stored on this node: {reason}", view.label());
         cx.store.hub.entry_refused(&view, &key, &text);
         if cx.warnings.allow(cx.now, "refused") {
             let count = cx.counters.entries_refused;
@@ -172,9 +173,8 @@ fn warn_full(cx: &mut Context, owner: LifeId) {
     let (used, max) = (cx.memory.used(), cx.settings.state_size_max());
     cx.warn("memory", Status::Limit, || {
         format!(
-            "new entries of member {:?} are not kept here: the entries of other members use \
-             {used} bytes of memory, and max_state_size is {max}; raise it, or let members set \
-             less",
+            "new entries of member {:?} are not stored on this node: other members' entries use \
+             {used} bytes of memory, and max_state_size is {max}; raise it, or publish less data",
             id.as_ref().map_or("", |id| id.as_str())
         )
     });

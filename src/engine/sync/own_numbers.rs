@@ -91,9 +91,9 @@ impl OwnNumbers {
         cx.sealer.end_salt();
         cx.log(Level::Warn, || {
             format!(
-                "other members have had numbers up to {wrong} of this node's entries, which it \
-                 has never issued for them: a member is broken, or this process was copied or \
-                 restored from an older image; all members fetch the entries again"
+                "other members hold sequence numbers up to {wrong} for this node's entries, which \
+                 it never issued: a member is faulty, or this process was cloned or restored from \
+                 an older image; all members will fetch the entries again"
             )
         });
     }

@@ -199,8 +199,8 @@ fn report(cx: &mut Context, owner: LifeId) {
     cx.log(Level::Error, || {
         let label = cx.members.claim(owner).map(|claim| claim.label()).unwrap_or_default();
         format!(
-            "entries of member {label} differ here from its own though both have the same \
-             sequence numbers; they are fetched again (counted in content_differences)"
+            "the local copy of the entries of member {label} differs from the original despite \
+             equal sequence numbers; fetching them again (counted in content_differences)"
         )
     });
 }

@@ -77,9 +77,9 @@ pub(super) fn on_announced(cx: &mut Context, sender: LifeId, to: u64) {
     let port = cx.members.local().claim.address.port();
     cx.warn("proxy", Status::Timeout, || {
         format!(
-            "member {name} at {address} sends entries over TCP again and again, and none arrive: \
-             probably a proxy drops them, such as the sidecar of a service mesh. Exclude port \
-             {port} from the proxy, or upgrade that member so that it sends datagrams instead"
+            "member {name} at {address} keeps sending entries over TCP, but none arrive: a proxy, \
+             such as a service mesh sidecar, is probably dropping them. Exclude port {port} from \
+             the proxy, or upgrade that member so that it falls back to datagrams"
         )
     });
 }

@@ -36,11 +36,15 @@ impl Times {
     /// Name without prefix, description and distribution of each.
     pub fn list(&self) -> [(&'static str, &'static str, &Histogram); 3] {
         [
-            ("rtt_seconds", "Round trips to other members", &self.rtt),
-            ("timer_lateness_seconds", "Time by which timers fire too late", &self.lateness),
+            ("rtt_seconds", "Round-trip time to other members", &self.rtt),
+            (
+                "timer_lateness_seconds",
+                "Delay between a timer's deadline and its firing",
+                &self.lateness,
+            ),
             (
                 "set_acknowledged_seconds",
-                "Time from a write of this node until another member has acknowledged it",
+                "Time from a local write until another member acknowledges it",
                 &self.acknowledged,
             ),
         ]
@@ -63,8 +67,7 @@ impl Times {
 }
 
 const FRAMES: Family = Family::new("frames", "kind", "Frames");
-const FRAME_BYTES: Family =
-    Family::new("frame_bytes_sent", "kind", "Bytes of bodies of frames sent");
+const FRAME_BYTES: Family = Family::new("frame_bytes_sent", "kind", "Frame body bytes sent");
 pub(in crate::engine) const DROPPED: Family = Family::new("dropped", "reason", "Packets dropped");
 
 impl Counters {
@@ -76,11 +79,11 @@ impl Counters {
             let read = |name, help, counts: &[u64], family| {
                 Reading::counter(name, help, counts[slot]).placed(Place::In(family, kind))
             };
-            let bytes_help = "Bytes of bodies of frames of this kind sent";
+            let bytes_help = "Frame body bytes sent for this frame type";
             [
-                read(sent, "Frames of this kind sent", &self.frames_sent, &SENT),
+                read(sent, "Frames of this type sent", &self.frames_sent, &SENT),
                 read(bytes, bytes_help, &self.frame_bytes_sent, &FRAME_BYTES),
-                read(received, "Frames of this kind received", &self.frames_received, &RECEIVED),
+                read(received, "Frames of this type received", &self.frames_received, &RECEIVED),
             ]
         })
     }
@@ -99,43 +102,45 @@ counters! {
     };
     own {
         sends_failed: "Datagrams and messages that could not be sent",
-        plain_received: "Plain packets accepted",
-        received_former_key: "Sealed packets accepted that were not sealed with the first key of \
-            this node",
-        answers_withheld: "Packets from unproven addresses not answered: the answer would have \
-            been larger than the packet",
-        observers_accepted: "Requests of observers accepted",
-        members_refused: "Members refused: there are max_members already",
-        commits: "Committed offsets that have risen",
-        commit_retreats: "Committed offsets that have fallen: a member holds less than before",
-        deliveries_queried: "Members queried because a host waits until they hold an entry",
-        equal_proofs: "Proofs by equal digests that a member holds everything that this node holds",
-        tombstone_collections: "Collections of tombstones",
-        contents_compared: "Comparisons by content that were answered",
-        content_differences: "Owners whose entries differed from those at a peer with the same \
-            sequence numbers",
-        uploads_refused: "Members redirected to another one, because this node served as many as \
-            it may",
+        plain_received: "Plaintext packets accepted",
+        received_former_key: "Encrypted packets accepted that used a key other than this node's \
+                              first key",
+        answers_withheld: "Packets from unvalidated addresses left unanswered, because the \
+                           response would have been larger",
+        observers_accepted: "Observer requests accepted",
+        members_refused: "Members rejected because max_members was reached",
+        commits: "Committed offsets that advanced",
+        commit_retreats: "Committed offsets that moved back, because a member holds less than \
+                          before",
+        deliveries_queried: "Members queried because the application is waiting for them to hold \
+                             an entry",
+        equal_proofs: "Matching digests that proved a member holds everything that this node holds",
+        tombstone_collections: "Tombstone garbage collections",
+        contents_compared: "Content comparisons that were answered",
+        content_differences: "Owners whose entries differed from a peer's copy despite equal \
+                              sequence numbers",
+        uploads_refused: "Members redirected to another member, because this node was at its \
+                          stream limit",
         resets_received: "Segments received that belong to a reset",
-        gaps_asked: "Requests for entries that no rumor has brought",
-        batches_started: "Batches of the entries of several members sent by this node as collector",
-        rumor_arcs_taken_over: "Ranges of the ring served without a member that has not \
-            acknowledged twice",
-        unreachables: "Reports of the network that an address is unreachable",
+        gaps_asked: "Requests for entries that did not arrive by rumor",
+        batches_started: "Multi-member entry batches that this node sent as a collector",
+        rumor_arcs_taken_over: "Ring ranges taken over from a member that missed two \
+                                acknowledgements",
+        unreachables: "Address-unreachable errors reported by the network",
         suspicions: "Members suspected because of this node's own probes",
-        confirmations: "Votes of other members for a suspicion of this node",
+        confirmations: "Votes from other members that confirmed a suspicion raised by this node",
         deaths: "Members declared dead by this node",
-        members_lost: "Members that have died or restarted without leaving, whoever has found it",
-        members_banned: "Bans that have hidden a member here",
-        terms_begun: "Terms in which this node has begun to lead",
-        terms_lost: "Terms that have ended without a resignation",
-        shared_inherited: "Shared values that this node has published again: their carrier was gone",
+        members_lost: "Members that died or restarted without leaving, as detected by any member",
+        members_banned: "Bans that hid a member on this node",
+        terms_begun: "Terms in which this node became leader",
+        terms_lost: "Terms that ended without a resignation",
+        shared_inherited: "Shared values that this node republished after their holder departed",
         shared_dropped: "Shared values dropped: malformed, or far beyond max_shared_size",
         members_revived: "Dead members that returned together after a partition",
-        records_unproven: "Records dropped: their member has not answered at the address that they \
-            state",
+        records_unproven: "Member records dropped because the member did not respond at its \
+                           advertised address",
         pauses: "Pauses of this process",
-        refutations: "Claims about this node that it has refuted",
+        refutations: "Claims about this node that it refuted",
     }
     family Family::new("datagrams", "direction", "Datagrams") => {
         datagrams_sent = "sent": "Datagrams sent",
@@ -145,9 +150,9 @@ counters! {
         datagram_bytes_sent = "sent": "UDP payload sent, in bytes",
         datagram_bytes_received = "received": "UDP payload received, in bytes",
     }
-    family Family::new("messages", "direction", "Messages on streams") => {
-        messages_sent = "sent": "Messages sent on streams",
-        messages_received = "received": "Messages received on streams",
+    family Family::new("messages", "direction", "TCP messages") => {
+        messages_sent = "sent": "TCP messages sent",
+        messages_received = "received": "TCP messages received",
     }
     family Family::new("message_bytes", "direction", "TCP payload in bytes") => {
         message_bytes_sent = "sent": "TCP payload sent, in bytes",
@@ -156,29 +161,30 @@ counters! {
     family DROPPED => {
         dropped_malformed = "malformed": "Packets dropped: not decodable",
         dropped_checksum = "checksum": "Packets dropped: wrong checksum",
-        dropped_version = "version": "Packets dropped: of an unknown version of the wire format",
-        dropped_cluster = "cluster": "Packets dropped: of another cluster",
-        dropped_sealed = "sealed": "Packets dropped: sealed, but this node has no keys",
-        dropped_key = "key": "Packets dropped: sealed with a key that this node does not have",
-        dropped_plain = "plain": "Packets dropped: plain, but their sender or this node seals",
-        dropped_forged = "forged": "Packets dropped: sealed, but changed or not made with the key",
-        dropped_replayed = "replayed": "Packets dropped: sealed, but they had arrived before or \
-            were very old",
-        dropped_unknown_sender = "unknown_sender": "Packets dropped: from no known member",
-        dropped_not_me = "not_me": "Packets dropped: sent to a former process at this address",
+        dropped_version = "version": "Packets dropped: unknown wire format version",
+        dropped_cluster = "cluster": "Packets dropped: from another cluster",
+        dropped_sealed = "sealed": "Packets dropped: encrypted, but this node has no keys",
+        dropped_key = "key": "Packets dropped: encrypted with a key that this node does not have",
+        dropped_plain = "plain": "Packets dropped: plaintext, but the sender or this node uses \
+                                  encryption",
+        dropped_forged = "forged": "Packets dropped: encrypted, but failed authentication",
+        dropped_replayed = "replayed": "Packets dropped: encrypted, but replayed or too old",
+        dropped_unknown_sender = "unknown_sender": "Packets dropped: from an unknown sender",
+        dropped_not_me = "not_me": "Packets dropped: addressed to a previous process at this \
+                                    address",
         dropped_own = "own": "Packets dropped: sent by this node itself",
         dropped_queue_full = "queue_full": "Packets not sent: the queue was full",
         dropped_not_member = "not_member": "Packets dropped: this node has left or failed",
         dropped_test_cut = "test_cut": "Packets not sent: the setting test_cut lists their address",
     }
-    family Family::new("joins", "result", "Requests to join") => {
-        joins_received = "received": "Requests to join received",
-        joins_accepted = "accepted": "Requests to join accepted",
+    family Family::new("joins", "result", "Join requests") => {
+        joins_received = "received": "Join requests received",
+        joins_accepted = "accepted": "Join requests accepted",
     }
-    family Family::new("exchanges", "result", "Comparisons with other members") => {
-        exchanges_started = "started": "Comparisons requested from other members",
-        exchanges_equal = "equal": "Comparisons that found no difference",
-        exchanges_different = "different": "Comparisons that found a difference",
+    family Family::new("exchanges", "result", "Anti-entropy exchanges with other members") => {
+        exchanges_started = "started": "Anti-entropy exchanges started by this node",
+        exchanges_equal = "equal": "Anti-entropy exchanges that found no difference",
+        exchanges_different = "different": "Anti-entropy exchanges that found a difference",
     }
     family Family::new("segments", "result", "Segments of entries") => {
         segments_sent = "sent": "Segments of entries sent",
@@ -188,44 +194,43 @@ counters! {
     }
     family Family::new("entries", "result", "Entries received or expired") => {
         entries_applied = "applied": "Entries of other members applied",
-        entries_known = "known": "Entries received that were known already",
-        entries_refused = "refused": "Entries received over a limit",
-        entries_expired = "expired": "Entries whose time to live has ended",
+        entries_known = "known": "Duplicate entries received",
+        entries_refused = "refused": "Entries received that exceeded a limit",
+        entries_expired = "expired": "Entries whose TTL expired",
     }
-    family Family::new("rumors", "result", "Rumors of own entries") => {
-        rumors_started = "started": "Rumors of own entries sent",
-        rumors_repeated = "repeated": "Rumors repeated to members that have not acknowledged",
+    family Family::new("rumors", "result", "Rumors of this node's entries") => {
+        rumors_started = "started": "Rumors of this node's entries sent",
+        rumors_repeated = "repeated": "Rumors retransmitted to members that did not acknowledge \
+                                       them",
         rumors_held_back = "held_back": "Rumors delayed by their rate limit, or left to the gossip \
             interval",
     }
-    family Family::new("connects", "result", "Connections to silent members") => {
-        connects_accepted = "accepted": "Connections to silent members that were accepted: the \
-            process is there and does not answer",
-        connects_refused = "refused": "Connections to silent members that were refused: the host \
-            is there, the process is not",
-        connects_silent = "silent": "Connections to silent members that were not answered",
-        connects_other = "other": "Connections to silent members that another process has accepted",
-        connects_proxy = "proxy": "Connections to silent members that a proxy on this host has \
-            accepted",
+    family Family::new("connects", "result", "TCP probes of unresponsive members") => {
+        connects_accepted = "accepted": "TCP probes that were accepted: the process exists but \
+                                         does not respond",
+        connects_refused = "refused": "TCP probes that were refused: the host is up but the \
+                                       process is gone",
+        connects_silent = "silent": "TCP probes that got no response",
+        connects_other = "other": "TCP probes that a different process accepted",
+        connects_proxy = "proxy": "TCP probes that a proxy on this host accepted",
     }
     family Family::new("probes", "result", "Probes of members") => {
-        probes_sent = "sent": "Probes sent, those for other members included",
-        probes_indirect = "indirect": "Probes requested from other members, because there was no \
-            direct answer",
-        probes_failed = "failed": "Probes that failed: no answer, neither directly nor through \
-            others",
+        probes_sent = "sent": "Probes sent, including those on behalf of other members",
+        probes_indirect = "indirect": "Indirect probes requested after a direct probe got no \
+                                       response",
+        probes_failed = "failed": "Probes that got no response, directly or indirectly",
     }
     family Family::new("claims", "result", "Claims about members") => {
-        claims_told = "told": "Rumors of claims about members sent or passed on",
+        claims_told = "told": "Rumors of claims about members sent or forwarded",
         claims_doubted = "doubted": "Claims ignored or verified first: old, or from an accuser \
             that was suspect itself",
-        claims_implausible = "implausible": "Claims dropped: an incarnation that refutations \
-            cannot have reached",
+        claims_implausible = "implausible": "Claims dropped because of an impossible incarnation \
+                                             number",
     }
-    family Family::new("wrong_numbers", "result", "Wrong sequence numbers") => {
+    family Family::new("wrong_numbers", "result", "Invalid sequence numbers") => {
         numbers_implausible = "implausible": "Sequence numbers dropped: their owner cannot have \
             issued them",
-        numbers_skipped = "skipped": "Times that this node has continued above a wrong number that \
-            others had of its entries",
+        numbers_skipped = "skipped": "Times this node skipped past an invalid sequence number that \
+                                      others held for its entries",
     }
 }

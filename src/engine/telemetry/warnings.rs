@@ -65,7 +65,7 @@ impl Warnings {
     /// A line for the crashes and bans that got the level `info`, if there are any.
     pub(in crate::engine) fn take_summary(&mut self) -> Option<String> {
         let more = Some(std::mem::take(&mut self.lowered)).filter(|more| *more > 0)?;
-        Some(format!("{more} more members are dead or banned; log_level=info names each"))
+        Some(format!("{more} more members are dead or banned; set log_level=info to log each one"))
     }
 }
 

@@ -28,7 +28,7 @@ mod platform {
                 let why = std::io::Error::last_os_error();
                 return Err(Error::new(
                     Status::NoResources,
-                    format!("the system refuses an eventfd: {why}"),
+                    format!("cannot create an eventfd: {why}"),
                 ));
             }
             // SAFETY: the descriptor is new, and nothing else closes it.

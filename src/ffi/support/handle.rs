@@ -117,10 +117,10 @@ fn describe(kind: Kind, status: Status) -> Error {
     let text = match status {
         Status::Closed => format!("the {what} was closed"),
         Status::Forked => {
-            format!("the {what} belongs to the process that this one was forked from")
+            format!("the {what} belongs to the parent process and cannot be used after a fork")
         }
         Status::NoResources => format!("there are too many {what} objects"),
-        _ => format!("the id names no {what}"),
+        _ => format!("the id does not refer to any {what}"),
     };
     Error::new(status, text)
 }

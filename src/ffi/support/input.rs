@@ -24,7 +24,7 @@ pub(crate) fn invalid(message: impl Into<String>) -> Error {
 pub(crate) unsafe fn out<'a, T>(out: *mut T) -> Result<Out<'a, T>> {
     // SAFETY: as promised by the caller. The place may be uninitialised, so it is only written.
     let place = unsafe { out.cast::<std::mem::MaybeUninit<T>>().as_mut() };
-    place.map(Out).ok_or_else(|| invalid("the pointer for the result is NULL"))
+    place.map(Out).ok_or_else(|| invalid("the output pointer is NULL"))
 }
 
 /// The place for a result, from [`out`].
@@ -60,7 +60,7 @@ pub(crate) unsafe fn optional_text<'a>(
     }
     // SAFETY: the bytes up to the NUL are valid, and no others are read.
     let bytes = unsafe { until_nul(text, max) }.ok_or_else(|| {
-        invalid(format!("{what} is longer than {max} bytes, or its NUL is missing"))
+        invalid(format!("{what} is longer than {max} bytes, or is not NUL-terminated"))
     })?;
     utf8(what, bytes).map(Some)
 }
@@ -138,11 +138,11 @@ pub(crate) unsafe fn key<'a>(data: *const c_char, len: usize, prefix: bool) -> R
         }
         Some([]) => Err(wrong("the key is empty".into())),
         Some(key) => Err(wrong(format!(
-            "the key has {} bytes; at most {SHORT_TEXT_MAX} are allowed",
+            "the key is {} bytes long; at most {SHORT_TEXT_MAX} are allowed",
             key.len()
         ))),
         None => Err(wrong(format!(
-            "the key is longer than {SHORT_TEXT_MAX} bytes, or its NUL is missing"
+            "the key is longer than {SHORT_TEXT_MAX} bytes, or is not NUL-terminated"
         ))),
     }
 }
@@ -164,7 +164,9 @@ pub(crate) fn timeout(ms: i32) -> Result<Option<Duration>> {
     match ms {
         -1 => Ok(None),
         0.. => Ok(Some(Duration::from_millis(u64::from(ms.unsigned_abs())))),
-        _ => Err(invalid(format!("timeout_ms is {ms}; use -1 to wait for ever, 0 not to wait"))),
+        _ => Err(invalid(format!(
+            "timeout_ms is {ms}; use -1 to wait forever, or 0 to return immediately"
+        ))),
     }
 }
 
@@ -173,7 +175,7 @@ pub(crate) fn ttl(ms: i64) -> Result<Option<Duration>> {
     match u64::try_from(ms) {
         Ok(0) => Ok(None),
         Ok(ms) => Ok(Some(Duration::from_millis(ms))),
-        Err(_) => Err(invalid(format!("ttl_ms is {ms}; use 0 for no time to live"))),
+        Err(_) => Err(invalid(format!("ttl_ms is {ms}; use 0 for no expiry"))),
     }
 }
 

@@ -54,7 +54,7 @@ impl Config {
     pub fn read_file(&mut self, path: impl AsRef<Path>) -> Result<()> {
         let name = shown_path(path.as_ref());
         let text = text_file::read(path.as_ref()).map_err(|e| {
-            let text = format!("the settings file {name} cannot be read: {e}");
+            let text = format!("cannot read the settings file {name}: {e}");
             Error::new(Status::BadSetting, text).caused_by(e)
         })?;
         self.read_lines(&text, Some((&name, &variable)))
@@ -81,7 +81,7 @@ impl Config {
             match String::from_utf8(value) {
                 Ok(value) => all.push((name, Zeroizing::new(value))),
                 Err(_) if name.starts_with(PREFIX) => {
-                    let text = format!("the value of {} is no UTF-8", shown(&name));
+                    let text = format!("the value of {} is not valid UTF-8", shown(&name));
                     return Err(Error::new(Status::BadSetting, text));
                 }
                 Err(_) => {}
@@ -108,5 +108,5 @@ impl Config {
 /// A path for a message. It may be the settings themselves, given by mistake, with their keys.
 fn shown_path(path: &Path) -> String {
     let text = path.to_string_lossy();
-    if crate::seal::key::has_key(&text) { "(a text with a key)".into() } else { shown(&text) }
+    if crate::seal::key::has_key(&text) { "(text containing a key)".into() } else { shown(&text) }
 }

@@ -293,7 +293,7 @@ impl Node {
                     of.answer(&store, &view.entry, part.as_deref());
                 }
                 if let Some(text) = panic {
-                    panic!("the function that computes parts has panicked: {text}");
+                    panic!("the function that computes parts panicked: {text}");
                 }
             });
             self.subscribe_raw_callback(watch::events(id, kind::ASKED), subscription, answer)

@@ -45,8 +45,8 @@ macro_rules! from_wide_integers {
             fn try_from(number: $type) -> Result<Value> {
                 i64::try_from(number).map(Value::Int).map_err(|cause| {
                     let text = format!(
-                        "the number {number} does not fit an i64, the integer that all members \
-                         can read; set it as a text or as bytes"
+                        "the number {number} does not fit in an i64, the integer type that all \
+                         members can read; set it as a string or as bytes"
                     );
                     Error::new(Status::InvalidArgument, text).caused_by(cause)
                 })

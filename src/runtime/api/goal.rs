@@ -21,12 +21,12 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
         }
         Goal::Topology(_) => {
             let present = shared.store.members.present();
-            format!("the members are the same{after}: {present} are present")
+            format!("the member list has not changed{after}: {present} are present")
         }
         Goal::Roster(0) => {
-            format!("this node is not admitted to the roster{after}; {}", seeds(shared)?)
+            format!("this node has not been admitted to the roster{after}; {}", seeds(shared)?)
         }
-        Goal::Roster(_) => format!("the roster is the same{after}"),
+        Goal::Roster(_) => format!("the roster has not changed{after}"),
         Goal::TermEnd(term) => format!("this node still leads in term {term}{after}"),
         Goal::Saved => {
             let path = &shared.store.settings().shared_file;

@@ -67,8 +67,7 @@ pub fn cluster_name(address: &str, timeout: Duration) -> Result<Option<String>> 
 /// The addresses of a seed. The search has a thread of its own, because the caller's may be part of
 /// an event loop.
 fn addresses(seed: &str) -> Outcome<Vec<SocketAddr>> {
-    SeedSource::parse(seed)
-        .map_err(|why| format!("{} cannot be looked up: it {why}", shown(seed)))?;
+    SeedSource::parse(seed).map_err(|why| format!("cannot resolve {}: it {why}", shown(seed)))?;
     fork::install();
     let seed = seed.to_owned();
     let search = Job::start(move || {

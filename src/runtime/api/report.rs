@@ -58,7 +58,7 @@ impl Metrics {
             ),
             Reading::counter(
                 "log_lines_dropped",
-                "Log lines that a slow or panicking subscriber of Rust's tracing has missed",
+                "Log lines missed by a slow or panicking Rust tracing subscriber",
                 shared.tracer.dropped(),
             ),
             Reading::gauge(
@@ -138,13 +138,13 @@ impl Metrics {
                 .with("state", state.word())
         }));
         all.extend(STATUSES.map(|status| {
-            let help = "Members as this node sees them, itself included";
+            let help = "Members as seen by this node, including itself";
             let count = self.statuses.iter().filter(|found| **found == status).count();
             Series::gauge("members", help, count as f64).with("status", status.word())
         }));
         let placed = self.all.iter().zip(&self.places);
         all.extend(prometheus::families(placed.map(|(&metric, &place)| Reading { metric, place })));
-        let help = "From the arrival of a changed entry until the host takes its event";
+        let help = "Time from the arrival of a changed entry until the application takes its event";
         let queue_ages = ("queue_age_seconds", help, &self.queue_ages);
         for (name, help, times) in self.times.list().into_iter().chain([queue_ages]) {
             all.extend(prometheus::histogram(name, help, times));

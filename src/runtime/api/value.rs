@@ -110,14 +110,17 @@ impl Value {
     pub(super) fn wrong_type(&self, wanted: &str) -> Error {
         let found = match self {
             Value::Bytes(bytes) => format!("{} bytes", bytes.len()),
-            Value::Text(text) => format!("the text {}", shown(text)),
+            Value::Text(text) => format!("the string {}", shown(text)),
             Value::Bool(value) => value.to_string(),
             Value::Int(value) => format!("the number {value}"),
             Value::Double(value) => format!("the number {value}"),
             Value::Json(text) => format!("the JSON {}", shown(text)),
             Value::Message { type_url, .. } => format!("a message of type {}", shown(type_url)),
         };
-        Error::new(Status::WrongType, format!("the value is {found}, which is no {wanted}"))
+        Error::new(
+            Status::WrongType,
+            format!("the value is {found}, but the expected type is {wanted}"),
+        )
     }
 
     /// Text, if the value is one.

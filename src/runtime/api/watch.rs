@@ -63,7 +63,7 @@ impl Watch {
     pub(crate) fn check(&self) -> Result<&Arc<Check>> {
         match &self.condition {
             Condition::Consensus(check) => Ok(check),
-            _ => Err(Error::new(Status::InvalidArgument, "this watch is not for a consensus")),
+            _ => Err(Error::new(Status::InvalidArgument, "this is not a consensus watch")),
         }
     }
 }
@@ -77,7 +77,7 @@ pub(crate) fn events(watch: u64, kinds: u32) -> Filter {
 pub(crate) fn field(path: &str) -> Result<Part> {
     FieldPath::parse(path).map(Part::Field).ok_or_else(|| {
         let message =
-            format!("{} is no path of field numbers, such as \"3\" or \"1.3\"", shown(path));
+            format!("{} is not a path of field numbers, such as \"3\" or \"1.3\"", shown(path));
         Error::new(Status::InvalidArgument, message)
     })
 }
@@ -131,7 +131,7 @@ impl Node {
     /// `InvalidArgument`: the watch is for something else.
     pub(crate) fn leads(&self, watch: &Watch) -> Result<Option<(u64, Duration)>> {
         let Condition::Leader(seat) = &watch.condition else {
-            return Err(Error::new(Status::InvalidArgument, "this watch is not for a leader"));
+            return Err(Error::new(Status::InvalidArgument, "this is not a leader watch"));
         };
         let is_running = self.store().is_ok_and(|store| store.why_over().is_none());
         Ok(is_running.then(|| seat.leads(clock::now).ok()?).flatten())
@@ -204,8 +204,8 @@ impl Node {
         let dispatcher = &self.shared().dispatcher;
         match &watch.condition {
             Condition::Consensus(check) if dispatcher.computes(check) => {
-                let text = "the parts of the values are computed in callbacks, which wait for \
-                            this one: wait on another thread";
+                let text = "the parts of the values are computed in callbacks, which cannot run \
+                            until this callback returns; wait on another thread";
                 let waiting = dispatcher.wait_for();
                 waiting.map(Some).ok_or_else(|| Error::new(Status::WouldDeadlock, text))
             }
@@ -272,8 +272,9 @@ impl Node {
                 let missing = self
                     .open_shared()?
                     .with_engine(|engine, _| engine.explain_delivery(watch.id))?;
-                missing
-                    .unwrap_or_else(|| "the members hold the entry since a moment ago".to_owned())
+                missing.unwrap_or_else(|| {
+                    "the members received the entry just after the timeout".to_owned()
+                })
             }
             Condition::Goal(watch) => goal::missing(self.open_shared()?, watch.goal, waited)?,
             Condition::Leader(seat) => {
@@ -294,8 +295,8 @@ fn hopeless(store: &Store, check: &Check) -> Option<Error> {
     let (members, most) = (store.members.present(), store.settings().topology_members);
     if check.is_topology() && members > most {
         let message = format!(
-            "{members} members are present, and this node publishes its topology only to \
-             {most}: raise topology_members at all members"
+            "{members} members are present, but this node publishes its topology only up to \
+             {most}: raise topology_members on all members"
         );
         return Some(Error::new(Status::Limit, message));
     }

@@ -41,7 +41,7 @@ impl<T: Clone + Send + 'static> Job<T> {
         let run = move || running.end(caught(work).unwrap_or_else(Err));
         let thread = std::thread::Builder::new().name("gossip-blocking".into());
         if let Err(e) = signals::with_quiet_mask(|| thread.spawn(run)) {
-            job.end(Err(format!("the operating system refuses a thread: {e}")));
+            job.end(Err(format!("cannot create a thread: {e}")));
         }
         job
     }

@@ -86,7 +86,7 @@ pub(crate) fn random_u64() -> Result<u64> {
 }
 
 fn no_randomness(error: impl std::error::Error + Send + Sync + 'static) -> Error {
-    let text = format!("the operating system gives no randomness: {error}");
+    let text = format!("cannot get random bytes from the operating system: {error}");
     Error::new(Status::NoResources, text).caused_by(error)
 }
 

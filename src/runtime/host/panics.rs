@@ -61,7 +61,7 @@ fn text(payload: &(dyn Any + Send)) -> &str {
     match (payload.downcast_ref::<&str>(), payload.downcast_ref::<String>()) {
         (Some(text), _) => text,
         (_, Some(text)) => text,
-        _ => "a panic without a text",
+        _ => "a panic without a message",
     }
 }
 
@@ -85,6 +85,6 @@ mod tests {
         };
         is_text(caught(|| panic!("static")), "static");
         is_text(caught(|| panic!("number {}", 7)), "number 7");
-        is_text(caught(|| std::panic::panic_any(Bomb)), "a panic without a text");
+        is_text(caught(|| std::panic::panic_any(Bomb)), "a panic without a message");
     }
 }

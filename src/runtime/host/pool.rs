@@ -65,7 +65,7 @@ fn share(pool: &'static Mutex<Pool>, worker_threads: usize) -> Result<PoolRef> {
 }
 
 fn not_started(why: std::io::Error) -> Error {
-    Error::new(Status::NoResources, format!("the library's event loop cannot be started: {why}"))
+    Error::new(Status::NoResources, format!("cannot start the library's event loop: {why}"))
         .caused_by(why)
 }
 
@@ -95,10 +95,7 @@ fn make(keeper: Arc<Keeper>) -> Result<Runtime> {
     // tokio panics if the system refuses a thread.
     match signals::with_quiet_mask(|| caught(build)) {
         Ok(built) => built.map_err(not_started),
-        Err(_) => Err(Error::new(
-            Status::NoResources,
-            "the operating system refuses the library's threads",
-        )),
+        Err(_) => Err(Error::new(Status::NoResources, "cannot create the library's threads")),
     }
 }
 

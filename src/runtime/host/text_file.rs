@@ -17,7 +17,7 @@ pub(crate) fn read(path: &Path) -> io::Result<Zeroizing<String>> {
     let mut bytes = Zeroizing::new(Vec::with_capacity(room));
     file.take(SIZE_MAX + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > SIZE_MAX {
-        return Err(invalid(format!("it has more than {SIZE_MAX} bytes")));
+        return Err(invalid(format!("it is larger than {SIZE_MAX} bytes")));
     }
     decode(&bytes).map(Zeroizing::new)
 }
@@ -32,18 +32,18 @@ fn decode(bytes: &[u8]) -> io::Result<String> {
         let (pairs, odd) = rest.as_chunks();
         let text = char::decode_utf16(pairs.iter().map(|pair| unit(*pair)));
         let text = text.collect::<Result<String, _>>().ok().filter(|_| odd.is_empty());
-        text.ok_or_else(|| invalid("it is no valid UTF-16; save it as UTF-8".into()))
+        text.ok_or_else(|| invalid("it is not valid UTF-16; save it as UTF-8".into()))
     };
     let text = match bytes {
         [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes)?,
         [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes)?,
         _ => std::str::from_utf8(bytes).map(str::to_owned).map_err(|e| {
             let line = bytes[..e.valid_up_to()].split(|byte| *byte == b'\n').count();
-            invalid(format!("line {line} is no UTF-8; save the file as UTF-8"))
+            invalid(format!("line {line} is not valid UTF-8; save the file as UTF-8"))
         })?,
     };
     if text.contains('\0') {
-        return Err(invalid("it has zero bytes; save it as text in UTF-8".into()));
+        return Err(invalid("it contains NUL bytes; save it as UTF-8 text".into()));
     }
     Ok(text)
 }
@@ -58,9 +58,9 @@ mod tests {
             assert_eq!(decode(bytes).unwrap(), "a=é");
         }
         for (bytes, why) in [
-            (&b"a=1\nb=\xe9\n"[..], "line 2 is no UTF-8"),
-            (b"a\0=\0", "zero bytes"),
-            (b"\xff\xfea", "no valid UTF-16"),
+            (&b"a=1\nb=\xe9\n"[..], "line 2 is not valid UTF-8"),
+            (b"a\0=\0", "NUL bytes"),
+            (b"\xff\xfea", "not valid UTF-16"),
         ] {
             assert!(decode(bytes).unwrap_err().to_string().contains(why), "{why}");
         }

@@ -130,14 +130,14 @@ impl AddressPolicy {
             (_, Some(ip)) => (ip, source),
             // The system would read the number as an address: 4711 as 0.0.18.103.
             (Host::Name(name), None) if name.parse::<u16>().is_ok() => {
-                return Err(bad(format!("has a port in place of a host; write HOST:{name}")));
+                return Err(bad(format!("has a port instead of a host; write HOST:{name}")));
             }
             (Host::Name(_), None) => (policy.address.ip(), source),
             (Host::Interface(_) | Host::Subnet(..), None) => {
                 return Err(bad(unmatched(family, &own)));
             }
             (Host::Any | Host::Ip(_), None) => {
-                return Err(bad("names no host that other members can reach".into()));
+                return Err(bad("is not a host that other members can reach".into()));
             }
         };
         Ok(AddressPolicy { address: plain(SocketAddr::new(ip, port)), source, ..policy })
@@ -159,7 +159,7 @@ impl AddressPolicy {
             }
         }
         if !seeds.is_empty() && refused.len() == seeds.len() {
-            let text = format!("this node can reach no seed: {}", refused.join("; "));
+            let text = format!("this node cannot reach any seed: {}", refused.join("; "));
             return Err(Error::new(Status::Advertise, text));
         }
         let mut chosen = Chosen {
@@ -198,7 +198,7 @@ impl AddressPolicy {
         &mut self,
         result: std::result::Result<IpAddr, String>,
     ) -> Option<Decision> {
-        let until = format!("the node advertises {} until the look-up succeeds", self.address);
+        let until = format!("the node advertises {} until the lookup succeeds", self.address);
         match (result, &self.source) {
             (Ok(ip), source) => {
                 if let Source::Local { named: Host::Name(name), .. } | Source::Name(name) = source {
@@ -214,13 +214,13 @@ impl AddressPolicy {
                     self.source = Source::Name(name.clone());
                 }
                 self.address.set_ip(ip);
-                let why = "the name in the setting advertise has this address";
+                let why = "the name in the advertise setting resolves to this address";
                 Some(Decision::Move(self.address, why.into()))
             }
             (Err(_), Source::Local { has_matched: true, .. }) => None,
             (Err(why), Source::Local { .. }) => {
                 let host = local::listed(&interfaces::addresses());
-                let nor = "nor has an interface of this name an address for this node";
+                let nor = "and no interface with that name has a usable address";
                 Some(Decision::Warn(format!("advertise: {why}, {nor} ({host}); {until}")))
             }
             (Err(why), _) => Some(Decision::Warn(format!("advertise: {why}; {until}"))),
@@ -287,7 +287,7 @@ impl AddressPolicy {
                 *has_matched |= found.is_some();
                 if let Some(ip) = found.filter(|ip| *ip != current) {
                     self.address.set_ip(ip);
-                    let why = "the interface or subnet in the setting advertise has this address";
+                    let why = "the interface or subnet in the advertise setting has this address";
                     return Some(Decision::Move(self.address, why.into()));
                 }
                 if found.is_none() && *has_matched {
@@ -314,7 +314,7 @@ impl AddressPolicy {
             let route = |to| source_towards(to, &self.map);
             let ip = chosen.on_members(current, &interfaces::addresses(), find, route)?;
             self.address.set_ip(ip);
-            let why = "the route to the first member on another host has this address";
+            let why = "the route to the first member on another host uses this address";
             return Some(Decision::Move(self.address, why.into()));
         }
         let is_alone = || members.find_address(|a| !a.ip().is_loopback()).is_none();
@@ -357,7 +357,7 @@ impl AddressPolicy {
         if before != self.address.ip() {
             return Some(Decision::Move(
                 self.address,
-                format!("more members reach it than {before}"),
+                format!("more members can reach it than {before}"),
             ));
         }
         chosen.warn_without_network(self.address)
@@ -406,8 +406,8 @@ impl Chosen {
         self.without_network += 1;
         is_due(self.without_network).then(|| {
             Decision::Warn(format!(
-                "{why}: other hosts cannot reach this node at {address}, which it advertises; it \
-                 will follow as soon as there is a better address, or set advertise"
+                "{why}: other hosts cannot reach this node at its advertised address {address}; it \
+                 will switch as soon as a better address appears, or you can set advertise"
             ))
         })
     }
@@ -437,8 +437,8 @@ fn bound_to_loopback(
 
 fn loopback(setting: &str, name: &str, address: SocketAddr, remedy: &str) -> String {
     format!(
-        "{setting}: on this host the name {name} has the loopback address {}, usually from \
-         /etc/hosts, so other hosts cannot reach this node; {remedy}",
+        "{setting}: on this host the name {name} resolves to the loopback address {}, usually \
+         through /etc/hosts, so other hosts cannot reach this node; {remedy}",
         address.ip()
     )
 }
@@ -446,7 +446,7 @@ fn loopback(setting: &str, name: &str, address: SocketAddr, remedy: &str) -> Str
 /// The end of a sentence about an interface or subnet without an address.
 fn unmatched(family: Family, own: &[HostAddress]) -> String {
     let (family, own) = (family.word(), local::listed(own));
-    format!("matches no address of {family}, to which this node is bound; {own}")
+    format!("matches no {family} address, which this node's bind setting requires; {own}")
 }
 
 /// Number of the interface for link-local addresses: from the settings, otherwise the first.

@@ -202,11 +202,11 @@ impl Lan {
             let is_taken = |e: &io::Error| e.kind() == io::ErrorKind::AddrInUse;
             self.listen_fault = match error {
                 Some(e) if is_taken(&e) => Some(format!(
-                    "beacons cannot be received, because another socket of this host has UDP port \
-                     {port}. Choose a port that no program binds"
+                    "cannot receive beacons, because another socket on this host is using UDP port \
+                     {port}. Choose an unused port"
                 )),
                 Some(e) if self.listeners.len() == before => {
-                    Some(format!("beacons cannot be received: {e}. {NEEDS_MULTICAST}"))
+                    Some(format!("cannot receive beacons: {e}. {NEEDS_MULTICAST}"))
                 }
                 _ => self.listen_fault.take(),
             };
@@ -241,7 +241,7 @@ impl Lan {
             }
         }
         self.send_fault =
-            (!is_sent).then(|| format!("beacons cannot be sent: {failure}. {NEEDS_MULTICAST}"));
+            (!is_sent).then(|| format!("cannot send beacons: {failure}. {NEEDS_MULTICAST}"));
     }
 
     /// The next datagram of a listener; `None` after an error.
@@ -262,7 +262,7 @@ impl Lan {
 }
 
 /// The remedy if the system refuses multicast.
-const NEEDS_MULTICAST: &str = "Multicast needs a network that carries it; name other seeds here";
+const NEEDS_MULTICAST: &str = "If the network does not support multicast, use other seeds";
 
 #[cfg(test)]
 mod tests {

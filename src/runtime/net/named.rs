@@ -61,12 +61,12 @@ pub(crate) async fn follow(name: String, family: Family, inbox: mpsc::Sender<Inp
         if timeout(HANG_TIME, job.ended()).await.is_err() {
             if hangs % FAILURES_BETWEEN_WARNINGS == 0 {
                 let seconds = HANG_TIME.as_secs();
-                let why = format!("no name server has answered for {name} in {seconds} s");
+                let why = format!("no name server responded for {name} within {seconds} s");
                 let _ = inbox.send(Input::Advertise(Err(why))).await;
             }
             hangs += 1;
         }
-        let found = job.ended().await.map_err(|why| format!("{name} cannot be looked up: {why}"));
+        let found = job.ended().await.map_err(|why| format!("cannot resolve {name}: {why}"));
         let result = found.and_then(|all| reachable(&name, all, family)).map(|all| {
             // Name servers change the order of the addresses.
             let ips = all.iter().map(SocketAddr::ip);

@@ -76,7 +76,7 @@ impl AddressMap {
 
     /// Why [`AddressMap::map`] has returned `None`.
     pub(crate) fn refusal(&self) -> String {
-        format!("it is of another IP version: this node is bound to {} only", self.family.word())
+        format!("it uses a different IP version: this node is bound to {} only", self.family.word())
     }
 }
 
@@ -109,7 +109,7 @@ pub(crate) fn bind(bind: &str) -> Result<Bound> {
     if let Some(group) = candidates.iter().find(|a| interfaces::is_broadcast(a.ip(), &host)) {
         let ip = group.ip();
         return Err(bad(format!(
-            "stands for all hosts of a network ({ip} is its broadcast address)"
+            "refers to all hosts on a network ({ip} is its broadcast address)"
         )));
     }
     first_bound(&candidates, address.ports.unwrap_or(Ports::one(0)), &host)
@@ -144,7 +144,8 @@ fn candidates(
         Host::Any => vec![(Ipv6Addr::UNSPECIFIED, 0).into(), (Ipv4Addr::UNSPECIFIED, 0).into()],
         Host::Ip(ip) => vec![SocketAddr::new(*ip, 0)],
         Host::Scoped(ip, name) => {
-            let none = || format!("names no interface of this host; {}", local::listed(host));
+            let none =
+                || format!("does not name an interface of this host; {}", local::listed(host));
             vec![
                 SocketAddrV6::new(*ip, 0, 0, interfaces::scope(name, host).ok_or_else(none)?)
                     .into(),
@@ -154,7 +155,7 @@ fn candidates(
         // Without a port, a mistyped word would pass for a host name.
         Host::Name(name) if address.ports.is_none() && name != "localhost" => {
             if !is_interface {
-                let what = "neither an IP address, an interface nor a host name with a port";
+                let what = "not an IP address, an interface or a host name with a port";
                 return Err(format!("is {what}; {}", local::listed(host)));
             }
             own
@@ -165,7 +166,9 @@ fn candidates(
                 Some(Ok(found)) => found,
                 Some(Err(why)) if !is_interface => {
                     let host = local::listed(host);
-                    return Err(format!("is no interface, and cannot be looked up: {why}; {host}"));
+                    return Err(format!(
+                        "is not an interface, and cannot be resolved: {why}; {host}"
+                    ));
                 }
                 _ => Vec::new(),
             };
@@ -197,18 +200,18 @@ fn first_bound(candidates: &[SocketAddr], ports: Ports, host: &[HostAddress]) ->
         return Err(Error::new(Status::BadSetting, "bind: the host name has no address"));
     };
     let status = if is_out_of_descriptors(&e) { Status::NoResources } else { Status::Bind };
-    let mut text = format!("{address} cannot be bound for UDP and TCP: {e}");
+    let mut text = format!("cannot bind {address} for UDP and TCP: {e}");
     match e.kind() {
         io::ErrorKind::AddrNotAvailable => text += &format!("; {}", local::listed(host)),
         io::ErrorKind::AddrInUse if ports.is_range() => {
             text = format!(
-                "bind: each of the ports {ports} at {} is in use for UDP or TCP: {e}; \
-                 widen the range",
+                "bind: all of the ports {ports} at {} are in use for UDP or TCP: {e}; widen the \
+                 range",
                 address.ip()
             );
         }
         io::ErrorKind::AddrInUse if ports.first() > 0 => {
-            text += "; several processes of one host need a range of ports, as in :4711-4720";
+            text += "; several processes on one host need a port range, such as :4711-4720";
         }
         _ => {}
     }

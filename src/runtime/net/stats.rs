@@ -25,14 +25,14 @@ impl Count {
     }
 }
 
-const ERRORS: Family = Family::new("socket_errors", "reason", "Errors of sockets");
+const ERRORS: Family = Family::new("socket_errors", "reason", "Socket errors");
 
 counters! {
     /// The counters of a node's sockets.
     #[derive(Debug)]
     pub(crate) struct Stats(Count, Count::get);
     own {
-        resolve_errors: "Names that could not be looked up.",
+        resolve_errors: "Names that could not be resolved.",
     }
     // The engine's families of datagrams, messages and connects count the same.
     flat_only {
@@ -40,8 +40,8 @@ counters! {
         udp_sent_bytes: "Payload bytes of those datagrams.",
         udp_received_packets: "Datagrams received.",
         udp_received_bytes: "Payload bytes of those datagrams.",
-        tcp_probes: "Connections tried only to see whether a member that does not answer is still \
-            there.",
+        tcp_probes: "TCP connections opened only to check whether an unresponsive member is still \
+                     running.",
         tcp_sent_messages: "Messages written to streams.",
         tcp_sent_bytes: "Bytes of those messages, without their length prefix.",
         tcp_received_messages: "Messages received on streams.",
@@ -51,16 +51,16 @@ counters! {
         udp_send_dropped = "send_dropped": "Datagrams dropped because the socket's send buffer was \
             full.",
         udp_send_errors = "send_errors": "Datagrams that the operating system refused to send.",
-        udp_unreachable = "unreachable": "Datagrams that the network said could not be delivered.",
-        udp_receive_errors = "receive_errors": "Errors on receiving datagrams.",
+        udp_unreachable = "unreachable": "Datagrams that the network reported as undeliverable.",
+        udp_receive_errors = "receive_errors": "Errors while receiving datagrams.",
     }
     family ERRORS.with("socket", "tcp") => {
         tcp_send_dropped = "send_dropped": "Messages dropped because too many bytes were waiting \
             to be sent.",
         tcp_send_errors = "send_errors": "Messages that could not be sent: no connection, or no \
             progress.",
-        tcp_receive_errors = "receive_errors": "Connections ended in the midst of a message, \
-            stuck, or with a length out of bounds.",
+        tcp_receive_errors = "receive_errors": "Connections that closed mid-message, stalled, or \
+                                                carried an invalid length.",
         tcp_refused = "refused": "Connections closed because of too many connections or too many \
             unfinished bytes.",
         tcp_accept_errors = "accept_errors": "Connections that could not be accepted.",

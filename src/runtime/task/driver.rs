@@ -109,7 +109,7 @@ impl Driver {
             return self.shared.next_flush_turn().map(|turn| turn.min(next));
         }
         if cause.is_called && !self.shared.store.is_frozen() && self.tasks.reap() {
-            panic!("a task of its streams or look-ups has panicked");
+            panic!("one of its stream or DNS tasks panicked");
         }
         Some(next)
     }

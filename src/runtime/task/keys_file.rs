@@ -23,7 +23,7 @@ static READS: Jobs<Result<KeyRing>> = Jobs::new();
 /// Reads the keys in the file `path`.
 pub(crate) fn read(path: &str) -> Result<KeyRing> {
     let bad = |why: String| {
-        let name = if has_key(path) { "a key in place of the path".into() } else { shown(path) };
+        let name = if has_key(path) { "a key instead of a path".into() } else { shown(path) };
         Error::new(Status::BadSetting, format!("keys_file: {name} {why}"))
     };
     let text = text_file::read(path.as_ref())
@@ -39,7 +39,7 @@ pub(crate) async fn follow(shared: Arc<Shared>, path: String) {
         sleep(INTERVAL).await;
         let read = READS.join(&path, |path| Ok(read(path))).ended().await;
         let read = read.unwrap_or_else(|why| {
-            Err(Error::new(Status::NoResources, format!("keys_file cannot be read: {why}")))
+            Err(Error::new(Status::NoResources, format!("cannot read keys_file: {why}")))
         });
         let adopted = read.and_then(|keys| {
             if shared.settings.lock().keys == keys {
@@ -50,12 +50,12 @@ pub(crate) async fn follow(shared: Arc<Shared>, path: String) {
                 settings.keys = keys;
                 Ok(())
             })?;
-            shared.log(Level::Info, || format!("keys_file: the keys are {ids} now"));
+            shared.log(Level::Info, || format!("keys_file: the keys are now {ids}"));
             Ok(())
         });
         let error = adopted.err().map(|e| e.message().to_owned());
         if let Some(text) = error.as_ref().filter(|_| error != reported) {
-            let text = format!("{text}; the former keys stay");
+            let text = format!("{text}; keeping the previous keys");
             shared.store.warn("keys_file", Level::Warn, Status::BadSetting, TARGET, &text);
         }
         reported = error;

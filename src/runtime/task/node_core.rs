@@ -46,7 +46,7 @@ const SLEEP: Duration = Duration::from_millis(500);
 /// Time beyond `leave_timeout` in which a busy task ends the flush.
 const FLUSH_MARGIN: Duration = Duration::from_millis(500);
 
-const LOST: &str = "the program has closed the library's file descriptors";
+const LOST: &str = "the application closed the library's file descriptors";
 
 const OPEN: u8 = 0;
 const CLOSING: u8 = 1;
@@ -364,7 +364,7 @@ impl Shared {
     pub(crate) fn begin_close(self: &Arc<Self>) -> bool {
         // Before the phase changes, because the subscriptions may end right after.
         if !self.is_close_logged.swap(true, Ordering::SeqCst) {
-            self.log(Level::Info, || "close: the node ends".to_owned());
+            self.log(Level::Info, || "close: the node is shutting down".to_owned());
         }
         let first =
             self.phase.compare_exchange(OPEN, CLOSING, Ordering::SeqCst, Ordering::SeqCst).is_ok();

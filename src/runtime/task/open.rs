@@ -64,11 +64,8 @@ pub(crate) fn open(config: &Config, id: u64) -> Result<Arc<Shared>> {
     let thread = std::thread::Builder::new().name("gossip-open".into()).stack_size(STACK);
     let opening = signals::with_quiet_mask(|| thread.spawn(open));
     let opening = opening.map_err(|e| {
-        Error::new(
-            Status::NoResources,
-            format!("the operating system refuses the library's threads: {e}"),
-        )
-        .caused_by(e)
+        Error::new(Status::NoResources, format!("cannot create the library's threads: {e}"))
+            .caused_by(e)
     })?;
     opening.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
@@ -165,7 +162,7 @@ fn network(
     let failed = |e: std::io::Error| {
         Error::new(
             Status::NoResources,
-            format!("the sockets cannot be registered with the event loop: {e}"),
+            format!("cannot register the sockets with the event loop: {e}"),
         )
         .caused_by(e)
     };

@@ -160,7 +160,7 @@ impl Tracer {
         };
         tracing::dispatcher::with_default(&line.subscriber, || {
             if missing > 0 {
-                let why = "the subscriber of tracing is too slow; lower log_level";
+                let why = "the tracing subscriber is too slow; lower log_level";
                 event(Level::Warn, "runtime", &format!("{missing} log lines were dropped: {why}"));
             }
             event(line.level, line.part, &line.text);

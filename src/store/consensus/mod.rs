@@ -262,7 +262,8 @@ impl Check {
         let keys: Vec<&str> = state.keys.iter().map(|key| key.key.as_str()).collect();
         match state.tally.explain(&keys, store.own) {
             reasons if reasons.is_empty() => {
-                "the members agree on another topology than this node sees".to_owned()
+                "the members agree on a different topology from the one that this node sees"
+                    .to_owned()
             }
             reasons => reasons,
         }

@@ -62,7 +62,7 @@ impl Row {
             Slot::Missing => Some(format!("no entry {}", under(at))),
             Slot::Partless(_) => Some(format!("an entry {} without that part", under(at))),
             Slot::Asked(_) => {
-                Some(format!("an entry {} whose part this program must compute", under(at)))
+                Some(format!("an entry {} whose part this application must compute", under(at)))
             }
             Slot::Value(..) => None,
         });
@@ -163,7 +163,7 @@ impl Tally {
                 Some(defect) => defect,
                 None if row.value() == usual => continue,
                 None if has_usual(row).is_some() && !is_ambiguous => continue,
-                None => "another value".to_owned(),
+                None => "a different value".to_owned(),
             };
             reasons.entry(has).or_default().push(row.member.label());
         }

@@ -182,7 +182,7 @@ fn agreement_is_lost_at_once_and_returns_with_next_number() {
     bench.set("a", "k", 2, Some(2));
     assert_eq!(bench.agreed(&check), None, "an own set counts before it returns");
     assert_eq!(reported(), [(agreement::LOST, false, 1)]);
-    assert_eq!(check.explain(&bench.store, false), "1 of 2 has another value: b");
+    assert_eq!(check.explain(&bench.store, false), "1 of 2 has a different value: b");
     bench.set("b", "k", 2, Some(2));
     bench.set("b", "k", 3, None);
     assert_eq!(check.explain(&bench.store, false), "1 of 2 has no entry \"k\": b");

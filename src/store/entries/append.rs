@@ -30,7 +30,7 @@ impl Store {
         check_journal(journal)?;
         let keep = if keep == 0 { KEEP } else { keep };
         if keep > JOURNAL_MAX {
-            let message = format!("a journal keeps up to {JOURNAL_MAX} entries, not {keep}");
+            let message = format!("a journal can keep at most {JOURNAL_MAX} entries, not {keep}");
             return Err(Error::new(Status::InvalidArgument, message));
         }
         allocation::check(2 * request.value.len())?;

@@ -66,13 +66,13 @@ impl Usage {
             (settings.max_keys_per_member, settings.max_state_size_per_member);
         let message = if self.keys > before.keys && self.keys > max_keys {
             format!(
-                "{} would be key {} of this node; max_keys_per_member is {max_keys}",
+                "setting {} would give this node {} keys; max_keys_per_member is {max_keys}",
                 shown(key),
                 self.keys
             )
         } else if self.bytes > before.bytes && self.bytes > max_bytes {
             format!(
-                "with {} the state of this node would have {} bytes; max_state_size_per_member is \
+                "setting {} would grow this node's state to {} bytes; max_state_size_per_member is \
                  {max_bytes}",
                 shown(key),
                 self.bytes
@@ -153,19 +153,19 @@ pub(in crate::store) fn check_request(
     let (value, type_url) = (request.value, request.type_url);
     if value.len() > max {
         let message =
-            format!("the value of {} has {} bytes; {limit} is {max}", shown(key), value.len());
+            format!("the value of {} is {} bytes long; {limit} is {max}", shown(key), value.len());
         return Err(Error::new(Status::ValueTooLarge, message));
     }
     if type_url.len() > TYPE_URL_MAX || type_url.contains('\0') {
         let message = format!(
-            "the type URL of {} has {} bytes or a NUL; at most {TYPE_URL_MAX} bytes",
+            "the type URL of {} ({} bytes) must be at most {TYPE_URL_MAX} bytes, without a NUL",
             shown(key),
             type_url.len()
         );
         return Err(Error::new(Status::InvalidArgument, message));
     }
     if request.ttl == Some(Duration::ZERO) {
-        let message = format!("the time to live of {} is zero", shown(key));
+        let message = format!("the time to live of {} must be greater than zero", shown(key));
         return Err(Error::new(Status::InvalidArgument, message));
     }
     Ok(())
@@ -226,7 +226,7 @@ impl Store {
         if let Write::Set(request) = write {
             let limit = match (is_of_service, reserved) {
                 (true, _) => (usize::MAX, "the limit of its service"),
-                (false, true) => (RESERVED_VALUE, "the limit of a reserved key"),
+                (false, true) => (RESERVED_VALUE, "the limit for a reserved key"),
                 (false, false) => (settings.max_value_size, "max_value_size"),
             };
             check_request(key, &request, limit)?;

@@ -62,7 +62,7 @@ impl Filter {
     /// `InvalidArgument`.
     pub fn check(&self) -> Result<()> {
         if self.shared && (self.member.is_some() || self.no_self) {
-            let text = "shared values belong to no member; filter them by key or prefix";
+            let text = "shared values do not belong to a member; filter them by key or prefix";
             return Err(Error::new(Status::InvalidArgument, text));
         }
         self.key.as_deref().filter(|_| self.owners).map_or(Ok(()), check_tag)

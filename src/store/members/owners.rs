@@ -50,7 +50,8 @@ pub(in crate::store) fn is_eligible(
 /// Checks a tag that selects members.
 pub fn check_tag(tag: &str) -> Result<()> {
     if tag.split_once('=').is_none_or(|(name, _)| name.is_empty()) {
-        let text = format!("the tag {} is no name and value; write it as \"role=web\"", shown(tag));
+        let text =
+            format!("the tag {} is not of the form name=value, such as \"role=web\"", shown(tag));
         return Err(Error::new(Status::InvalidArgument, text));
     }
     Ok(())

@@ -59,7 +59,8 @@ impl Members {
 fn too_few(count: usize, min: usize, tag: Option<&str>) -> Error {
     let tag = tag.map_or(String::new(), |tag| format!(" and the tag {}", shown(tag)));
     let text = format!(
-        "the members with a weight above 0{tag} are {count}, and owners_min is {min}; wait for more"
+        "the number of members with a weight above 0{tag} is {count}, but owners_min is {min}; \
+         wait for more members"
     );
     Error::new(Status::NotReady, text)
 }

@@ -14,8 +14,9 @@ pub fn check(bytes: &[u8]) -> Result<(), Error> {
         Error::new(Status::InvalidArgument, message)
     })?;
     let wrong = |at| {
-        let message =
-            format!("the JSON text is wrong at byte {at}, or has over {DEPTH_MAX} levels");
+        let message = format!(
+            "the JSON text is invalid at byte {at}, or is nested more than {DEPTH_MAX} levels deep"
+        );
         Error::new(Status::InvalidArgument, message)
     };
     wrong_at(text).map_or(Ok(()), |at| Err(wrong(at)))

@@ -107,9 +107,9 @@ def wrong_advertise():
         for name, address in wrong.items():
             with lab.step(f"{name}: the seed and the newcomer are warned of {address}"):
                 newcomer = lab.open(2, name, advertise=address, seeds=f"{lab.address(1)}:{PORT}")
-                says = f"a newcomer at {lab.address(2)}:{PORT} advertises {address}"
+                says = f"a joining node at {lab.address(2)}:{PORT} advertises {address}"
                 until("the seed", lambda: seed.texts("warning", says))
-                says = f"cannot reach it at {address}"
+                says = f"cannot reach it at its advertised address {address}"
                 until("the newcomer", lambda: newcomer.texts("warning", says))
                 assert newcomer.ask("state") == "starting", newcomer.ask("state")
                 newcomer.kill()

@@ -141,7 +141,7 @@ class Site:
         seed = f"{self.lab.address(first.host)}:{first.port()}"
         cluster = first.program.environment["CLUSTER_GOSSIP_CLUSTER"]
         stranger = self.lab.open(host, cluster=cluster, seeds=seed)
-        until("a warning names the plain packets", lambda: first.lines("WARNING.*plain packets"))
+        until("a warning names the packets", lambda: first.lines("WARNING.*plaintext packets"))
         assert self.lab.address(host) not in first.members()
         stranger.kill()
 

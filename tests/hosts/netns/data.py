@@ -131,7 +131,7 @@ def black_hole():
             )
         with lab.step("black hole: a warning names the MTU, and nobody is dead"):
             assert any(peer.texts("warning", "MTU", since) for peer in peers)
-            assert not any(peer.texts("warning", "TCP blocked", since) for peer in peers)
+            assert not any(peer.texts("warning", "blocks TCP", since) for peer in peers)
             nobody("dead", peers, {peer.id for peer in peers})
         return lab
 

@@ -71,7 +71,7 @@ def dead_name_server() -> Lab:
         lab.open(4, seeds=lab.address(1), bind=f"h4.test:{PORT}")
         with lab.step("all late answers are used"):
             lab.whole()
-            until("advertise", lambda: third.texts("log", "advertise has this address"))
+            until("advertise", lambda: third.texts("log", "resolves to this address"))
         return lab
 
 
@@ -105,7 +105,7 @@ def hanging_names() -> Lab:
             keys.write_text(f"{old}\n{new}\n")
             until("all", lambda: all(p.texts("log", "keys_file: the keys") for p in lab.running()))
         with lab.step("the host is warned of the name in advertise"):
-            until("a warning", lambda: filed.texts("warning", "no name server has answered"))
+            until("a warning", lambda: filed.texts("warning", "no name server responded"))
         with lab.step("each name has one thread, and the process ends although they hang"):
             for peer in (listed, filed):
                 more = peer.usage()["threads"] - first.usage()["threads"]
@@ -135,7 +135,7 @@ def srv_records() -> Lab:
         third = lab.open(3, seeds="dnssrvnoa+alias.test")
         with lab.step("both find the member"):
             lab.whole()
-            assert not any(peer.texts("warning", "cannot be looked up") for peer in (second, third))
+            assert not any(peer.texts("warning", "cannot resolve") for peer in (second, third))
         with lab.step("a name without records is named"):
             wrong = lab.open(3, "wrong", bind=":0", seeds="dnssrv+pod-1.shop.test")
             until("a warning", lambda: wrong.texts("warning", "has no SRV records"))
@@ -152,7 +152,7 @@ def seeds_file() -> Lab:
         with lab.step("a missing file and a FIFO are named"):
             until("a warning", lambda: second.texts("warning", "cannot be read"))
             os.mkfifo(path)
-            until("a line", lambda: second.texts("log", "no regular file"))
+            until("a line", lambda: second.texts("log", "not a regular file"))
         with lab.step("the right line is used, and the wrong one is named"):
             new.write_text(f"\ufeff# seeds\r\n10.0.0.300\r\n{lab.address(1)} # first\r\n", "utf-8")
             new.rename(path)
@@ -189,7 +189,7 @@ def interfaces() -> Lab:
         with lab.step("advertise follows the interface, and warns while it has no address"):
             lab.ip(lab.namespace(4), "addr flush dev eth0")
             lab.move(5, lab.address(55))
-            until("a warning", lambda: moving[0].texts("warning", "matches no address"))
+            until("a warning", lambda: moving[0].texts("warning", "or subnet matches no"))
             lab.ip(lab.namespace(4), f"addr add {lab.address(44)}/24 dev eth0")
             there = [f"{lab.address(host)}:{PORT}" for host in (44, 55)]
             until("both move", lambda: [advertised(peer) for peer in moving] == there)
@@ -205,7 +205,7 @@ def loopback_name() -> Lab:
     with Lab("loopname", 2) as lab:
         name_server(lab, f"nameserver {SERVER}\n", "host-record=db1.test,127.0.1.1")
         peers = [lab.open(1, bind=f"db1.test:{PORT}"), lab.open(2, advertise="db1.test")]
-        says = "db1.test has the loopback address 127.0.1.1"
+        says = "db1.test resolves to the loopback address 127.0.1.1"
         until("warnings", lambda: all(peer.texts("warning", says) for peer in peers))
         return lab
 

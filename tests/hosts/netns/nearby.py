@@ -115,10 +115,10 @@ def lan_in_vain() -> Lab:
         lab.ip(lab.namespace(3), "link set eth0 down", "link set lo down")
         lab.open(4, "squatter", cluster="other", seeds="", bind=f"0.0.0.0:{LAN_PORT}")
         causes = {
-            1: "multicast needs a network that carries it",
-            2: "nobody was met",
-            3: "beacons cannot be sent",
-            4: f"has UDP port {LAN_PORT}",
+            1: "the network must support multicast",
+            2: "no member was found",
+            3: "cannot send beacons",
+            4: f"is using UDP port {LAN_PORT}",
         }
         peers = [lab.open(host) for host in causes]
         for peer in peers:

@@ -243,13 +243,13 @@ def udp_blocked():
             since = time.monotonic()
             lab.block_from(4, "meta l4proto udp")
             lab.block_to(4, "meta l4proto udp")
-            says = "accepts TCP connections but answers no UDP packet"
+            says = "accepts TCP connections but does not respond over UDP"
             until("a warning", lambda: any(peer.texts("warning", says, since) for peer in others))
             lab.figure(f"UDP blocked: warned of {words(time.monotonic() - since)} after it")
             until("a warning on the other side too", lambda: there.texts("warning", says, since))
         with lab.step("a newcomer with it as seed gets a warning that UDP is blocked"):
             newcomer = lab.open(6, seeds=f"{lab.address(4)}:{PORT}")
-            until("a warning", lambda: newcomer.texts("warning", "UDP is blocked on the way"))
+            until("a warning", lambda: newcomer.texts("warning", "or UDP is blocked"))
         with lab.step("it is dead as stalled, not sooner than a stopped process would be"):
             first, last = lab.all_hold("dead", there.id, others)
             died = min(peer.told("dead", there.id, since)[0]["at"] for peer in others) - since
@@ -292,7 +292,7 @@ def tcp_blocked():
             for peer in peers[1:]:
                 until(f"{peer.id} has it", lambda: peer.ask("get", writer.id, "large") == 1_000_000)
             lab.figure(f"TCP blocked: 1 MB is there {words(time.monotonic() - since)} after it")
-            says = "answers UDP packets but can not be reached by TCP"
+            says = "responds over UDP but is unreachable over TCP"
             until("a warning", lambda: any(peer.texts("warning", says, since) for peer in peers))
             lab.figure(f"TCP blocked: warned of {words(time.monotonic() - since)} after it")
             nobody("dead", peers, {peer.id for peer in peers})
@@ -456,7 +456,7 @@ def killed():
                 "the earlier one fails",
                 lambda: first.told("state", since=since) and first.ask("state") == "failed",
             )
-            assert first.texts("warning", "has been taken over by a later process", since), (
+            assert first.texts("warning", "has been taken over by a newer process", since), (
                 first.told("warning", since=since)
             )
             until(
@@ -574,7 +574,7 @@ def names():
         answers("seeds.example")
         first = [lab.open(host) for host in (1, 2, 3)]
         with lab.step("a name that does not exist: the node says so, and goes on trying"):
-            says = f"seeds.example:{PORT} cannot be looked up"
+            says = f"cannot resolve seeds.example:{PORT}"
             until("it says so", lambda: all(peer.texts("log", says) for peer in first))
             assert all(peer.ask("state") == "starting" for peer in first)
         with lab.step("the name gets an answer: they find each other"):

@@ -67,7 +67,7 @@ def play_snapshots(lab: Snapshots) -> None:
         copy = Peer(lab, 4, "vm", {"id": "vm", **lab.settings})
         lab.others.append(copy.process)
         copy.refuses("set", "v", "copy")
-        until("the copy has ended", lambda: copy.texts("warning", "copy of the one at 10.0.0.3"))
+        until("the copy has ended", lambda: copy.texts("warning", "clone of the one at 10.0.0.3"))
         assert copy.refuses("set", "v", "late")
         restored.ask("set", "v", "original")
         all_read(others, "original")

@@ -225,9 +225,9 @@ fn move_to_wrong_address_is_named_on_both_sides() {
         world.call(1, |engine, now| engine.handle_address(now, wrong));
         world.run(15 * SECOND);
         let here = warnings(&world, 1);
-        let says = format!("cannot reach it at {wrong}");
+        let says = format!("cannot reach it at its advertised address {wrong}");
         assert!(matches!(&here[..], [text] if text.contains(&says)), "{size}: {here:?}");
-        let says = format!("at {right} advertises {wrong}, which does not answer");
+        let says = format!("at {right} advertises {wrong}, which does not respond");
         let mut there = (0..size).flat_map(|n| warnings(&world, n));
         assert!(there.any(|text| text.contains(&says)), "{size}");
         world.call(1, |engine, now| engine.handle_address(now, right));

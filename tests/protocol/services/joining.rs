@@ -56,9 +56,10 @@ fn wrong_advertised_address_is_named_on_both_sides() {
         world.call(node, |engine, now| engine.handle_address(now, wrong.parse().unwrap()));
         world.run(10 * SECOND);
         let (there, here) = (warnings(&world, seed), warnings(&world, node));
-        let says = format!("a newcomer at 10.0.0.1:4000 advertises {wrong}, which does not answer");
+        let says =
+            format!("a joining node at 10.0.0.1:4000 advertises {wrong}, which does not respond");
         assert_eq!(there.iter().filter(|text| text.contains(&says)).count(), 1, "{there:?}");
-        let says = format!("cannot reach it at {wrong}");
+        let says = format!("cannot reach it at its advertised address {wrong}");
         assert!(here.iter().any(|text| text.contains(&says)), "{wrong}: {here:?}");
         assert_eq!(world.nodes[node].store.state(), NodeState::Starting, "{wrong}");
         // The address is corrected.

@@ -183,7 +183,7 @@ fn candidate_with_other_options_is_refused_and_changes_nothing() {
     let late = newcomer(&mut world, options(1));
     world.run(5 * SECOND);
     let error = world.nodes[late].seats[0].0.leads(|| world.now).unwrap_err();
-    assert!(error.message().contains("the quorum 2 and a lease of 1s"), "{error}");
+    assert!(error.message().contains("quorum 2 and a lease of 1s"), "{error}");
     let again = world.stand(late, NAME, options(2).lease(2 * SECOND)).unwrap_err();
     assert_eq!((error.kind(), again.kind()), (ErrorKind::BadSetting, ErrorKind::BadSetting));
     assert_eq!(world.nodes[0].store.candidates(world.now, NAME).len(), 3);

@@ -355,8 +355,8 @@ fn newcomer_and_observer_are_answered_although_the_speaker_has_just_crashed() {
 #[test]
 fn node_that_meets_nobody_is_alone_and_warned_once_of_the_cause() {
     for (has_multicast, cluster, expected) in [
-        (false, "shop", "multicast needs a network that carries it"),
-        (true, "shoq", "its setting `cluster` differs"),
+        (false, "shop", "the network must support multicast"),
+        (true, "shoq", "its `cluster` setting differs"),
         (true, "shop", "its `keys` or `seal` differ"),
     ] {
         let mut world = new_world(1, Network::default());

@@ -140,7 +140,7 @@ fn strict_rule_drops_a_killed_process_only_by_a_majority() {
         assert_eq!(cluster.members(), [0, 1], "seed {seed}");
         cluster.world.kill(0);
         cluster.run(20 * SECOND);
-        cluster.assert_excluded(1, "1 of 2 members are out of reach");
+        cluster.assert_excluded(1, "1 of 2 members are unreachable");
     }
 }
 
@@ -291,7 +291,7 @@ fn exclusion_counts_the_members_that_have_ended() {
     cluster.run(3 * SECOND);
     cluster.world.leave(1);
     cluster.run(20 * SECOND);
-    cluster.assert_excluded(0, "1 of 3 members are out of reach and 1 more ended");
+    cluster.assert_excluded(0, "1 of 3 members are unreachable and 1 more exited");
 }
 
 #[test]
@@ -301,7 +301,7 @@ fn member_learns_after_a_pause_or_a_ban_that_it_is_out() {
         cluster.world.pause(0, 30 * SECOND);
         must(seed, cluster.world.call(1, |e, now| e.ban(now, "m003")).map_err(|e| e.to_string()));
         cluster.run(35 * SECOND);
-        cluster.assert_excluded(0, "the majority has dropped it");
+        cluster.assert_excluded(0, "the majority removed it");
         cluster.assert_excluded(3, "banned");
         assert_eq!(cluster.members(), [1, 2, 4], "seed {seed}");
     }

@@ -123,7 +123,7 @@ fn copy_ends_and_original_stays() {
             assert!(hosts.run_until(15 * SECOND, has_ended), "{about}\n{}", hosts.describe());
             assert!(!hosts.machines[3].set("v", "late"), "{about}");
             let why = hosts.machines[3].warnings();
-            assert!(why.iter().any(|w| w.contains("copy of the one at 10.0.0.3")), "{why:?}");
+            assert!(why.iter().any(|w| w.contains("clone of the one at 10.0.0.3")), "{why:?}");
             hosts.run(8 * SECOND);
             let last = format!("lost {}", case.writes - 1);
             // Members that answer no replay may have accepted a far later salt from the copy.

@@ -268,7 +268,7 @@ impl Deliveries {
             return Some(format!("{present} of {needed} members are present"));
         }
         let labels = labels(cx, &missing);
-        Some(format!("{holding} of {needed} members hold the entry; not proven: {labels}"))
+        Some(format!("{holding} of {needed} members hold the entry; not confirmed by: {labels}"))
     }
 
     /// Checks the timer. For the simulator.
@@ -341,8 +341,8 @@ impl Delivery {
         let mut refusing = self.missing(cx);
         refusing.retain(|life| self.refusing.contains(life));
         let text = format!(
-            "the limits of {} refuse the entry, or it was replaced and they refuse a later one; \
-             raise these limits, or wait for fewer members",
+            "the entry, or a later entry that replaced it, exceeds the limits of {}; raise those \
+             limits, or wait for fewer members",
             labels(cx, &refusing)
         );
         (present - refusing.len() < self.needed).then_some((Status::Limit, text))
@@ -369,7 +369,7 @@ impl Delivery {
         if !cx.is_active() {
             let (state, why) = cx.store.state_and_why();
             let status = if state == NodeState::Left { Status::Left } else { Status::Failed };
-            let text = format!("this node takes no part in the cluster any more: {why}");
+            let text = format!("this node is no longer part of the cluster: {why}");
             return Some(Some((status, text)));
         }
         if let Holders::Members(ids) = &self.holders {
@@ -425,7 +425,7 @@ fn gone(cx: &Context, id: &str) -> Option<String> {
         Some((_, MemberStatus::Banned)) => "is banned",
         Some(_) => return None,
     };
-    Some(format!("the member {} {why}", shown(id)))
+    Some(format!("member {} {why}", shown(id)))
 }
 
 /// The sequence number of a write of this node, from that number or from its position in a journal.
@@ -437,8 +437,8 @@ fn written(cx: &Context, number: u64) -> Result<u64> {
         return Ok(seq);
     }
     let message = format!(
-        "this node has not written the sequence number or position {number}; its last sequence \
-         number is {last}"
+        "this node has not written sequence number or position {number}; its last sequence number \
+         is {last}"
     );
     Err(Error::new(Status::InvalidArgument, message))
 }

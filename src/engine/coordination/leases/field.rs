@@ -57,10 +57,10 @@ impl<'a> Field<'a> {
     pub(super) fn conflict(&self, own: LeaderOptions) -> Option<String> {
         let other = self.others.iter().find(|other| other.options != own)?;
         let words =
-            |of: LeaderOptions| format!("the quorum {} and a lease of {:?}", of.quorum, of.lease);
+            |of: LeaderOptions| format!("quorum {} and a lease of {:?}", of.quorum, of.lease);
         Some(format!(
-            "member {} stands under {} with {}, and this node with {}; give all candidates the \
-             same, or use a new name",
+            "member {} campaigns in {} with {}, but this node with {}; give all candidates the \
+             same options, or use a new name",
             other.member.label(),
             shown(self.name),
             words(other.options),
@@ -73,12 +73,14 @@ impl<'a> Field<'a> {
         let is_alive = |other: &&Candidate| other.member.status == MemberStatus::Alive;
         let (count, quorum) = (1 + self.others.iter().filter(is_alive).count(), own.quorum);
         if let Some(conflict) = self.conflict(own) {
-            cx.warn("candidates", Status::BadSetting, || format!("nobody is elected: {conflict}"));
+            cx.warn("candidates", Status::BadSetting, || {
+                format!("no leader can be elected: {conflict}")
+            });
         } else if quorum > 0 && count >= 2 * quorum {
             cx.warn("candidates", Status::BadSetting, || {
                 format!(
-                    "{count} candidates stand under {} with the quorum {quorum}, so a partition can \
-                     give two leaders; they need a quorum of {}",
+                    "{count} candidates campaign in {} with quorum {quorum}, so a partition can \
+                     produce two leaders; they need a quorum of {}",
                     shown(self.name),
                     count / 2 + 1
                 )

@@ -73,11 +73,11 @@ pub(crate) struct Leases {
 fn check_options(cx: &Context, options: LeaderOptions) -> Result<()> {
     let (LeaderOptions { quorum, lease }, most) = (options, cx.settings.max_members);
     let text = if !LEASES.contains(&lease) || lease.subsec_nanos() % 1_000_000 != 0 {
-        format!("the lease is {lease:?}; choose 500 ms to 60 s, in whole milliseconds")
+        format!("the lease is {lease:?}; it must be 500 ms to 60 s, in whole milliseconds")
     } else if quorum > most {
         format!(
-            "the quorum {quorum} is impossible, because max_members is {most}; choose more than \
-             half of the candidates"
+            "quorum {quorum} can never be reached, because max_members is {most}; choose a \
+             majority of the candidates"
         )
     } else {
         return Ok(());
@@ -149,13 +149,14 @@ impl Leases {
         check_options(cx, options)?;
         cx.store.check_writable()?;
         if self.all.contains_key(&name) {
-            let text = format!("this node stands under {} already; resign first", shown(&name));
+            let text =
+                format!("this node is already a candidate in {}; resign first", shown(&name));
             return Err(Error::new(Status::InvalidArgument, text));
         }
         if self.all.len() >= NAMES_MAX {
             let text = format!(
-                "with {} this node would stand under more than {NAMES_MAX} names; use owners for \
-                 so many jobs",
+                "cannot campaign in {}: a node can be a candidate in at most {NAMES_MAX} \
+                 elections; use owners to distribute that many jobs",
                 shown(&name)
             );
             return Err(Error::new(Status::Limit, text));
@@ -184,7 +185,7 @@ impl Leases {
     /// Resigns under all names. At exit the leases run out instead, because threads of the host may
     /// still work.
     pub(crate) fn on_leave(&mut self, cx: &mut Context) {
-        let why = Error::new(Status::Left, "this node leaves the cluster");
+        let why = Error::new(Status::Left, "this node is leaving the cluster");
         let gives_back = !cx.store.is_frozen();
         for candidacy in std::mem::take(&mut self.all).into_values() {
             candidacy.end(cx, &why, gives_back);
@@ -275,22 +276,22 @@ impl Leases {
     /// Why this node does not lead under a name.
     pub(crate) fn explain(&self, cx: &Context, name: &str) -> String {
         let Some(Candidacy { office, rule, .. }) = self.all.get(name) else {
-            return "it is no candidate".to_owned();
+            return "it is not a candidate".to_owned();
         };
         let field = Field::read(cx, name);
         let (present, quorum) = (1 + field.others.len(), office.options.quorum);
         if !cx.store.is_synced() {
             "it is not synced with its cluster yet".to_owned()
         } else if let Some(leader) = leader_of(&field.others) {
-            format!("member {} leads, in term {}", leader.member.label(), leader.term)
+            format!("member {} is the leader, in term {}", leader.member.label(), leader.term)
         } else if let Some(conflict) = field.conflict(office.options) {
             conflict
         } else if present < quorum {
-            format!("only {present} of the {quorum} candidates of a quorum are present")
+            format!("only {present} of the {quorum} candidates needed for a quorum are present")
         } else if let Rule::Vote(vote) = rule {
             vote.explain(cx, office, &field)
         } else {
-            "it waits for its turn".to_owned()
+            "it is waiting for its turn".to_owned()
         }
     }
 }

@@ -89,7 +89,7 @@ impl Office {
         let term = self.tenure.map_or(0, |tenure| tenure.term);
         match cx.store.publish_candidacy(cx.now, &self.seat.name, self.options, term) {
             Ok(_) => local::drain(cx),
-            Err(error) => cx.log(Level::Debug, || format!("a candidacy is not published: {error}")),
+            Err(error) => cx.log(Level::Debug, || format!("cannot publish a candidacy: {error}")),
         }
     }
 

@@ -145,7 +145,11 @@ impl Vote {
         let now = cx.clocks.steady;
         field.others.iter().for_each(|other| self.granter.note_term(other.term, other.life()));
         if office.tenure.is_some_and(|tenure| tenure.until <= now) {
-            self.lose(cx, office, "too few candidates have renewed its lease, or it was paused");
+            self.lose(
+                cx,
+                office,
+                "too few candidates renewed its lease, or its process was paused",
+            );
         }
         if self.release_at.is_some_and(|at| at <= now) {
             self.release(cx, office, field);
@@ -279,11 +283,11 @@ impl Vote {
     pub(super) fn explain(&self, cx: &Context, office: &Office, field: &Field<'_>) -> String {
         let lease = office.options.lease;
         match self.tally(office, field) {
-            Some((has, needs)) => format!("{has} of the {needs} candidates that it needs grant it"),
+            Some((has, needs)) => format!("it has {has} of the {needs} votes that it needs"),
             None if self.granter.is_starting(cx.clocks.steady) => {
-                format!("a new candidate waits for one lease, {lease:?}")
+                format!("a new candidate must wait for one lease period, {lease:?}")
             }
-            None => "it waits for its turn, or for the end of another lease".to_owned(),
+            None => "it is waiting for its turn, or for another lease to expire".to_owned(),
         }
     }
 }

@@ -144,8 +144,8 @@ impl Roster {
     fn check_entry(&self, cx: &Context) -> Result<(), String> {
         if self.is_ready && cx.members.role().writes() && entry_of(cx, cx.me()).is_none() {
             return Err(format!(
-                "this node is excluded from the roster: its entry {:?} was deleted or has \
-                 expired. Start it again",
+                "this node is excluded from the roster: its entry {:?} was deleted or has expired. \
+                 Restart it",
                 cx.settings.roster_key
             ));
         }
@@ -295,11 +295,11 @@ impl Roster {
         let all: BTreeSet<LifeId> = self.list.lives().chain(voters.iter().copied()).collect();
         let ended = match all.iter().filter(|life| self.peers.has_ended(cx, **life)).count() {
             0 => String::new(),
-            count => format!(" and {count} more ended before a majority could drop them"),
+            count => format!(" and {count} more exited before a majority could remove them"),
         };
         Err(format!(
             "this node is excluded from the roster: it has had no majority for {:?} \
-             (roster_timeout), because {} of {} members are out of reach{ended}. Start it again",
+             (roster_timeout), because {} of {} members are unreachable{ended}. Restart it",
             cx.settings.roster_timeout,
             self.peers.silent().filter(is_lost).count(),
             all.len()
@@ -387,7 +387,7 @@ impl Roster {
         }
         let request = SetRequest::if_changed(vote::TYPE_URL, &value);
         if let Err(error) = local::publish(cx, key::VOTE, Some(request)) {
-            cx.log(Level::Warn, || format!("the vote is not published: {error}"));
+            cx.log(Level::Warn, || format!("cannot publish the roster vote: {error}"));
         }
         // Its own step may let this node take the next one.
         cx.timers.hasten(Timer::Roster, cx.now + COALESCE_TIME);
@@ -412,16 +412,19 @@ impl Roster {
         } else if let Some(roll) = &self.awaited {
             let missing = roll.lives.iter().filter(|life| !self.peers.is_alive(cx, **life)).count();
             let all = roll.lives.len();
-            format!("all voters must answer, and {missing} of {all} are out of reach or have ended")
+            format!(
+                "all voters must respond, and {missing} of {all} are unreachable or have exited"
+            )
         } else if self.founders(cx) < cx.settings.roster_founders {
             format!(
-                "it has met no roster, and only {} of the {} newcomers that may found one \
-                 (roster_founders)",
+                "it has found no roster, and only {} of the {} joining nodes needed to bootstrap \
+                 one (roster_founders)",
                 self.founders(cx),
                 cx.settings.roster_founders
             )
         } else {
-            "another newcomer waits for a roster, or should have founded one".to_owned()
+            "another joining node is waiting for a roster, or should have bootstrapped one"
+                .to_owned()
         };
         format!(
             "this node is excluded from the roster: it was not admitted within {:?} \
@@ -431,11 +434,12 @@ impl Roster {
     }
 }
 
-const DROPPED: &str = "this node is excluded from the roster: the majority has dropped it, because \
-    it was out of reach. Start it again";
+const DROPPED: &str = "this node is excluded from the roster: the majority removed it because it \
+                       was unreachable. Restart it";
 
-const SPLIT: &str = "this node is excluded from the roster: two sides of a partition have dropped \
-    each other, and the other one stays. If a firewall rejects connections, set roster_rule=strict";
+const SPLIT: &str = "this node is excluded from the roster: two sides of a partition removed each \
+                     other, and the other side won. If a firewall rejects connections, set \
+                     roster_rule=strict";
 
 fn check_ban(cx: &Context) -> Result<(), String> {
     if cx.store.state() == NodeState::Banned {

@@ -49,9 +49,7 @@ impl Peers {
             self.votes.insert(life, (entry.seq(), vote.unwrap_or_default()));
         }
         for id in malformed {
-            cx.log(Level::Warn, || {
-                format!("the vote of member {id:?} on the roster is malformed, and does not count")
-            });
+            cx.log(Level::Warn, || format!("ignoring a malformed roster vote from member {id:?}"));
         }
     }
 

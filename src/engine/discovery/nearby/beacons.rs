@@ -47,8 +47,8 @@ const OF_OBSERVER: u64 = 2;
 const FLAG_BITS: u32 = 2;
 
 /// The remedy in each message about a search in vain.
-const REMEDY: &str = "multicast needs a network that carries it; most clouds and overlay networks \
-                      do not, so name other seeds there";
+const REMEDY: &str = "the network must support multicast; most clouds and overlay networks do not, \
+                      so use other seeds there";
 
 /// The beacons of a node.
 #[derive(Debug, Default)]
@@ -229,19 +229,19 @@ impl Beacons {
         let seeds: Vec<String> = self.ports.iter().map(|port| format!("lan+{port}")).collect();
         let result = match (&self.fault, self.refused) {
             (Some(fault), _) => fault.clone(),
-            _ if self.had_company => "members were met".to_owned(),
+            _ if self.had_company => "members were found".to_owned(),
             (_, Some((from, Reject::Cluster))) => format!(
-                "nobody was met; beacons come from {from}, but its setting `cluster` differs. \
-                 That is right if no other member of this cluster runs. Otherwise correct the \
-                 name, or note that {REMEDY}"
+                "no member was found; beacons come from {from}, but its `cluster` setting differs. \
+                 This is expected if no other member of this cluster is running. Otherwise correct \
+                 the name, or note that {REMEDY}"
             ),
             (_, Some((from, _))) => format!(
-                "nobody was met; beacons of this cluster come from {from}, but its `keys` or \
-                 `seal` differ from this node's. Give all members the same"
+                "no member was found; beacons for this cluster come from {from}, but its `keys` or \
+                 `seal` differ from this node's. Use the same values on all members"
             ),
             _ => format!(
-                "nobody was met. That is right if no other member runs. Otherwise let UDP pass to \
-                 this port and that of `bind`, and note that {REMEDY}"
+                "no member was found. This is expected if no other member is running. Otherwise \
+                 allow UDP to this port and the `bind` port, and note that {REMEDY}"
             ),
         };
         format!("seed {}: {result}", seeds.join(","))

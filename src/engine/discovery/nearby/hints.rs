@@ -207,7 +207,9 @@ impl Hints {
         let ports = self.hints.iter().filter(|hint| hint.is_port).count();
         let former = self.hints.len() - ports;
         (ports + former > 0).then(|| {
-            format!("hints: {former} addresses of the state file, {ports} ports of the range")
+            format!(
+                "candidate addresses: {former} from the state file, {ports} from the port range"
+            )
         })
     }
 }

@@ -117,7 +117,7 @@ impl Observing {
         let Some(first) = records.first() else {
             cx.warn("observers", Status::Limit, || {
                 let address = from.address;
-                format!("{address} serves no more observers; raise its max_observers")
+                format!("{address} cannot serve more observers; raise its max_observers")
             });
             return false;
         };
@@ -230,7 +230,7 @@ impl Observing {
         (self.lost, self.pause) = (self.lost.or(Some(cx.now)), INTERVAL_MIN);
         let claim = cx.members.claim(former);
         let name = claim.map_or_else(String::new, |claim| claim.label());
-        cx.log(Level::Info, || format!("member {name} serves this observer no more"));
+        cx.log(Level::Info, || format!("member {name} no longer serves this observer"));
     }
 
     fn seek(&mut self, cx: &mut Context, joining: &mut Joining) {
@@ -241,8 +241,8 @@ impl Observing {
         if outdated <= cx.now && cx.is_active() {
             cx.set_state(NodeState::Starting, "no member serves this observer");
             cx.warn("unserved", Status::Timeout, || {
-                "no member serves this observer, so its members and entries are outdated; it goes \
-                 on to try its seeds and the members that it knows"
+                "no member serves this observer, so its member list and entries are stale; it \
+                 keeps retrying its seeds and the members that it knows"
                     .to_owned()
             });
         }

@@ -37,7 +37,9 @@ impl Node {
                 });
                 Ok(object([("members", object(members))]).into_bytes())
             }
-            Format::Prometheus => Err(wrong("a snapshot is protobuf or JSON", format)),
+            Format::Prometheus => {
+                Err(wrong("the snapshot format must be protobuf or JSON", format))
+            }
         }
     }
 
@@ -50,7 +52,9 @@ impl Node {
         match format {
             Format::Json => Ok(object(metrics.iter().map(|m| (m.name, m.value.to_string())))),
             Format::Prometheus => Ok(metrics.to_string()),
-            Format::Protobuf => Err(wrong("metrics are JSON or text for Prometheus", format)),
+            Format::Protobuf => {
+                Err(wrong("the metrics format must be JSON or Prometheus text", format))
+            }
         }
     }
 

@@ -47,7 +47,7 @@ impl<'de> Visitor<'de> for AnyForm {
     type Value = Given;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a text, number, boolean, list or map")
+        f.write_str("a string, number, boolean, list or map")
     }
 
     visit_as_text!(
@@ -101,7 +101,7 @@ impl Given {
             (Given::List(_), _) => Err("is a list, but the setting takes one value"),
             (Given::Map(_), Type::List) => Err("is a map, but the setting takes a list"),
             (Given::Map(_), _) => Err("is a map, but the setting takes one value"),
-            (_, Type::Text | Type::List) => Err("is no text; put it in quotes"),
+            (_, Type::Text | Type::List) => Err("is not a string; put it in quotes"),
             (Given::Float(_), _) => Err("is a number, but the setting takes a word"),
             _ => Err("is a boolean, but the setting takes a number"),
         };
@@ -114,7 +114,7 @@ impl Given {
             Given::Text(text) => Ok(text.clone()),
             Given::Bool(value) => Ok(value.to_string().into()),
             // The format has dropped digits already: the version 1.10 would become 1.1.
-            Given::Float(_) => Err("has a number with decimals as an item; put it in quotes"),
+            Given::Float(_) => Err("has a decimal number as an item; put it in quotes"),
             Given::Nothing => Err("has an item without a value"),
             Given::List(_) | Given::Map(_) => Err("has a list or a map as an item"),
         }
@@ -124,14 +124,14 @@ impl Given {
 fn tag((name, value): &(Given, Given)) -> Result<Text, &'static str> {
     let (name, value) = (name.item()?, value.item()?);
     if name.contains('=') {
-        return Err("has a name with =");
+        return Err("has a name that contains =");
     }
     Ok(format!("{}={}", *name, *value).into())
 }
 
 fn read(section: Given) -> Result<Config, Error> {
     let bad = |text: String| Error::new(Status::BadSetting, text);
-    let no_map = || bad("the settings of a node must be a map from names to values".into());
+    let no_map = || bad("node settings must be a map from names to values".into());
     let pairs = match section {
         Given::Map(pairs) => pairs,
         Given::Nothing => Vec::new(),
@@ -148,7 +148,9 @@ fn read(section: Given) -> Result<Config, Error> {
         if !matches!(value, Given::Nothing) {
             let text = value.text(row).map_err(|why| bad(format!("{name}: the value {why}")))?;
             config.set(name, &text).map_err(|error| match !row.secret && has_key(&text) {
-                true => bad(format!("{name}: the value has a key; use the setting keys for it")),
+                true => bad(format!(
+                    "{name}: the value contains an encryption key; put keys in the keys setting"
+                )),
                 false => error,
             })?;
         }

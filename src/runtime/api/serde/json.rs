@@ -21,7 +21,7 @@ impl Value {
     /// `InvalidArgument`: the type has no form in JSON, as a map whose keys are tuples.
     pub fn json<T: Serialize + ?Sized>(value: &T) -> Result<Value> {
         serde_json::to_string(value).map(Value::Json).map_err(|cause| {
-            let text = format!("{} cannot be written as JSON: {cause}", type_name::<T>());
+            let text = format!("cannot serialize {} as JSON: {cause}", type_name::<T>());
             Error::new(Status::InvalidArgument, text).caused_by(cause)
         })
     }

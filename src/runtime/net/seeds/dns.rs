@@ -54,7 +54,7 @@ impl<'a> Query<'a> {
             if has_some && self.is_answer(&answer) {
                 return Ok(answer);
             }
-            Err(io::Error::other(format!("its answer is too large for UDP, and TCP fails: {e}")))
+            Err(io::Error::other(format!("its response is too large for UDP, and TCP failed: {e}")))
         })
     }
 
@@ -89,7 +89,7 @@ impl<'a> Query<'a> {
         fill(&mut stream, &mut answer, end)?;
         match self.is_answer(&answer) {
             true => Ok(answer),
-            false => Err(io::Error::other("it does not answer the question")),
+            false => Err(io::Error::other("its response does not match the query")),
         }
     }
 

@@ -16,12 +16,12 @@ pub(super) fn read(path: &str) -> Outcome<List> {
     let unread = |e: io::Error| format!("cannot be read: {e}");
     let file = open(path).map_err(unread)?;
     if !file.metadata().map_err(unread)?.is_file() {
-        return Err("is no regular file, so it cannot be read at each try".into());
+        return Err("is not a regular file, so it cannot be read again on each retry".into());
     }
     let mut bytes = Vec::new();
     file.take(SIZE_MAX + 1).read_to_end(&mut bytes).map_err(unread)?;
     if bytes.len() as u64 > SIZE_MAX {
-        return Err(format!("has more than {SIZE_MAX} bytes; list fewer seeds"));
+        return Err(format!("is larger than {SIZE_MAX} bytes; list fewer seeds"));
     }
     parse(&bytes)
 }
@@ -49,19 +49,23 @@ fn parse(bytes: &[u8]) -> Outcome<List> {
         for item in line.split(',').map(str::trim).filter(|item| !item.is_empty()) {
             let why = match SeedSource::parse(item) {
                 // The path of the keys may have been given by mistake.
-                _ if KeyRing::parse(item).is_ok() && item.ends_with('=') => "is a key".into(),
+                _ if KeyRing::parse(item).is_ok() && item.ends_with('=') => {
+                    "is an encryption key".into()
+                }
                 Ok(SeedSource::Host(host)) => {
                     list.hosts.push(Listed { host, ips: Vec::new() });
                     continue;
                 }
-                Ok(_) => "has a form that only the setting seeds takes; write host:port".into(),
+                Ok(_) => {
+                    "is a form that is only allowed in the seeds setting; write host:port".into()
+                }
                 Err(why) => why,
             };
             list.faults.add(format!("line {number} {why}"));
         }
     }
     if list == List::default() {
-        return Err("lists no seed; write one host:port in each line".into());
+        return Err("lists no seed; write one host:port per line".into());
     }
     Ok(list)
 }
@@ -86,7 +90,7 @@ mod tests {
     #[test]
     fn key_is_not_shown() {
         let list = parse(b"AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").unwrap();
-        assert_eq!(list.faults.text().unwrap(), "line 1 is a key");
+        assert_eq!(list.faults.text().unwrap(), "line 1 is an encryption key");
     }
 
     #[test]
@@ -94,10 +98,10 @@ mod tests {
     fn read_refuses_a_fifo_and_a_large_file() {
         let path = std::env::temp_dir().join(format!("gossip-fifo-{}", std::process::id()));
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
-        assert!(read(path.to_str().unwrap()).unwrap_err().contains("no regular file"));
+        assert!(read(path.to_str().unwrap()).unwrap_err().contains("not a regular file"));
         std::fs::remove_file(&path).unwrap();
         File::create(&path).unwrap().set_len(SIZE_MAX + 1).unwrap();
-        assert!(read(path.to_str().unwrap()).unwrap_err().contains("more than"));
+        assert!(read(path.to_str().unwrap()).unwrap_err().contains("larger than"));
         std::fs::remove_file(&path).unwrap();
     }
 }

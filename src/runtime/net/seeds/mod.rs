@@ -106,8 +106,8 @@ impl Finder {
         seed: &str,
         names: &mut Names,
     ) -> Outcome<(Vec<SocketAddr>, Option<String>)> {
-        let source =
-            SeedSource::parse(seed).map_err(|why| format!("{seed} is no seed: it {why}"))?;
+        let source = SeedSource::parse(seed)
+            .map_err(|why| format!("{seed} is not a valid seed: it {why}"))?;
         let is_single = matches!(source, SeedSource::Host(_));
         let mut list = list_of(seed, &source).await?;
         names.expire();
@@ -153,7 +153,7 @@ async fn list_of(seed: &str, source: &SeedSource) -> Outcome<List> {
         }
         SeedSource::Srv { name, ports } => {
             let list = RECORDS.join(name, srv::look_up).ended().await;
-            let mut list = list.map_err(|why| format!("{seed} cannot be looked up: {why}"))?;
+            let mut list = list.map_err(|why| format!("cannot resolve {seed}: {why}"))?;
             list.hosts.iter_mut().for_each(|h| h.host.ports = ports.or(h.host.ports));
             Ok(list)
         }
@@ -196,7 +196,9 @@ mod tests {
         assert!(again.warning.is_none() && again.missing.is_some());
 
         std::fs::write(&path, "tcp://db1\n").unwrap();
-        assert!(finder.find(&seed).await.addresses.unwrap_err().contains("line 1 has the URL"));
+        assert!(
+            finder.find(&seed).await.addresses.unwrap_err().contains("line 1 contains the URL")
+        );
         std::fs::write(&path, "[::1]:1\n").unwrap();
         assert!(finder.find(&seed).await.addresses.unwrap_err().contains("IPv6 addresses only"));
         std::fs::remove_file(&path).unwrap();

@@ -76,8 +76,10 @@ impl Names {
                 (Some(text), _) => match self.0.get(text) {
                     Some(name) => (name.job.as_ref().and_then(Job::outcome))
                         .unwrap_or_else(|| Ok(name.former.clone()))
-                        .map_err(|why| format!("{text} cannot be looked up: {why}")),
-                    None => Err(format!("{text} is left out: a list may have {NAMES_MAX} names")),
+                        .map_err(|why| format!("cannot resolve {text}: {why}")),
+                    None => {
+                        Err(format!("{text} is skipped: a list can have at most {NAMES_MAX} names"))
+                    }
                 },
                 (None, Some(address)) => address.map(|address| vec![address]),
                 (None, None) => Ok(listed.ips.iter().map(|ip| SocketAddr::new(*ip, 0)).collect()),

@@ -260,7 +260,7 @@ impl Uploads {
         };
         if u32::try_from(bytes.len()).is_err() {
             self.stats.tcp_send_errors.one();
-            return Err((SendFailure::QueueFull, "larger than a message can be".into()));
+            return Err((SendFailure::QueueFull, "the message exceeds the maximum size".into()));
         }
         let mut queues = self.queues.lock();
         if queues.messages > 0
@@ -269,7 +269,8 @@ impl Uploads {
         {
             self.stats.tcp_send_dropped.one();
             let (messages, bytes) = (queues.messages, queues.bytes);
-            let text = format!("{messages} messages of {bytes} bytes wait to be sent already");
+            let text =
+                format!("{messages} messages ({bytes} bytes) are already waiting to be sent");
             return Err((SendFailure::QueueFull, text));
         }
         queues.bytes += bytes.len();

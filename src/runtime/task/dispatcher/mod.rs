@@ -286,11 +286,8 @@ impl Dispatcher {
         let builder = std::thread::Builder::new().name("gossip-events".into());
         let handle =
             signals::with_quiet_mask(|| builder.spawn(move || inner.run())).map_err(|e| {
-                Error::new(
-                    Status::NoResources,
-                    format!("the thread for callbacks cannot be started: {e}"),
-                )
-                .caused_by(e)
+                Error::new(Status::NoResources, format!("cannot start the callback thread: {e}"))
+                    .caused_by(e)
             })?;
         *thread = Thread { started: true, handle: Some(handle), closed: false };
         Ok(())
@@ -365,9 +362,8 @@ impl Inner {
         // If the loop panics, the callbacks still end, so that closing the node does not wait for
         // ever.
         if let Err(panic) = caught(|| self.deliver_all()) {
-            self.store.log(Level::Error, "runtime", || {
-                format!("the thread for callbacks has died: {panic}")
-            });
+            self.store
+                .log(Level::Error, "runtime", || format!("the callback thread died: {panic}"));
         }
         let _ = caught(|| self.queue.close());
         let slots: Vec<_> =

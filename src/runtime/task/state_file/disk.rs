@@ -14,7 +14,7 @@ pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Option<Vec<u8>>> {
         Err(e) => return Err(e),
         Ok(found) if found.is_dir() => return Err(io::Error::other("it is a directory")),
         // Opening a pipe would wait for ever.
-        Ok(found) if !found.is_file() => return Err(io::Error::other("it is no regular file")),
+        Ok(found) if !found.is_file() => return Err(io::Error::other("it is not a regular file")),
         Ok(_) => {}
     }
     let mut bytes = Vec::new();

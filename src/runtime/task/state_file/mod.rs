@@ -82,7 +82,7 @@ impl Opened {
         });
         let reading = file.clone();
         let found = Job::start(move || reading.read()).wait(DISK_WAIT).unwrap_or_else(|| {
-            Err("cannot be read: its disk does not answer; the node starts without it".to_owned())
+            Err("cannot be read: the disk is not responding; the node starts without it".to_owned())
         });
         let warning = match &found {
             Ok(Some(content)) if content.is_damaged => Some(format!(
@@ -95,8 +95,8 @@ impl Opened {
                 None
             }
             Ok(None) => Some(
-                "does not exist. That is right at the first start; otherwise choose a path that \
-                 outlasts a restart"
+                "does not exist. This is expected on the first start; otherwise choose a path that \
+                 survives a restart"
                     .to_owned(),
             ),
             Err(why) => Some(why.clone()),
@@ -125,7 +125,7 @@ impl StateFile {
     /// The content; `None` if there is no file. The error says why the file must not be replaced.
     fn read(&self) -> Result<Option<Content>, String> {
         let left = |why: String| {
-            format!("{why}; the node neither uses nor changes it. Choose another path")
+            format!("{why}; the node will not use or overwrite it. Choose another path")
         };
         let bytes = disk::read(&self.path, format::SIZE_MAX);
         let Some(bytes) = bytes.map_err(|e| left(format!("cannot be read: {e}")))? else {
@@ -137,9 +137,9 @@ impl StateFile {
         });
         let mut content = decoded.map_err(|foreign| {
             let why = match foreign {
-                Foreign::NoStateFile => "is no state file".to_owned(),
+                Foreign::NoStateFile => "is not a state file".to_owned(),
                 Foreign::Version(version) => {
-                    format!("has version {version} of the format, which this library cannot read")
+                    format!("has format version {version}, which this library cannot read")
                 }
                 Foreign::Cluster(name) => format!("belongs to the cluster {}", shown(&name)),
             };
@@ -171,8 +171,8 @@ impl StateFile {
         }
         disk::replace(&self.path, text.as_bytes(), self.unique).map_err(|e| {
             format!(
-                "cannot be written: {e}; a restart will not find today's members. Choose a path \
-                 in a directory that exists, and in which this process may write"
+                "cannot be written: {e}; a restart will not find the current members. Choose a \
+                 path in an existing directory that this process can write to"
             )
         })
     }

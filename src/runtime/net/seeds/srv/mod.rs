@@ -37,13 +37,13 @@ struct Resolver {
 /// The targets of the SRV records of `name`. The error is a clause.
 pub(super) fn look_up(name: &str) -> Outcome<List> {
     if cfg!(windows) {
-        return Err("this library reads no SRV records on Windows; use dns+ or file+".into());
+        return Err("SRV records are not supported on Windows; use dns+ or file+".into());
     }
     let text = match std::fs::read(RESOLV_CONF) {
         Ok(text) => text,
         // Then the name server is on this host.
         Err(e) if e.kind() == io::ErrorKind::NotFound => Vec::new(),
-        Err(e) => return Err(format!("{RESOLV_CONF} cannot be read: {e}")),
+        Err(e) => return Err(format!("cannot read {RESOLV_CONF}: {e}")),
     };
     Resolver::new(&text).search(name)
 }
@@ -80,7 +80,7 @@ impl Resolver {
     /// The targets of the first full name that has records. A failure does not end the search,
     /// because the server of one domain may be down while that of the next works.
     fn search(&mut self, name: &str) -> Outcome<List> {
-        Name::new(name).map_err(|_| "a part of the name has more than 63 bytes")?;
+        Name::new(name).map_err(|_| "a label in the name is longer than 63 bytes")?;
         let mut failure = None;
         for full in self.full_names(name) {
             // With a domain, the name may be too long to exist.
@@ -141,7 +141,9 @@ impl Resolver {
             }
         }
         if failures.is_empty() {
-            return Err(format!("no name server of {RESOLV_CONF} is at an interface of this host"));
+            return Err(format!(
+                "no name server in {RESOLV_CONF} is reachable through an interface of this host"
+            ));
         }
         Err(format!("for {name}, {}", failures.join(", ")))
     }
@@ -151,7 +153,7 @@ impl Resolver {
 fn conclusive(answer: Vec<u8>) -> io::Result<Vec<u8>> {
     match Packet::parse(&answer).map_err(io::Error::other)?.rcode() {
         RCODE::NoError | RCODE::NameError => Ok(answer),
-        code => Err(io::Error::other(format!("it answers {code:?}"))),
+        code => Err(io::Error::other(format!("it returned {code:?}"))),
     }
 }
 
@@ -167,7 +169,7 @@ fn alias(packet: &Packet<'_>, name: &Name<'_>) -> Option<Name<'static>> {
 fn list(packet: &Packet<'_>, records: Vec<&SRV<'_>>) -> List {
     let mut list = List::default();
     if packet.has_flags(PacketFlag::TRUNCATION) {
-        list.faults.add("some records do not fit a datagram, and TCP to port 53 fails".into());
+        list.faults.add("some records do not fit in a datagram, and TCP to port 53 failed".into());
     }
     for record in records {
         let target = record.target.to_string();
@@ -176,7 +178,10 @@ fn list(packet: &Packet<'_>, records: Vec<&SRV<'_>>) -> List {
             Ok(Host::Name(name)) => Host::Name(name + "."),
             Ok(host @ Host::Ip(_)) => host,
             _ => {
-                list.faults.add(format!("the target {} is no host", shown(&format!("{target}."))));
+                list.faults.add(format!(
+                    "the target {} is not a valid host",
+                    shown(&format!("{target}."))
+                ));
                 continue;
             }
         };

@@ -110,12 +110,12 @@ fn search_passes_failures_and_aliases_and_takes_only_what_it_asked_for() {
     for asked in ["few", "few.shop.test", "alias.test"] {
         let list = resolver.search(asked).unwrap();
         assert_eq!(list.hosts, expected, "{asked}");
-        assert_eq!(list.faults.text().unwrap(), "the target \".\" is no host");
+        assert_eq!(list.faults.text().unwrap(), "the target \".\" is not a valid host");
     }
     for (asked, why) in [
         ("nothing", "no SRV records"),
         ("circle.test.", "aliases"),
-        ("few.broken.test.", "name server 127.0.0.1: it answers ServerFailure"),
+        ("few.broken.test.", "name server 127.0.0.1: it returned ServerFailure"),
     ] {
         let error = resolver.search(asked).unwrap_err();
         assert!(error.contains(why), "{asked}: {error}");
