@@ -3,11 +3,11 @@
 use cluster_gossip::{Node, NodeState, Result};
 
 /// The library's words for a process that has closed a connection without answering as a member.
-const STRANGER: &str = "another program accepts TCP connections there, or a member of another \
-                        cluster, or with other keys";
+const STRANGER: &str = "the process that accepts TCP connections there is another program, a \
+                        member of another cluster, or a member with different keys";
 
 /// Its words for a process that has accepted a connection, and has not closed it so far.
-const SILENT: &str = "UDP is blocked on the way, the process is stopped, or it has another version";
+const SILENT: &str = "UDP is blocked, the process is paused, or it runs an incompatible version";
 
 /// The cause. `found`: the name of the cluster, if a seed has answered the request for it.
 /// The seed `spare` gets no line, because the user has not given it.

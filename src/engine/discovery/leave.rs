@@ -220,7 +220,10 @@ impl Leaving {
             return (false, why.to_owned());
         }
         if cx.settings.leave_acks == 0 {
-            return (true, "the setting leave_acks is 0, so this node waits for nobody".to_owned());
+            return (
+                true,
+                "leave_acks is 0, so this node does not wait for acknowledgements".to_owned(),
+            );
         }
         if !progress.is_complete() {
             let within = cx.settings.leave_timeout.as_secs_f64();

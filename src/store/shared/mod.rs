@@ -160,7 +160,7 @@ impl Store {
         // Members with the same limit must accept the value also with the head of an heir.
         let head = Head::SIZE_MAX + self.own_life().id.as_str().len();
         let limit = self.settings().max_value_size.saturating_sub(head);
-        check_request(key, request, (limit, "max_value_size less the head of a shared value"))
+        check_request(key, request, (limit, "max_value_size minus the shared value header"))
     }
 
     /// Deletes a shared value. Returns a sequence number as [`Store::share`] does.
@@ -202,7 +202,8 @@ impl Store {
         }
         let stamp = wall_us.max(old.as_ref().map_or(1, |old| old.seq() + 1));
         if stamp >= COUNTER_LIMIT {
-            let text = format!("the stamp of {} cannot grow any more; use another key", shown(key));
+            let text =
+                format!("the timestamp of {} has reached its maximum; use another key", shown(key));
             return Err(Error::new(Status::Limit, text));
         }
         let expires = match request {

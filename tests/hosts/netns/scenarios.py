@@ -543,7 +543,7 @@ def late():
         ):
             for peer, says in (
                 (first, "no process listens there"),
-                (second, "the host is not there"),
+                (second, "the host is down"),
             ):
                 until(
                     f"{peer.id} is told",

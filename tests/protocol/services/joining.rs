@@ -18,7 +18,7 @@ fn silent_seed_gives_warning() {
     world.nodes[blocked].udp_blocked = true;
     world.lose_host(lost);
     for (seed, expected) in
-        [(gone, "refused"), (blocked, "UDP is blocked"), (lost, "nor to a TCP connection")]
+        [(gone, "refused"), (blocked, "UDP is blocked"), (lost, "over UDP or TCP")]
     {
         let node = world.start("newcomer", &[seed], |_| ());
         world.run(40 * SECOND);

@@ -96,7 +96,7 @@ fn known_address_is_tried_while_a_look_up_does_not_end() {
     world.dns.delay = 1000 * SECOND;
     world.run(60 * SECOND);
     let texts = warnings(&world, 0);
-    assert!(texts.iter().any(|text| text.contains("no answer to its look-up")), "{texts:?}");
+    assert!(texts.iter().any(|text| text.contains("its lookup has not finished")), "{texts:?}");
     start_with(&mut world, &[]);
     until_whole(&mut world, 0, 7 * SECOND);
 }

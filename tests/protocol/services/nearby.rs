@@ -259,7 +259,7 @@ fn workers_that_meet_only_each_other_are_warned_of_their_silent_seed() {
     assert!(workers.iter().all(|n| !world.nodes[*n].store.is_synced()));
     until_one(&mut world, &workers, SECOND);
     let texts = warnings(&world, workers[0]);
-    assert!(texts[0].contains("the host is not there"), "{texts:?}");
+    assert!(texts[0].contains("the host is down"), "{texts:?}");
     assert!(texts[1..].iter().all(|text| text.contains("bootstraps a new cluster")), "{texts:?}");
 }
 

@@ -64,15 +64,16 @@ fn check_id(id: &str) -> Result<()> {
     if MemberId::new(id).is_some() {
         return Ok(());
     }
-    let message = format!("{} is no member id: 1 to 255 bytes without a NUL", shown(id));
+    let message =
+        format!("{} is not a valid member id; it must be 1 to 255 bytes without a NUL", shown(id));
     Err(Error::new(Status::InvalidArgument, message))
 }
 
 fn check_options(options: &BanOptions) -> Result<()> {
     let message = if !is_reason(&options.reason) {
-        "the reason of a ban has at most 255 bytes, and no control characters"
+        "the reason for a ban must be at most 255 bytes, without control characters"
     } else if options.duration.is_some_and(|duration| duration.is_zero()) {
-        "the duration of a ban must be longer than 0; give none for no limit"
+        "the duration of a ban must be longer than 0; omit it for a permanent ban"
     } else {
         return Ok(());
     };
@@ -135,8 +136,8 @@ impl Bans {
         let bytes = self.own.set_bytes_with(&place, &register);
         if bytes > SET_BYTES_MAX {
             let text = format!(
-                "with this one the bans of this node would have {bytes} bytes; {SET_BYTES_MAX} \
-                 are the most"
+                "this ban would grow the ban list of this node to {bytes} bytes; the limit is \
+                 {SET_BYTES_MAX}"
             );
             return Err(Error::new(Status::Limit, text));
         }

@@ -212,8 +212,8 @@ impl Carrier {
             let max = cx.settings.max_shared_size;
             cx.warn("shared", Status::Limit, || {
                 format!(
-                    "shared values are not stored here, because they far exceed max_shared_size, \
-                     {max} bytes; give all members the same limit"
+                    "shared values are not stored on this node, because they far exceed \
+                     max_shared_size ({max} bytes); give all members the same limit"
                 )
             });
         }

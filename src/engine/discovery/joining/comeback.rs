@@ -74,7 +74,9 @@ impl Comeback {
         let is_due = self.contacted.is_none_or(|(_, at)| at + INTERVAL <= cx.now);
         if is_due && is_wanted(cx, seeds, life) {
             cx.log(Level::Info, || {
-                format!("{address} looks for a former member at this address; joining there")
+                format!(
+                    "{address} is looking for a former member at this address; joining its cluster"
+                )
             });
             self.contacted = Some((address, cx.now));
             send_join(cx, address);

@@ -87,8 +87,8 @@ impl Founding {
         }
         if seeds.iter().all(Seed::is_self) {
             let why = match cx.settings.lan_ports().is_empty() {
-                true => "there is no seed but this node itself",
-                false => "nobody answers beacons; multicast needs a network that carries it",
+                true => "this node is its only seed",
+                false => "no member answers beacons; the network must support multicast",
             };
             bootstrap(cx, why);
             return Time::NEVER;

@@ -103,7 +103,10 @@ impl Joining {
     /// Joins again after this node has forgotten all members. The former members serve as seeds.
     pub(crate) fn rejoin(&mut self, cx: &mut Context, mut addresses: Vec<SocketAddr>) {
         if cx.store.state() == NodeState::Joined {
-            cx.set_state(NodeState::Starting, "this node was away for very long, and joins anew");
+            cx.set_state(
+                NodeState::Starting,
+                "this node was disconnected for too long, and is rejoining",
+            );
         }
         addresses.truncate(REJOIN_MAX);
         addresses.iter().for_each(|address| send_join(cx, *address));
@@ -218,7 +221,7 @@ impl Joining {
             seed.notice = Some(text.clone());
         }
         if cx.store.state() == NodeState::Alone && !self.seeds.are_self() {
-            cx.set_state(NodeState::Starting, "a seed is there, but cannot reach this node");
+            cx.set_state(NodeState::Starting, "a seed is running, but cannot reach this node");
         }
         self.seeds.on_answer(cx, life);
         // This node may advertise another address after the first notice. If it does not, its host

@@ -63,7 +63,7 @@ impl LookUp {
         let running = self.since.map(|since| now.since(since));
         match running.filter(|running| *running >= SLOW || !self.has_result()) {
             Some(running) => Some(format!(
-                "no answer to its look-up after {:.1} s: {} is slow or out of reach",
+                "its lookup has not finished after {:.1} s: {} is slow or unreachable",
                 running.as_secs_f64(),
                 awaited(name)
             )),

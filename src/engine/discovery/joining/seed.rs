@@ -277,9 +277,9 @@ impl Seed {
         if let Some(address) = self.balancers.first() {
             let it = if self.look_up.is_final { "it".to_owned() } else { address.to_string() };
             return format!(
-                "{it} passes the packets of this node back to itself, so it is a load \
-                 balancer or a virtual IP, and tries from other ports have found no other member \
-                 behind it. Prefer a name that lists the members, such as a headless Service"
+                "{it} sends this node's packets back to it, so it is a load balancer or a virtual \
+                 IP, and retries from other ports found no other member behind it. Prefer a name \
+                 that lists the members, such as a headless Service"
             );
         }
         let (at, why) = match (&self.send_error, self.connection) {
@@ -298,27 +298,26 @@ impl Seed {
     fn meaning(&self, reached: Reached) -> &'static str {
         match reached {
             Reached::Silent if self.addresses.len() == 1 => {
-                "no answer, nor to a TCP connection: the host is not there, a firewall is between, \
-                 or it is a load balancer with no other member behind it"
+                "no answer over UDP or TCP: the host is down, a firewall blocks it, or it is a \
+                 load balancer with no other member behind it"
             }
             Reached::Silent => {
-                "no answer, nor to a TCP connection: the host is not there, or a firewall is \
-                 between"
+                "no answer over UDP or TCP: the host is down, or a firewall blocks it"
             }
             Reached::Refused => {
                 "no answer, and a TCP connection is refused: no process listens there"
             }
             Reached::Accepted => {
-                "no answer over UDP, though it accepts TCP connections: UDP is blocked on the \
-                 way, the process is stopped, or it has another version"
+                "no answer over UDP, though it accepts TCP connections: UDP is blocked, the \
+                 process is paused, or it runs an incompatible version"
             }
             Reached::Proxy => {
-                "no answer over UDP: no process listens there, or UDP is blocked on the way. TCP \
-                 shows nothing, because a proxy on this host accepts the connections"
+                "no answer over UDP: no process listens there, or UDP is blocked. TCP cannot tell \
+                 which, because a proxy on this host accepts the connections"
             }
             Reached::Other => {
-                "no answer, and another program accepts TCP connections there, or a member of \
-                 another cluster, or with other keys"
+                "no answer, and the process that accepts TCP connections there is another program, \
+                 a member of another cluster, or a member with different keys"
             }
         }
     }
