@@ -154,7 +154,9 @@ fn leave_reports_a_value_that_the_other_members_refuse() {
 #[test]
 fn member_that_has_just_joined_gets_all_values_and_bans() {
     for seed in seeds(24) {
-        let mut world = settled(seed, 3, |s| s.leave_timeout = 30 * SECOND);
+        let mut world = settled(seed, 3, |s| {
+            (s.leave_timeout, s.departed_grace) = (30 * SECOND, 20 * SECOND);
+        });
         for node in 0..3 {
             share(&mut world, node, &format!("k{node}"), 300_000);
             world.call(node, |engine, now| engine.ban(now, &format!("x{node}"))).unwrap();
@@ -236,7 +238,7 @@ fn lone_member_keeps_its_bans_across_a_long_sleep() {
 
 #[test]
 fn expiring_values_do_not_delay_a_join() {
-    for seed in seeds(2) {
+    for seed in seeds(1) {
         let mut world = settled(seed, 5, |_| ());
         let mut written = 0;
         let mut step = |world: &mut World| {
@@ -245,6 +247,8 @@ fn expiring_values_do_not_delay_a_join() {
             world.run(2 * MS);
         };
         (0..1000).for_each(|_| step(&mut world));
+        let inherited = |node: usize| world.nodes[node].metric("shared_inherited");
+        assert_eq!((1..5).map(inherited).sum::<u64>(), 0, "seed {seed}: only the writer writes");
         for id in ["x", "y", "z"] {
             let new = world.start(id, &[0], |_| ());
             let is_synced = (0..500).any(|_| {

@@ -331,7 +331,14 @@ impl Carrier {
         let (since, is_urgent) = orphan;
         debug_assert!(can_write(cx), "only a synced member that stays inherits shared values");
         debug_assert!(since <= cx.now, "a value became an orphan in the past");
-        let due = since + look.heirs.get_or_insert_with(|| heirs::successors(cx)).wait(cx, key);
+        let mut turn = || look.heirs.get_or_insert_with(|| heirs::successors(cx)).wait(cx, key);
+        // The carrier of an expired value publishes its tombstone first. Otherwise one member's
+        // expiring values would keep all members writing, and no joining node would ever be equal.
+        let due = match (is_urgent, cx.store.entry(&shared_key(key), cx.me())) {
+            (true, _) => since + turn(),
+            (false, Some(_)) => since,
+            (false, None) => since + TURN + turn(),
+        };
         if cx.now < due && !look.is_last {
             self.orphans.insert(key.into(), since);
             self.urgent.extend(is_urgent.then(|| key.into()));
