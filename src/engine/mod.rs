@@ -356,11 +356,13 @@ impl Engine {
                     self.beacons.on_ring_changed(cx);
                     self.remembering.on_changed(cx);
                     self.deliveries.on_members_changed(cx);
-                    let was_alone = self.isolation.ends(cx);
-                    if was_alone {
+                    if let Some(since) = self.isolation.long_absence(cx) {
+                        self.carrier.on_absence(cx, since, cx.now.back(cx.settings.record_time()));
+                    }
+                    if self.isolation.ends(cx) {
                         self.bans.forget_own(cx);
                     }
-                    self.carrier.on_ring_changed(cx, was_alone);
+                    self.carrier.on_ring_changed(cx);
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),
                 Effect::FirstPeer => self.on_first_peer(),

@@ -27,12 +27,14 @@ pub(in crate::engine) struct Isolation {
     ended: Option<Time>,
     /// Most members that were there lately are out of reach.
     is_cut_off: bool,
+    /// Another member has been present at some time.
+    had_company: bool,
 }
 
 impl Isolation {
     /// A new node knows nobody.
     pub(in crate::engine) fn new(now: Time) -> Isolation {
-        Isolation { since: now, ended: None, is_cut_off: false }
+        Isolation { since: now, ended: None, is_cut_off: false, had_company: false }
     }
 
     /// Whether most members that were there lately are out of reach.
@@ -72,6 +74,13 @@ impl Isolation {
         }
     }
 
+    /// When this node lost its last peer, if it meets the first one again now, later than departed
+    /// members are remembered. Call it before [`Isolation::ends`].
+    pub(in crate::engine) fn long_absence(&self, cx: &Context) -> Option<Time> {
+        let is_ending = self.had_company && self.ended.is_none() && cx.members.peer_count() > 0;
+        (is_ending && cx.now.since(self.since) >= cx.settings.record_time()).then_some(self.since)
+    }
+
     /// Follows a change of the present members. Returns true, once, if others ran while this node
     /// was cut off for longer than departed members are remembered.
     pub(in crate::engine) fn ends(&mut self, cx: &Context) -> bool {
@@ -81,6 +90,7 @@ impl Isolation {
             }
             return false;
         }
+        self.had_company = true;
         let ended = *self.ended.get_or_insert(cx.now);
         if ended.since(self.since) < cx.settings.record_time() || ended + MERGE_TIME < cx.now {
             return false;

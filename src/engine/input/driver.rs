@@ -328,7 +328,7 @@ impl Engine {
             if !addresses.is_empty() {
                 self.bans.forget_own(cx);
             }
-            self.carrier.on_long_pause(cx.now);
+            self.carrier.on_absence(cx, cx.now.back(pause), cx.now);
             self.joining.rejoin(cx, addresses);
         }
         self.settle();

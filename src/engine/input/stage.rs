@@ -31,7 +31,7 @@ impl Engine {
         }
         // Peers sync from this node as soon as they see the stage. They must first learn that it
         // still has restored values to publish.
-        self.carrier.on_ring_changed(cx, false);
+        self.carrier.on_ring_changed(cx);
         let is_known = cx.counters.datagrams_sent > 0;
         cx.members.edit_claim(cx.me(), |claim| {
             claim.contact_mut().stage = stage;

@@ -1,5 +1,7 @@
 //! The entry `cluster:shares`, with which a member shows that it can inherit shared values.
 
+use std::time::Duration;
+
 use crate::model::LifeId;
 use crate::model::keys::key;
 use crate::store::Store;
@@ -10,6 +12,9 @@ use crate::wire::value::{self, Plain};
 const DOUBTS: i64 = 1;
 const HAS_ORPHANS: i64 = 2;
 
+/// The bits above the flags have the age of the history in ms, plus 1. Older members write 0 there.
+const AGE_SHIFT: u32 = 8;
+
 /// What an heir states.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Mark {
@@ -17,13 +22,17 @@ pub(crate) struct Mark {
     pub doubts: bool,
     /// It may hold versions that no entry carries, so a newcomer that equals it still lacks them.
     pub has_orphans: bool,
+    /// Since when it and the members that it has synced from have seen all deletions. Older members
+    /// do not state it.
+    pub history: Option<Time>,
 }
 
 impl Mark {
     /// Type URL and value of the entry.
-    pub(crate) fn encode(self) -> (&'static str, Vec<u8>) {
+    pub(crate) fn encode(self, now: Time) -> (&'static str, Vec<u8>) {
         let flags = i64::from(self.doubts) * DOUBTS + i64::from(self.has_orphans) * HAS_ORPHANS;
-        value::encode(Plain::Int(flags))
+        let age = self.history.map_or(0, |since| now.millis_since(since) as i64 + 1);
+        value::encode(Plain::Int(age << AGE_SHIFT | flags))
     }
 }
 
@@ -32,7 +41,9 @@ fn read(entry: &Entry) -> Mark {
         Plain::Int(flags) => flags,
         _ => 0,
     };
-    Mark { doubts: flags & DOUBTS != 0, has_orphans: flags & HAS_ORPHANS != 0 }
+    let age = u64::try_from((flags >> AGE_SHIFT) - 1).ok().map(Duration::from_millis);
+    let history = age.map(|age| entry.head().written().back(age));
+    Mark { doubts: flags & DOUBTS != 0, has_orphans: flags & HAS_ORPHANS != 0, history }
 }
 
 impl Store {

@@ -238,6 +238,58 @@ fn long_pause_drops_only_what_a_running_member_has_deleted() {
     }
 }
 
+/// Node 2 is away for longer than deletions are remembered, while the others delete one value and
+/// are replaced: by a rolling update, or by a new cluster.
+fn return_after_redeployment(seed: u64, is_paused: bool, is_rolling: bool) -> World {
+    let mut world = World::new(seed, Network::default());
+    (world.base.departed_grace, world.base.departed_record) = (20 * SECOND, 120 * SECOND);
+    cluster(&mut world, 3);
+    world.run(2 * SECOND);
+    share(&mut world, 2, "deleted", "v");
+    world.run(SECOND);
+    world.partition(&[2]);
+    if is_paused {
+        world.pause(2, 400 * SECOND);
+    }
+    write(&mut world, 0, "deleted", None).unwrap();
+    world.run(150 * SECOND);
+    let start = |world: &mut World, id: &str, seed: usize| {
+        let seeds = [seed, 2].map(|n| world.nodes[n].address.to_string()).to_vec();
+        let node = world.spawn(Start { id: id.to_owned(), seeds, ..Start::default() }, |_| ());
+        world.run(2 * SECOND);
+        node
+    };
+    let source = if is_rolling { 0 } else { world.start("founder", &[], |_| ()) };
+    let first = start(&mut world, "new0", source);
+    start(&mut world, "new1", first);
+    (0..2).for_each(|old| world.leave(old));
+    world.run(300 * SECOND);
+    world.heal();
+    world
+}
+
+#[test]
+fn deleted_value_stays_deleted_if_the_others_were_redeployed_meanwhile() {
+    for (seed, is_paused) in seeds(2).into_iter().zip([false, true].into_iter().cycle()) {
+        let mut world = return_after_redeployment(seed, is_paused, true);
+        world.run(120 * SECOND);
+        assert_eq!(world.nodes[2].store.members.present(), 3, "seed {seed}");
+        assert_all_read(seed, &world, "");
+    }
+}
+
+#[test]
+fn new_cluster_never_erases_the_only_copy() {
+    for (seed, is_paused) in seeds(2).into_iter().zip([false, true].into_iter().cycle()) {
+        let mut world = return_after_redeployment(seed, is_paused, false);
+        share(&mut world, 3, "new", "v");
+        for time in [20 * SECOND, 120 * SECOND] {
+            world.run(time);
+            assert_all_read(seed, &world, "deleted=v new=v");
+        }
+    }
+}
+
 #[test]
 fn many_values_have_a_carrier_soon_after_a_death_and_then_cost_nothing() {
     let mut world = at_rest(0, Network::default(), 5);

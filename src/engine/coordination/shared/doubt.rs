@@ -1,53 +1,90 @@
-//! A node that was cut off for very long doubts its old values: others may have deleted them, and
+//! A node that was away for very long doubts its old values: others may have deleted them, and
 //! forgotten that. In doubt it rather keeps a value than loses it.
+//!
+//! Only a member whose *history* reaches back to before the absence can show that a value was
+//! deleted. A member inherits the history of the members that it syncs from. For example, C is away
+//! while A deletes a value and is then replaced by A2. A2 has A's history, so C drops the value. If
+//! A2 had bootstrapped a new cluster instead, C would have the only copy, and would keep it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::model::LifeId;
+use crate::model::keys::key;
+use crate::model::{JoinStage, LifeId};
 use crate::store::entries::entry::Entry;
+use crate::store::shared::mark::Mark;
 use crate::time::Time;
 
 /// Time in which the other side shows its values, and whether it doubts too.
 const DOUBT_TIME: Duration = Duration::from_secs(60);
 
-/// The present members that have run for as long as a deletion is remembered, up to `end`.
-pub(super) fn elders(cx: &Context, end: Time) -> impl Iterator<Item = LifeId> + '_ {
-    let start = end.back(cx.settings.record_time());
-    let elders = cx.members.others().filter(move |(_, m)| m.is_present() && m.claim.since <= start);
-    elders.map(|(life, _)| life)
+/// Interval at which the marks are read. It is short because the doubted values are withheld
+/// meanwhile, also from a new cluster that needs them.
+const INTERVAL: Duration = Duration::from_millis(250);
+
+/// The marks of the other present members, each with the start of its member's history.
+fn marks(cx: &Context) -> impl Iterator<Item = (LifeId, Mark, Time)> + '_ {
+    let entries = cx.store.get(cx.now, None, key::SHARES, false);
+    entries.into_iter().filter_map(|view| {
+        let life = Some(view.entry.head().life.nonce).filter(|life| *life != cx.me())?;
+        let (mark, claim) = (cx.store.mark_of(life)?, cx.members.claim(life)?);
+        Some((life, mark, mark.history.unwrap_or(claim.since)))
+    })
+}
+
+/// The start of the longest history among the other present members, if any of them has a mark.
+pub(super) fn inherited_history(cx: &Context) -> Option<Time> {
+    marks(cx).map(|(_, mark, history)| if mark.doubts { cx.now } else { history }).min()
+}
+
+/// A pause or isolation that was longer than deletions are remembered.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Absence {
+    /// When it began.
+    pub since: Time,
+    /// Versions that have arrived since then are newer than any forgotten deletion.
+    pub before: Time,
 }
 
 /// One period of doubt.
 #[derive(Debug)]
 pub(super) struct Doubt {
-    /// Versions that have arrived since then are newer than any forgotten deletion.
-    before: Time,
+    absence: Absence,
     began: Time,
-    /// Members that have held shared values all along.
+    /// Position of the change log when it began.
+    position: u64,
+    /// Members whose history covers the absence.
     witnesses: BTreeSet<LifeId>,
     /// Members that were cut off as well. If they counted, all sides would drop their values.
     fellows: BTreeSet<LifeId>,
 }
 
 impl Doubt {
-    pub(super) fn new(now: Time, before: Time) -> Doubt {
-        Doubt { before, began: now, witnesses: BTreeSet::new(), fellows: BTreeSet::new() }
+    pub(super) fn new(cx: &Context, absence: Absence) -> Doubt {
+        let (witnesses, fellows) = Default::default();
+        Doubt { absence, began: cx.now, position: cx.members.changes.head(), witnesses, fellows }
     }
 
-    /// When it is decided.
-    pub(super) fn end(&self) -> Time {
-        self.began + DOUBT_TIME
+    /// When to read the marks again; `None` if it is decided. Call it after [`Doubt::has_witness`].
+    pub(super) fn next(&self, cx: &Context) -> Option<Time> {
+        // After a match with a synced peer, this node has the marks of the whole other side.
+        let has_all_marks = || {
+            let synced = cx.members.others().filter(|(_, m)| m.claim.stage == JoinStage::Synced);
+            synced.map(|(_, m)| m.peer.contact().proven).any(|proven| proven >= self.position)
+        };
+        let is_new_cluster =
+            self.witnesses.is_empty() && self.fellows.is_empty() && has_all_marks();
+        (cx.now < self.began + DOUBT_TIME && !is_new_cluster).then(|| cx.now + INTERVAL)
     }
 
     /// Notes what the members state. Returns whether one of them shows that values must go.
     pub(super) fn has_witness(&mut self, cx: &Context) -> bool {
-        for life in elders(cx, self.began) {
-            match cx.store.mark_of(life).map(|mark| mark.doubts) {
-                Some(true) => _ = self.fellows.insert(life),
-                Some(false) => _ = self.witnesses.insert(life),
-                None => {}
+        for (life, mark, history) in marks(cx) {
+            if mark.doubts {
+                self.fellows.insert(life);
+            } else if history <= self.absence.since {
+                self.witnesses.insert(life);
             }
         }
         !self.witnesses.is_subset(&self.fellows)
@@ -59,7 +96,7 @@ impl Doubt {
             let life = copy.head().life.nonce;
             life != cx.me() && cx.store.members.status(life).is_present()
         };
-        version.head().received <= self.before
+        version.head().received <= self.absence.before
             && !cx.store.shared_copies(version.key()).iter().any(is_of_other)
     }
 }

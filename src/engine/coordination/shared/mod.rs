@@ -28,7 +28,7 @@ use crate::store::shared::index::{Rank, carried_rank, rank};
 use crate::store::shared::mark::Mark;
 use crate::time::Time;
 use agenda::Agenda;
-use doubt::Doubt;
+use doubt::{Absence, Doubt};
 
 /// Time for which a copy stays after its write, even if it is outdated. A host has that long to
 /// begin its wait for a proof of delivery, which the deletion of the copy would satisfy too.
@@ -57,8 +57,12 @@ pub(crate) struct Carrier {
     /// Not all keys have had their look since a carrier has changed.
     is_reviewing: bool,
     doubt: Option<Doubt>,
-    /// The end of a very long pause, until this node meets a member that has run meanwhile.
-    woke: Option<Time>,
+    /// A very long absence, until this node meets a synced member.
+    absence: Option<Absence>,
+    /// See [`Mark::history`]. `None`: it is inherited when the mark is next published.
+    history: Option<Time>,
+    /// The history in the published mark.
+    published_history: Option<Time>,
 }
 
 /// What the keys of one look have in common.
@@ -106,18 +110,26 @@ impl Carrier {
         }
     }
 
-    /// Publishes this node's mark, from the time at which it is synced and holds a shared value.
-    fn announce(&self, cx: &mut Context) {
+    /// Publishes this node's mark, from the time at which it is synced and the cluster has had a
+    /// shared value. It outlasts the values, so that their deletion is never forgotten.
+    fn announce(&mut self, cx: &mut Context) {
         let former = cx.store.mark_of(cx.me());
-        if former.is_none() && !(can_write(cx) && cx.store.shared_size().0 > 0) {
+        if former.is_none() && !can_write(cx) {
+            return;
+        }
+        let is_needed = former.is_some() || cx.store.shared_size().0 > 0;
+        let history = self.history.or_else(|| doubt::inherited_history(cx));
+        self.history = history.or(is_needed.then_some(cx.now));
+        if self.history.is_none() {
             return;
         }
         // Only newcomers need it, and each change is a message to all.
         let has_orphans = (self.is_reviewing || !self.urgent.is_empty()) && heirs::has_newcomer(cx);
-        let mark = Mark { doubts: self.doubt.is_some(), has_orphans };
+        let mark = Mark { doubts: self.doubt.is_some(), has_orphans, history: self.history };
         // Fails only if this node has left or failed, and then it inherits nothing.
-        if former != Some(mark) {
-            let (type_url, value) = mark.encode();
+        if former.map(|former| Mark { history: self.published_history, ..former }) != Some(mark) {
+            self.published_history = self.history;
+            let (type_url, value) = mark.encode(cx.now);
             let _ = local::publish(cx, key::SHARES, Some(SetRequest::if_changed(type_url, &value)));
         }
     }
@@ -175,28 +187,30 @@ impl Carrier {
         Err(format!("shared values: {broken}"))
     }
 
-    /// Notes a pause that was longer than deletions are remembered.
-    pub(crate) fn on_long_pause(&mut self, now: Time) {
-        self.woke = Some(now);
+    /// Notes that this node was paused or alone `since` then, for longer than deletions are
+    /// remembered. Versions that it has received after `before` are safe.
+    pub(crate) fn on_absence(&mut self, cx: &Context, since: Time, before: Time) {
+        let since = self.absence.map_or(since, |earlier| earlier.since);
+        self.absence = Some(Absence { since, before });
+        // Members that sync from this node must not testify about the time that it has missed.
+        self.history = self.history.map(|_| cx.now);
     }
 
-    /// Follows a change of the present members. `was_alone`: a very long isolation has ended.
-    pub(crate) fn on_ring_changed(&mut self, cx: &mut Context, was_alone: bool) {
+    /// Follows a change of the present members.
+    pub(crate) fn on_ring_changed(&mut self, cx: &mut Context) {
         // At once, because the next frame may be a newcomer's comparison.
         self.follow_view(cx);
-        self.announce(cx);
-        let woke = self.woke.take_if(|woke| doubt::elders(cx, *woke).next().is_some());
-        let alone = was_alone.then(|| cx.now.back(cx.settings.record_time()));
-        if let Some(before) = woke.max(alone) {
-            self.begin_doubt(cx, before);
+        if let Some(absence) = self.absence.take_if(|_| cx.members.synced_peers() > 0) {
+            self.begin_doubt(cx, absence);
         }
+        self.announce(cx);
     }
 
     /// Stops carrying old values before they reach the other side, which may have deleted them.
-    fn begin_doubt(&mut self, cx: &mut Context, before: Time) {
+    fn begin_doubt(&mut self, cx: &mut Context, absence: Absence) {
         // A node with a file never doubts: its values may be the only copies.
         if cx.store.shared_size().0 > 0 && !cx.settings.saves_shared() {
-            self.doubt = Some(Doubt::new(cx.now, before));
+            self.doubt = Some(Doubt::new(cx, absence));
             self.review_all(cx);
             self.look(cx, &mut Look { awaited: None, heirs: None, is_last: false }, usize::MAX);
             local::drain(cx);
@@ -231,10 +245,11 @@ impl Carrier {
     fn settle_doubt(&mut self, cx: &mut Context) -> Time {
         let Some(doubt) = &mut self.doubt else { return Time::NEVER };
         let has_witness = doubt.has_witness(cx);
-        if cx.now < doubt.end() {
-            return doubt.end().min(cx.now + LINGER);
+        if let Some(next) = doubt.next(cx) {
+            return next;
         }
         if has_witness {
+            self.history = None;
             let keys = cx.store.shared_keys();
             let versions = keys.iter().filter_map(|key| cx.store.shared_version(key));
             let doubted: Vec<Entry> = versions.filter(|one| self.is_doubted(cx, one)).collect();
