@@ -14,6 +14,7 @@ HEAD = """\
 #![allow(dead_code, deprecated, non_snake_case, unused, clippy::all)]
 
 """
+ELIDED, NAMED = "'_", "'any"
 # Traits that programs cannot or need not name.
 UNNAMED = ("Drop", "Freeze", "StructuralPartialEq", "UnsafeUnpin", "TrivialClone")
 
@@ -31,6 +32,11 @@ def uses(root):
 def only(tagged):
     """The name and the content of a variant."""
     return (tagged, None) if isinstance(tagged, str) else next(iter(tagged.items()))
+
+
+def with_lifetimes(text):
+    """Names the elided lifetimes, because a bound cannot have any."""
+    return re.sub("&(?!')", "&'any ", text).replace(ELIDED, NAMED)
 
 
 class Crate:
@@ -63,8 +69,21 @@ class Crate:
             elif kind in ("struct", "enum"):
                 yield from getattr(self, kind)(name, inner, is_open)
                 yield from self.impls(name, [self.item(n)["inner"]["impl"] for n in inner["impls"]])
+            elif kind == "module":
+                yield from self.constants(name, inner["items"])
             else:
                 raise NotImplementedError(f"{name} is a {kind}: teach {__file__} to use it")
+
+    def constants(self, module, items):
+        """Checks the type and the value of each constant of a module."""
+        for each in map(self.item, items):
+            use = each["inner"].get("use", each)
+            path, (kind, inner) = f"{module}::{use['name']}", only(self.item(use["id"])["inner"])
+            if kind != "constant":
+                raise NotImplementedError(f"{path} is a {kind}: teach {__file__} to use it")
+            value = inner["const"]["value"] or inner["const"]["expr"]
+            yield f"const _: {self.type(inner['type'])} = {path};"
+            yield f"const _: () = assert!({path} == {value});"
 
     def fields(self, path, kind, is_open):
         """Returns a pattern, statements that check its types, and whether it builds the value."""
@@ -114,7 +133,7 @@ class Crate:
             elif not trait["path"].endswith(UNNAMED):
                 types = [(item["name"], item["inner"].get("assoc_type")) for item in items]
                 bound = self.path(trait, [f"{n} = {self.type(t['type'])}" for n, t in types if t])
-                if self.owner == name and not generics["params"] and "&" not in bound:
+                if self.owner == name and not generics["params"] and with_lifetimes(bound) == bound:
                     plain.append(bound)
                 else:
                     yield self.implements(bound, generics)
@@ -124,7 +143,7 @@ class Crate:
 
     def implements(self, bound, generics):
         self.count += 1
-        bound, owner = (re.sub("&(?!')", "&'any ", text) for text in (bound, self.owner))
+        bound, owner = (with_lifetimes(text) for text in (bound, self.owner))
         first = "'any" if "'any" in bound + owner else None
         named = [each["name"] for each in generics["params"] if "lifetime" not in each["kind"]]
         outlives = ", ".join(
@@ -156,10 +175,17 @@ class Crate:
         if inner["header"]["is_const"]:
             return f"const {head} -> {output} {{ {call} }}"
         if inner["header"]["is_async"]:
-            # Most runtimes need a future that they can send to another thread.
+            # Most runtimes need a future that they can send to another thread. That takes
+            # arguments that can be sent.
+            sent = {k: f"{v} + Send" if v.startswith("impl ") else v for k, v in inputs.items()}
+            head = f"fn {name}{self.generics(generics)}({', '.join(map(': '.join, sent.items()))})"
             output = f"impl Future<Output = {output}> + Send"
         if "impl " in output:
-            return f"{head} {{ fn is(_: {output}) {{}} is({call}); }}"
+            # An inner function inherits no generic parameters.
+            own = [NAMED] * (ELIDED in output)
+            own += [each for each in named.split(", ") if each in re.findall(r"\w+", output)]
+            check = f"fn is<{', '.join(own)}>(_: {output.replace(ELIDED, NAMED)}) {{}}"
+            return f"{head} {{ {check} is({call}); }}"
         # In a statement, because the lifetime of a result is elided only for `self`.
         return f"{head} {{ let _: {output} = {call}; }}"
 
@@ -194,6 +220,8 @@ class Crate:
         name = self.exports.get(path["id"])
         if name is None:
             crate, module, *rest = self.paths[str(path["id"])]["path"]
+            if crate == "cluster_gossip":
+                return "_"  # a result type that is not exported, so programs can only infer it
             last = [module, *rest][-1]
             # Items are defined in private modules, and exported near the top.
             name = (
@@ -222,12 +250,16 @@ class Crate:
             self.type(each["type"]) if "type" in each else each["lifetime"]
             for each in inner["args"]
         ]
-        words += [
-            f"{each['name']} = {self.type(each['binding']['equality']['type'])}"
-            for each in inner["constraints"]
-        ]
+        words += map(self.constraint, inner["constraints"])
         words += more
         return f"{name}<{', '.join(words)}>" if words else name
+
+    def constraint(self, constraint):
+        """An associated type: `Item = Event`, or `Error: Into<Error>`."""
+        form, inner = only(constraint["binding"])
+        if form == "equality":
+            return f"{constraint['name']} = {self.type(inner['type'])}"
+        return f"{constraint['name']}: {self.bounds(inner)}"
 
     def type(self, kind):
         form, inner = only(kind)
@@ -246,4 +278,7 @@ class Crate:
             return f"[{self.type(inner['type'])}; {inner['len']}]"
         if form == "impl_trait":
             return f"impl {self.bounds(inner)}"
+        if form == "dyn_trait":
+            bounds = [self.path(each["trait"]) for each in inner["traits"]] + [inner["lifetime"]]
+            return f"(dyn {' + '.join(filter(None, bounds))})"
         raise NotImplementedError(f"teach {__file__} to write the type {kind}")
