@@ -5,3 +5,6 @@ mod program_3a24483;
 
 #[path = "../compat/releases/3a24483/names.rs"]
 mod names_3a24483;
+
+#[path = "../compat/releases/3f2ab1a/names.rs"]
+mod names_3f2ab1a;

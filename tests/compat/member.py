@@ -2,9 +2,10 @@
 
 Reads calls as lines of JSON, [function, argument...], and answers each with one line. Needs only
 what the first release has, so that it runs with the binding and the library of each one. Only
-today's members get the calls for owners, leaders and shared values.
+releases that have them get the calls for owners, leaders, the roster and shared values.
 """
 
+import ctypes
 import hashlib
 import json
 import random
@@ -12,7 +13,7 @@ import sys
 import threading
 import time
 
-from cluster_gossip import Kind, Node
+from cluster_gossip import Kind, Node, load
 
 node = Node.from_text(sys.argv[1])
 events = []
@@ -53,6 +54,21 @@ def stand(name, quorum):
     threading.Thread(target=run, daemon=True).start()
 
 
+def roster():
+    """The ids in the roster, or the error. The Python binding has no call for it."""
+    library, version, entries = load(), ctypes.c_uint64(), ctypes.c_void_p()
+    error, size = ctypes.create_string_buffer(512), ctypes.c_size_t()
+    outputs = [ctypes.byref(version), ctypes.byref(entries), error, len(error)]
+    if status := library.gossip_roster(node._id, *outputs):
+        return f"{library.gossip_status_name(status).decode()}: {error.value.decode()}"
+    ids = []
+    for at in range(library.gossip_entries_len(entries)):
+        text = library.gossip_entry_member(library.gossip_entries_at(entries, at), size)
+        ids.append(ctypes.string_at(text, size.value).decode())
+    library.gossip_entries_free(entries)
+    return ids
+
+
 CALLS = {
     "address": lambda: node.address,
     "agreed": lambda: agreed.entry and agreed.entry.value,
@@ -65,6 +81,7 @@ CALLS = {
     "leader": lambda name: (leader := node.leader(name)) and leader.id,
     "members": lambda: {each.id: each.status.name for each in node.members(departed=True)},
     "owners": lambda key: [each.id for each in node.owners(key)],
+    "roster": roster,
     "set_bytes": set_bytes,
     "stand": stand,
     "tags": lambda: {each.id: each.tags for each in node.members()},

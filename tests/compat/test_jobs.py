@@ -6,6 +6,7 @@ import signal
 import pytest
 
 from checkout import PATIENCE_SECONDS, TODAY, until
+from test_coordination import COORDINATING
 from test_upgrade import Cluster, Member
 
 pytestmark = pytest.mark.slow
@@ -61,7 +62,9 @@ def test_leader_is_elected_and_replaced_among_old_members(cluster, old):
     cluster.check_health()
 
 
-def test_shared_value_passes_an_old_member_and_is_inherited(cluster, old):
+def test_shared_value_passes_an_old_member_and_is_inherited(cluster, release, old):
+    if release in COORDINATING:
+        pytest.skip("this release takes values over itself; test_coordination.py covers that")
     between = cluster.start("old", old)
     writer = start_new(cluster, "writer", "old")
     writer.share("flag", "on")

@@ -27,7 +27,7 @@ def link(tmp_path):
 
 def build_and_run(folder, *words):
     run(*words, f"-I{ROOT}/include", f"-I{ROOT}/bindings/cpp", "-o", folder / "program")
-    run(folder / "program", env={})
+    run(folder / "program", env={}, cwd=folder)
 
 
 @programs("program.c")
@@ -42,15 +42,19 @@ def test_cpp_program_runs(source, link, tmp_path):
 
 
 @programs("program.py")
-def test_python_program_runs(source):
-    env = {**TODAY.environment(), "PYTHONPATH": str(ROOT / "bindings/python/src")}
-    run(sys.executable, source, env=env)
+def test_python_program_runs(source, tmp_path):
+    # Only these variables, because the program reads its settings from the environment.
+    env = {"CLUSTER_GOSSIP_LIBRARY": str(TODAY.library), "PYTHONDONTWRITEBYTECODE": "1"}
+    env["PYTHONPATH"] = str(ROOT / "bindings/python/src")
+    run(sys.executable, source, env=env, cwd=tmp_path)
 
 
 @pytest.mark.slow
 @programs("go/main.go")
-def test_go_program_runs(source):
-    run(REPOSITORY / "bindings/go/repo-go", "run", ".", cwd=source.parent)
+def test_go_program_runs(source, tmp_path):
+    program = tmp_path / "program"
+    run(REPOSITORY / "bindings/go/repo-go", "build", "-o", program, ".", cwd=source.parent)
+    run(program, cwd=tmp_path)
 
 
 @pytest.mark.slow

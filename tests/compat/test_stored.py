@@ -56,6 +56,7 @@ def test_keys_file_opens_sealed_packets_of_each_key(release, expected):
 def test_plain_packets_get_in_and_have_same_digest(expected):
     request = Packet.read(bytes.fromhex(expected["plain packet"]))
     with stored.node(id="server", topology_members=0) as node, stored.own_socket() as own:
+        until("the node has written its version", lambda: bool(node.get("cluster:version")))
         watermark = node.set("key", "value")
         until("the engine has the entry", lambda: f"held to {watermark}" in node.describe())
         challenge = Packet.read(exchange(own, node, request.encode()))
@@ -66,8 +67,9 @@ def test_plain_packets_get_in_and_have_same_digest(expected):
 
 
 def test_journal_positions_keep_their_meaning(expected):
-    with stored.node(id="stored") as node:
+    with stored.node(id="stored", topology_members=0) as node:
         life = Packet.read(answer(node, bytes.fromhex(expected["plain packet"]))).sender
+        until("the node has written its version", lambda: bool(node.get("cluster:version")))
         seq = node.set("key", "value")
         # What a reader of the release has stored for the first entry.
         position = life >> 41 << 40 | seq + 1

@@ -217,3 +217,19 @@ def test_crashes_are_found_across_versions(cluster, old):
     cluster.crash("new victim")
     cluster.check_data()
     cluster.check_health()
+
+
+def test_members_lists_the_version_of_each_member(cluster, old):
+    """The command asks the old member, which relays the version and hides it from its program."""
+    member = cluster.start("old", old)
+    cluster.start("new", TODAY, seed="old")
+    until("the version at the old member", lambda: "new" in member.holders("cluster:version"))
+    assert not [key for _, _, key in member.events() if key]
+
+    settings = {**cluster.settings, "seeds": member.address()}
+    words = [f"--setting={name}={value}" for name, value in settings.items()]
+    listed = json.loads(run(TODAY.command, *words, "--json", "members"))
+    new, former = (run(each.command, "--version").split()[-1] for each in (TODAY, old))
+    # Builds of 0.1.0 publish no version.
+    wanted = {"new": new, "old": None if former == "0.1.0" else former}
+    assert {each["id"]: each["version"] for each in listed} == wanted
