@@ -222,7 +222,7 @@ fn sealed_cluster_needs_keys_and_name() {
     let (_nodes, seed) = cluster(&config);
     let (status, why) = failure(&["-a", &seed, "--timeout", "1", "members"]);
     assert_eq!(status, 3);
-    assert!(why.contains("sealed") && why.contains("--keys-file"), "{why}");
+    assert!(why.contains("encrypted") && why.contains("--keys-file"), "{why}");
 
     let args = ["-a", &seed, "-c", "cli-seal", "members", "--json"];
     let output = command(&args).env("CLUSTER_GOSSIP_KEYS", &key).output().unwrap();

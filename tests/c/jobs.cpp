@@ -225,7 +225,7 @@ TEST(errors_name_the_argument) {
     CHECK(fails(node.try_share("k", 1, {-1ms}), invalid, "-1 ms"));
     CHECK(fails(node.try_unshare("missing"), GOSSIP_ERR_NOT_FOUND, "missing"));
     CHECK(fails(node.try_view_shared("", cg::filter::exact), GOSSIP_ERR_INVALID_KEY, "key"));
-    CHECK(fails(node.try_subscribe(cg::filter().shared().no_self(), queue), invalid, "a member"));
+    CHECK(fails(node.try_subscribe(cg::filter().shared().no_self(), queue), invalid, "belong"));
 
     auto waiting = open("b", *node.try_address(), "another");
     CHECK(fails(waiting.try_owners("k"), GOSSIP_ERR_NOT_READY, "synced"));

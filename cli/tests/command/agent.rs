@@ -185,7 +185,7 @@ fn lines_of_the_input_are_published_until_it_ends() {
     let mut agent = Agent::start(&["-a", &seed, "-c", "cli-input", "-o", "id=x", "--stdin"]);
     let mut input = agent.process.0.stdin.take().unwrap();
     input.write_all(b"{\"key\":\"a\",\"value\":7}\r\n\n\xff\n{\"key\":\"a\"}\n").unwrap();
-    assert!(agent.text("warning").starts_with("line 3 "));
+    assert!(agent.text("warning").starts_with("skipped line 3 "));
     assert!(agent.text("warning").contains("missing field `value`"));
     until("it is set", || node.value("x", "a").unwrap() == Some(7.into()));
     writeln!(input, r#"{{"key":"a","value":null}}"#).unwrap();

@@ -99,5 +99,5 @@ fn timeout_has_one_cause_and_the_time_that_has_passed() {
         assert!((1.0..start.elapsed().as_secs_f64() + 0.1).contains(&seconds), "{why}");
         why.contains("no process listens")
     });
-    assert!(!why.contains("sealed") && why.lines().count() == 1, "{why}");
+    assert!(!why.contains("encrypted") && why.lines().count() == 1, "{why}");
 }

@@ -222,7 +222,7 @@ fn wrong_arguments_are_refused_before_anything_runs() {
         ("job -- no-such-program", "not in PATH"),
         ("job -- /", "not an executable file"),
         ("job --quorum -1 -- true", "whole number"),
-        ("job --quorum 99999999 -- true", "impossible"),
+        ("job --quorum 99999999 -- true", "can never be reached"),
         ("job --lease 100ms -- true", "500 ms to 60 s"),
     ] {
         let all: Vec<_> = ["-a", &site.seed, "lead"].into_iter().chain(args.split(' ')).collect();

@@ -32,7 +32,7 @@ fn owners_are_those_of_the_library() {
     assert_eq!((nobody.status.code(), nobody.stdout.as_slice()), (Some(1), &b"[]\n"[..]));
     for wrong in [["--count", "0"], ["--count", "-1"], ["--tag", "role"]] {
         let (status, why) = failure(&[&["-a", &seed, "owners", "k"], &wrong[..]].concat());
-        assert!(status == 2 && why.contains(wrong[0]) && why.contains("write "), "{why}");
+        assert!(status == 2 && why.contains(wrong[0]) && why.contains("expected "), "{why}");
     }
 }
 
