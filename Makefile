@@ -35,13 +35,14 @@ test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK.
 
 build: ## Builds the libraries and the command in target/release: libcluster_gossip.so.1, .a and cluster-gossip.
 	@packaging/check-rust.sh
-	cargo build --release --locked -p cluster-gossip-capi -p cluster-gossip-cli
+	@# With the example, the library has the same features as in `make library`, and is reused.
+	cargo build --release --locked --lib --bins --example demo
 	@ln -sfn libcluster_gossip.so target/release/libcluster_gossip.so.1
 
 library: ## Builds the libraries alone, as the tests and the demo use them.
 	@# Building an example too makes cargo resolve the same features as for tests and examples.
 	@# Otherwise each of them would rebuild the library.
-	cargo build --release --locked -p cluster-gossip-capi -p cluster-gossip --lib --example demo
+	cargo build --release --locked --lib --example demo
 	@ln -sfn libcluster_gossip.so target/release/libcluster_gossip.so.1
 
 check: ## Type-checks the library (TARGETS="aarch64-apple-darwin ...": for these platforms).

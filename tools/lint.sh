@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Static checks of the sources, each counted as one test. Warnings are errors.
 #
-# TEST_ALL=1 adds the code that only slow tests and benchmarks build: the fuzz targets, the protobuf
-# generator, and two Go modules.
+# TEST_ALL=1, which `make lint` sets, adds the code that only slow tests and benchmarks build (the
+# fuzz targets, the protobuf generator and two Go modules), and two more passes over the library.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -24,16 +24,16 @@ check() {
 check rustfmt cargo fmt --all --check
 check clippy cargo clippy --workspace --locked --all-targets \
     ${TEST_ALL:+--features gossip-generate/proto} -- -D warnings
-# As dependants build it: without the C interface, which other packages of the workspace ask for.
-check "library alone" cargo clippy --locked --package cluster-gossip --lib -- -D warnings
 if [[ ${TEST_ALL:-} ]]; then
+    # As dependants build it: without the C interface, which other packages of the workspace enable.
+    check "library alone" cargo clippy --locked --package cluster-gossip --lib -- -D warnings
     # With this path set, nothing builds libFuzzer. It need not exist, because clippy links nothing.
     CUSTOM_LIBFUZZER_PATH=/none/libfuzzer.a check "fuzz targets" \
         cargo clippy --locked --manifest-path fuzz/Cargo.toml --target-dir target -- -D warnings
+    # Private items too: most of the documentation is for people who work on the library.
+    RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" check rustdoc \
+        cargo doc --workspace --locked --no-deps --document-private-items
 fi
-# Private items too: most of the documentation is for people who work on the library.
-RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" check rustdoc \
-    cargo doc --workspace --locked --no-deps --document-private-items
 for manifest in Cargo.toml fuzz/Cargo.toml benches/cluster/Cargo.toml tests/bindgen/Cargo.toml; do
     check "unused dependencies" build/venv/bin/cargo-shear --locked "$(dirname "$manifest")"
 done

@@ -136,7 +136,8 @@ def build(*targets):
     env |= {"RUSTC_WORKSPACE_WRAPPER": str(WRAPPER), "MUTANTS_CACHE": str(WORK / "incremental")}
     command = ["cargo", "build", "--release", "--locked", "--target-dir", WORK / "target"]
     # With the example, the library has the features of the tests, so one build serves both.
-    command += ["-p", "cluster-gossip", "-p", "gossip-simulate", "--example", "demo", *targets]
+    command += ["-p", "cluster-gossip", "-p", "gossip-simulate", "-p", "gossip-protocol-tests"]
+    command += ["--example", "demo", *targets]
     command += ["--message-format=json-render-diagnostics"]
     done = subprocess.run(command, cwd=TREE, env=env, capture_output=True, text=True)
     if done.returncode:

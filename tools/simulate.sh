@@ -5,5 +5,5 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET
 # With the example, the library has the same features as in `make library`, and is compiled once.
 cargo build --manifest-path "$root/Cargo.toml" --release --locked --quiet \
-    -p cluster-gossip --example demo -p gossip-simulate --bin simulate
+    --workspace --exclude gossip-generate --example demo --bin simulate
 exec "$root/target/release/simulate" "$@"

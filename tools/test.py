@@ -27,6 +27,8 @@ COLUMNS = "passed", "failed", "skipped", "seconds", "processor"
 TAIL_LINES = 60
 # Failed tests of a suite that are named again at the end.
 MOST_NAMES = 10
+# Time for `make test` from a fresh clone on two idle cores.
+BUDGET_MINUTES = 15
 
 
 def environment(everything: bool) -> dict[str, str]:
@@ -95,6 +97,16 @@ def report(result: schedule.Result, strict: bool) -> tuple[Counts, list[str]]:
     return counts, [f"{name}: {each[:200]}" for each in names]
 
 
+def budget_notice(seconds: float) -> str:
+    """A notice if a run of `make test` has taken longer than its budget, or else nothing."""
+    if seconds <= BUDGET_MINUTES * 60:
+        return ""
+    return (
+        f"\nNotice: this run took {seconds / 60:.1f} minutes; the budget is {BUDGET_MINUTES}."
+        " Unless the machine was busy,\nmove slow tests to `make test-all` (see CONTRIBUTING.md).\n"
+    )
+
+
 def options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("names", nargs="*", metavar="SUITE", help="only these suites")
@@ -135,6 +147,8 @@ def main() -> int:
     print(f"\n{'step':<16}", *(f"{title:>9}" for title in COLUMNS))
     for name in [*sorted(step.name for step in steps), "all"]:
         print(f"{name:<16}", *(f"{number:>9.0f}" for number in (*rows[name][0], *rows[name][1:])))
+    if not given.all:
+        print(budget_notice(rows["all"][1]), end="")
     # Here again, because some only keep the end of the output.
     if failed:
         print("", *failed, sep="\n")

@@ -77,7 +77,10 @@ fn each_step_is_an_event_and_a_log_line() {
     let config = Config::new().bind("127.0.0.1:0").log_level(Some(Level::Info));
     let node = Node::open(&config).unwrap();
     let mut events = node.changes(EventKinds::MEMBER_UPDATED | EventKinds::LOG).unwrap();
-    let [old, new] = [0, 1].map(gossip_sim::faults::swarm::key);
+    let [old, new] = [
+        "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=",
+        "/wECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=",
+    ];
     let (install, used) = (format!("{old},{new}"), format!("{new},{old}"));
     let roll_out = [("keys", old), ("seal", "accept"), ("seal", "require")];
     let rotation = [("keys", &*install), ("keys", &*used), ("keys", new)];

@@ -15,7 +15,7 @@ from suites.counts import Counts, closing_line
 from suites.schedule import Result, Step
 
 RUNNER = runpy.run_path(str(TOOLS / "test.py"))
-judge, excerpt = RUNNER["judge"], RUNNER["excerpt"]
+judge, excerpt, budget_notice = RUNNER["judge"], RUNNER["excerpt"], RUNNER["budget_notice"]
 
 
 def failures(folder, *steps, limit=60):
@@ -81,9 +81,14 @@ def test_each_suite_comes_with_its_builds(everything):
         assert {step.name for step in steps} == needed
 
 
+def test_run_above_the_budget_gets_a_notice():
+    assert budget_notice(15 * 60) == ""
+    assert "16.5 minutes; the budget is 15" in budget_notice(16.5 * 60)
+
+
 def test_each_program_of_rust_tests_is_in_a_suite():
     commands = " ".join(suite.command for suite in table.suites(True))
     programs = [main.parent.name for main in TOOLS.parent.glob("tests/*/main.rs")]
-    programs += [file.stem for file in TOOLS.parent.glob("tests/*.rs")]
+    programs += [file.stem for file in TOOLS.parent.glob("tests/*.rs")] + ["protocol"]
     programs += [file.stem for file in TOOLS.parent.glob("cli/tests/*.rs")]
     assert programs and not [name for name in programs if f"--test {name} " not in commands]

@@ -61,17 +61,14 @@ def suites(everything: bool) -> list[Step]:
         return Step(name, f"{command} {arguments}", after, pytest, holds=holds)
 
     gate = [
+        # Cargo locks its folder only to see that all is built, so linters can run beside the tests.
+        Step(
+            "rust", f"{debug} {PROGRAMS} -- --test-threads 4 {ignored}", "setup build-rust", cargo
+        ),
         python("python", "bindings/python/tests", "setup build"),
         Step("csharp", "bindings/csharp/test.sh", "build build-csharp", closing_line),
         Step("c-plain", "tests/c/run.sh plain", "build-c", closing_line),
         Step("go", "bindings/go/test.sh", "build-go", closing_line),
-        Step(
-            "rust",
-            f"{debug} {PROGRAMS} -- --test-threads 4 {ignored}",
-            "setup build-rust",
-            cargo,
-            holds="debug",
-        ),
         python("scenario", "tests/hosts/test_scenario.py"),
         python("mixed", "tests/hosts/test_mixed.py tests/hosts/test_sealed.py"),
         python("history", "tests/hosts/test_history*.py", "setup build"),

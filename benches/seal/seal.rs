@@ -1,7 +1,9 @@
-//! Compares sealed clusters with plain ones: `cargo bench --bench seal`.
+//! Compares sealed clusters with plain ones: `cargo bench -p gossip-sim --bench seal`.
 //!
 //! Plain and sealed clusters take turns, so that other load on the machine distorts both alike. The
 //! traffic of idle members is simulated, everything else uses real sockets.
+
+#![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "it measures real time")]
 
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
