@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     from .errors import WouldDeadlockError as WouldDeadlockError
     from .errors import WrongTypeError as WrongTypeError
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 # Without the error classes: `import *` would hide the builtin TimeoutError and load the library.
 __all__ = [
