@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import fcntl
+import json
 import os
 import random
 import subprocess
@@ -17,15 +18,40 @@ OPEN = """
 node = Node(cluster="durable", bind="127.0.0.1:0", shared_file=sys.argv[1])
 """
 
-WORKER = (
-    OPEN
-    + """
-for count in range(10**9):
-    node.share(sys.argv[2], count)
-    node.wait_saved()
-    print(count)
+# Forks its workers, because starting an interpreter takes much longer than a save. Prints the last
+# value of each killed worker that `wait_saved` has confirmed.
+SUPERVISOR = f"""
+import json, random
+workers, kills, seed = map(int, sys.argv[2:])
+
+def start(key):
+    reader, writer = os.pipe()
+    pid = os.fork()
+    if pid == 0:
+        os.close(reader)
+        {OPEN.strip()}
+        for count in range(10**9):
+            node.share(key, count)
+            node.wait_saved()
+            os.write(writer, b"%d\\n" % count)
+    os.close(writer)
+    return key, pid, os.fdopen(reader)
+
+draw, confirmed = random.Random(seed), dict()
+running = [start(str(number)) for number in range(workers)]
+for number in range(workers, workers + kills):
+    key, pid, counts = running.pop(draw.randrange(workers))
+    first = counts.readline()
+    os.kill(pid, signal.SIGKILL)
+    os.waitpid(pid, 0)
+    with counts:
+        confirmed[key] = max(map(int, [first, *counts]))
+    running.append(start(str(number)))
+for _, pid, _ in running:
+    os.kill(pid, signal.SIGKILL)
+    os.waitpid(pid, 0)
+print(json.dumps(confirmed))
 """
-)
 
 
 def saved(path: Path) -> dict[str, object]:
@@ -60,28 +86,15 @@ def test_write_right_before_the_end_is_saved(tmp_path: Path, end: str) -> None:
 def kill_workers(path: Path, workers: int, kills: int) -> None:
     seed = random.randrange(1 << 32)
     print("seed", seed)
-    draw, confirmed = random.Random(seed), {}
-    running = {f"w{n}": program(WORKER, str(path), f"w{n}") for n in range(workers)}
-    try:
-        for number in range(workers, workers + kills):
-            key = draw.choice(sorted(running))
-            lines = [running[key].stdout.readline() for _ in range(draw.randint(1, 3))]
-            running[key].kill()
-            _, out, err = ending(running.pop(key))
-            assert err == ""
-            confirmed[key] = max(int(line) for line in lines + out.splitlines()[1:])
-            running[f"w{number}"] = program(WORKER, str(path), f"w{number}")
-    finally:
-        for process in running.values():
-            process.kill()
-            ending(process)
+    confirmed = json.loads(run(SUPERVISOR, str(path), str(workers), str(kills), str(seed)))
+    assert len(confirmed) == kills
     found = saved(path)
     assert [key for key, count in confirmed.items() if found.get(key, -1) < count] == []
     assert not list(path.parent.glob("*.broken*"))
 
 
 def test_killed_workers_lose_no_saved_write(tmp_path: Path) -> None:
-    kill_workers(tmp_path / "shared", workers=2, kills=2)
+    kill_workers(tmp_path / "shared", workers=3, kills=10)
 
 
 @pytest.mark.slow
