@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
+use cluster_gossip::model::SealMode;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::store::members::owners::Choice;
 use gossip_sim::checks::shared::{read, write};
@@ -45,6 +46,20 @@ fn start_at(world: &mut World, address: SocketAddr, seeds: &[&str]) -> usize {
 fn owners(world: &World, node: usize) -> usize {
     let all = Choice { count: 99, tag: None, zones: false };
     world.nodes[node].store.owners(b"key", &all).unwrap().len()
+}
+
+#[test]
+fn plaintext_join_requests_of_members_do_not_delay_a_bootstrap() {
+    let mut world = deployment(1);
+    let addresses: Vec<SocketAddr> = (0..4).map(address_of).collect();
+    world.dns.set("pods", addresses);
+    start_with(&mut world, &["pods:4000"]);
+    world.base.seal = SealMode::Accept;
+    (0..2).for_each(|_| _ = start_with(&mut world, &["pods:4000"]));
+    // The fourth address stays silent, so the group waits for the timeout.
+    world.run(world.base.bootstrap_timeout + 3 * SECOND);
+    assert!(world.sum("dropped_plain") > 0);
+    assert!((0..3).all(|node| is_synced(&world, node)));
 }
 
 #[test]

@@ -23,13 +23,21 @@ const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of strangers whose signs are kept, the latest ones. One is enough to wait.
 const SIGNS_MAX: usize = 32;
 
+/// A node that has shown itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::engine::discovery) enum Stranger {
+    Instance(LifeId),
+    /// The sender of a packet that this node could not accept.
+    At(SocketAddr),
+}
+
 /// The search of a node that knows no synced member.
 #[derive(Debug, Default)]
 pub(in crate::engine::discovery) struct Founding {
     /// Start of the wait.
     since: Option<Time>,
     /// Nodes that have shown themselves but are not members, and until when each counts.
-    signs: Recent<(LifeId, Time), SIGNS_MAX>,
+    signs: Recent<(Stranger, Time), SIGNS_MAX>,
     /// Until when hints or beacons may lead to members.
     searches_until: Time,
 }
@@ -56,21 +64,27 @@ impl Founding {
     }
 
     /// Notes a node that has shown itself without admitting this one. If it stays, it shows itself
-    /// again within `interval`. `life` is 0 if it is unknown.
+    /// again within `interval`.
     pub(in crate::engine::discovery) fn on_sign(
         &mut self,
         cx: &Context,
-        life: LifeId,
+        stranger: Stranger,
         interval: Duration,
     ) {
-        let former = self.signs.take(|(known, _)| *known == life).map(|(_, until)| until);
-        self.signs.push((life, former.unwrap_or(cx.now).max(cx.now + interval * 2)));
+        let former = self.signs.take(|(known, _)| *known == stranger).map(|(_, until)| until);
+        self.signs.push((stranger, former.unwrap_or(cx.now).max(cx.now + interval * 2)));
         self.forget_members(cx);
     }
 
-    /// A member states its own stage, so its sign means nothing.
+    /// A member states its own stage, so its sign means nothing. That includes its dropped
+    /// packets: with `seal=accept`, a node sends its join requests in plaintext too.
     fn forget_members(&mut self, cx: &Context) {
-        self.signs.retain(|(life, _)| !cx.members.get(*life).is_some_and(|m| m.is_present()));
+        self.signs.retain(|(stranger, _)| match *stranger {
+            Stranger::Instance(life) => !cx.members.get(life).is_some_and(|m| m.is_present()),
+            Stranger::At(address) => {
+                !cx.members.others().any(|(_, m)| m.is_present() && m.claim.address == address)
+            }
+        });
     }
 
     /// Bootstraps if this node is alone and its time has come. Returns when to call again.

@@ -12,7 +12,7 @@ use crate::engine::context::Context;
 use crate::engine::discovery::joining::first_request::{
     ports, send_join, send_join_from_other_port,
 };
-use crate::engine::discovery::joining::founding::{Founding, is_searching};
+use crate::engine::discovery::joining::founding::{Founding, Stranger, is_searching};
 use crate::engine::discovery::joining::pauses::{
     JITTER, jitter, look_up_pause, lost_seed_pause, next_pause,
 };
@@ -419,7 +419,7 @@ impl Seeds {
 
     /// Notes that another node has answered, so that this one founds no cluster.
     pub(in crate::engine::discovery) fn on_answer(&mut self, cx: &mut Context, life: LifeId) {
-        self.founding.on_sign(cx, life, cx.settings.join_retry_max);
+        self.founding.on_sign(cx, Stranger::Instance(life), cx.settings.join_retry_max);
         self.schedule(cx);
     }
 
@@ -430,7 +430,7 @@ impl Seeds {
             && is_searching(cx)
             && self.at(from).any(|seed| !seed.leads_back(from))
         {
-            self.founding.on_sign(cx, LifeId::NONE, cx.settings.seed_interval);
+            self.founding.on_sign(cx, Stranger::At(from), cx.settings.seed_interval);
             self.schedule(cx);
         }
     }
