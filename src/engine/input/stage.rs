@@ -1,6 +1,7 @@
 //! Keeps the stage in this node's record in step with whether it is synced.
 
 use crate::engine::Engine;
+use crate::engine::discovery::joining::readiness::Readiness;
 use crate::engine::effects::Effect;
 use crate::engine::membership::update;
 use crate::model::JoinStage;
@@ -8,7 +9,7 @@ use crate::model::JoinStage;
 impl Engine {
     /// What this node is waiting for to become synced, in words.
     pub fn sync_progress(&self) -> String {
-        self.readiness.explain(&self.cx)
+        Readiness::explain(&self.cx)
     }
 
     /// The members that have not confirmed this node's record, in words.

@@ -223,3 +223,20 @@ fn announcement_ends_only_when_every_member_has_the_new_weight() {
         assert!((0..5).all(|node| owners(&world, node) == 4), "seed {seed}");
     }
 }
+
+/// The old worker exits at each point of the new workers' handshake with it.
+#[test]
+fn reload_is_not_delayed_by_a_worker_that_answers_and_exits() {
+    let ports = ["10.9.9.9:4711", "10.9.9.9:4712", "10.9.9.9:4713"];
+    for step in 0..12 {
+        let mut world = deployment(0);
+        start_at(&mut world, ([10, 9, 9, 9], 4711).into(), &[]);
+        let new = [4712, 4713].map(|p| start_at(&mut world, ([10, 9, 9, 9], p).into(), &ports));
+        let has_answered = |w: &World| w.nodes[0].metric("joins_received") > 0;
+        assert!(world.run_until(SECOND, MS / 100, has_answered));
+        world.run(MS / 5 * step);
+        world.leave(0);
+        let are_synced = |w: &World| new.iter().all(|node| is_synced(w, *node));
+        assert!(world.run_until(5 * SECOND, MS, are_synced), "step {step}");
+    }
+}

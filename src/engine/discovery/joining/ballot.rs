@@ -46,12 +46,6 @@ impl Ballot {
         self.has_news && self.votes.len() >= peers && self.votes.values().all(agrees)
     }
 
-    /// Whether this node or a member has recently voted `search`.
-    pub(super) fn has(&self, cx: &Context, search: Search) -> bool {
-        let received = self.votes.values().filter(|(_, at)| cx.now < *at + VALID).map(|(v, _)| *v);
-        received.chain(self.sent.map(|(_, vote, _)| vote)).any(|vote| vote.search == search)
-    }
-
     /// Votes, or counts the votes if this node is the bootstrapper. `search`: its own result.
     pub(super) fn advance(&mut self, cx: &mut Context, search: Search) {
         debug_assert!(cx.members.synced_peers() == 0, "a group with a synced member does not vote");

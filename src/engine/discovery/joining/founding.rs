@@ -8,36 +8,24 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::collections::recent::Recent;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::seed::{Seed, present};
+use crate::engine::discovery::joining::signs::Signs;
 use crate::error::Status;
+use crate::model::NodeState;
 use crate::model::event::Level;
-use crate::model::{LifeId, NodeState};
 use crate::time::Time;
 use crate::wire::frame::Search;
 
 /// The wait of a group that spans several hosts if `bootstrap_timeout` is 0: the setting's default.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Maximum number of strangers whose signs are kept, the latest ones. One is enough to wait.
-const SIGNS_MAX: usize = 32;
-
-/// A node that has shown itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::engine::discovery) enum Stranger {
-    Instance(LifeId),
-    /// The sender of a packet that this node could not accept.
-    At(SocketAddr),
-}
-
 /// The search of a node that knows no synced member.
 #[derive(Debug, Default)]
 pub(in crate::engine::discovery) struct Founding {
     /// Start of the wait.
     since: Option<Time>,
-    /// Nodes that have shown themselves but are not members, and until when each counts.
-    signs: Recent<(Stranger, Time), SIGNS_MAX>,
+    pub(super) signs: Signs,
     /// Until when hints or beacons may lead to members.
     searches_until: Time,
 }
@@ -61,30 +49,6 @@ impl Founding {
     /// Does not bootstrap before a search for members has ended.
     pub(in crate::engine::discovery) fn await_search(&mut self, end: Time) {
         self.searches_until = self.searches_until.max(end);
-    }
-
-    /// Notes a node that has shown itself without admitting this one. If it stays, it shows itself
-    /// again within `interval`.
-    pub(in crate::engine::discovery) fn on_sign(
-        &mut self,
-        cx: &Context,
-        stranger: Stranger,
-        interval: Duration,
-    ) {
-        let former = self.signs.take(|(known, _)| *known == stranger).map(|(_, until)| until);
-        self.signs.push((stranger, former.unwrap_or(cx.now).max(cx.now + interval * 2)));
-        self.forget_members(cx);
-    }
-
-    /// A member states its own stage, so its sign means nothing. That includes its dropped
-    /// packets: with `seal=accept`, a node sends its join requests in plaintext too.
-    fn forget_members(&mut self, cx: &Context) {
-        self.signs.retain(|(stranger, _)| match *stranger {
-            Stranger::Instance(life) => !cx.members.get(life).is_some_and(|m| m.is_present()),
-            Stranger::At(address) => {
-                !cx.members.others().any(|(_, m)| m.is_present() && m.claim.address == address)
-            }
-        });
     }
 
     /// Bootstraps if this node is alone and its time has come. Returns when to call again.
@@ -127,9 +91,8 @@ impl Founding {
         cx: &Context,
         seeds: &[Seed],
     ) -> (Search, Time) {
-        self.forget_members(cx);
         let since = *self.since.get_or_insert(cx.now);
-        let last_sign = self.signs.iter().map(|(_, until)| *until).max().unwrap_or_default();
+        let last_sign = self.signs.end(cx);
         let expects_until = last_sign.max(self.searches_until);
         if cx.now < expects_until || !is_searching(cx) {
             return (Search::Expecting, expects_until);

@@ -223,7 +223,7 @@ impl Joining {
         if cx.store.state() == NodeState::Alone && !self.seeds.are_self() {
             cx.set_state(NodeState::Starting, "a seed is running, but cannot reach this node");
         }
-        self.seeds.on_answer(cx, life);
+        self.seeds.on_answer(cx, Target { address: from, nonce: life });
         // This node may advertise another address after the first notice. If it does not, its host
         // must act.
         let own = cx.members.local().claim.address;
@@ -273,7 +273,7 @@ impl Joining {
             self.seeds.on_challenge(cx, from);
             true
         } else {
-            is_addressed && self.seeds.on_challenge_from_elsewhere(cx, from.nonce)
+            is_addressed && self.seeds.on_challenge_from_elsewhere(cx, from)
         };
         if is_expected && matches!(cx.store.state(), NodeState::Starting | NodeState::Alone) {
             local::raise_generation(cx, challenge.generation);

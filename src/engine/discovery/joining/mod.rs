@@ -17,6 +17,7 @@ mod pauses;
 pub(in crate::engine) mod readiness;
 pub(in crate::engine) mod seed;
 pub(in crate::engine) mod seeds;
+mod signs;
 mod survey;
 mod sweep;
 mod turns;

@@ -15,7 +15,7 @@ use crate::engine::timers::Timer;
 use crate::model::keys::key;
 use crate::model::{JoinStage, LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{BootstrapVote, Search};
+use crate::wire::frame::BootstrapVote;
 
 /// Older members that start within this time of each other count as one cohort. A join takes less,
 /// so a member that is older than the cohort has had time to receive the state.
@@ -101,16 +101,13 @@ impl Readiness {
     }
 
     /// What an unsynced node is waiting for, for the message of a timeout.
-    pub(crate) fn explain(&self, cx: &Context) -> String {
+    pub(crate) fn explain(cx: &Context) -> String {
         let present = cx.members.others().map(|(_, m)| m).filter(|m| m.is_present());
         let synced = present.filter(|m| m.claim.stage == JoinStage::Synced);
         match synced.min_by_key(|m| (!m.is_responsive(), m.claim.since)) {
             None if !cx.members.has_company() => "it has not reached another member".to_owned(),
-            None if self.ballot.as_ref().is_some_and(|b| b.has(cx, Search::Expecting)) => {
-                "no member is synced yet, and one of them expects state from another node".into()
-            }
-            None => "no member is synced yet, and some seed addresses are silent. The members \
-                     bootstrap a new cluster when those answer, or after bootstrap_timeout"
+            None => "no member is synced yet. The members bootstrap a new cluster when all seeds \
+                     have answered, or after bootstrap_timeout"
                 .to_owned(),
             Some(m) if !m.is_responsive() => {
                 format!("member {} has the cluster's state, but does not answer", m.claim.label())

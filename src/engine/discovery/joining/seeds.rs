@@ -12,7 +12,7 @@ use crate::engine::context::Context;
 use crate::engine::discovery::joining::first_request::{
     ports, send_join, send_join_from_other_port,
 };
-use crate::engine::discovery::joining::founding::{Founding, Stranger, is_searching};
+use crate::engine::discovery::joining::founding::{Founding, is_searching};
 use crate::engine::discovery::joining::pauses::{
     JITTER, jitter, look_up_pause, lost_seed_pause, next_pause,
 };
@@ -163,7 +163,8 @@ impl Seeds {
     /// Founds a cluster if it is time for that, and sets the timer. Ends each change of the seeds.
     fn schedule(&mut self, cx: &mut Context) {
         let survey = self.survey.advance(cx, &mut self.list);
-        let founding = self.founding.advance(cx, &self.list).min(survey);
+        let signs = if is_searching(cx) { self.founding.signs.check(cx) } else { Time::NEVER };
+        let founding = self.founding.advance(cx, &self.list).min(survey).min(signs);
         let next = self
             .list
             .iter()
@@ -396,7 +397,7 @@ impl Seeds {
                 seed.sweep.rest(cx.now);
             }
         }
-        self.on_answer(cx, from.nonce);
+        self.on_answer(cx, from);
     }
 
     /// Notes a challenge from an address to which no request went. Returns whether it may come from
@@ -404,22 +405,24 @@ impl Seeds {
     pub(in crate::engine::discovery) fn on_challenge_from_elsewhere(
         &mut self,
         cx: &mut Context,
-        life: LifeId,
+        from: Target,
     ) -> bool {
         let is_open = |s: &&mut Seed| s.may_balance() && s.expected_challenges > 0 && !s.is_self();
         let mut open = self.list.iter_mut().filter(is_open);
         let is_needed = !cx.members.has_company() || is_searching(cx);
         let Some(first) = open.next().filter(|_| is_needed) else { return false };
         if open.next().is_none() {
-            first.note_answer(cx.now, life);
+            first.note_answer(cx.now, from.nonce);
         }
-        self.on_answer(cx, life);
+        self.on_answer(cx, from);
         true
     }
 
     /// Notes that another node has answered, so that this one founds no cluster.
-    pub(in crate::engine::discovery) fn on_answer(&mut self, cx: &mut Context, life: LifeId) {
-        self.founding.on_sign(cx, Stranger::Instance(life), cx.settings.join_retry_max);
+    pub(in crate::engine::discovery) fn on_answer(&mut self, cx: &mut Context, from: Target) {
+        if !cx.store.is_synced() || is_searching(cx) {
+            self.founding.signs.add(cx, from, cx.settings.join_retry_max);
+        }
         self.schedule(cx);
     }
 
@@ -430,13 +433,17 @@ impl Seeds {
             && is_searching(cx)
             && self.at(from).any(|seed| !seed.leads_back(from))
         {
-            self.founding.on_sign(cx, Stranger::At(from), cx.settings.seed_interval);
+            let from = Target { address: from, nonce: LifeId::NONE };
+            self.founding.signs.add(cx, from, cx.settings.seed_interval);
             self.schedule(cx);
         }
     }
 
     /// Notes the result of a TCP connection to an address.
     pub(crate) fn on_connected(&mut self, cx: &mut Context, to: SocketAddr, reached: Reached) {
+        if reached == Reached::Refused {
+            self.founding.signs.on_refused(cx, to);
+        }
         for seed in self.at_mut(to).filter(|s| !s.leads_back(to)) {
             let is_member = matches!(reached, Reached::Accepted | Reached::Proxy);
             if is_member {
