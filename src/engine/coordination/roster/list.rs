@@ -64,7 +64,7 @@ impl List {
         let may_drop = self.is_majority(cx, (peers, voters), |life| peers.is_alive(cx, life));
         for life in self.lives() {
             if may_drop && peers.is_overdue(cx, life) && !voters.contains(&life) {
-                peers.drop_member(life);
+                peers.time_out(life);
             }
         }
         let listed = self.entries.len();

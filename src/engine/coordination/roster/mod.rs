@@ -114,7 +114,8 @@ impl Roster {
         self.watch(cx);
         let result = self
             .check_entry(cx)
-            .and_then(|()| if votes(cx) { self.take_part(cx) } else { self.follow(cx) });
+            .and_then(|()| if votes(cx) { self.take_part(cx) } else { self.follow(cx) })
+            .and_then(|()| self.check_returned(cx));
         if let Err(why) = result {
             self.own.is_excluded = true;
             cx.log(Level::Warn, || why.clone());
@@ -148,6 +149,18 @@ impl Roster {
                  Restart it",
                 cx.settings.roster_key
             ));
+        }
+        Ok(())
+    }
+
+    /// A dropped member never returns to the list, so the list would stay wrong for good.
+    ///
+    /// For example, observer C loses A in a partition, follows the roster that B founds on its
+    /// side, and drops A. When the partition heals, B joins the roster of A, which C cannot list.
+    fn check_returned(&self, cx: &Context) -> Result<(), String> {
+        let mut voters = self.own.roll.iter().flat_map(|roll| &roll.lives);
+        if voters.any(|life| self.peers.has_returned(cx, *life)) {
+            return Err(RETURNED.to_owned());
         }
         Ok(())
     }
@@ -440,6 +453,10 @@ const DROPPED: &str = "this node is excluded from the roster: the majority remov
 const SPLIT: &str = "this node is excluded from the roster: two sides of a partition removed each \
                      other, and the other side won. If a firewall rejects connections, set \
                      roster_rule=strict";
+
+const RETURNED: &str = "this node is excluded from the roster: two rosters have merged after a \
+    partition, and it had removed a member of the other one. Start it again. To prevent a second \
+    roster, set roster_founders";
 
 fn check_ban(cx: &Context) -> Result<(), String> {
     if cx.store.state() == NodeState::Banned {

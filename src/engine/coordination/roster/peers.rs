@@ -21,6 +21,8 @@ pub(super) struct Peers {
     silent: BTreeMap<LifeId, Time>,
     /// Members that are out for good.
     dropped: BTreeSet<LifeId>,
+    /// Those of them that this node has dropped by its own timeout, not by a decision.
+    timed_out: BTreeSet<LifeId>,
 }
 
 /// Whether a member votes on the same roster as this node.
@@ -66,11 +68,23 @@ impl Peers {
             }
         }
         self.dropped.retain(|life| lives.contains(life) || cx.members.claim(*life).is_some());
+        self.timed_out.retain(|life| self.dropped.contains(life));
     }
 
     /// Notes that a member is out for good.
     pub(super) fn drop_member(&mut self, life: LifeId) {
         self.dropped.insert(life);
+    }
+
+    /// Drops a silent member that is no voter of this node's roll.
+    pub(super) fn time_out(&mut self, life: LifeId) {
+        self.dropped.insert(life);
+        self.timed_out.insert(life);
+    }
+
+    /// Whether a member that this node has dropped by its own timeout runs again.
+    pub(super) fn has_returned(&self, cx: &Context, life: LifeId) -> bool {
+        self.timed_out.contains(&life) && status(cx, life) == Some(MemberStatus::Alive)
     }
 
     /// All votes, also those of members that are out.
