@@ -4,7 +4,7 @@
 .PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
 	bench-apart bench-costs bench-discovery bench-jobs bench-servers plots \
-	sim-large soak sim-soak sim-small sim-coverage mutants
+	sim-large soak sim-soak sim-small sim-workloads sim-coverage mutants
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -127,6 +127,13 @@ SEEDS ?= 2000
 
 sim-small: ## Adversarial runs with small thresholds: 12 members act like thousands (SEEDS=2000).
 	$(SIMULATE) --scenario adversary --swarm --small --invariants --members 12 --time 60 --faults 30 --seeds $(SEEDS)
+
+WORKLOADS = $(SIMULATE) --scenario adversary --workloads all --swarm --time 40 --faults 20
+
+sim-workloads: SEEDS = 5000
+sim-workloads: ## Adversarial runs with elections, shared values, the roster and bans together (SEEDS=5000).
+	$(WORKLOADS) --members 8 --seed 0 --seeds $$(($(SEEDS) - $(SEEDS) / 4))
+	$(WORKLOADS) --members 8 --seed 1000000 --seeds $$(($(SEEDS) / 4)) --small
 
 plots: ## Draws the simulated curves of docs/internals/benchmarks.md anew, and prints their figures.
 	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg

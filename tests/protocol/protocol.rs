@@ -35,3 +35,4 @@ mod steps;
 mod sync;
 mod test_cut;
 mod version;
+mod workloads;

@@ -22,7 +22,7 @@ fn small() -> Adversary {
 
 /// Frames that need what no random fault does, because members would never agree: different limits
 /// and a lasting cut. And the answer to a program that is no member, and the frames of leases,
-/// which have random faults of their own.
+/// which only runs with workloads send.
 fn rare_frames() -> Coverage {
     let mut world = World::new(0, Network::default());
     let strict = world.start("strict", &[], |s| s.max_value_size = 100);

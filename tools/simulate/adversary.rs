@@ -24,6 +24,7 @@ pub fn runs(options: &Options) -> ExitCode {
         invariants: options.invariants,
         regions: options.regions.clone(),
         small: options.small,
+        workloads: options.workloads.clone().unwrap_or_default(),
     };
     if let Err(why) = given.check() {
         eprintln!("simulate: {why}");

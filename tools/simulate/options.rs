@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
-use gossip_sim::faults::{FAULTS, Fault};
+use gossip_sim::faults::{FAULTS, Fault, Workload};
 use gossip_sim::world::{Latency, Network, Regions};
 
 /// Simulates a cluster: virtual time, one seed for everything, the engine and the encoded packets
@@ -93,6 +93,10 @@ pub struct Options {
     /// Draws all kinds of fault but these
     #[arg(long, value_delimiter = ',', value_parser = Fault::parse, conflicts_with = "only")]
     not: Vec<Fault>,
+    /// Workloads of an adversarial run: all, or some of leases,shared,roster,bans
+    // The full path keeps clap from parsing each item on its own.
+    #[arg(long, value_parser = Workload::parse_list)]
+    pub workloads: Option<std::vec::Vec<Workload>>,
     /// Each adversarial run draws its own settings and kinds of fault
     #[arg(long)]
     pub swarm: bool,

@@ -1,14 +1,11 @@
 //! Leaders: who leads after a crash, a cut or a restart, and that no two leases overlap.
 
-use std::ops::Range;
 use std::time::Duration;
 
 use cluster_gossip::model::event::kind;
 use cluster_gossip::{ErrorKind, LeaderOptions};
-use gossip_sim::run::{MS, SECOND, at_rest, must, seeds, seeds_in, variable};
-use gossip_sim::world::{Latency, Network, Start, World, pool};
-use rand::Rng;
-use rand::seq::IndexedRandom;
+use gossip_sim::run::{MS, SECOND, at_rest, must, seeds};
+use gossip_sim::world::{Network, World};
 
 use crate::helpers::{listen, taken};
 
@@ -226,110 +223,4 @@ fn leader_of_five_has_under_a_kilobyte_a_second_and_others_none() {
     let rate = (bytes(&world, leader).iter().sum::<u64>() - before) / 60;
     assert!((300..1000).contains(&rate), "{rate} B/s");
     assert_eq!(world.nodes[other].metric("frames_received_lease"), 0);
-}
-
-/// Candidates with clocks that differ, of which at most 2Q-1 run at once.
-struct Run {
-    world: World,
-    options: LeaderOptions,
-}
-
-impl Run {
-    fn spawn(&mut self, id: Option<String>, seeds: &[usize], side: u8) {
-        let world = &mut self.world;
-        let seeds = seeds.iter().map(|node| world.nodes[*node].address.to_string()).collect();
-        let back_ms = world.rng.random_range(0..self.options.lease.as_millis() as u64 / 2);
-        let id = id.unwrap_or_else(|| format!("m{}", world.nodes.len()));
-        world.cuts.put(world.nodes.len(), side);
-        let node = world.spawn(Start { id, seeds, back_ms, address: None }, |_| ());
-        world.nodes[node].clock_rate = world.rng.random_range(0.995..1.005);
-        world.stand(node, NAME, self.options).expect("a new node may stand");
-    }
-
-    /// Draws one fault, mostly for the leader, or ends the cuts.
-    fn disturb(&mut self) {
-        let (world, lease) = (&mut self.world, self.options.lease);
-        let all = world.members();
-        let any = *all.choose(&mut world.rng).expect("each ended member is replaced");
-        let leader = world.leaders(NAME).pop().filter(|_| world.rng.random_bool(0.5));
-        let node = leader.unwrap_or(any);
-        let side: Vec<usize> = all.iter().copied().filter(|_| world.rng.random_bool(0.4)).collect();
-        match world.rng.random_range(0..14) {
-            0 => world.partition(&side),
-            1 => world.partition(&[node]),
-            2 => side.iter().for_each(|to| world.cuts.one_way(node, *to)),
-            3 => side.iter().for_each(|from| world.cuts.one_way(*from, node)),
-            4 | 5 => [(node, any), (any, node)].iter().for_each(|w| world.cuts.one_way(w.0, w.1)),
-            6 | 7 => world.heal(),
-            8 => {
-                let time = lease.mul_f64(world.rng.random_range(0.1..3.0));
-                world.pause(node, time);
-            }
-            _ if world.is_paused(node) => {}
-            9 | 10 => {
-                world.resign(node, NAME);
-                world.stand(node, NAME, self.options).expect("it has resigned");
-            }
-            fault => {
-                let id = (fault == 11).then(|| world.nodes[node].id.clone());
-                if fault == 12 {
-                    world.lose_host(node)
-                } else {
-                    world.kill(node)
-                }
-                let (seeds, side) = (world.members(), world.cuts.side(any));
-                self.spawn(id, &seeds, side);
-            }
-        }
-    }
-}
-
-/// Returns the number of terms.
-fn under_random_faults(seed: u64) -> Result<u64, String> {
-    let mut world = World::new(seed, Network::default());
-    let lease = MS * world.rng.random_range(500..1500);
-    let quorum = [2, 2, 3, 1, 2, 3, 4][seed as usize % 7];
-    let mut run = Run { world, options: options(quorum).lease(lease) };
-    (0..2 * quorum - 1).for_each(|node| run.spawn(None, &[0][..node.min(1)], 0));
-    run.world.run(lease);
-    // A slow network lets faults fall into rounds.
-    let latency = Latency::exponential(MS, lease / run.world.rng.random_range(6..100));
-    let (loss, duplicate, reorder, reorder_by) = (0.05, 0.05, 0.1, 2 * lease);
-    run.world.net = Network { latency, loss, duplicate, reorder, reorder_by, ..Network::default() };
-    for _ in 0..20 {
-        let longest = *[0.1, 0.5, 3.0].choose(&mut run.world.rng).expect("three");
-        let time = lease.mul_f64(run.world.rng.random_range(0.0..longest));
-        run.world.run(time);
-        run.disturb();
-    }
-    let world = &mut run.world;
-    (world.net, _) = (Network::default(), world.heal());
-    // Newcomers whose seeds have all ended are a cluster of their own.
-    world.start("bridge", &world.members(), |_| ());
-    let is_led = world.run_until(60 * SECOND, 100 * MS, |w| !w.leaders(NAME).is_empty());
-    check(world)?;
-    is_led.then_some(world.leases.terms).ok_or_else(|| "nobody leads after the faults".to_owned())
-}
-
-fn random_faults(seeds: Range<u64>) {
-    let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
-    let seeds = seeds_in(seeds.start..end);
-    let outcome = pool::seeds(seeds.start, seeds.end - seeds.start, 8, None, under_random_faults);
-    outcome.failures.iter().for_each(|failure| println!("seed {}: {}", failure.seed, failure.why));
-    assert!(outcome.failures.is_empty(), "SIM_SEED repeats one of the seeds above");
-    let (runs, terms) =
-        (outcome.done.len() as u64, outcome.done.iter().map(|(_, n)| n).sum::<u64>());
-    println!("{runs} runs, {terms} terms");
-    assert!(runs == 1 || terms > 2 * runs, "the faults end too few terms");
-}
-
-#[test]
-fn no_two_leases_overlap_under_random_faults() {
-    random_faults(0..300);
-}
-
-#[test]
-#[ignore = "slow"]
-fn no_two_leases_overlap_at_further_seeds() {
-    random_faults(300..10_000);
 }

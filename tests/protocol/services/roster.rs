@@ -1,16 +1,13 @@
 //! The roster: who stays after a partition, a crash or a restart.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 use std::time::Duration;
 
 use cluster_gossip::RosterRule;
 use cluster_gossip::config::settings::Settings;
 use gossip_sim::checks::roster::{Host, Hosts, KEY};
-use gossip_sim::run::{MS, SECOND, must, seeds, seeds_in, variable};
-use gossip_sim::world::{Latency, Network, Start, World, pool};
-use rand::Rng;
-use rand::seq::IndexedRandom;
+use gossip_sim::run::{MS, SECOND, must, seeds};
+use gossip_sim::world::{Network, Start, World};
 
 struct Cluster {
     seed: u64,
@@ -204,6 +201,27 @@ fn rosters_that_were_founded_apart_merge_without_a_drop() {
 }
 
 #[test]
+fn observer_that_has_dropped_a_voter_for_a_second_roster_is_excluded_at_the_merge() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 2, RosterRule::Majority);
+        let seeds = ["seeds.test:4000".to_owned()].to_vec();
+        let addresses = [0, 1, 3].map(crate::helpers::address_of).to_vec();
+        cluster.world.dns.set("seeds.test", addresses);
+        let client = cluster.join(&[], |s| (s.observer, s.seeds) = (true, seeds));
+        cluster.run(2 * SECOND);
+        let founder = cluster.join(&[], |_| ());
+        cluster.world.partition(&[client, founder]);
+        cluster.run(70 * SECOND);
+        assert_eq!(cluster.list(client), [founder], "seed {seed}");
+        cluster.world.heal();
+        let bridge = cluster.join(&[0, founder], |_| ());
+        cluster.run(40 * SECOND);
+        cluster.assert_excluded(client, "two rosters have merged");
+        assert_eq!(cluster.members(), [0, 1, founder, bridge], "seed {seed}");
+    }
+}
+
+#[test]
 fn too_few_founders_found_no_second_roster() {
     for seed in seeds(3) {
         let mut cluster = Cluster::new(seed, 0, RosterRule::Majority);
@@ -334,80 +352,4 @@ fn node_without_a_roster_key_publishes_nothing_for_one() {
         let entries = world.nodes[guest].store.get(world.now, None, key, false);
         assert_eq!(entries.iter().map(|e| e.member()).collect::<BTreeSet<_>>(), ["m000"].into());
     }
-}
-
-/// Draws one fault, or ends the cuts.
-fn disturb(cluster: &mut Cluster) {
-    let world = &mut cluster.world;
-    let running: Vec<usize> =
-        (0..world.nodes.len()).filter(|n| world.nodes[*n].running()).collect();
-    let members: Vec<usize> =
-        running.iter().copied().filter(|n| !world.nodes[*n].settings.observer).collect();
-    let Some(&node) = members.choose(&mut world.rng) else { return };
-    let side: Vec<usize> = running.iter().copied().filter(|_| world.rng.random_bool(0.3)).collect();
-    match world.rng.random_range(0..16) {
-        0..3 => world.partition(&side),
-        3 => running.iter().for_each(|to| side.iter().for_each(|n| world.cuts.one_way(*n, *to))),
-        4 => running.iter().for_each(|from| world.cuts.one_way(*from, node)),
-        5 => side.iter().for_each(|to| world.cuts.one_way(node, *to)),
-        6..8 => world.heal(),
-        8 => world.kill(node),
-        9 => world.lose_host(node),
-        10 => world.leave(node),
-        11 => {
-            let time = MS * world.rng.random_range(100..25_000);
-            world.pause(node, time);
-        }
-        12 => _ = cluster.restart(node, &members),
-        _ => (0..world.rng.random_range(1..4)).for_each(|_| _ = cluster.join(&[node], |_| ())),
-    }
-}
-
-/// Returns how many members run at the end, and how many were excluded.
-fn under_random_faults(seed: u64) -> Result<(usize, usize), String> {
-    let rule = if seed % 4 == 3 { RosterRule::Strict } else { RosterRule::Majority };
-    let mut cluster = Cluster::new(seed, 2 + (seed % 7) as usize, rule);
-    // A slow network lets faults fall into decisions.
-    let latency = Latency::exponential(MS, MS * cluster.world.rng.random_range(1..60));
-    cluster.world.net = Network { latency, loss: 0.03, ..Network::default() };
-    for _ in 0..10 {
-        disturb(&mut cluster);
-        let longest = *[300, 3_000, 20_000].choose(&mut cluster.world.rng).unwrap();
-        let time = MS * cluster.world.rng.random_range(0..longest);
-        cluster.hosts.run(&mut cluster.world, time)?;
-        cluster.hosts.check_drops()?;
-    }
-    cluster.world.heal();
-    cluster.hosts.run(&mut cluster.world, 75 * SECOND)?;
-    cluster.hosts.check_drops()?;
-    // Newcomers that have met only each other are a cluster of their own.
-    let members = cluster.world.members();
-    cluster.join(&members, |_| ());
-    cluster.hosts.run(&mut cluster.world, 45 * SECOND)?;
-    cluster.hosts.check_drops()?;
-    let excluded = cluster.hosts.0.values().filter(|host| host.exclusion.is_some()).count();
-    Ok((cluster.hosts.at_rest(&cluster.world)?.len() - 1, excluded))
-}
-
-fn random_faults(seeds: Range<u64>) {
-    let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
-    let seeds = seeds_in(seeds.start..end);
-    let outcome = pool::seeds(seeds.start, seeds.end - seeds.start, 8, None, under_random_faults);
-    outcome.failures.iter().for_each(|failure| println!("seed {}: {}", failure.seed, failure.why));
-    assert!(outcome.failures.is_empty(), "SIM_SEED repeats one of the seeds above");
-    let survived = outcome.done.iter().filter(|(_, (members, _))| *members > 0).count();
-    let excluded: usize = outcome.done.iter().map(|(_, (_, excluded))| excluded).sum();
-    println!("{} runs, {survived} with survivors, {excluded} exclusions", outcome.done.len());
-    assert!(outcome.done.len() == 1 || survived > 0 && excluded > 0);
-}
-
-#[test]
-fn no_two_members_drop_each_other_under_random_faults() {
-    random_faults(0..60);
-}
-
-#[test]
-#[ignore = "slow"]
-fn no_two_members_drop_each_other_at_further_seeds() {
-    random_faults(60..3000);
 }

@@ -1,15 +1,10 @@
 //! Shared values: the last writer wins, and a value stays when its writer is gone.
 
-use std::ops::Range;
-use std::time::Duration;
-
 use cluster_gossip::ErrorKind;
 use cluster_gossip::model::MemberStatus;
 use gossip_sim::checks::shared::{Sharers, carriers, read, write};
-use gossip_sim::run::{MS, SECOND, at_rest, cluster, must, seeds, seeds_in, status, variable};
-use gossip_sim::world::{Latency, Network, Start, World, pool};
-use rand::Rng;
-use rand::seq::IndexedRandom;
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, must, seeds, status};
+use gossip_sim::world::{Network, Start, World};
 
 fn share(world: &mut World, node: usize, key: &str, value: &str) {
     write(world, node, key, Some((value.as_bytes(), None))).unwrap();
@@ -306,108 +301,4 @@ fn many_values_have_a_carrier_soon_after_a_death_and_then_cost_nothing() {
     world.leave(4);
     world.run(SECOND);
     assert!((0..10_000).all(|n| carriers(&world, 0, &format!("k{n}")) == 1));
-}
-
-/// Draws a write, a cut or a pause.
-fn disturb(world: &mut World) {
-    let members = world.members();
-    let node = *members.choose(&mut world.rng).expect("each ended member is replaced");
-    let (key, value) =
-        (format!("k{}", world.rng.random_range(0..8)), world.now.as_micros().to_le_bytes());
-    let time = MS * world.rng.random_range(100..6000);
-    let side: Vec<usize> = members.iter().copied().filter(|_| world.rng.random_bool(0.3)).collect();
-    match world.rng.random_range(0..12) {
-        0 => world.partition(&side),
-        1 => side.iter().for_each(|to| world.cuts.one_way(node, *to)),
-        2..5 => world.heal(),
-        5 => world.pause(node, time),
-        _ if world.is_paused(node) => {}
-        6 => drop(write(world, node, &key, None)),
-        7 => drop(write(world, node, &key, Some((&value, Some(time))))),
-        _ => drop(write(world, node, &key, Some((&value, None)))),
-    }
-}
-
-/// Replaces the oldest member as a rolling update does: it ends when its successor is synced.
-fn replace_oldest(world: &mut World) -> Result<(), String> {
-    let (members, number) = (world.members(), world.nodes.len());
-    let seeds = members.iter().map(|n| world.nodes[*n].address.to_string()).collect();
-    let (id, back_ms) = (format!("m{number}"), world.rng.random_range(0..5000));
-    world.cuts.put(number, world.cuts.side(members[0]));
-    world.spawn(Start { id, seeds, back_ms, address: None }, |_| ());
-    let is_synced = |world: &World| world.nodes[number].store.is_synced();
-    if !world.run_until(10 * SECOND, 20 * MS, is_synced) {
-        world.heal();
-        world.run_until(120 * SECOND, 20 * MS, is_synced).then_some(()).ok_or("never synced")?;
-    }
-    match world.rng.random_range(0..4) {
-        0 => world.kill(members[0]),
-        1 => world.lose_host(members[0]),
-        _ if world.is_paused(members[0]) => world.kill(members[0]),
-        _ => world.leave(members[0]),
-    }
-    Ok(())
-}
-
-fn rolling_update(seed: u64, count: usize, rounds: usize) -> Result<u64, String> {
-    let (mut world, mut sharers) = (at_rest(seed, Network::default(), count), Sharers::default());
-    let latency = Latency::exponential(MS, MS * world.rng.random_range(1..30));
-    world.net = Network { latency, loss: 0.03, ..Network::default() };
-    for _ in 0..count * rounds {
-        // Some replacements follow each other at once.
-        for _ in 0..world.rng.random_range(0..3) * 2 {
-            disturb(&mut world);
-            let time = Duration::from_millis(world.rng.random_range(0..800));
-            world.run(time);
-            sharers.look(&world)?;
-        }
-        replace_oldest(&mut world)?;
-    }
-    world.heal();
-    // A side whose members have never met the others is a cluster of its own.
-    join(&mut world, "bridge", 0);
-    world.run(7 * SECOND);
-    let mut result = Ok(());
-    for _ in 0..20 {
-        world.run(5 * SECOND);
-        sharers.look(&world)?;
-        result = sharers.at_rest(&world);
-        if result.is_ok() {
-            break;
-        }
-    }
-    result.and(world.violations.first().cloned().map_or(Ok(world.sum("shared_inherited")), Err))
-}
-
-fn rolling_updates(seeds: Range<u64>, size: fn(u64) -> (usize, usize)) {
-    let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
-    let seeds = seeds_in(seeds.start..end);
-    let run = |seed| rolling_update(seed, size(seed).0, size(seed).1);
-    let outcome = pool::seeds(seeds.start, seeds.end - seeds.start, 8, None, run);
-    outcome.failures.iter().for_each(|failure| println!("seed {}: {}", failure.seed, failure.why));
-    assert!(outcome.failures.is_empty(), "SIM_SEED repeats one of the seeds above");
-    let inherited: u64 = outcome.done.iter().map(|(_, count)| count).sum();
-    println!("{} runs, {inherited} values inherited", outcome.done.len());
-    assert!(outcome.done.len() == 1 || inherited > 0);
-}
-
-fn small(seed: u64) -> (usize, usize) {
-    (2 + seed as usize % 4, 2)
-}
-
-#[test]
-fn no_value_is_lost_or_revived_in_a_rolling_update() {
-    rolling_updates(0..100, small);
-}
-
-#[test]
-#[ignore = "slow"]
-fn no_value_is_lost_or_revived_at_further_seeds() {
-    rolling_updates(100..10_000, small);
-}
-
-#[test]
-#[ignore = "slow"]
-fn no_value_is_lost_when_twenty_members_are_replaced_five_times() {
-    rolling_updates(0..20, |_| (20, 5));
 }

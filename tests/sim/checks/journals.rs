@@ -16,6 +16,10 @@ use crate::world::World;
 /// Key of the journals that the tests write.
 pub const JOURNAL: &str = "journal";
 
+/// Number of entries that the adversary's journals keep. Few, so that entries are cut off during a
+/// wait.
+pub const KEEP: usize = 4;
+
 /// A host that follows the journals of all members. [`World::append`] numbers the entries of each
 /// life from 1.
 pub struct Follower {

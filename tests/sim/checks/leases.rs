@@ -7,6 +7,9 @@ use cluster_gossip::time::Time;
 
 use crate::world::seconds;
 
+/// The names of the elections in adversarial runs.
+pub const ELECTIONS: [&str; 2] = ["cron", "cache"];
+
 /// What a host was told: it leads in a term until a time of the world.
 #[derive(Clone, Copy, Debug)]
 pub struct Promise {

@@ -3,9 +3,11 @@
 
 pub mod aftermath;
 pub mod agreement;
+pub mod backwards;
 pub mod bans;
 pub mod consensus;
 pub mod coverage;
+pub mod durability;
 pub mod events;
 pub mod journals;
 pub mod leases;
@@ -30,7 +32,7 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
-use cluster_gossip::model::keys::journal_slot;
+use cluster_gossip::model::keys::{journal_slot, lead_key};
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
@@ -271,13 +273,25 @@ pub fn sizes(world: &World) -> Result<(), String> {
         let hosts = |nonce: LifeId| {
             let entries = world.oracle.keys(nonce).filter_map(|key| node.store.entry(key, nonce));
             let slot = |slot| node.store.entry(&journal_slot(journals::JOURNAL, slot), nonce);
+            // The journal of a member that has departed may have gaps.
+
+            let candidacy = |name| node.store.entry(&lead_key(name), nonce);
             entries
-                .chain((0..).map_while(slot))
+                .chain(leases::ELECTIONS.into_iter().filter_map(candidacy))
+                .chain((0..journals::KEEP).filter_map(slot))
+                .chain((journals::KEEP..).map_while(slot))
                 .filter(|e| !e.head().deleted)
                 .fold((0, 0), |(keys, bytes), e| (keys + 1, bytes + e.size()))
         };
         same_size(&node.id, "of its own", hosts(node.nonce), node.store.own_size())?;
-        let all = node.store.members.list(true).iter().fold((0, 0), |sum: (usize, usize), m| {
+        let keys = node.store.shared_keys();
+        // Copies of removed members that are kept for their journals do not count.
+        let listed = node.store.members.list(true);
+        let is_listed = |life: LifeId| listed.iter().any(|member| member.life.nonce == life);
+        let copies = keys.iter().flat_map(|key| node.store.shared_copies(key));
+        let copies = copies.filter(|copy| is_listed(copy.head().life.nonce));
+        let shared = copies.fold((0, 0), |(keys, bytes), copy| (keys + 1, bytes + copy.size()));
+        let all = listed.iter().fold(shared, |sum: (usize, usize), m| {
             let (hosts, library) = (hosts(m.life.nonce), node.store.reserved_size(m.life.nonce));
             (sum.0 + hosts.0 + library.0, sum.1 + hosts.1 + library.1)
         });

@@ -37,11 +37,18 @@ pub struct Oracle {
     /// Whether limits differ between members. A member that refuses a new value drops the former
     /// value of the key too.
     pub limits_differ: bool,
+    /// The longest pause that [`UNDER_WAY`] does not cover.
+    long_pause: Duration,
 }
 
 impl Oracle {
     pub fn born(&mut self, nonce: LifeId, id: &str, node: usize) {
         self.lives.insert(nonce, Written { id: id.to_owned(), node, keys: HashMap::new() });
+    }
+
+    /// Notes a long pause of a process, for which packets may wait in its socket.
+    pub fn note_pause(&mut self, pause: Duration) {
+        self.long_pause = self.long_pause.max(pause);
     }
 
     pub fn wrote(
@@ -113,7 +120,7 @@ impl Oracle {
             return Ok(());
         };
         let off = |a: Time, b: Time| a.since(b).max(b.since(a));
-        if off(head.written(), write.at) > UNDER_WAY {
+        if off(head.written(), write.at) > UNDER_WAY + self.long_pause {
             return Err(format!(
                 "{:?} was written {:?} away from when its owner says",
                 entry.key(),
@@ -121,7 +128,7 @@ impl Oracle {
             ));
         }
         if (head.expires == Time::NEVER) != (write.expires == Time::NEVER)
-            || off(head.expires, write.expires) > UNDER_WAY
+            || off(head.expires, write.expires) > UNDER_WAY + self.long_pause
         {
             return Err(format!("{:?} ends at another time than at its owner", entry.key()));
         }

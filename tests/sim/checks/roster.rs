@@ -23,6 +23,10 @@ pub struct Host {
     pub exclusion: Option<(Time, String)>,
     /// When the process ended, or began to leave.
     ended: Option<Time>,
+    /// Version of the last list.
+    version: u64,
+    /// It was banned, or its id was taken, while it ran. Others then drop it without a majority.
+    is_deposed: bool,
 }
 
 impl Host {
@@ -54,9 +58,14 @@ impl Hosts {
             settings.roster_key = KEY.to_owned();
             change(settings);
         });
+        self.apply(world, node);
+        node
+    }
+
+    /// Lets a new process with the setting `roster_key` apply.
+    pub fn apply(&mut self, world: &mut World, node: usize) {
         world.set(node, KEY, b"", None);
         self.0.insert(node, Host::default());
-        node
     }
 
     /// Runs the world. Hosts read their lists, and leave when they are excluded.
@@ -64,29 +73,53 @@ impl Hosts {
         let end = world.now + time;
         while world.now < end {
             world.run(20 * MS);
-            for (&node, host) in &mut self.0 {
-                if !world.nodes[node].running() || world.nodes[node].leaving {
-                    host.ended.get_or_insert(world.now);
+            self.poll(world)?;
+        }
+        Ok(())
+    }
+
+    /// Lets each host read its list once. Returns how many are excluded and begin to leave.
+    pub fn poll(&mut self, world: &mut World) -> Result<usize, String> {
+        let mut excluded = 0;
+        for (&node, host) in self.0.iter_mut().filter(|(_, host)| host.ended.is_none()) {
+            if !world.nodes[node].running() || world.nodes[node].leaving {
+                host.ended = Some(world.now);
+                continue;
+            }
+            let store = &world.nodes[node].store;
+            if world.is_paused(node) || store.roster_version().is_ok_and(|v| v == host.version) {
+                continue;
+            }
+            match store.roster(world.now) {
+                Ok((version, views)) => {
+                    host.version = version;
+                    let lives = views.iter().map(|view| view.entry.head().life.nonce);
+                    let list = lives.filter_map(|life| world.oracle.node(life)).collect();
+                    host.read(world.now, list).map_err(|why| format!("{why} at {node}"))?;
                 }
-                if host.ended.is_some() || world.is_paused(node) {
-                    continue;
-                }
-                match world.nodes[node].store.roster(world.now) {
-                    Ok((0, _)) => {}
-                    Ok((_, views)) => {
-                        let lives = views.iter().map(|view| view.entry.head().life.nonce);
-                        let number = |life| world.nodes.iter().position(|n| n.nonce == life);
-                        host.read(world.now, lives.filter_map(number).collect())?;
-                    }
-                    Err(error) => {
-                        host.exclusion = Some((world.now, error.message().to_owned()));
-                        host.ended = Some(world.now);
-                        world.leave(node);
-                    }
+                Err(error) => {
+                    host.exclusion = Some((world.now, error.message().to_owned()));
+                    host.ended = Some(world.now);
+                    world.leave(node);
+                    excluded += 1;
                 }
             }
         }
-        Ok(())
+        Ok(excluded)
+    }
+
+    /// Notes that the running processes with this id are banned, or get a successor.
+    pub fn depose(&mut self, world: &World, id: &str) {
+        for (node, host) in &mut self.0 {
+            host.is_deposed |= world.nodes[*node].running() && world.nodes[*node].id == id;
+        }
+    }
+
+    /// Whether a host had dropped a deposed process by `time`. The guarantee assumes that a voter
+    /// which counts as ended takes no part any more.
+    fn has_dropped_deposed(&self, node: usize, time: Time) -> bool {
+        let is_deposed = |other: &usize| self.0.get(other).is_some_and(|host| host.is_deposed);
+        self.0[&node].dropped.iter().any(|(other, at)| *at <= time && is_deposed(other))
     }
 
     /// Checks that no process has dropped another that had dropped it and still took part.
@@ -96,6 +129,7 @@ impl Hosts {
                 let second = self.0.get(b).and_then(|other| other.dropped.get(a));
                 if let Some(second) = second.filter(|second| first <= second)
                     && host.ended.is_none_or(|ended| *second < ended)
+                    && ![a, b].into_iter().any(|n| self.has_dropped_deposed(*n, *second))
                 {
                     return Err(format!(
                         "roster: {a} has dropped {b} at {first:?}, and {b} has dropped {a} at \

@@ -112,6 +112,11 @@ impl Sharers {
                 reader.note(&key, rank(&version)).map_err(|why| format!("{why} (at {node})"))?;
                 held.entry(key).or_default().push(rank(&version));
             }
+            let is_lost =
+                |(key, rank): &(&String, &Rank)| !rank.2 && store.shared_version(key).is_none();
+            if let Some((key, _)) = reader.ranks.iter().find(is_lost) {
+                return Err(format!("lost: {node} no longer has any version of {key:?}"));
+            }
             reader.take_events(world)?;
         }
         for (key, mut ranks) in held {
@@ -122,6 +127,15 @@ impl Sharers {
             }
         }
         Ok(())
+    }
+
+    /// Stops expecting the settled versions whose holders have all ended.
+    pub fn forget_lost(&mut self, world: &World) {
+        let members = world.members();
+        self.settled.retain(|key, settled| {
+            let held = |node: &usize| world.nodes[*node].store.shared_version(key);
+            members.iter().filter_map(held).any(|version| rank(&version) >= *settled)
+        });
     }
 
     /// Checks, after all faults, that all hosts read the same, that no settled version is lost, and

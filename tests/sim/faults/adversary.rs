@@ -12,7 +12,8 @@ use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 
 use super::inject::Undo;
-use super::{Fault, MASS_FAULTS, USUAL_FAULTS, small};
+use super::workloads::Workloads;
+use super::{Fault, MASS_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS, Workload, small};
 use crate::checks::coverage::Coverage;
 use crate::checks::membership::{self, Bounds, Flaps};
 use crate::checks::observing::{self, Observing};
@@ -25,7 +26,7 @@ pub(super) const PAUSE_MAX: Duration = Duration::from_secs(12);
 /// Key on which each process has a consensus check.
 pub(super) const VOTE: &str = "vote";
 /// Time to agree after the last fault. Members contact seeds every 30 s (± 30 %).
-const AGREE_WITHIN: Duration = Duration::from_secs(300);
+pub(super) const AGREE_WITHIN: Duration = Duration::from_secs(300);
 /// Settings of every run. Graces are short, so that members collect tombstones and departed members
 /// within a run. The packet sizes of Ethernet, IPv6 and the smallest networks meet in one cluster.
 const SETTINGS: &[(&str, &str)] =
@@ -49,6 +50,8 @@ pub struct Adversary {
     pub regions: Option<String>,
     /// The seed draws [small thresholds](small::tuning), with which few members act like many.
     pub small: bool,
+    /// What applications do besides writing their own entries.
+    pub workloads: Vec<Workload>,
 }
 
 impl Default for Adversary {
@@ -62,17 +65,23 @@ impl Default for Adversary {
             invariants: false,
             regions: None,
             small: false,
+            workloads: Vec::new(),
         }
     }
 }
 
 impl std::fmt::Display for Adversary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Adversary { members, time, faults, only, settings, invariants, regions, small } = self;
+        let Adversary { members, time, faults, only, settings, invariants, regions, small, .. } =
+            self;
         write!(f, "--members {members} --time {} --faults {faults}", time.as_secs_f64())?;
         if !only.is_empty() {
             let names: Vec<String> = only.iter().map(|fault| format!("{fault:?}")).collect();
             write!(f, " --only {}", names.join(","))?;
+        }
+        if !self.workloads.is_empty() {
+            let names: Vec<String> = self.workloads.iter().map(|one| format!("{one:?}")).collect();
+            write!(f, " --workloads {}", names.join(","))?;
         }
         settings.iter().try_for_each(|(name, value)| write!(f, " --set '{name}={value}'"))?;
         regions.iter().try_for_each(|regions| write!(f, " --regions {regions}"))?;
@@ -89,11 +98,17 @@ impl Adversary {
 
     /// The kinds of fault that a run draws from.
     pub fn kinds(&self) -> Vec<Fault> {
-        match self.only[..] {
-            [] if self.small => [USUAL_FAULTS, MASS_FAULTS].concat(),
-            [] => USUAL_FAULTS.to_vec(),
-            _ => self.only.clone(),
+        if !self.only.is_empty() {
+            return self.only.clone();
         }
+        let mut kinds = USUAL_FAULTS.to_vec();
+        if self.small {
+            kinds.extend(MASS_FAULTS);
+        }
+        if !self.workloads.is_empty() {
+            kinds.extend([WORKLOAD_FAULTS, OPERATIONS].concat());
+        }
+        kinds
     }
 
     /// Whether a run may have this kind of fault.
@@ -139,6 +154,8 @@ pub struct Report {
     /// Virtual time from the end of the faults until all members agreed.
     pub agreed_after: Duration,
     pub trace: u64,
+    /// Number of members that the roster has excluded.
+    pub exclusions: usize,
     pub coverage: Coverage,
 }
 
@@ -162,6 +179,7 @@ pub(super) struct Run<'a> {
     pub(super) calm: Network,
     /// All members were replaced at once.
     pub(super) is_replaced: bool,
+    pub(super) workloads: Workloads,
     report: Report,
     flaps: Flaps,
     observing: Observing,
@@ -186,6 +204,7 @@ impl Run<'_> {
         }
         Run {
             how,
+            workloads: Workloads::new(&mut world, how),
             world,
             undo: Vec::new(),
             step: 0,
@@ -205,7 +224,7 @@ impl Run<'_> {
             self.join();
         }
         self.name();
-        self.world.run(2 * SECOND);
+        self.advance(2 * SECOND);
         let until = self.world.now + self.how.time;
         // Faults that remove members stop at half of the members. A run of only such faults never
         // reaches its count, so it ends after twice its time.
@@ -228,7 +247,7 @@ impl Run<'_> {
 
     /// Ends all faults. Members must agree about bans, and about everything after the bans are
     /// lifted.
-    fn rest(mut self) -> Result<Report, String> {
+    fn recover(&mut self) -> Result<(), String> {
         for (_, undo) in std::mem::take(&mut self.undo) {
             self.undo(undo);
         }
@@ -236,10 +255,14 @@ impl Run<'_> {
         self.world.heal();
         self.world.net = Network::default();
         self.name();
+        while self.how.kinds().contains(&Fault::LongPause) && self.has_paused() {
+            self.advance(500 * MS);
+        }
+        self.finish_bans()?;
         let start = self.world.now;
         let (mut lifted, mut agreed) = (false, false);
         while !agreed && self.world.now.since(start) < AGREE_WITHIN {
-            self.world.run(500 * MS);
+            self.advance(500 * MS);
             self.bury();
             if self.step > 0 {
                 self.finish_step();
@@ -261,6 +284,17 @@ impl Run<'_> {
             return Err(format!("{why} ({AGREE_WITHIN:.0?} after the last fault)"));
         }
         self.report.agreed_after = self.world.now.since(start);
+        self.finish_workloads()
+    }
+
+    fn has_paused(&self) -> bool {
+        (0..self.world.nodes.len())
+            .any(|n| self.world.nodes[n].running() && self.world.is_paused(n))
+    }
+
+    /// Lets the cluster recover, and runs the checks for a cluster at rest.
+    fn rest(mut self) -> Result<Report, String> {
+        self.recover()?;
         // A stopped process may agree by chance. Wait until all processes run.
         self.world
             .run_until(PAUSE_MAX, 100 * MS, |w| w.members().into_iter().all(|n| !w.is_paused(n)));
@@ -295,6 +329,7 @@ impl Run<'_> {
         self.report.processes = self.world.nodes.len();
         self.report.events = self.world.nodes.iter().map(|n| n.subscriber.events).sum();
         self.report.datagrams = self.world.traffic.datagrams;
+        self.report.exclusions = self.workloads.exclusions;
         self.report.trace = self.world.trace;
         self.report.coverage = Coverage::of(&self.world);
         Ok(self.report)
@@ -372,6 +407,7 @@ impl Run<'_> {
         if drawn.is_multiple_of(10) && !has_lies {
             checks::offsets(&self.world, &[n], false)?;
         }
+        self.check_workloads()?;
         self.observing.look(&self.world)?;
         membership::flaps(&mut self.world, &mut self.flaps)?;
         if self.undo.is_empty() {
@@ -407,13 +443,17 @@ impl Run<'_> {
                 let byte: u8 = self.world.rng.random();
                 self.world.set(node, &key, &vec![byte; size], ttl);
             }
-            self.world.run(pause / writes);
+            self.write_data(node);
+            self.advance(pause / writes);
             self.end_faults();
         }
     }
 
     /// Returns a random member.
     pub(super) fn any(&mut self) -> usize {
+        if let Some(leader) = self.draw_leader() {
+            return leader;
+        }
         let members = self.world.members();
         members[self.world.rng.random_range(0..members.len())]
     }

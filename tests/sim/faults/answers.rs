@@ -42,7 +42,7 @@ impl Run<'_> {
         for (key, size) in [("over", 10), ("over", 30_000), ("after", 10)] {
             self.world.set(n, key, &vec![byte; size], None);
             let pause = MS / 10 * self.world.rng.random_range(0..3);
-            self.world.run(pause);
+            self.advance(pause);
         }
     }
 
@@ -52,7 +52,7 @@ impl Run<'_> {
         for n in self.world.members() {
             self.world.set(n, VOTE, if n == dissenter { b"no" } else { &value }, None);
         }
-        self.world.run(500 * MS);
+        self.advance(500 * MS);
         // Otherwise the new process is there before the former one ends.
         if self.world.rng.random_bool(0.5) {
             let is_host_lost = self.world.rng.random_bool(0.5);
@@ -60,7 +60,7 @@ impl Run<'_> {
         }
         self.world.disturb(dissenter);
         self.again(dissenter, false, 0);
-        self.world.run(500 * MS);
+        self.advance(500 * MS);
         if self.world.rng.random_bool(0.5) {
             for n in self.world.members() {
                 self.world.set(n, VOTE, &value, None);
@@ -78,7 +78,7 @@ impl Run<'_> {
         let [is_host_lost, keeps_ids] = [0.5, 0.25].map(|p| self.world.rng.random_bool(p));
         former.iter().for_each(|n| self.end(*n, is_host_lost));
         let pause = MS * self.world.rng.random_range(1..3000);
-        self.world.run(pause);
+        self.advance(pause);
         let mut ids = std::collections::BTreeSet::new();
         for n in former {
             if keeps_ids && ids.insert(self.world.nodes[n].id.clone()) {

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::{Family, NodeState, SealMode};
 use rand::Rng;
 
@@ -29,6 +28,9 @@ pub(super) enum Undo {
     Names,
     /// Any member lifts the bans of an id.
     Unban(String),
+    SlowLink,
+    /// Starts members until the cluster has its original size.
+    Replenish,
 }
 
 /// Minimum number of members with both IP versions. The others reach each other through them.
@@ -85,7 +87,12 @@ impl Run<'_> {
 
     /// Starts a process with a new id.
     pub(super) fn join(&mut self) -> usize {
-        self.join_with(Family::Dual, Start::default())
+        self.join_from(Start::default())
+    }
+
+    /// Starts a member. It gets the usual seeds in addition to those in `start`.
+    pub(super) fn join_from(&mut self, start: Start) -> usize {
+        self.join_with(Family::Dual, start)
     }
 
     /// Starts an observer whose host has the IP versions of all members.
@@ -100,7 +107,7 @@ impl Run<'_> {
             start.id = format!("m{}", self.born);
             self.born += 1;
         }
-        start.seeds = vec!["seeds.test:4000".to_owned()];
+        start.seeds.push("seeds.test:4000".to_owned());
         let members = self.world.members();
         if !members.is_empty() {
             let first = self.connecting().next().unwrap_or(members[0]);
@@ -114,7 +121,7 @@ impl Run<'_> {
         if self.step > 0 {
             roll_out::adopt(&mut drawn, self.step);
         }
-        self.world.spawn(start, |s| *s = Settings { seeds: std::mem::take(&mut s.seeds), ..drawn })
+        self.spawn(start, drawn)
     }
 
     /// Starts a member whose host has these IP versions.
@@ -136,7 +143,7 @@ impl Run<'_> {
     }
 
     /// Schedules the end of a fault, in `from` to `to` milliseconds.
-    fn later(&mut self, from: u64, to: u64, undo: Undo) {
+    pub(super) fn later(&mut self, from: u64, to: u64, undo: Undo) {
         let d = MS
             * u32::try_from(self.world.rng.random_range(from..to)).expect("a few minutes at most");
         self.undo.push((self.world.now + d, undo));
@@ -172,11 +179,15 @@ impl Run<'_> {
                 self.world.nodes[n].datagram_max = usize::MAX;
                 self.world.disturb(n);
             }
-            Undo::Network => {
+            Undo::Network | Undo::SlowLink => {
                 self.world.net = self.calm.clone();
                 self.world.disturb_all();
             }
             Undo::Names => self.name(),
+            Undo::Replenish => {
+                (self.world.members().len()..self.how.members).for_each(|_| _ = self.join());
+                self.update_name();
+            }
             Undo::Unban(id) => self.unban(id),
         }
     }
@@ -212,6 +223,7 @@ impl Run<'_> {
             back_ms,
             ..Start::default()
         };
+        self.depose(&start.id);
         self.join_with(versions, start);
     }
 
@@ -243,6 +255,18 @@ impl Run<'_> {
             Fault::Observe | Fault::Overwrite | Fault::RestartDissenter | Fault::ReplaceAll => {
                 self.test_answers(fault)
             }
+            Fault::Resign
+            | Fault::CutLink
+            | Fault::OneWaySplit
+            | Fault::LongPause
+            | Fault::Outage => self.strike_workloads(fault),
+            Fault::Rollout
+            | Fault::Reload
+            | Fault::ScaleUp
+            | Fault::ScaleDown
+            | Fault::CleanExit
+            | Fault::FullRestart
+            | Fault::SlowLink => self.operate(fault),
             Fault::Lie => self.lie(),
             Fault::Reseal => self.begin_step(),
             Fault::Partition
@@ -272,7 +296,7 @@ impl Run<'_> {
                 let host = self.draw(3) == 0;
                 self.end(n, host);
                 let gap = MS * self.world.rng.random_range(1..3000);
-                self.world.run(gap);
+                self.advance(gap);
                 let back = if fault == Fault::RestartClockBack { 3_600_000 } else { 0 };
                 let same = self.draw(2) == 0;
                 self.again(n, same, back);
@@ -298,7 +322,7 @@ impl Run<'_> {
             Fault::LeaveWhileJoining => {
                 let newcomer = self.join();
                 let joins_for = MS / 10 * self.world.rng.random_range(0..300);
-                self.world.run(joins_for);
+                self.advance(joins_for);
                 self.world.leave(newcomer);
             }
             Fault::Join | Fault::OneVersion => {
@@ -429,7 +453,7 @@ impl Run<'_> {
                 let n = self.any();
                 for i in 0..100u8 {
                     self.world.set(n, "hot", &[i; 50], None);
-                    self.world.run(MS / 10);
+                    self.advance(MS / 10);
                 }
             }
             Fault::ManyKeys => {
@@ -457,6 +481,7 @@ impl Run<'_> {
                     return false;
                 }
                 bans::ban(&mut self.world, by, &id);
+                self.depose(&id);
                 self.later(500, 30_000, Undo::Unban(id));
             }
             _ => unreachable!("{fault:?} is of another group"),

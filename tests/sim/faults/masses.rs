@@ -5,7 +5,7 @@ use rand::seq::SliceRandom;
 
 use super::adversary::Run;
 use super::inject::Undo;
-use super::{Fault, MASS_FAULTS};
+use super::{Fault, MASS_FAULTS, OPERATIONS};
 use crate::run::{MS, SECOND};
 
 impl Run<'_> {
@@ -26,7 +26,8 @@ impl Run<'_> {
     fn interfere(&mut self) {
         let kinds = self.how.kinds();
         let other = kinds[self.draw(kinds.len())];
-        if !MASS_FAULTS.contains(&other) {
+        // An operation would wait for the end of the partition that `split` holds open.
+        if !MASS_FAULTS.contains(&other) && !OPERATIONS.contains(&other) {
             self.inject(other);
         }
     }
@@ -34,7 +35,7 @@ impl Run<'_> {
     /// Runs for a random time of up to `ms`.
     fn linger(&mut self, ms: u32) {
         let time = (MS * ms).mul_f64(self.world.rng.random());
-        self.world.run(time);
+        self.advance(time);
     }
 
     fn many_writers(&mut self) {
@@ -48,7 +49,7 @@ impl Run<'_> {
                 1 => _ = self.world.set(n, &key, &[i; 300], Some(SECOND)),
                 _ => _ = self.world.set(n, &key, &[i; 40], None),
             }
-            self.world.run(MS);
+            self.advance(MS);
         }
     }
 
@@ -86,7 +87,7 @@ impl Run<'_> {
         members.shuffle(&mut self.world.rng);
         self.world.partition(&members[..members.len() / 2]);
         // From about the first death to beyond `departed_grace`.
-        self.world.run(3 * SECOND);
+        self.advance(3 * SECOND);
         let longest = [10_000, 60_000][self.draw(2)];
         self.linger(longest / 2);
         self.interfere();

@@ -76,6 +76,11 @@ fn candidates(how: &Adversary) -> Vec<Adversary> {
             .into_iter()
             .map(|settings| Adversary { settings, ..how.clone() }),
     );
+    all.extend(
+        without_some(&how.workloads)
+            .into_iter()
+            .map(|workloads| Adversary { workloads, ..how.clone() }),
+    );
     if how.small {
         all.push(Adversary { small: false, only: how.kinds(), ..how.clone() });
     }

@@ -8,10 +8,15 @@ mod inject;
 pub mod lies;
 mod masses;
 pub mod minimize;
+mod operations;
 mod roll_out;
 pub mod script;
 pub mod small;
 pub mod swarm;
 mod waits;
+mod workloads;
 
-pub use fault::{FAULTS, Fault, MASS_FAULTS, USUAL_FAULTS};
+pub use fault::{
+    FAULTS, Fault, MASS_FAULTS, NAMED_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS,
+};
+pub use workloads::Workload;

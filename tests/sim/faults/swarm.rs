@@ -9,7 +9,7 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
 use super::adversary::Adversary;
-use super::{Fault, MASS_FAULTS, USUAL_FAULTS, small};
+use super::{Fault, MASS_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS, small};
 
 /// Settings and the values to draw from. All combinations are valid.
 const CHOICES: &[(&str, &[&str])] = &[
@@ -90,7 +90,27 @@ impl Adversary {
                 if drawn.small { (MASS_FAULTS, 0.75) } else { (&[Fault::ManyWriters][..], 0.5) };
             drawn.only.extend(kinds.iter().filter(|_| rng.random_bool(share)));
         }
+        if !self.workloads.is_empty() {
+            if self.only.is_empty() {
+                drawn.add_operations(&mut rng);
+            }
+            // Members are then removed while their values and bans are still being handed off.
+            if !given("departed_grace") && rng.random_bool(0.5) {
+                drawn.settings.push(("departed_grace".to_owned(), "3s".to_owned()));
+            }
+        }
         drawn.odd_sealed(seed)
+    }
+
+    /// Adds about half of the operations and of the faults for workloads. A quarter of the runs
+    /// have only operations, because those promise most on a healthy cluster.
+    fn add_operations(&mut self, rng: &mut SmallRng) {
+        if rng.random_bool(0.25) {
+            self.only = OPERATIONS.to_vec();
+        } else {
+            let kinds = WORKLOAD_FAULTS.iter().chain(OPERATIONS);
+            self.only.extend(kinds.filter(|_| rng.random_bool(0.5)));
+        }
     }
 
     /// Lets members seal at odd seeds. Runs of even seeds are those without this call.

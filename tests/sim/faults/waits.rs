@@ -7,14 +7,12 @@ use rand::Rng;
 
 use super::Fault;
 use super::adversary::Run;
+use crate::checks::journals::KEEP;
 use crate::checks::proofs::Written;
 use crate::run::{MS, SECOND};
 
 /// Time after which a host gives up.
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Number of entries that a journal keeps. Few, so that entries are cut off during a wait.
-const KEEP: usize = 4;
 
 impl Run<'_> {
     /// Now and then a host writes and waits for the proof.
@@ -42,7 +40,7 @@ impl Run<'_> {
         self.world.wait_held(node, written, holders);
         for _ in 0..during {
             self.write_once(node, key);
-            self.world.run(MS / 2);
+            self.advance(MS / 2);
         }
     }
 

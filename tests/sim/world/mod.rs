@@ -111,6 +111,10 @@ pub struct World {
     pub proofs: checks::proofs::Proofs,
     /// What hosts were promised as leaders.
     pub leases: checks::leases::Leases,
+    /// Checks nodes as they report synced or finish leaving. `None` turns that off.
+    pub durability: Option<checks::durability::Durability>,
+    /// Entries that are checked after each step.
+    pub backwards: checks::backwards::Backwards,
     pub traffic: Traffic,
     /// Hash over the time of each event and the bytes of each packet. Equal seeds give equal
     /// hashes.
@@ -171,6 +175,8 @@ impl World {
             oracle: Oracle::default(),
             proofs: Default::default(),
             leases: Default::default(),
+            durability: None,
+            backwards: Default::default(),
             traffic: Traffic::default(),
             trace: 0,
             base: Settings::default(),
@@ -236,6 +242,9 @@ impl World {
         if let Err(why) = node.check_answers(&self.oracle, self.now) {
             self.violations.push(format!("{why} (at {}, {:.3} s)", node.id, seconds(self.now)));
         }
+        if let Err(why) = self.backwards.check(node) {
+            self.violations.push(format!("{why} (at {:.3} s)", seconds(self.now)));
+        }
         let limit = node.settings.max_packet;
         let ends = node.leaving && node.store.leave_result().is_some();
         for (to, segments, port, bytes) in out.packets.drain(..) {
@@ -265,6 +274,7 @@ impl World {
         let node = &mut self.nodes[number];
         node.orphans.extend(node.store.members.orphans.lives());
         checks::proofs::after_step(self, number);
+        checks::durability::after_step(self, number);
         if ends {
             self.kill(number);
         }
@@ -699,6 +709,9 @@ impl World {
     fn awake(&mut self, number: usize) {
         if self.nodes[number].asleep_until > self.now {
             return; // another fault made the pause longer
+        }
+        if let Some(key) = self.nodes[number].due_write.take() {
+            self.set(number, key, b"awake", None);
         }
         // After a pause, the late timer may fire before or after the process reads the waiting
         // packets.

@@ -119,6 +119,8 @@ pub struct SimNode {
     pub(super) asleep_until: Time,
     /// Time that the process needs for each packet.
     pub work: Duration,
+    /// The key that its application sets when the pause ends.
+    pub(super) due_write: Option<&'static str>,
     pub(super) inbox: VecDeque<SimEvent>,
     pub(super) inbox_bytes: usize,
     /// Time since which a slow process has left packets in its socket.
@@ -340,6 +342,7 @@ impl World {
             port_taken: false,
             asleep_until: START,
             work: Duration::ZERO,
+            due_write: None,
             inbox: VecDeque::new(),
             inbox_bytes: 0,
             backlog_since: None,
@@ -476,6 +479,11 @@ impl World {
             self.nodes[node].asleep_until = until;
             self.agenda.add(until, SimEvent::Awake { node });
         }
+    }
+
+    /// Lets the application of a paused process set a key as soon as it wakes.
+    pub fn write_on_waking(&mut self, node: usize, key: &'static str) {
+        self.nodes[node].due_write = Some(key);
     }
 
     pub fn is_paused(&self, node: usize) -> bool {

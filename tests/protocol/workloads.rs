@@ -1,0 +1,77 @@
+//! The adversary with applications that use elections, shared values, the roster and bans.
+
+use gossip_sim::faults::adversary::Adversary;
+use gossip_sim::faults::{Fault, OPERATIONS, Workload};
+use gossip_sim::run::SECOND;
+
+use crate::adversary::adversary;
+
+/// The runs of `make sim-workloads`. Odd seeds are encrypted.
+fn together(seed: u64) -> Adversary {
+    let (members, time, faults, workloads) = (8, 40 * SECOND, 20, Workload::ALL.to_vec());
+    Adversary { members, time, faults, workloads, ..Adversary::default() }.swarm(seed)
+}
+
+/// Short runs of one workload under a few kinds of fault.
+fn focused(workload: Workload, members: usize, only: &[Fault]) -> Adversary {
+    let (time, faults, workloads, only) = (15 * SECOND, 20, vec![workload], only.to_vec());
+    Adversary { members, time, faults, workloads, only, ..Adversary::default() }
+}
+
+#[test]
+fn all_workloads_keep_their_guarantees_together() {
+    adversary(0..4, |seed| Adversary { invariants: seed < 2, ..together(seed) });
+}
+
+#[test]
+#[ignore = "slow"]
+fn all_workloads_keep_their_guarantees_at_further_seeds() {
+    adversary(4..500, together);
+}
+
+#[test]
+fn no_two_leases_overlap_when_links_fail() {
+    let only = [Fault::CutLink, Fault::Resign, Fault::Isolate, Fault::Delay, Fault::Reordering];
+    adversary(0..30, |_| focused(Workload::Leases, 3, &only));
+}
+
+#[test]
+fn no_two_roster_members_drop_each_other() {
+    let only = [Fault::Partition, Fault::OneWaySplit, Fault::Restart, Fault::Join, Fault::Pause];
+    let how = Adversary { time: 60 * SECOND, faults: 10, ..focused(Workload::Roster, 5, &only) };
+    adversary(0..8, |_| how.clone());
+}
+
+#[test]
+fn routine_operations_lose_no_shared_value() {
+    adversary(0..8, |_| Adversary { faults: 8, ..focused(Workload::Shared, 3, OPERATIONS) });
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_shared_value_is_lost_when_twenty_members_are_replaced_five_times() {
+    let how = Adversary { faults: 5, ..focused(Workload::Shared, 20, &[Fault::Rollout]) };
+    adversary(0..20, |_| Adversary { time: 60 * SECOND, ..how.clone() });
+}
+
+#[test]
+fn permanent_bans_survive_an_outage() {
+    let settings = vec![("departed_grace".to_owned(), "3s".to_owned())];
+    let how = Adversary { settings, faults: 3, ..focused(Workload::Bans, 12, &[Fault::Outage]) };
+    adversary(0..2, |_| how.clone());
+}
+
+/// A member that stops offering a change at its first equal peer leaves others waiting for a probe.
+#[test]
+fn value_spreads_in_time_without_rumors_and_with_a_fanout_of_one() {
+    let settings = [
+        ("rumors", "off"),
+        ("gossip_fanout", "1"),
+        ("gossip_interval", "100ms"),
+        ("probe_interval", "2s"),
+    ];
+    let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
+    let (members, time, faults, only) = (12, 2 * SECOND, 1, vec![Fault::HotKey]);
+    let how = Adversary { members, time, faults, only, settings, ..Adversary::default() };
+    adversary(0..4, |_| how.clone());
+}

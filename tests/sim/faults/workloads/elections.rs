@@ -1,0 +1,105 @@
+//! The workload of leader election. The world checks after each step that no two leases overlap
+//! and that terms grow, so the candidates must meet the conditions of that guarantee.
+
+use std::time::Duration;
+
+use cluster_gossip::LeaderOptions;
+use rand::Rng;
+use rand::seq::IndexedRandom;
+
+use crate::checks::leases::ELECTIONS;
+use crate::faults::adversary::Run;
+use crate::run::MS;
+use crate::world::{SimNode, World};
+
+/// The election with a quorum Q. At most 2Q - 1 running processes campaign in it.
+const WITH_QUORUM: &str = ELECTIONS[0];
+
+/// The election without a quorum. All members campaign in it.
+const WITHOUT_QUORUM: &str = ELECTIONS[1];
+
+pub(super) fn draw_options(world: &mut World, members: usize) -> LeaderOptions {
+    let quorum = [2, 2, 3, 1, 2, 3, 4][world.rng.random_range(0..7)].min(members.div_ceil(2));
+    LeaderOptions::new().quorum(quorum).lease(MS * world.rng.random_range(500..1500))
+}
+
+/// Terms grow across restarts only if the candidates' wall clocks differ by less than a lease.
+pub(super) fn max_skew(options: LeaderOptions) -> Duration {
+    options.lease / 2
+}
+
+fn campaigns(node: &SimNode, name: &str) -> bool {
+    node.running() && node.seats.iter().any(|(seat, _)| seat.name == name)
+}
+
+fn is_eligible(node: &SimNode, options: LeaderOptions) -> bool {
+    node.takes_part() && Duration::from_millis(node.back_ms) <= max_skew(options)
+}
+
+impl Run<'_> {
+    /// Fills the vacant candidacies.
+    pub(super) fn campaign(&mut self) {
+        let Some(options) = self.workloads.election else { return };
+        let world = &mut self.world;
+        let mut count = world.nodes.iter().filter(|node| campaigns(node, WITH_QUORUM)).count();
+        for node in world.members() {
+            if world.is_paused(node) {
+                continue;
+            }
+            // A banned node refuses to campaign. It tries again at the next poll.
+            if !campaigns(&world.nodes[node], WITHOUT_QUORUM) {
+                let _ = world.stand(node, WITHOUT_QUORUM, options.quorum(0));
+            }
+            if count < 2 * options.quorum - 1
+                && is_eligible(&world.nodes[node], options)
+                && !campaigns(&world.nodes[node], WITH_QUORUM)
+            {
+                count += usize::from(world.stand(node, WITH_QUORUM, options).is_ok());
+            }
+        }
+    }
+
+    /// Returns the leader now and then, so that faults strike it more often than other members.
+    pub(in crate::faults) fn draw_leader(&mut self) -> Option<usize> {
+        if self.workloads.election.is_none() || !self.world.rng.random_bool(0.3) {
+            return None;
+        }
+        self.world.leaders(WITH_QUORUM).pop().filter(|node| self.world.nodes[*node].takes_part())
+    }
+
+    /// A candidate resigns and campaigns again at once, which makes it forget its grants.
+    pub(super) fn resign(&mut self) -> bool {
+        let name = [WITH_QUORUM, WITH_QUORUM, WITHOUT_QUORUM][self.draw(3)];
+        let mut candidates = self.world.members();
+        candidates.retain(|n| campaigns(&self.world.nodes[*n], name) && !self.world.is_paused(*n));
+        let Some(&node) = candidates.choose(&mut self.world.rng) else { return false };
+        self.world.resign(node, name);
+        self.campaign();
+        true
+    }
+
+    /// Starts members until there are enough for a quorum.
+    pub(super) fn add_candidates(&mut self) {
+        let Some(options) = self.workloads.election else { return };
+        let eligible = self.world.nodes.iter().filter(|node| is_eligible(node, options)).count();
+        (eligible..options.quorum).for_each(|_| _ = self.join());
+    }
+
+    /// Checks that each election has exactly one leader. For a cluster at rest.
+    pub(super) fn check_leaders(&self) -> Result<(), String> {
+        for name in self.workloads.election.iter().flat_map(|_| [WITH_QUORUM, WITHOUT_QUORUM]) {
+            let leaders = self.world.leaders(name);
+            if leaders.len() != 1 {
+                return Err(format!("leaders: {name:?} has the leaders {leaders:?}"));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn resign_all(&mut self) {
+        for node in self.world.members() {
+            self.world.resign(node, WITH_QUORUM);
+            self.world.resign(node, WITHOUT_QUORUM);
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! Workloads: applications that use elections, shared values, the roster and bans during a run.
+
+mod data;
+mod elections;
+mod strikes;
+
+use std::time::Duration;
+
+use cluster_gossip::config::settings::Settings;
+use cluster_gossip::time::Time;
+use cluster_gossip::{LeaderOptions, RosterRule};
+use rand::Rng;
+
+use super::adversary::{AGREE_WITHIN, Adversary, Run};
+use crate::checks;
+use crate::checks::durability::{Durability, PermanentBans};
+use crate::checks::roster::{self, Hosts};
+use crate::checks::shared::Sharers;
+use crate::run::{MS, SECOND};
+use crate::world::{Start, World};
+
+/// Interval at which applications read the roster and fill vacant candidacies.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// What the applications of a run do, besides writing their own entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Workload {
+    /// Members campaign in one election with a quorum, and in one without.
+    Leases,
+    /// Members write, delete and read shared values.
+    Shared,
+    /// Members join the roster. A supervisor replaces those that it excludes.
+    Roster,
+    /// Members ban ids for good.
+    Bans,
+}
+
+impl Workload {
+    pub const ALL: [Workload; 4] =
+        [Workload::Leases, Workload::Shared, Workload::Roster, Workload::Bans];
+
+    /// Parses `all`, or a comma-separated list of names in any case.
+    pub fn parse_list(text: &str) -> Result<Vec<Workload>, String> {
+        if text == "all" {
+            return Ok(Workload::ALL.to_vec());
+        }
+        let parse = |name: &str| {
+            let is_named = |one: &Workload| format!("{one:?}").eq_ignore_ascii_case(name);
+            let unknown = || format!("unknown workload {name:?}; use all, or {:?}", Workload::ALL);
+            Workload::ALL.into_iter().find(is_named).ok_or_else(unknown)
+        };
+        text.split(',').map(parse).collect()
+    }
+}
+
+/// The state of the running workloads. A workload that is off or has finished is `None`.
+#[derive(Default)]
+pub(super) struct Workloads {
+    election: Option<LeaderOptions>,
+    sharers: Option<Sharers>,
+    /// Share of the new ids that get a `shared_file`.
+    file_share: f64,
+    /// The worker whose `shared_file` the next process opens.
+    pub(super) sibling: Option<usize>,
+    roster: Option<(Hosts, RosterRule)>,
+    bans: Option<PermanentBans>,
+    /// Number of members that the roster has excluded.
+    pub(super) exclusions: usize,
+    /// `None` while no application polls.
+    next_poll: Option<Time>,
+}
+
+impl Workloads {
+    pub(super) fn new(world: &mut World, how: &Adversary) -> Workloads {
+        if how.workloads.is_empty() {
+            return Workloads::default();
+        }
+        world.durability = Some(Durability::default());
+        let has = |workload| how.workloads.contains(&workload);
+        let is_strict = world.rng.random_bool(0.25);
+        let rule = if is_strict { RosterRule::Strict } else { RosterRule::Majority };
+        Workloads {
+            election: has(Workload::Leases).then(|| elections::draw_options(world, how.members)),
+            sharers: has(Workload::Shared).then(Sharers::default),
+            file_share: [0.0, 0.5, 1.0][world.rng.random_range(0..3)],
+            sibling: None,
+            roster: has(Workload::Roster).then(|| (Hosts::default(), rule)),
+            bans: has(Workload::Bans).then(PermanentBans::default),
+            exclusions: 0,
+            next_poll: Some(world.now),
+        }
+    }
+}
+
+impl Run<'_> {
+    /// Runs the world and its applications for `time`.
+    pub(super) fn advance(&mut self, time: Duration) {
+        let end = self.world.now + time;
+        while let Some(due) = self.workloads.next_poll.filter(|due| *due <= end) {
+            self.world.run(due.since(self.world.now));
+            self.workloads.next_poll = Some(self.world.now + POLL_INTERVAL);
+            self.poll_roster();
+            self.campaign();
+        }
+        self.world.run(end.since(self.world.now));
+    }
+
+    /// Starts a process with the application of the workloads, on any side of a partition.
+    pub(super) fn spawn(&mut self, mut start: Start, mut settings: Settings) -> usize {
+        settings.seeds = start.seeds.clone();
+        if self.workloads.next_poll.is_none() {
+            return self.world.spawn(start, |defaults| *defaults = settings);
+        }
+        if !self.world.members().is_empty() {
+            let neighbor = self.any();
+            self.world.cuts.put(self.world.nodes.len(), self.world.cuts.side(neighbor));
+        }
+        let skew = self.workloads.election.map_or(5 * SECOND, elections::max_skew);
+        start.back_ms += self.world.rng.random_range(0..skew.as_millis() as u64);
+        if let Some((_, rule)) = self.workloads.roster {
+            (settings.roster_key, settings.roster_rule) = (roster::KEY.to_owned(), rule);
+        }
+        let node = match self.mount(&start.id).filter(|_| !settings.observer) {
+            Some(disk) => self.world.spawn_from_disk(start, disk, |own| {
+                *own = Settings { shared_file: own.shared_file.clone(), ..settings };
+            }),
+            None => self.world.spawn(start, |defaults| *defaults = settings),
+        };
+        if let Some((hosts, _)) = &mut self.workloads.roster {
+            hosts.apply(&mut self.world, node);
+        }
+        self.world.nodes[node].clock_rate = self.world.rng.random_range(0.995..1.005);
+        node
+    }
+
+    /// Lets applications read the roster. Excluded ones leave, and a supervisor replaces them.
+    fn poll_roster(&mut self) {
+        let Some((hosts, _)) = &mut self.workloads.roster else { return };
+        let excluded = hosts.poll(&mut self.world).unwrap_or_else(|why| {
+            self.world.violations.push(format!("{why} (at {:.3} s)", self.world.seconds()));
+            0
+        });
+        self.workloads.exclusions += excluded;
+        let vacant = self.how.members.saturating_sub(self.world.members().len());
+        (0..excluded.min(vacant)).for_each(|_| _ = self.join());
+        if excluded > 0 {
+            self.update_name();
+        }
+    }
+
+    /// Notes that others will treat the running processes with this id as ended.
+    pub(super) fn depose(&mut self, id: &str) {
+        if let Some((hosts, _)) = &mut self.workloads.roster {
+            hosts.depose(&self.world, id);
+        }
+    }
+
+    /// Checks what must hold at any time.
+    pub(super) fn check_workloads(&mut self) -> Result<(), String> {
+        if let Some(sharers) = &mut self.workloads.sharers {
+            sharers.look(&self.world)?;
+            sharers.forget_lost(&self.world);
+        }
+        if let Some(bans) = &mut self.workloads.bans {
+            bans.check(&self.world)?;
+        }
+        self.workloads.roster.as_ref().map_or(Ok(()), |(hosts, _)| hosts.check_drops())
+    }
+
+    /// Waits until the workloads have recovered from the last fault, and then ends them.
+    pub(super) fn finish_workloads(&mut self) -> Result<(), String> {
+        if self.workloads.next_poll.is_none() {
+            return Ok(());
+        }
+        self.add_candidates();
+        let deadline = self.world.now + AGREE_WITHIN;
+        loop {
+            self.advance(500 * MS);
+            self.bury();
+            checks::order(&mut self.world)?;
+            self.check_workloads()?;
+            match self.check_recovered() {
+                Ok(()) => break,
+                Err(why) if self.world.now >= deadline => {
+                    self.world.describe();
+                    return Err(format!("{why} ({AGREE_WITHIN:.0?} after the members agreed)"));
+                }
+                Err(_) => {}
+            }
+        }
+        self.resign_all();
+        self.workloads = Workloads { exclusions: self.workloads.exclusions, ..Default::default() };
+        Ok(())
+    }
+
+    fn check_recovered(&mut self) -> Result<(), String> {
+        self.check_leaders()?;
+        if let Some((hosts, _)) = &self.workloads.roster {
+            hosts.at_rest(&self.world)?;
+        }
+        if let Some(sharers) = &mut self.workloads.sharers {
+            sharers.at_rest(&self.world)?;
+        }
+        checks::difference(&self.world).map_or(Ok(()), Err)
+    }
+}
