@@ -116,6 +116,17 @@ def test_no_job_is_lost_with_a_member_that_goes_or_drains(
     until("all jobs are done", lambda: not names["jobs"])
 
 
+def test_drained_member_owns_no_keys_when_it_finishes_its_requests(open_node: Open) -> None:
+    *others, drained = cluster_of(open_node, "a", "b", "c")
+    owners: set[str] = set()
+
+    def finish_requests() -> None:
+        owners.update(node.owners(job)[0].id for node in others for job in JOBS)
+
+    run("drain", drained, finish_requests=finish_requests)
+    assert owners == {"a", "b"}
+
+
 def test_another_member_cleans_up_when_the_leader_goes(open_node: Open) -> None:
     nodes = cluster_of(open_node, "a", "b", "c")
     recipes = {node: run("singleton", node) for node in nodes}
