@@ -146,9 +146,7 @@ impl Store {
         let progress = self.progress.lock();
         let (status, text) = match (progress.leave, progress.state) {
             (Some(true), _) => return Some(Ok(())),
-            (Some(false), _) => {
-                (Status::Left, "this node has left, but not all members acknowledged it")
-            }
+            (Some(false), _) => (Status::Left, "this node has left, but not cleanly"),
             (None, NodeState::Failed) => (Status::Failed, "this node has failed"),
             (None, _) => return None,
         };

@@ -375,8 +375,13 @@ impl Store {
     }
 
     /// The rest of [`Store::set_left`] for a node that had to save its shared values first.
-    fn report_left(&self, acknowledged: bool) {
-        self.progress.lock().leave = Some(acknowledged);
+    fn report_left(&self, acknowledged: bool, loss: Option<String>) {
+        let mut progress = self.progress.lock();
+        if progress.leave.is_none() {
+            progress.leave = Some(acknowledged);
+            progress.why = loss.unwrap_or_else(|| progress.why.clone());
+        }
+        drop(progress);
         self.check_goals();
         let why = self.state_and_why().1;
         self.hub.finish(Status::Left, format!("the node has left the cluster: {why}"));

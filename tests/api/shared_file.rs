@@ -260,3 +260,23 @@ fn only_the_last_holder_without_a_file_warns() {
     }
     assert_eq!(close(Node::open(&config).unwrap()), [""; 0], "it has no values");
 }
+
+#[test]
+fn new_worker_loads_what_an_old_one_saves_before_they_meet() {
+    let (_, config) = prepare("late-save");
+    let old = Node::open(&config).unwrap();
+    old.share("limit", 1).unwrap();
+    old.wait_saved(LONG).unwrap();
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let new = Node::open(&config.clone().seeds([silent.local_addr().unwrap()])).unwrap();
+    old.share("limit", 2).unwrap();
+    old.wait_saved(LONG).unwrap();
+    old.close().unwrap();
+    new.reconfigure("seeds", "").unwrap();
+    new.wait_synced(LONG).unwrap();
+    let deadline = std::time::Instant::now() + Duration::from_secs(60);
+    while value(&new, "limit") != Some(Value::Int(2)) {
+        assert!(std::time::Instant::now() < deadline, "the saved value was not loaded");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+}

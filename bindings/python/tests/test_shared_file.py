@@ -158,6 +158,17 @@ print("done")
     in_small_file_system(tmp_path, code)
 
 
+def test_leave_fails_if_the_last_member_cannot_save(tmp_path: Path) -> None:
+    code = f"""{OPEN}
+node.wait_saved()
+subprocess.run(["cp", "/dev/zero", sys.argv[1] + "-filler"], stderr=subprocess.DEVNULL)
+node.share("new", 2)
+assert node.leave() is False
+print("done")
+"""
+    in_small_file_system(tmp_path, code)
+
+
 def test_read_only_disk_fails_the_open(tmp_path: Path) -> None:
     code = f"""{OPEN}
 node.close()

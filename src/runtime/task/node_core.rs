@@ -439,13 +439,18 @@ impl Shared {
 
     /// Whether [`Shared::report_loss`] has something to write.
     pub(crate) fn has_unreported_loss(&self) -> bool {
-        self.store.flush.failure().is_some() && !self.is_loss_reported.load(Ordering::SeqCst)
+        self.loss().is_some() && !self.is_loss_reported.load(Ordering::SeqCst)
     }
 
-    /// Writes the warning of a failed flush to standard error, once. A host that exits, or reads no
-    /// warnings, would otherwise lose data in silence.
+    /// What a failed flush or save has lost.
+    fn loss(&self) -> Option<String> {
+        self.store.flush.failure().map(str::to_owned).or_else(|| self.store.unsaved_loss())
+    }
+
+    /// Writes the warning of a failed flush or save to standard error, once. An application that
+    /// exits, or reads no warnings, would otherwise lose data in silence.
     pub(crate) fn report_loss(&self) {
-        if let Some(why) = self.store.flush.failure()
+        if let Some(why) = self.loss()
             && self.store.settings().log_level.is_some_and(|level| level >= Level::Warn)
             && !self.is_loss_reported.swap(true, Ordering::SeqCst)
         {

@@ -143,6 +143,7 @@ fn follow_files(shared: &Arc<Shared>, tasks: &Tasks) {
         tasks.spawn(keys_file::follow(shared.clone(), keys_file));
     }
     if let Some(file) = shared.shared_file.clone() {
+        tasks.spawn(file.clone().reload_until_synced(shared.store.clone()));
         tasks.spawn(file.follow(shared.store.clone(), shared.signals.clone()));
     }
 }

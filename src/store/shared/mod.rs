@@ -9,6 +9,7 @@
 //! lock is taken under that of the changed keys.
 
 mod carrying;
+mod draft;
 pub mod index;
 pub(crate) mod mark;
 mod refusal;
@@ -22,9 +23,9 @@ use std::time::Duration;
 
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::{Mutex, RwLock};
+use crate::model::MemberStatus;
 use crate::model::event::Level;
 use crate::model::keys::{check_shared, shared_key};
-use crate::model::{LifeRef, MemberStatus};
 use crate::store::entries::entry::{Entry, EntryHead, EntryView, Origin};
 use crate::store::entries::writer::check_request;
 use crate::store::news::News;
@@ -32,6 +33,7 @@ use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::frame::COUNTER_LIMIT;
 use crate::wire::shared::Head;
+use draft::Draft;
 use index::{DEFAULT_STAMP, Index};
 
 /// The shared values of a node.
@@ -52,17 +54,6 @@ pub(crate) struct Changes {
     pub malformed: u64,
     /// Number of versions that the index had no room for.
     pub refused: u64,
-}
-
-/// The parts of a version.
-struct Draft<'a> {
-    key: &'a str,
-    writer: LifeRef,
-    stamp: u64,
-    /// Type URL and value; `None` if it is deleted.
-    value: Option<(&'a str, &'a [u8])>,
-    written: Time,
-    expires: Time,
 }
 
 impl Store {

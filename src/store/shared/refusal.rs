@@ -7,8 +7,8 @@ use crate::model::LifeRef;
 use crate::model::keys::SHARED_PREFIX;
 use crate::store::Store;
 use crate::store::entries::entry::{Entry, EntryHead};
-use crate::store::shared::Draft;
 use crate::store::shared::carrying::writer_of;
+use crate::store::shared::draft::Draft;
 use crate::store::shared::index::{
     Index, PLACEHOLDER, carried_rank, is_placeholder, rank, yields_to,
 };

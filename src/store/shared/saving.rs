@@ -46,7 +46,6 @@ impl Store {
     }
 
     /// Reports the result of leaving after the next save, because the process may end right then.
-    /// A failed save has its own warning.
     pub(in crate::store) fn report_left_when_saved(&self, acknowledged: bool) {
         let number = self.request_save();
         self.shared.saving.progress.lock().leave = Some((acknowledged, number));
@@ -57,8 +56,16 @@ impl Store {
         self.check_goals();
         let leave = self.shared.saving.progress.lock().leave;
         if let Some((acknowledged, _)) = leave.filter(|(_, at)| self.save_result(*at).is_some()) {
-            self.report_left(acknowledged);
+            let loss = self.unsaved_loss();
+            self.report_left(acknowledged && loss.is_none(), loss);
         }
+    }
+
+    /// Why changes are lost if this node stops now: its last save has failed, and it has no peer.
+    pub(crate) fn unsaved_loss(&self) -> Option<String> {
+        let (_, error) = self.shared.saving.progress.lock().failure.clone()?;
+        let is_alone = self.members.find_address(|_| true).is_none();
+        is_alone.then(|| format!("its latest shared values are lost. {}", error.message()))
     }
 
     /// Notes a change of the index, whose write lock the caller holds.

@@ -9,8 +9,9 @@ use crate::config::settings::Settings;
 use crate::model::{Life, LifeId, LifeRef, MemberId};
 use crate::store::Store;
 use crate::store::entries::entry::Entry;
+use crate::store::shared::draft::Draft;
 use crate::store::shared::index::{Index, OVERHEAD, Rank, is_placeholder, yields_to};
-use crate::store::shared::{Draft, tombstones};
+use crate::store::shared::tombstones;
 use crate::time::Time;
 use crate::wire::shared_file::{Limits, Record};
 
@@ -70,7 +71,8 @@ impl Baseline {
         Baseline(records.iter().map(|record| (record.key.as_str().into(), record.rank())).collect())
     }
 
-    fn covers(&self, record: &Record) -> bool {
+    /// Whether the node has had this version of the key, or a later one.
+    pub(crate) fn covers(&self, record: &Record) -> bool {
         self.0.get(record.key.as_str()).is_some_and(|rank| *rank >= record.rank())
     }
 }

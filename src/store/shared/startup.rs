@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::Mutex;
 use crate::store::entries::entry::Entry;
-use crate::store::shared::Draft;
+use crate::store::shared::draft::Draft;
 use crate::store::shared::index::{DEFAULT_STAMP, Index};
 use crate::store::{SetRequest, Store};
 use crate::time::Time;

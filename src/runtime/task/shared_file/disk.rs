@@ -28,6 +28,14 @@ pub(super) struct Disk {
     pub path: PathBuf,
 }
 
+/// See [`Disk::revision`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(clippy::disallowed_types, reason = "it is only compared with the file's other times")]
+pub(super) struct Revision {
+    size: u64,
+    modified: Option<std::time::SystemTime>,
+}
+
 impl Disk {
     pub(super) fn new(given: &str) -> Disk {
         Disk { path: behind_links(&std::path::absolute(given).unwrap_or_else(|_| given.into())) }
@@ -65,6 +73,12 @@ impl Disk {
     fn try_lock(&self) -> io::Result<Option<FileLock>> {
         let lock = FileLock::try_new(&self.sibling(".lock"))?;
         Ok(lock.inspect(|lock| self.copy_access(&lock.file)))
+    }
+
+    /// What tells two states of the file apart without reading it; `None` if it is missing.
+    pub(super) fn revision(&self) -> Option<Revision> {
+        let data = fs::metadata(&self.path).ok()?;
+        Some(Revision { size: data.len(), modified: data.modified().ok() })
     }
 
     /// Takes the lock that every change needs.

@@ -23,7 +23,7 @@ use crate::runtime::task::wait::Signals;
 use crate::store::Store;
 use crate::store::shared::snapshot::{self, Baseline};
 use crate::wire::shared_file::{Content, Record, Unreadable, VERSION};
-use disk::Disk;
+use disk::{Disk, Revision};
 
 /// Part of the library that the log lines name.
 const TARGET: &str = "runtime";
@@ -38,6 +38,9 @@ const PAUSE_FACTOR: u32 = 10;
 /// Maximum of that pause, because a crash loses the changes made during it.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
+/// Interval at which an unsynced node looks for changes by other workers.
+const RELOAD_INTERVAL: Duration = Duration::from_millis(50);
+
 /// Minimum pause before a failed save is retried.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -50,6 +53,8 @@ pub(crate) struct SharedFile {
     disk: Disk,
     /// Locked during a save.
     baseline: Mutex<Baseline>,
+    /// The state of the file before it was last loaded.
+    loaded: Mutex<Option<Revision>>,
 }
 
 impl SharedFile {
@@ -63,8 +68,9 @@ impl SharedFile {
         if !settings.saves_shared() {
             return Ok(None);
         }
-        let file =
-            SharedFile { disk: Disk::new(&settings.shared_file), baseline: Mutex::default() };
+        let disk = Disk::new(&settings.shared_file);
+        let loaded = Mutex::new(disk.revision());
+        let file = SharedFile { disk, baseline: Mutex::default(), loaded };
         let found = file.read(&settings)?;
         if let Found::Content(content) = &found {
             file.check_limits(content, &settings)?;
@@ -218,6 +224,38 @@ impl SharedFile {
         };
         store.fail_saves(u64::MAX, self.save_error(io::Error::other(why)));
         false
+    }
+
+    /// Loads what other workers have saved since the last load. The next save reports errors.
+    fn reload(&self, store: &Store) {
+        let revision = self.disk.revision();
+        if std::mem::replace(&mut *self.loaded.lock(), revision) == revision {
+            return;
+        }
+        if let Ok(Found::Content(Content { mut records, .. })) = self.read(&store.settings()) {
+            let baseline = self.baseline.lock();
+            records.retain(|record| !baseline.covers(record));
+            if !records.is_empty() {
+                store.restore_shared(clock::now(), clock::wall_us(), records);
+            }
+        }
+    }
+
+    /// Follows the file until the node is synced. In a reload, an old worker may save a value and
+    /// exit after the new worker has opened the file, and before the two have met.
+    pub(crate) async fn reload_until_synced(self: Arc<Self>, store: Arc<Store>) {
+        let mut is_last = store.is_synced();
+        while !is_last {
+            tokio::time::sleep(RELOAD_INTERVAL).await;
+            is_last = store.is_synced();
+            let (file, store) = (self.clone(), store.clone());
+            let reload = Job::start(move || {
+                file.reload(&store);
+                Ok(())
+            });
+            // Without a thread, the next turn tries again.
+            let _ = reload.ended().await;
+        }
     }
 
     /// Saves changes until the node ends.
