@@ -176,14 +176,14 @@ fn catch_up(
         let now = (figure("members_present"), figure("state_bytes"));
         if is_joined && now != progress {
             (last, progress) = (Instant::now(), now);
-        } else if is_joined && is_observer && figure("members_unsynced") == now.0 {
+        }
+        let left = timeout.saturating_sub(last.elapsed());
+        if left.is_zero() && is_joined && is_observer && figure("members_unsynced") == now.0 {
             // Operators must be able to inspect members that are still waiting for their seeds.
             drop(bar);
             note("warning: no member is synced yet, so the cluster's state may be incomplete");
             return Ok(());
-        }
-        let left = timeout.saturating_sub(last.elapsed());
-        if left <= NAME_TIMEOUT && names.is_none() {
+        } else if left <= NAME_TIMEOUT && names.is_none() {
             // A failure is near, and its cause must be known by then.
             let seeds = node.setting("seeds").map_err(broken)?;
             names = Some(request_name(&given_seeds(&seeds, spare), NAME_TIMEOUT));

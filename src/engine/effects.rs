@@ -28,6 +28,8 @@ pub(super) enum Effect {
     Announce(LifeId),
     /// A first member is known besides this node.
     FirstPeer,
+    /// This member has become synced.
+    Synced,
     /// This node is not synced, and has been equal to this peer.
     Equal(LifeId),
     /// An accusation counts only if the member does not answer a probe.

@@ -365,6 +365,8 @@ impl Engine {
                     self.carrier.on_ring_changed(cx);
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),
+                // Peers that sync from this node must first learn of values that it has to publish.
+                Effect::Synced => self.carrier.on_ring_changed(cx),
                 Effect::FirstPeer => self.on_first_peer(),
                 Effect::Equal(peer) => self.readiness.on_equal(cx, &mut self.joining, peer),
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),

@@ -7,7 +7,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::membership::changes;
 use crate::model::event::kind;
-use crate::model::{Claim, LifeId};
+use crate::model::{Claim, JoinStage, LifeId};
 use crate::store::members::MemberView;
 
 /// Adds this node to the table and to the store.
@@ -48,6 +48,31 @@ pub(crate) fn report_stage(cx: &mut Context, life: LifeId) {
     cx.store.member_stage_changed();
     changes::touch(cx, life, changes::settle_time(cx));
     cx.effects.push(Effect::StatusChanged(life));
+}
+
+/// Makes this member synced. Its stage changes first, so that an application which has waited for
+/// the sync finds the node among the owners.
+pub(crate) fn become_synced(cx: &mut Context) {
+    set_own_stage(cx, JoinStage::Synced);
+    cx.store.set_synced();
+    cx.effects.push(Effect::Synced);
+}
+
+/// Changes the stage in this member's record, and announces it.
+pub(crate) fn set_own_stage(cx: &mut Context, stage: JoinStage) {
+    if cx.members.local().claim.stage == stage || !cx.is_staying() {
+        return;
+    }
+    // A node without seeds is synced before anybody can have its record.
+    let is_known = !cx.settings.seeds.is_empty() || cx.counters.datagrams_sent > 0;
+    cx.members.edit_claim(cx.me(), |claim| {
+        claim.contact_mut().stage = stage;
+        claim.incarnation += u64::from(is_known);
+    });
+    report_stage(cx, cx.me());
+    if is_known {
+        cx.effects.push(Effect::Announce(cx.me()));
+    }
 }
 
 /// Reports a changed claim to hosts, peers and the other rooms. `event`: one of [`kind`].

@@ -63,6 +63,8 @@ pub(crate) struct Carrier {
     history: Option<Time>,
     /// The history in the published mark.
     published_history: Option<Time>,
+    /// This node has had no room for a version.
+    has_refused: bool,
 }
 
 /// What the keys of one look have in common.
@@ -118,6 +120,9 @@ impl Carrier {
             return;
         }
         let is_needed = former.is_some() || cx.store.shared_size().0 > 0;
+        if !is_needed && self.has_refused {
+            return; // a writer would take the mark for a promise to keep its value
+        }
         let history = self.history.or_else(|| doubt::inherited_history(cx));
         self.history = history.or(is_needed.then_some(cx.now));
         if self.history.is_none() {
@@ -223,6 +228,7 @@ impl Carrier {
         changes.keys.iter().for_each(|key| self.agenda.hasten(key, cx.now));
         cx.counters.shared_dropped += changes.malformed + changes.refused;
         if changes.refused > 0 {
+            self.has_refused = true;
             let max = cx.settings.max_shared_size;
             cx.warn("shared", Status::Limit, || {
                 format!(

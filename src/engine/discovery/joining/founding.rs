@@ -11,6 +11,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::seed::{Seed, present};
 use crate::engine::discovery::joining::signs::Signs;
+use crate::engine::membership::update;
 use crate::error::Status;
 use crate::model::NodeState;
 use crate::model::event::Level;
@@ -159,7 +160,7 @@ pub(super) fn bootstrap(cx: &mut Context, why: &str) {
     } else {
         cx.log(Level::Info, || format!("this node bootstraps a new cluster: {why}"));
     }
-    cx.store.set_synced();
+    update::become_synced(cx);
 }
 
 /// Like [`bootstrap`], although a silent seed may have a cluster. Warns the application.

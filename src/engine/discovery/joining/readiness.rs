@@ -10,6 +10,7 @@ use crate::engine::context::Context;
 use crate::engine::discovery::joining::ballot::Ballot;
 use crate::engine::discovery::joining::join::Joining;
 use crate::engine::members::member::{ESTABLISHED_AFTER, Member};
+use crate::engine::membership::update;
 use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
 use crate::model::keys::key;
@@ -41,7 +42,7 @@ impl Readiness {
         let is_source = cx.members.get(peer).is_some_and(|m| is_source(cx, m, cutoff));
         joining.seeds.turns.has_compared = !is_source;
         if is_source && !cx.store.may_lack_shared(cx.now) {
-            cx.store.set_synced();
+            update::become_synced(cx);
         } else {
             cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
         }
@@ -135,11 +136,18 @@ fn states_stage(cx: &Context, member: &Member) -> bool {
 /// the time that this returns.
 fn legacy_cutoff(cx: &Context, joining: &Joining) -> Time {
     let established = cx.now.back(ESTABLISHED_AFTER);
-    if joining.may_find_more(cx) {
-        return established;
-    }
     // The oldest member counts even if it misses answers, because many joining nodes keep it busy.
-    let others = cx.members.others().map(|(_, m)| &m.claim);
-    let alive = others.filter(|c| c.status == MemberStatus::Alive && c.stage == JoinStage::Synced);
-    alive.map(|c| c.since).min().map_or(Time::NEVER, |oldest| established.max(oldest + COHORT))
+    let others = cx.members.others().map(|(_, m)| m);
+    let alive = others
+        .filter(|m| m.claim.status == MemberStatus::Alive && m.claim.stage == JoinStage::Synced);
+    let Some(oldest) = alive.min_by_key(|m| m.claim.since) else { return established };
+    let cohort = oldest.claim.since + COHORT;
+    // While the oldest member is in touch, younger ones may still be receiving its state too.
+    let is_in_touch = oldest.peer.contact().heard > established;
+    match (joining.may_find_more(cx), is_in_touch) {
+        (true, true) => established.min(cohort),
+        (true, false) => established,
+        (false, true) => cohort,
+        (false, false) => established.max(cohort),
+    }
 }
