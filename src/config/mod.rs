@@ -398,7 +398,7 @@ mod tests {
         let error = Config::new().set("log_level", "loud").unwrap_err();
         assert_eq!(
             error.message(),
-            "log_level: \"loud\" is none of: off error warn info debug trace"
+            "log_level: \"loud\" is not one of: off error warn info debug trace"
         );
         let error = Config::new().set("cluster", &"é".repeat(100)).unwrap_err();
         assert!(error.message().len() < 250, "{}", error.message());

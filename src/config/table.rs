@@ -230,8 +230,8 @@ settings! {
         38 max_value_size: usize = "16MiB", Size in "1..256MiB", Live;
 
         /// How long the tombstone of a deleted key is kept. A member that was disconnected for
-        /// longer receives the full state of the key's owner again. Tombstones are dropped early if
-        /// there are more than 40,000 and they use twice as much memory as their owner's live keys.
+        /// longer receives the full state of the key's writer again. Tombstones are dropped early if
+        /// there are more than 40,000 and they use twice as much memory as its live keys.
         /// A higher value uses more memory if keys are short-lived.
         39 tombstone_grace: Duration = "1h", Time in "10ms..720h", Fixed;
 
@@ -362,7 +362,7 @@ settings! {
         /// How often this node verifies the content of its whole state against other members. It
         /// compares slices of about 16 MiB, each with one member; sequence numbers are compared
         /// continuously anyway. A mismatch, which faulty memory or a bug can cause, is counted,
-        /// logged and repaired from the entry's owner. A lower value finds mismatches sooner but
+        /// logged and repaired from the entry's writer. A lower value finds mismatches sooner but
         /// spends more CPU time on hashing.
         44 content_interval: Duration = "10m", Time in "1s..8760h", Live;
     }

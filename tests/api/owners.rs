@@ -102,7 +102,7 @@ fn tag_selects_the_owners_and_their_events() {
     next(&mut changes);
     let error = nodes[1].owners_with("k", &db).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::NotReady);
-    assert!(error.message().contains("are 1,") && error.message().contains("owners_min is 2"));
+    assert!(error.message().contains("is 1,") && error.message().contains("owners_min is 2"));
     nodes[1].reconfigure("tags", "role=db").unwrap();
     next(&mut changes);
     assert_eq!(ids(&nodes[1], "k", &db).len(), 2);

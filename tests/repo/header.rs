@@ -193,6 +193,9 @@ fn header_constants_match_library() {
     put("GOSSIP_WAIT_LEFT", ffi::node::GOSSIP_WAIT_LEFT.into());
     put("GOSSIP_WAIT_ROSTER", ffi::node::GOSSIP_WAIT_ROSTER.into());
     put("GOSSIP_WAIT_TOPOLOGY", ffi::node::GOSSIP_WAIT_TOPOLOGY.into());
+    put("GOSSIP_WAIT_SAVED", ffi::node::GOSSIP_WAIT_SAVED.into());
+    put("GOSSIP_WAIT_ANNOUNCED", ffi::node::GOSSIP_WAIT_ANNOUNCED.into());
+    put("GOSSIP_SHARE_DEFAULT", ffi::shared::GOSSIP_SHARE_DEFAULT.into());
     put("GOSSIP_WAIT_TERM_END", ffi::node::GOSSIP_WAIT_TERM_END.into());
     put("GOSSIP_LEADER_BEGUN", cluster_gossip::model::event::leadership::BEGUN.into());
     put("GOSSIP_LEADER_ENDED", cluster_gossip::model::event::leadership::ENDED.into());

@@ -40,6 +40,7 @@ fn good(row: &Setting) -> Vec<(String, String)> {
         Type::List => match row.name() {
             "tags" => vec![same(""), same("role=db"), ("z=1, a=2".into(), "a=2,z=1".into())],
             "seeds" => vec![same(""), same("a:1"), ("a:1 , [::1]:2".into(), "a:1,[::1]:2".into())],
+            "test_cut" => vec![same(""), same("127.0.0.1:1,[::1]:2")],
             // Secrets are never shown.
             "keys" => vec![same("")],
             other => panic!("the list setting {other} needs values here"),

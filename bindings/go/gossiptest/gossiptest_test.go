@@ -4,7 +4,6 @@ package gossiptest_test
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -47,9 +46,6 @@ func TestPartitionBlocksAValueUntilItHeals(t *testing.T) {
 }
 
 func TestNodesStartAndStopDuringAPartition(t *testing.T) {
-	if os.Getenv("TEST_ALL") == "" {
-		t.Skip("slow")
-	}
 	cluster := gossiptest.Start(t, 3, nil)
 	nodes := cluster.Nodes()
 	check := func(node *cg.Node, wanted ...string) {

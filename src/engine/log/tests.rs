@@ -746,7 +746,7 @@ fn superseded_entry_of_a_returned_owner_is_never_shown_again() {
     assert!(receiver.store.entry("kept", OWNER).is_some());
     assert!(receiver.store.entry("k", OWNER).is_none());
     receiver.apply(&of_entries(15, 17, &[("k", 17)]), at(4));
-    assert_eq!(receiver.state(at(4)).len(), 2);
+    assert_eq!(receiver.store.entry("k", OWNER).map(|entry| entry.seq()), Some(17));
 }
 
 #[test]

@@ -191,7 +191,7 @@ mod tests {
         std::fs::write(&path, "localhost\n127.0.0.2:8-9\nno seed\n[::1]:1\n").unwrap();
         let found = finder.find(&seed).await;
         assert_eq!(format!("{:?}", found.addresses), "Ok([127.0.0.1:7, 127.0.0.2:8, 127.0.0.2:9])");
-        assert!(found.warning.unwrap().contains("line 3 has \"no seed\""));
+        assert!(found.warning.unwrap().contains("line 3 contains \"no seed\""));
         let again = finder.find(&seed).await;
         assert!(again.warning.is_none() && again.missing.is_some());
 
