@@ -230,8 +230,8 @@ settings! {
         38 max_value_size: usize = "16MiB", Size in "1..256MiB", Live;
 
         /// How long the tombstone of a deleted key is kept. A member that was disconnected for
-        /// longer receives the full state of the key's writer again. Tombstones are dropped early if
-        /// there are more than 40,000 and they use twice as much memory as its live keys.
+        /// longer receives the full state of the key's writer again. Tombstones are dropped early
+        /// if there are more than 40,000 and they use twice as much memory as its live keys.
         /// A higher value uses more memory if keys are short-lived.
         39 tombstone_grace: Duration = "1h", Time in "10ms..720h", Fixed;
 
