@@ -9,7 +9,7 @@ services:
     environment:
       CLUSTER_GOSSIP_CLUSTER: shop
       CLUSTER_GOSSIP_BIND: ":4711"
-      # Docker's name server answers the name of a service with all its containers.
+      # Docker's DNS resolves a service name to all of its containers.
       CLUSTER_GOSSIP_SEEDS: shop
       CLUSTER_GOSSIP_SEAL: require
       CLUSTER_GOSSIP_KEYS_FILE: /run/secrets/keys

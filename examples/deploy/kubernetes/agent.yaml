@@ -14,7 +14,7 @@ spec:
       labels: {app: shop, component: agent}
     spec:
       terminationGracePeriodSeconds: 30
-      # Variables that Kubernetes makes for Services could look like settings.
+      # Kubernetes' Service variables could be mistaken for settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true

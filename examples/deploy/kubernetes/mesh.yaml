@@ -11,7 +11,7 @@ spec:
   template:
     metadata:
       labels: {app: shop}
-      # The port of the cluster passes the sidecar by, in both directions.
+      # The gossip port bypasses the sidecar in both directions.
       annotations:
         traffic.sidecar.istio.io/excludeInboundPorts: "4711"
         traffic.sidecar.istio.io/excludeOutboundPorts: "4711"
@@ -19,7 +19,7 @@ spec:
         config.linkerd.io/skip-outbound-ports: "4711"
     spec:
       terminationGracePeriodSeconds: 30
-      # Variables that Kubernetes makes for Services could look like settings.
+      # Kubernetes' Service variables could be mistaken for settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true

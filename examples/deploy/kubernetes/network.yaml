@@ -3,7 +3,7 @@ kind: Service
 metadata:
   name: shop-gossip
 spec:
-  # Headless: the name stands for the addresses of all pods.
+  # Headless: the name resolves to the addresses of all pods.
   clusterIP: None
   # Pods must find each other to become ready.
   publishNotReadyAddresses: true

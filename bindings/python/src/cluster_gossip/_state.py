@@ -244,7 +244,7 @@ class State(Subscribing):
         return self._delete_by(self._library.gossip_unshare, key)
 
     def get_shared(self, key: Key) -> Optional[Entry]:
-        """Reads a shared value, or None. Its ``member`` is the writer, its ``seq`` the stamp."""
+        """Reads a shared value, or None. Its ``member`` is the writer, ``seq`` the timestamp."""
         return next(iter(self._get(None, key_bytes(key), _constants.GET_SHARED)), None)
 
     def shared_entries(self, prefix: Key = "") -> List[Entry]:
