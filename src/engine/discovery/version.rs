@@ -6,11 +6,18 @@
 //! opening its node still gets the sequence number 1.
 
 use crate::engine::context::Context;
+use crate::engine::members::member::ESTABLISHED_AFTER;
 use crate::model::LifeId;
 use crate::model::event::Level;
 use crate::model::keys::key;
 use crate::store::entries::writer::SetRequest;
 use crate::wire::value::{self, Plain};
+
+/// Whether to publish now. While members are joining, each new entry makes them compare again.
+pub(in crate::engine) fn is_due(cx: &Context) -> bool {
+    let is_calm = cx.store.is_synced() && cx.members.synced_peers() == cx.members.peer_count();
+    is_calm || cx.now.since(cx.members.local().claim.since) >= ESTABLISHED_AFTER
+}
 
 /// Writes the entry of this member.
 pub(in crate::engine) fn publish(cx: &Context, version: &str) {

@@ -62,7 +62,7 @@ impl Engine {
 
     fn do_chores_of_member(&mut self) {
         let cx = &mut self.cx;
-        if let Some(own) = self.version.take() {
+        if let Some(own) = self.version.take_if(|_| version::is_due(cx)) {
             version::publish(cx, own);
         }
         housekeeping::share_wake_up(cx, self.detector.next_ring_probe());

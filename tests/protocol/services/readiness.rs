@@ -240,3 +240,16 @@ fn reload_is_not_delayed_by_a_worker_that_answers_and_exits() {
         assert!(world.run_until(5 * SECOND, MS, are_synced), "step {step}");
     }
 }
+
+#[test]
+fn cold_start_needs_few_admissions_for_each_member() {
+    let mut world = deployment(0);
+    world.dns.set("pods", (0..60).map(address_of).collect());
+    for _ in 0..60 {
+        start_with(&mut world, &["pods:4000"]);
+        world.run(10 * MS);
+    }
+    assert!(world.run_until(3 * SECOND, MS, |w| (0..60).all(|node| is_synced(w, node))));
+    let (admissions, connections) = (world.sum("joins_accepted"), world.sum("connects_accepted"));
+    assert!(admissions <= 60 * 8 && connections <= 60, "{admissions} and {connections}");
+}

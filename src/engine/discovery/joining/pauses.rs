@@ -6,7 +6,6 @@ use rand::Rng;
 
 use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
-use crate::engine::discovery::joining::founding::is_searching;
 use crate::engine::discovery::joining::seed::Seed;
 
 /// First pause after a successful look-up. Name servers keep their answers for a second at least.
@@ -28,6 +27,13 @@ const LOST_SEED_PAUSE: Duration = Duration::from_millis(500);
 pub(super) fn lost_seed_pause(cx: &Context) -> Duration {
     let place = cx.members.ring.rank(cx.me()) as u32;
     LOST_SEED_PAUSE.saturating_mul((2 * place + 1).saturating_pow(2)).min(cx.settings.seed_interval)
+}
+
+/// The pause between tries while no member is synced. It grows with the group, because one member
+/// that finds the cluster is enough.
+pub(super) fn group_pause(cx: &Context) -> Duration {
+    let size = cx.members.peer_count() as u32 + 1;
+    LOST_SEED_PAUSE.saturating_mul(size).min(cx.settings.join_retry_max)
 }
 
 /// A random factor for a pause.
@@ -61,7 +67,7 @@ pub(super) fn next_pause(cx: &mut Context, seed: &mut Seed, is_present: bool) ->
         && cx.members.role().joins()
         && (!seed.balancers.is_empty() || seed.may_balance() && !is_present && is_behind());
     seed.has_balanced |= is_balancer;
-    let is_settled = (seed.answered.is_some() || seed.is_own_range) && !is_searching(cx);
+    let is_settled = seed.answered.is_some() || seed.is_own_range;
     let is_periodic = has_company && is_settled && !is_balancer || seed.is_self();
     let was_periodic = std::mem::replace(&mut seed.is_periodic, is_periodic);
     let settings = &cx.settings;

@@ -14,7 +14,7 @@ use crate::engine::discovery::joining::first_request::{
 };
 use crate::engine::discovery::joining::founding::{Founding, is_searching};
 use crate::engine::discovery::joining::pauses::{
-    JITTER, jitter, look_up_pause, lost_seed_pause, next_pause,
+    JITTER, group_pause, jitter, look_up_pause, lost_seed_pause, next_pause,
 };
 use crate::engine::discovery::joining::seed::{CONNECT_TIMEOUT, Connection, Seed, present};
 use crate::engine::discovery::joining::survey::Survey;
@@ -50,6 +50,10 @@ const SLOW_FAILURE: Duration = Duration::from_secs(1);
 /// usual list of seeds is tried whole.
 const SHARE_MIN: usize = 32;
 
+/// Time after the last new member for which a group counts as still growing. Gossip brings the
+/// other members meanwhile, so further joins and connections would only slow down a cold start.
+const GROWTH_TIME: Duration = Duration::from_millis(500);
+
 /// Maximum number of seeds in an error message, so that it stays readable.
 const RESULTS_MAX: usize = 3;
 
@@ -60,6 +64,8 @@ pub(crate) struct Seeds {
     list: Vec<Seed>,
     founding: Founding,
     survey: Survey,
+    /// The number of peers, and until when the group counts as still growing.
+    growth: (usize, Time),
     /// Which of them may admit this node now.
     pub(in crate::engine::discovery) turns: Turns,
 }
@@ -162,8 +168,14 @@ impl Seeds {
 
     /// Founds a cluster if it is time for that, and sets the timer. Ends each change of the seeds.
     fn schedule(&mut self, cx: &mut Context) {
-        let survey = self.survey.advance(cx, &mut self.list);
-        let signs = if is_searching(cx) { self.founding.signs.check(cx) } else { Time::NEVER };
+        let peers = cx.members.peer_count();
+        if std::mem::replace(&mut self.growth.0, peers) < peers {
+            self.growth.1 = cx.now + GROWTH_TIME;
+        }
+        let survey = self.survey.advance(cx, &mut self.list, self.growth.1);
+        // A group calls again soon, through `search`.
+        let is_due = is_searching(cx) && (peers == 0 || self.growth.1 <= cx.now);
+        let signs = if is_due { self.founding.signs.check(cx) } else { Time::NEVER };
         let founding = self.founding.advance(cx, &self.list).min(survey).min(signs);
         let next = self
             .list
@@ -177,6 +189,10 @@ impl Seeds {
 
     /// The result so far of the search for a cluster. A lone node may bootstrap in this call.
     pub(in crate::engine::discovery) fn search(&mut self, cx: &mut Context) -> Search {
+        if self.growth.1 <= cx.now && self.growth.0 == cx.members.peer_count() {
+            let due = cx.now + group_pause(cx);
+            self.list.iter_mut().for_each(|seed| seed.next = seed.next.min(due));
+        }
         self.schedule(cx);
         self.founding.search(cx, &self.list).0
     }

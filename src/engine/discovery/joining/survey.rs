@@ -38,12 +38,13 @@ pub(in crate::engine::discovery) struct Survey {
 }
 
 impl Survey {
-    /// Opens the connections that are due, and sets [`Seed::is_surveyed`]. Returns when to call
-    /// again.
+    /// Opens the connections that are due, and sets [`Seed::is_surveyed`]. Opens none before
+    /// `earliest`. Returns when to call again.
     pub(in crate::engine::discovery) fn advance(
         &mut self,
         cx: &mut Context,
         seeds: &mut [Seed],
+        earliest: Time,
     ) -> Time {
         if !is_searching(cx) {
             *self = Survey::default();
@@ -70,8 +71,8 @@ impl Survey {
         if due.is_empty() {
             return Time::NEVER;
         }
-        if next > cx.now {
-            return next;
+        if next.max(earliest) > cx.now {
+            return next.max(earliest);
         }
         let share = (WAVE_MAX / due.len()).max(1);
         for seed in due {
