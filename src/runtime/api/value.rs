@@ -21,7 +21,7 @@ use crate::wire::value::{Plain, encode, read, type_url};
 /// assert_eq!(Value::from(7).as_double(), Some(7.0));
 /// assert_eq!(u16::try_from(&Value::from(7)), Ok(7));
 /// let error = u16::try_from(&Value::from(70_000)).unwrap_err();
-/// assert_eq!(error.to_string(), "the value is the number 70000, which is no u16");
+/// assert_eq!(error.to_string(), "the value is the number 70000, but the expected type is u16");
 /// // A protobuf message of your own, encoded by `prost` or another library:
 /// let order = Value::Message {
 ///     type_url: "type.googleapis.com/shop.Order".into(),

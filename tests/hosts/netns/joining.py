@@ -72,7 +72,7 @@ def first_roll_out() -> Lab:
         with lab.step("the first pod founds a cluster, and does not blame a firewall"):
             until("it is synced", lambda: first.ask("synced"))
             assert first.ask("state") == "alone"
-            until("a warning", lambda: first.texts("warning", "so this node founds"))
+            until("a warning", lambda: first.texts("warning", "so this node bootstraps"))
             assert not first.texts("warning", "UDP is blocked"), warnings(first)
         with lab.step("a pod that is cut off founds too, and merges later"):
             for host, other in ((1, 2), (2, 1)):
