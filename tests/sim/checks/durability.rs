@@ -97,8 +97,8 @@ fn peers<'a>(world: &'a World, node: &'a SimNode) -> impl Iterator<Item = &'a Si
 /// member, or if a seed is synced and `bootstrap_timeout` has not passed.
 pub fn synced(world: &World, node: usize, floor: &Versions) -> Result<(), String> {
     let node = &world.nodes[node];
-    let lacks = |(key, wanted): &(&Box<str>, &Version)| !has_reached(world, node, key, **wanted);
-    let Some((key, _)) = floor.iter().find(lacks) else { return Ok(()) };
+    let lacking = floor.iter().find(|(key, wanted)| !has_reached(world, node, key, **wanted));
+    let Some((key, _)) = lacking else { return Ok(()) };
     let (age, timeout) = (world.now.since(node.started), node.settings.bootstrap_timeout);
     let seeds = node.settings.seeds.iter().filter_map(|seed| world.at(seed.parse().ok()?));
     let awaited = seeds.map(|seed| &world.nodes[seed]).filter(|seed| {
@@ -160,10 +160,10 @@ pub fn flushed(world: &World, node: usize) -> Result<Versions, String> {
 /// Checks after an operation that each of the `promised` versions is at some running member.
 pub fn survived(world: &World, promised: &Versions, operation: &str) -> Result<(), String> {
     let members = world.members();
-    let is_lost = |(key, wanted): &(&Box<str>, &Version)| {
+    let lost = promised.iter().find(|(key, wanted)| {
         !members.iter().any(|n| has_reached(world, &world.nodes[*n], key, **wanted))
-    };
-    promised.iter().find(is_lost).map_or(Ok(()), |(key, _)| {
+    });
+    lost.map_or(Ok(()), |(key, _)| {
         Err(format!("operations: {operation} has lost {key:?} (at {:.3} s)", world.seconds()))
     })
 }
