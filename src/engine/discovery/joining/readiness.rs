@@ -140,7 +140,10 @@ fn legacy_cutoff(cx: &Context, joining: &Joining) -> Time {
     let others = cx.members.others().map(|(_, m)| m);
     let alive = others
         .filter(|m| m.claim.status == MemberStatus::Alive && m.claim.stage == JoinStage::Synced);
-    let Some(oldest) = alive.min_by_key(|m| m.claim.since) else { return established };
+    let Some(oldest) = alive.min_by_key(|m| m.claim.since) else {
+        // The last source may be a member that is leaving, and flushes its state to this node.
+        return if joining.may_find_more(cx) { established } else { Time::NEVER };
+    };
     let cohort = oldest.claim.since + COHORT;
     // While the oldest member is in touch, younger ones may still be receiving its state too.
     let is_in_touch = oldest.peer.contact().heard > established;
