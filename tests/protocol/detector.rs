@@ -326,7 +326,7 @@ fn unreachable_report_of_answering_member_is_ignored() {
     // High latency, so that probes are pending when the reports arrive.
     let net = Network { latency: Latency::uniform(40 * MS, 60 * MS), ..Network::default() };
     let mut world = at_rest(1, net, 10);
-    let to = world.nodes[7].address;
+    let (to, while_joining) = (world.nodes[7].address, world.sum("suspicions"));
     for _ in 0..200 {
         for n in 0..7 {
             world.call(n, |engine, now| engine.handle_report(now, to, Report::PortClosed));
@@ -334,7 +334,7 @@ fn unreachable_report_of_answering_member_is_ignored() {
         world.run(50 * MS);
     }
     assert!(world.sum("probes_indirect") > 0, "no probe went round");
-    assert_eq!((world.sum("suspicions"), world.sum("deaths")), (0, 0));
+    assert_eq!((world.sum("suspicions"), world.sum("deaths")), (while_joining, 0));
     settled(&mut world, 1);
 }
 

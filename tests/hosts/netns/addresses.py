@@ -85,8 +85,8 @@ def versions():
             )
             lab.exchange(lab.running(), "versions")
         with lab.step("those with one version are warned"):
-            until("IPv4", lambda: all(peer.texts("warning", "has IPv4 only") for peer in only4))
-            until("IPv6", lambda: all(peer.texts("warning", "has IPv6 only") for peer in only6))
+            until("IPv4", lambda: all(peer.texts("warning", "has only IPv4") for peer in only4))
+            until("IPv6", lambda: all(peer.texts("warning", "has only IPv6") for peer in only6))
         with lab.step("nobody is suspected"):
             at_most(QUIET_SECONDS, lambda: "")
             nobody("suspected", lab.running(), {peer.id for peer in lab.running()})

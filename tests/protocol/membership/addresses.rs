@@ -42,7 +42,7 @@ fn members_of_one_and_both_ip_versions_form_one_cluster() {
             let suspected: Vec<_> =
                 events.iter().filter(|e| e.kind == kind::MEMBER_SUSPECTED).collect();
             assert!(suspected.is_empty(), "seed {seed}: m{n} reported {suspected:?}");
-            let part = if n < 6 { "has IPv4 only" } else { "has IPv6 only" };
+            let part = if n < 6 { "has only IPv4" } else { "has only IPv6" };
             let is_warned =
                 events.iter().any(|e| e.text.as_ref().is_some_and(|t| t.contains(part)));
             assert_eq!(is_warned, n >= 3, "seed {seed}: m{n}");

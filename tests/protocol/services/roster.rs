@@ -238,7 +238,7 @@ fn too_few_founders_found_no_second_roster() {
         let second = cluster.restart(4, &[first]);
         cluster.run(35 * SECOND);
         assert!([first, second].iter().all(|n| cluster.host(*n).list.is_none()), "seed {seed}");
-        cluster.assert_excluded(first, "of the 3 newcomers");
+        cluster.assert_excluded(first, "of the 3 joining nodes");
         assert_eq!(cluster.members(), [0, 1, 2], "seed {seed}");
     }
 }
