@@ -8,8 +8,11 @@ use cluster_gossip::{Entry, Member, MemberStatus, Node, Query, Result, Value};
 /// The key under which members publish their version.
 const KEY: &str = "cluster:version";
 
-/// Age at which a member's version has arrived: it is published one second after the start.
-const PUBLISHED_WITHIN: Duration = Duration::from_secs(2);
+/// Age at which a member's version has arrived, even if joining members have delayed it.
+const PUBLISHED_WITHIN: Duration = Duration::from_secs(7);
+
+/// Maximum wait for versions. A member publishes within a second once all members are synced.
+const WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// Interval at which the command checks for missing versions.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -36,7 +39,7 @@ impl Versions {
 /// Waits for the versions of members that have just started, which would otherwise look like
 /// members of an old release.
 pub fn await_newcomers(node: &Node) -> Result<()> {
-    let deadline = Instant::now() + PUBLISHED_WITHIN;
+    let deadline = Instant::now() + WAIT_MAX;
     loop {
         let Versions(known) = Versions::read(node)?;
         let is_pending = |member: &Member| {
