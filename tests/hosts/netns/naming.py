@@ -157,7 +157,7 @@ def seeds_file() -> Lab:
             new.write_text(f"\ufeff# seeds\r\n10.0.0.300\r\n{lab.address(1)} # first\r\n", "utf-8")
             new.rename(path)
             lab.whole()
-            until("a warning", lambda: second.texts("warning", "line 2 has"))
+            until("a warning", lambda: second.texts("warning", "line 2 contains"))
         return lab
 
 
