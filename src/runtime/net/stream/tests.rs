@@ -71,9 +71,13 @@ fn receiver_of(
 
 impl Receiver {
     async fn next(&mut self) -> Vec<u8> {
-        match self.inbox.recv().await {
-            Some(Input::Stream { bytes, .. }) => bytes,
-            other => panic!("a message was expected: {other:?}"),
+        loop {
+            match self.inbox.recv().await {
+                Some(Input::Stream { bytes, .. }) => return bytes,
+                // On a busy machine, a message takes long enough to be reported.
+                Some(Input::Progress(_)) => {}
+                other => panic!("a message was expected: {other:?}"),
+            }
         }
     }
 }
