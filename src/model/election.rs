@@ -29,6 +29,10 @@ impl Default for LeaderOptions {
 }
 
 impl LeaderOptions {
+    /// The value of [`LeaderOptions::quorum`](#structfield.quorum) that selects the automatic
+    /// quorum.
+    pub const QUORUM_AUTO: usize = usize::MAX;
+
     /// No quorum, so that each side of a partition has a leader. A lease of 3 s.
     pub fn new() -> LeaderOptions {
         LeaderOptions::default()
@@ -39,6 +43,17 @@ impl LeaderOptions {
     pub fn quorum(mut self, quorum: usize) -> LeaderOptions {
         self.quorum = quorum;
         self
+    }
+
+    /// Requires a majority of a voter set that follows the candidates as they come and go, so the
+    /// same options suit any number of replicas. Candidates may then use different leases.
+    pub fn auto_quorum(self) -> LeaderOptions {
+        self.quorum(LeaderOptions::QUORUM_AUTO)
+    }
+
+    /// Whether these options select the automatic quorum.
+    pub fn is_auto_quorum(&self) -> bool {
+        self.quorum == LeaderOptions::QUORUM_AUTO
     }
 
     /// Time after which a silent leader is replaced: 500 ms to 60 s, in whole milliseconds.
