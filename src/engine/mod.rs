@@ -328,6 +328,9 @@ impl Engine {
             let cx = &mut self.cx;
             self.bans.on_news(cx, news);
             self.leases.on_news(cx, news);
+            if self.leases.is_active() && (news.has(News::CANDIDATES) || news.has(News::VIEW)) {
+                cx.store.review_seats(cx.now, cx.clocks.steady);
+            }
             self.carrier.on_news(cx, news);
             self.roster.iter().for_each(|roster| roster.on_news(cx, news));
             if news.has(News::JOURNAL_QUESTIONS) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::objects::{NodeObject, WatchObject};
 use super::types::{gossip_members, gossip_node, gossip_status, gossip_watch};
 use super::watch::add;
-use crate::error::Status;
+use crate::error::{Result, Status};
 use crate::ffi::support::guard::{guard, guard_err, guard_quick};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{SETTINGS_MAX, invalid, out, sized_text};
@@ -18,20 +18,30 @@ pub const GOSSIP_LEADER_BEGUN: i32 = 1;
 /// Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
 pub const GOSSIP_LEADER_ENDED: i32 = 2;
 
+pub(super) fn election(quorum: usize, lease_ms: i32) -> Result<LeaderOptions> {
+    let options = LeaderOptions::new().quorum(quorum);
+    match u64::try_from(lease_ms) {
+        Ok(0) => Ok(options),
+        Ok(ms) => Ok(options.lease(Duration::from_millis(ms))),
+        Err(_) => Err(invalid(format!("the lease is {lease_ms} ms; choose 500 to 60000"))),
+    }
+}
+
 /// Stands as a candidate under a name of 1 to 242 bytes. docs/leader.md has the guarantees.
 ///
 /// - quorum: the number of candidates that must grant a lease, this one included. There are never
 ///   two leaders while fewer than twice as many run. 0: no vote; each side of a partition has one.
+///   GOSSIP_QUORUM_AUTO: a majority of a voter set that follows the candidates.
 /// - lease_ms: 500 to 60000; 0 for 3000. With a quorum, a new candidate waits that long.
 ///
-/// gossip_watch_wait waits until this node leads, and gossip_leads then has the term.
+/// Most programs need only gossip_run_as_leader. Here, gossip_term_wait waits for a term.
 /// GOSSIP_EVENT_LEADER and GOSSIP_WAIT_TERM_END report its end; the node stays a candidate.
 /// gossip_watch_free and gossip_leave resign at once, so stop the work first.
 ///
 /// GOSSIP_ERR_INVALID_ARGUMENT (also if the node stands under this name already), GOSSIP_ERR_LIMIT
 /// (more than 64 names), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.
 /// GOSSIP_ERR_BAD_SETTING: another candidate has another quorum or lease. If the node is not synced
-/// yet, gossip_watch_wait gives that error.
+/// yet, the wait gives that error.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_watch_leader(
     node: gossip_node,
@@ -49,16 +59,7 @@ pub unsafe extern "C" fn gossip_watch_leader(
         guard_err(errbuf, errbuf_len, || {
             let (place, name) =
                 (self::out(out)?, sized_text("name", name, name_len, SETTINGS_MAX)?);
-            let options = LeaderOptions::new().quorum(quorum);
-            let options = match u64::try_from(lease_ms) {
-                Ok(0) => options,
-                Ok(ms) => options.lease(Duration::from_millis(ms)),
-                Err(_) => {
-                    return Err(invalid(format!(
-                        "the lease is {lease_ms} ms; choose 500 to 60000"
-                    )));
-                }
-            };
+            let options = election(quorum, lease_ms)?;
             let id = add(node, |object, id| object.node.watch_leader(id, name, options))?;
             place.put(gossip_watch { id });
             Ok(())

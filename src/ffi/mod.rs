@@ -11,7 +11,7 @@
 //! | [`status`], [`setting`] | statuses and settings, for bindings |
 //! | [`config`], [`node`], [`queue`], [`sub`], [`watch`] | objects with ids |
 //! | [`cluster`], [`state`], [`journal`], [`merge`], [`roster`] | calls of a node: bans, entries |
-//! | [`owners`], [`leader`], [`shared`] | who does a job, and values that stay |
+//! | [`owners`], [`leader`], [`leader_job`], [`shared`] | who does a job, and values that stay |
 //! | [`entries`], [`members`], [`topology`], [`events`] | results, and their accessors |
 //! | [`table`], [`bytes`] | more of them |
 //! | `objects` | the objects that ids name |
@@ -26,6 +26,7 @@ pub mod entries;
 pub mod events;
 pub mod journal;
 pub mod leader;
+pub mod leader_job;
 pub mod members;
 pub mod merge;
 pub mod node;

@@ -248,7 +248,8 @@ pub unsafe extern "C" fn gossip_self(
 /// until a member that stays holds the shared values, journals and bans of this node.
 ///
 /// The wait ends after leave_timeout or timeout_ms, whichever is shorter (-1: only leave_timeout,
-/// 0: no wait). The node can still be read; close it afterwards.
+/// 0: no wait). The node can still be read; close it afterwards. Leader jobs are stopped first, as
+/// in gossip_stop_jobs.
 ///
 /// GOSSIP_OK if enough members have acknowledged, or if there is no other member.
 /// GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead, or if the flush has failed;
@@ -258,7 +259,7 @@ pub unsafe extern "C" fn gossip_self(
 pub extern "C" fn gossip_leave(node: gossip_node, timeout_ms: i32) -> gossip_status {
     guard(|| {
         let (object, timeout) = (handle::get::<NodeObject>(node.id)?, timeout(timeout_ms)?);
-        object.node.leave_nowait()?;
+        let timeout = object.node.leave_after_jobs(timeout)?;
         object.node.wait_for(Goal::Left, timeout)
     })
 }
@@ -271,7 +272,8 @@ pub extern "C" fn gossip_leave_nowait(node: gossip_node) -> gossip_status {
 }
 
 /// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
-/// Returns at once if the node has nothing to flush. For destructors and exit handlers.
+/// Returns at once if the node has nothing to flush. For destructors and exit handlers. Includes
+/// gossip_abandon_leases and gossip_stop_jobs.
 ///
 /// GOSSIP_ERR_TIMEOUT if shared values, journal entries or bans may be lost. GOSSIP_ERR_FAILED.
 #[unsafe(no_mangle)]

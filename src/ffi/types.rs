@@ -13,6 +13,8 @@ use crate::time::Time;
 
 /// As the length of a key or text: it ends at its NUL.
 pub const GOSSIP_NUL: usize = usize::MAX;
+/// As a quorum: a majority of a voter set that follows the candidates.
+pub const GOSSIP_QUORUM_AUTO: usize = usize::MAX;
 /// Size in bytes of an errbuf that holds every message with its NUL.
 pub const GOSSIP_ERRBUF: usize = 512;
 
@@ -148,6 +150,13 @@ pub type gossip_event_fn =
 /// Runs on the dispatcher thread or on the thread that ends the subscription. The rules of
 /// gossip_event_fn apply.
 pub type gossip_drop_fn = Option<unsafe extern "C" fn(user: *mut c_void)>;
+
+/// The work of gossip_run_as_leader for one term. Returns 0, or any other number for a failure.
+///
+/// It must return promptly once gossip_term_wait_end no longer times out. It may call any function,
+/// but the library owns `job`. No exception, no longjmp, no pthread_exit.
+pub type gossip_work_fn =
+    Option<unsafe extern "C" fn(user: *mut c_void, job: gossip_watch, term: u64) -> i32>;
 
 /// The entries of a list; a single entry needs no allocation of its own.
 pub(super) enum EntryViews {

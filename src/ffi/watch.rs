@@ -192,7 +192,7 @@ pub unsafe extern "C" fn gossip_watch_key(
     }
 }
 
-fn find(watch: gossip_watch) -> Result<(Arc<WatchObject>, Arc<NodeObject>)> {
+pub(super) fn find(watch: gossip_watch) -> Result<(Arc<WatchObject>, Arc<NodeObject>)> {
     let object = handle::get::<WatchObject>(watch.id)?;
     let node = handle::get::<NodeObject>(object.node)?;
     Ok((object, node))

@@ -4,7 +4,7 @@
 //! its result must call [`Store::check_goals`].
 //!
 //! Locks: the table of watches; under it those of the node's state, the members, the roster and
-//! the terms.
+//! the seats.
 
 use std::sync::{Arc, OnceLock};
 

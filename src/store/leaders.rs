@@ -2,17 +2,20 @@
 //! decides who leads.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use prost::Message;
 
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
 use crate::model::event::{kind, leadership};
 use crate::model::keys::{LEAD_PREFIX, check_election, lead_key};
-use crate::model::{LeaderOptions, LifeId};
+use crate::model::{JobOptions, LeaderOptions, LifeId};
 use crate::store::entries::entry::EntryView;
 use crate::store::events::queue::Note;
+pub use crate::store::leader_work::Intent;
+use crate::store::leader_work::Work;
 use crate::store::members::MemberView;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
@@ -37,14 +40,84 @@ pub struct Seat {
     pub id: u64,
     /// Name of the election.
     pub name: String,
+    pub(super) state: Mutex<SeatState>,
+}
+
+/// The tenure and the work share a lock, so that no work starts in a term that is being released.
+#[derive(Debug)]
+pub(super) struct SeatState {
     /// An error: this node is no candidate any more.
-    state: Mutex<Result<Option<Tenure>>>,
+    pub tenure: Result<Option<Tenure>>,
+    pub work: Work,
+    pub lease: Duration,
+    has_led: bool,
+}
+
+impl SeatState {
+    /// The term that the engine holds.
+    pub(super) fn term(&self) -> Option<u64> {
+        Some(self.tenure.as_ref().ok()?.as_ref()?.term)
+    }
+
+    /// The tenure, unless the work was told to stop.
+    pub(super) fn usable(&self) -> Option<Tenure> {
+        self.tenure.as_ref().ok()?.filter(|tenure| self.work.may_use(tenure.term))
+    }
 }
 
 impl Seat {
     /// A seat that does not lead.
     pub fn new(id: u64, name: &str) -> Seat {
-        Seat { id, name: name.to_owned(), state: Mutex::new(Ok(None)) }
+        Seat::with_work(id, name, Work::new(None))
+    }
+
+    /// A seat that holds its lease only while the work of a job runs.
+    pub fn for_job(id: u64, name: &str, options: JobOptions) -> Seat {
+        Seat::with_work(id, name, Work::new(Some(options)))
+    }
+
+    fn with_work(id: u64, name: &str, work: Work) -> Seat {
+        let state = SeatState { tenure: Ok(None), work, lease: Duration::ZERO, has_led: false };
+        Seat { id, name: name.to_owned(), state: Mutex::new(state) }
+    }
+
+    /// What the engine must do for the application. A change raises `News::CANDIDATES`.
+    pub fn intent(&self, steady: Time) -> Intent {
+        let mut state = self.state.lock();
+        let held = state.term();
+        state.work.intent(steady, held)
+    }
+
+    /// Whether the lease must run out when the candidacy ends, because work may still be running.
+    /// The answer is final only after the seat has ended, because work can start until then.
+    pub fn keeps_lease(&self) -> bool {
+        let state = self.state.lock();
+        state.work.is_job_running() || (state.work.is_abandoned && state.has_led)
+    }
+
+    /// Sets whether the candidacy ends without a sign that the work has stopped.
+    pub fn set_abandoned(&self, is_abandoned: bool) {
+        self.state.lock().work.is_abandoned = is_abandoned;
+    }
+
+    /// Whether this is a repeating job, which waits for a ban to be lifted instead of failing.
+    pub fn outlasts_bans(&self) -> bool {
+        self.state.lock().work.job.is_some_and(|job| !job.once)
+    }
+
+    pub(crate) fn is_job(&self) -> bool {
+        self.state.lock().work.job.is_some()
+    }
+
+    /// The result of a wait for a term that ends with `error`. A shutdown is a job's normal end.
+    pub(crate) fn outcome_of(&self, error: Error) -> Result<Option<u64>> {
+        let is_shutdown = matches!(error.status(), Status::Left | Status::Closed);
+        if is_shutdown && self.is_job() { Ok(None) } else { Err(error) }
+    }
+
+    /// Restarts the watchdog, if the work of `term` is still running.
+    pub(crate) fn report_progress(&self, steady: Time, term: u64) {
+        self.state.lock().work.report_progress(steady, term);
     }
 
     /// The term, and the time that is left of the lease, if this node leads. `steady` reads the
@@ -53,7 +126,9 @@ impl Seat {
     /// # Errors
     /// Why this node is no candidate any more.
     pub fn leads(&self, steady: impl FnOnce() -> Time) -> Result<Option<(u64, Duration)>> {
-        let Some(Tenure { term, until }) = self.state.lock().clone()? else { return Ok(None) };
+        let state = self.state.lock();
+        state.tenure.as_ref().map_err(Error::clone)?;
+        let Some(Tenure { term, until }) = state.usable() else { return Ok(None) };
         let left = until.since(steady());
         Ok((!left.is_zero()).then_some((term, left)))
     }
@@ -136,9 +211,21 @@ impl Store {
         self.set_reserved(now, &lead_key(name), SetRequest::if_changed(TYPE_URL, &value))
     }
 
-    /// Whether the engine still holds this node to lead in a term.
+    /// Tracks a seat until [`Store::end_seat`].
+    pub(crate) fn add_seat(&self, seat: Arc<Seat>, lease: Duration) {
+        seat.state.lock().lease = lease;
+        self.seats.lock().push(seat);
+    }
+
+    /// Whether the application may still work in a term.
     pub(super) fn has_term(&self, term: u64) -> bool {
-        self.terms.lock().contains(&term)
+        let has_it = |seat: &Arc<Seat>| seat.state.lock().usable().is_some_and(|t| t.term == term);
+        self.seats.lock().iter().any(has_it)
+    }
+
+    /// Whether this node leads in any election.
+    pub(crate) fn is_leader(&self) -> bool {
+        self.seats.lock().iter().any(|seat| seat.state.lock().term().is_some())
     }
 
     /// Shows hosts a new or longer tenure, or its end. `why` is the text of the event.
@@ -149,28 +236,28 @@ impl Store {
     /// Shows hosts that this node is no candidate any more.
     pub(crate) fn end_seat(&self, seat: &Seat, error: &Error) {
         self.change_seat(seat, Err(error.clone()), error.message());
+        self.seats.lock().retain(|other| !std::ptr::eq(&**other, seat));
     }
 
-    fn change_seat(&self, seat: &Seat, state: Result<Option<Tenure>>, why: &str) {
-        let term_of = |state: &Result<Option<Tenure>>| Some(state.as_ref().ok()?.as_ref()?.term);
-        let (term, is_over) = (term_of(&state), state.is_err());
-        // First, so that a host that reads the term can wait for its end.
-        self.terms.lock().extend(term);
-        let former = {
-            let mut shown = seat.state.lock();
-            if shown.is_err() {
-                return;
-            }
-            term_of(&std::mem::replace(&mut *shown, state))
-        };
-        if former == term && !is_over {
+    fn change_seat(&self, seat: &Seat, tenure: Result<Option<Tenure>>, why: &str) {
+        let mut state = seat.state.lock();
+        if state.tenure.is_err() {
             return;
         }
-        if let Some(former) = former {
-            self.terms.lock().remove(&former);
-        }
-        if !self.is_frozen() {
+        let (former, is_over) = (state.term(), tenure.is_err());
+        state.tenure = tenure;
+        let term = state.term();
+        state.has_led |= term.is_some();
+        drop(state);
+        if former != term || is_over {
             let code = if term.is_some() { leadership::BEGUN } else { leadership::ENDED };
+            self.report_seat(seat, code, why);
+        }
+    }
+
+    /// Sends the seat's event, and wakes the callers that wait.
+    pub(super) fn report_seat(&self, seat: &Seat, code: i32, why: &str) {
+        if !self.is_frozen() {
             let note = Note { kind: kind::LEADER, code, text: why.into(), ..Note::default() };
             self.hub.watch(seat.id, &note);
             self.check_goals();

@@ -17,6 +17,8 @@ pub mod events;
 pub mod export;
 mod flush;
 pub(crate) mod goal;
+mod leader_jobs;
+mod leader_work;
 pub mod leaders;
 pub mod members;
 pub mod merge;
@@ -28,7 +30,7 @@ pub mod statistics;
 
 pub use entries::writer::SetRequest;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -86,8 +88,8 @@ pub struct Store {
     /// The watches for goals that have no result yet, by their ids.
     goals: Mutex<BTreeMap<u64, Arc<goal::GoalWatch>>>,
     roster: Mutex<roster::Shown>,
-    /// The terms in which this node leads.
-    terms: Mutex<BTreeSet<u64>>,
+    /// The candidacies of this node.
+    seats: Mutex<Vec<Arc<leaders::Seat>>>,
     shared: shared::Shared,
     /// Changes that the engine's services have not seen yet.
     pub(crate) news: Arc<news::Inbox>,
@@ -134,7 +136,7 @@ impl Store {
             announcements: announced::Tickets::default(),
             goals: Mutex::default(),
             roster: Mutex::default(),
-            terms: Mutex::default(),
+            seats: Mutex::default(),
             shared: shared::Shared::default(),
             roster_key: settings.roster_key.as_str().into(),
             flush: flush::FlushState::default(),

@@ -54,7 +54,7 @@ fn bad_input_changes_nothing() {
     for (error, part) in [
         (refusal("", plain), "1 to 242"),
         (refusal(&"n".repeat(243), plain), "243 bytes"),
-        (refusal("n", plain.quorum(usize::MAX)), "can never be reached"),
+        (refusal("n", plain.quorum(usize::MAX - 1)), "can never be reached"),
         (refusal("n", plain.lease(Duration::from_millis(499))), "499ms"),
     ] {
         assert!(

@@ -7,6 +7,7 @@ mod flush;
 mod former;
 mod hosts;
 mod idioms;
+mod leader_jobs;
 mod leaders;
 mod logging;
 mod merged;

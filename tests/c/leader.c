@@ -134,7 +134,7 @@ TEST(bad_arguments_are_refused) {
     CHECK_REFUSED(stand(node, "", 0, 0, &watch), invalid, "name");
     CHECK_REFUSED(stand(node, NULL, 0, 0, &watch), invalid, "name");
     CHECK_REFUSED(stand(node, "\xff", 0, 0, &watch), invalid, "UTF-8");
-    CHECK_REFUSED(stand(node, "cron", SIZE_MAX, 0, &watch), invalid, "quorum");
+    CHECK_REFUSED(stand(node, "cron", SIZE_MAX - 1, 0, &watch), invalid, "quorum");
     CHECK_REFUSED(stand(node, "cron", 0, -1, &watch), invalid, "-1");
     CHECK_REFUSED(stand(node, "cron", 0, SHORT_MS - 1, &watch), invalid, "499");
     CHECK_REFUSED(stand(node, "cron", 0, LONG_MS + 1, &watch), invalid, "lease");

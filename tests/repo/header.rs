@@ -38,7 +38,8 @@ fn constants() -> BTreeMap<String, (i64, String)> {
                     "{name} is there twice"
                 );
             } else {
-                assert_eq!((name, value), ("GOSSIP_NUL", "SIZE_MAX"));
+                assert!(["GOSSIP_NUL", "GOSSIP_QUORUM_AUTO"].contains(&name), "{name}");
+                assert_eq!(value, "SIZE_MAX");
             }
         }
         comment.clear();
@@ -197,6 +198,7 @@ fn header_constants_match_library() {
     put("GOSSIP_WAIT_ANNOUNCED", ffi::node::GOSSIP_WAIT_ANNOUNCED.into());
     put("GOSSIP_SHARE_DEFAULT", ffi::shared::GOSSIP_SHARE_DEFAULT.into());
     put("GOSSIP_WAIT_TERM_END", ffi::node::GOSSIP_WAIT_TERM_END.into());
+    put("GOSSIP_JOB_ONCE", ffi::leader_job::GOSSIP_JOB_ONCE.into());
     put("GOSSIP_LEADER_BEGUN", cluster_gossip::model::event::leadership::BEGUN.into());
     put("GOSSIP_LEADER_ENDED", cluster_gossip::model::event::leadership::ENDED.into());
     put("GOSSIP_HELD_ALL", ffi::watch::GOSSIP_HELD_ALL.into());
@@ -209,6 +211,7 @@ fn header_constants_match_library() {
     put("GOSSIP_VIEW_REMOVED", view_change::REMOVED.into());
     put("GOSSIP_ERRBUF", ffi::types::GOSSIP_ERRBUF as i64);
     assert_eq!(ffi::types::GOSSIP_NUL, usize::MAX);
+    assert_eq!(ffi::types::GOSSIP_QUORUM_AUTO, cluster_gossip::LeaderOptions::QUORUM_AUTO);
 
     let mut found = constants();
     found.retain(|name, _| {

@@ -9,9 +9,27 @@ use std::path::Path;
 use cbindgen::{Builder, Config, ItemType};
 
 /// The files of `src/ffi` in the header's order. Statuses and types come before them.
-pub const SECTIONS: [&str; 20] = [
-    "setting", "config", "node", "cluster", "state", "entries", "journal", "merge", "members",
-    "topology", "roster", "sub", "queue", "events", "watch", "owners", "leader", "shared", "table",
+pub const SECTIONS: [&str; 21] = [
+    "setting",
+    "config",
+    "node",
+    "cluster",
+    "state",
+    "entries",
+    "journal",
+    "merge",
+    "members",
+    "topology",
+    "roster",
+    "sub",
+    "queue",
+    "events",
+    "watch",
+    "owners",
+    "leader",
+    "leader_job",
+    "shared",
+    "table",
     "bytes",
 ];
 
@@ -33,6 +51,8 @@ pub fn header() -> String {
     );
     // cbindgen cannot translate usize::MAX.
     out += "// As the length of a key or text: it ends at its NUL.\n#define GOSSIP_NUL SIZE_MAX\n";
+    out += "// As a quorum: a majority of a voter set that follows the candidates.\n";
+    out += "#define GOSSIP_QUORUM_AUTO SIZE_MAX\n";
     out += part("types", &[ItemType::Constants]).trim_start();
     out += &title("status");
     out += &part("status", &[ItemType::Constants]);

@@ -72,6 +72,7 @@ impl Engine {
         self.bans.ban_expired(cx, &expired);
         self.isolation.look(cx);
         self.leases.on_timeout(cx);
+        cx.store.review_seats(cx.now, cx.clocks.steady);
         self.path_faults.look(cx, &mut self.detector);
     }
 

@@ -34,7 +34,10 @@ impl Engine {
     ) -> Result<()> {
         self.set_clocks(clocks);
         self.begin(now);
-        let result = self.leases.add(&mut self.cx, seat, options);
+        let result = self.leases.add(&mut self.cx, seat.clone(), options);
+        if result.is_ok() {
+            self.cx.store.add_seat(seat, options.lease);
+        }
         self.finish();
         result
     }

@@ -30,16 +30,16 @@ use crate::store::leaders::{self, leader_of};
 #[derive(Debug)]
 #[must_use]
 pub struct Candidate {
-    node: Node,
-    watch: Watch,
+    pub(super) node: Node,
+    pub(super) watch: Watch,
 }
 
 /// One term in which this node leads. It ends with the lease, or when its [`Candidate`] is dropped.
 #[derive(Clone, Copy, Debug)]
 #[must_use]
 pub struct Lead<'a> {
-    candidate: &'a Candidate,
-    term: u64,
+    pub(super) candidate: &'a Candidate,
+    pub(super) term: u64,
 }
 
 /// The candidates under one name, as a node saw them at one time.
@@ -140,10 +140,18 @@ impl Lead<'_> {
         !self.left().is_zero()
     }
 
+    /// Restarts the [watchdog](crate::JobOptions::watchdog()). Does nothing without a watchdog, or
+    /// after the term.
+    pub fn report_progress(&self) {
+        if let (Ok(_), Ok(seat)) = (self.candidate.node.store(), self.candidate.watch.seat()) {
+            seat.report_progress(clock::now(), self.term);
+        }
+    }
+
     /// Waits until the term has ended. Returns false if `timeout` has passed first.
     pub fn wait_end(&self, timeout: Option<Duration>) -> bool {
-        let waited = self.candidate.node.wait_for(Goal::TermEnd(self.term), timeout);
-        !waited.is_err_and(|error| error.status() == Status::Timeout) || !self.is_held()
+        let waited = self.candidate.node.wait_term_end(&self.candidate.watch, self.term, timeout);
+        !waited.is_err_and(|error| error.status() == Status::Timeout)
     }
 
     /// Completes when the term has ended.

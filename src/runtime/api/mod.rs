@@ -21,6 +21,7 @@ pub(in crate::runtime) mod handles;
 mod heartbeat;
 pub(in crate::runtime) mod key;
 mod leader;
+mod leader_job;
 pub(in crate::runtime) mod member;
 #[cfg(feature = "messages")]
 mod message;
@@ -35,6 +36,7 @@ mod roster;
 #[cfg(feature = "serde")]
 mod serde;
 pub(in crate::runtime) mod subscription;
+mod terms;
 pub(in crate::runtime) mod topology;
 mod turn;
 pub(in crate::runtime) mod value;
@@ -49,6 +51,7 @@ pub use filter::{EventKinds, Filter};
 pub use former::{EntryView, Format, MemberView, kind};
 pub use key::new_key;
 pub use leader::{Candidate, Election, Lead};
+pub use leader_job::LeaderJob;
 pub use member::Member;
 pub use name::cluster_name;
 pub use node::{Node, SetOptions};

@@ -56,6 +56,17 @@ impl Watch {
         }
     }
 
+    /// The seat of a candidate or a job.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: it watches for something else.
+    pub(crate) fn seat(&self) -> Result<&Arc<Seat>> {
+        match &self.condition {
+            Condition::Leader(seat) => Ok(seat),
+            _ => Err(Error::new(Status::InvalidArgument, "this is not a leader watch")),
+        }
+    }
+
     /// The check of a watch for consensus.
     ///
     /// # Errors
@@ -118,11 +129,36 @@ impl Node {
         name: &str,
         options: LeaderOptions,
     ) -> Result<Watch> {
-        let seat = Arc::new(Seat::new(id, name));
+        self.watch_seat(Seat::new(id, name), options)
+    }
+
+    pub(super) fn watch_seat(&self, seat: Seat, options: LeaderOptions) -> Result<Watch> {
+        let (id, seat) = (seat.id, Arc::new(seat));
         self.open_shared()?.with_engine(|engine, now| {
             engine.stand((now, clock::clocks()), seat.clone(), options)
         })??;
         Ok(Watch { id, condition: Condition::Leader(seat) })
+    }
+
+    /// Ends a candidacy. Releases its lease unless the work `may_run` on.
+    pub(crate) fn resign(&self, seat: &Seat, may_run: bool) {
+        // Fails if the node has failed or is closed. Its lease then runs out.
+        let _ = self.shared().with_engine(|engine, now| {
+            seat.set_abandoned(may_run);
+            self.shared().store.finish_work(now, seat, None);
+            engine.resign(now, seat, &ended());
+        });
+    }
+
+    /// The error of a wait for a term that has timed out.
+    pub(super) fn explain_seat(&self, seat: &Seat) -> Error {
+        match self.shared().with_engine(|engine, _| engine.explain_candidacy(&seat.name)) {
+            Ok(why) => {
+                let text = format!("this node does not lead {}: {why}", shown(&seat.name));
+                Error::new(Status::Timeout, text)
+            }
+            Err(error) => error,
+        }
     }
 
     /// The term in which this node leads, and the time that is left of its lease.
@@ -130,9 +166,7 @@ impl Node {
     /// # Errors
     /// `InvalidArgument`: the watch is for something else.
     pub(crate) fn leads(&self, watch: &Watch) -> Result<Option<(u64, Duration)>> {
-        let Condition::Leader(seat) = &watch.condition else {
-            return Err(Error::new(Status::InvalidArgument, "this is not a leader watch"));
-        };
+        let seat = watch.seat()?;
         let is_running = self.store().is_ok_and(|store| store.why_over().is_none());
         Ok(is_running.then(|| seat.leads(clock::now).ok()?).flatten())
     }
@@ -161,10 +195,7 @@ impl Node {
             }
             Condition::Held(_) => {}
             Condition::Goal(goal) => store.end_goal(id, goal, ended()),
-            Condition::Leader(seat) => {
-                // Fails if the node has failed meanwhile. Its lease then runs out.
-                let _ = self.shared().with_engine(|engine, now| engine.resign(now, seat, &ended()));
-            }
+            Condition::Leader(seat) => self.resign(seat, false),
         }
         store.end_watch(id);
     }
@@ -277,10 +308,7 @@ impl Node {
                 })
             }
             Condition::Goal(watch) => goal::missing(self.open_shared()?, watch.goal, waited)?,
-            Condition::Leader(seat) => {
-                let why = self.shared().with_engine(|e, _| e.explain_candidacy(&seat.name))?;
-                format!("this node does not lead {}: {why}", shown(&seat.name))
-            }
+            Condition::Leader(seat) => return Err(self.explain_seat(seat)),
         };
         Err(Error::new(Status::Timeout, text))
     }

@@ -34,6 +34,9 @@ const DATAGRAMS_BUSY: usize = 8;
 const CATCH_UP_TIME: Duration = Duration::from_millis(20);
 /// Maximum wait for a line on standard error, which may be a full pipe.
 const REPORT_WAIT: Duration = Duration::from_millis(100);
+/// Maximum time between two turns of a leader. The system's timeouts stop while the machine is
+/// suspended, so this bounds how long work goes on after a resume with an expired lease.
+const LEADER_TURN: Duration = Duration::from_millis(25);
 /// Maximum size of a datagram in bytes.
 const BUFFER: usize = 64 << 10;
 
@@ -166,7 +169,13 @@ impl Driver {
             }
         }
         debug_assert!(more || !core.engine.has_output(), "outputs must not wait for an input");
-        if more || self.udp.has_reports() { now } else { core.engine.next_timeout() }
+        if more || self.udp.has_reports() {
+            now
+        } else if core.engine.reads_clocks() && store.is_leader() {
+            core.engine.next_timeout().min(now + LEADER_TURN)
+        } else {
+            core.engine.next_timeout()
+        }
     }
 
     /// Passes the waiting datagrams to the engine, fewer if the node is `busy` sending. Returns

@@ -4,8 +4,8 @@
 //! subscriptions. If the task has died, the call that closes the node ends the subscriptions.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::config::settings::Settings;
@@ -216,6 +216,8 @@ pub(crate) struct Shared {
     pub local: SocketAddr,
     pub keeper: Arc<Keeper>,
     pub shared_file: Option<Arc<SharedFile>>,
+    /// Until when a departure waits for the work of leader jobs.
+    pub jobs_deadline: OnceLock<Time>,
     phase: AtomicU8,
     /// The last handle was dropped while the node was open.
     is_dropped: AtomicBool,
@@ -256,6 +258,7 @@ impl Shared {
             local,
             keeper,
             shared_file,
+            jobs_deadline: OnceLock::new(),
             phase: AtomicU8::new(OPEN),
             is_dropped: AtomicBool::new(false),
             is_end_awaited: AtomicBool::new(false),

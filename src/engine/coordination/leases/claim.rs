@@ -42,7 +42,11 @@ impl Claim {
                 return office.renew_at;
             }
         }
-        if rival.is_some() || !cx.store.is_synced() || field.conflict(office.options).is_some() {
+        if rival.is_some()
+            || !office.is_ready(cx)
+            || !cx.store.is_synced()
+            || field.conflict(office.options).is_some()
+        {
             self.vacant_since = None;
             return Time::NEVER;
         }

@@ -30,7 +30,7 @@ use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::check_election;
 use crate::model::{LeaderOptions, LifeId, NodeState};
-use crate::store::leaders::{Seat, leader_of};
+use crate::store::leaders::{Intent, Seat, leader_of};
 use crate::store::news::News;
 use crate::time::Time;
 use crate::wire::frame::{Lease, LeaseAnswer};
@@ -113,10 +113,25 @@ impl Candidacy {
             office.publish(cx);
         }
         field.warn(cx, office.options);
+        match (seat.intent(cx.clocks.steady), &mut self.rule) {
+            (Intent::Abstain(why), Rule::Claim(_)) => _ = office.lose(cx, why),
+            (Intent::Abstain(why), Rule::Vote(vote)) => vote.lose(cx, office, why),
+            (Intent::Release, rule) => {
+                office.step_down(cx);
+                office.quiet_until = cx.clocks.steady + TURN;
+                if let Rule::Vote(vote) = rule {
+                    vote.release(cx, office, &field);
+                }
+            }
+            (Intent::Lead { .. }, _) => {}
+        }
         self.next = match &mut self.rule {
             Rule::Claim(claim) => claim.step(cx, (office, numbers), &field),
             Rule::Vote(vote) => vote.step(cx, (office, numbers), &field),
         };
+        if let Intent::Lead { until } = seat.intent(cx.clocks.steady) {
+            self.next = self.next.min(until);
+        }
         Ok(())
     }
 
@@ -125,6 +140,7 @@ impl Candidacy {
         self.office.close(cx, why);
         if let Rule::Vote(vote) = &mut self.rule
             && gives_back
+            && !self.office.seat.keeps_lease()
         {
             vote.release(cx, &self.office, &Field::read(cx, &self.office.seat.name));
         }
@@ -147,7 +163,9 @@ impl Leases {
         let name = seat.name.clone();
         check_election(&name)?;
         check_options(cx, options)?;
-        cx.store.check_writable()?;
+        if !(seat.outlasts_bans() && cx.store.state() == NodeState::Banned) {
+            cx.store.check_writable()?;
+        }
         if self.all.contains_key(&name) {
             let text =
                 format!("this node is already a candidate in {}; resign first", shown(&name));

@@ -9,7 +9,7 @@ use crate::error::{Error, shown};
 use crate::model::LeaderOptions;
 use crate::model::event::Level;
 use crate::model::keys::lead_key;
-use crate::store::leaders::{Seat, Tenure};
+use crate::store::leaders::{Intent, Seat, Tenure};
 use crate::time::Time;
 
 /// Numbers that this node uses once, under whatever name.
@@ -82,6 +82,20 @@ impl Office {
         cx.log(Level::Warn, || text);
         self.publish(cx);
         Some(tenure.until + self.options.lease / 10)
+    }
+
+    /// Ends the tenure, because its work has returned.
+    pub(super) fn step_down(&mut self, cx: &mut Context) {
+        self.tenure = None;
+        let text = format!("this node resigns from {}", shown(&self.seat.name));
+        cx.store.show_tenure(&self.seat, None, &text);
+        cx.log(Level::Info, || text);
+        self.publish(cx);
+    }
+
+    /// Whether the application could work in a new term.
+    pub(super) fn is_ready(&self, cx: &Context) -> bool {
+        matches!(self.seat.intent(cx.clocks.steady), Intent::Lead { .. })
     }
 
     /// Publishes the candidacy, with the term.

@@ -222,6 +222,7 @@ impl Vote {
             return office.renew_at;
         }
         let is_possible = cx.store.is_synced()
+            && office.is_ready(cx)
             && 1 + field.others.len() >= office.options.quorum
             && field.conflict(office.options).is_none();
         if !is_possible {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Node;
 use crate::error::{Error, Result, Status};
 use crate::runtime::api::turn::in_turn;
+use crate::runtime::host::blocking::Job;
 use crate::runtime::host::worker;
 use crate::store::goal::Goal;
 
@@ -15,11 +16,14 @@ impl Node {
     /// member that stays holds this node's shared values, journals and bans.
     /// `timeout` `None` waits as long as the setting `leave_timeout` allows.
     ///
+    /// Leader jobs are stopped first. Their work gets up to `leave_timeout` to return; after that
+    /// its lease runs out instead of being released.
+    ///
     /// # Errors
     /// `Timeout`: this node has left, but too few members have acknowledged the departure in time,
     /// or its last writes may be lost.
     pub fn leave(&self, timeout: Option<Duration>) -> Result<()> {
-        self.leave_nowait()?;
+        let timeout = self.leave_after_jobs(timeout)?;
         self.wait_explained(Goal::Left, timeout)
     }
 
@@ -28,6 +32,11 @@ impl Node {
     /// # Errors
     /// Those of [`Node::leave`].
     pub async fn leave_async(&self) -> Result<()> {
+        if self.store()?.stop_jobs() {
+            let node = self.clone();
+            // If the thread cannot start, the node leaves below and its leases run out.
+            let _ = Job::start(move || Ok(node.leave_after_jobs(None).is_ok())).ended().await;
+        }
         in_turn(ready(self.leave_nowait())).await?;
         self.wait_async(Goal::Left).await
     }
@@ -45,11 +54,13 @@ impl Node {
 
     /// Starts to leave, and waits only until a member that stays holds this node's shared values,
     /// journals and bans. Returns at once if there are none. For destructors and exit handlers.
+    /// A lease under which work may still be running is not released, but runs out.
     ///
     /// # Errors
     /// `Timeout`: they were not handed off within `leave_timeout`, and may be lost.
     pub fn leave_flush(&self) -> Result<()> {
-        self.leave_nowait()?;
+        self.store()?.abandon_leases();
+        self.leave_after_jobs(None)?;
         let shared = self.shared();
         if shared.store.flush.is_running() && worker::serves_nodes() {
             return Err(Status::WouldDeadlock.into());

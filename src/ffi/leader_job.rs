@@ -1,0 +1,246 @@
+//! leader jobs: work that runs whenever this node leads
+
+use std::ffi::{c_char, c_void};
+use std::time::Duration;
+
+use super::leader::election;
+use super::objects::{NodeObject, WatchObject};
+use super::types::{gossip_node, gossip_status, gossip_watch, gossip_work_fn};
+use super::watch::{GOSSIP_WATCH_BRIEF, add, find, gossip_watch_free};
+use crate::error::{Error, Result, Status};
+use crate::ffi::support::guard::{guard, guard_err};
+use crate::ffi::support::handle;
+use crate::ffi::support::input::{self, SETTINGS_MAX, bytes, invalid, out, sized_text, timeout};
+use crate::model::JobOptions;
+use crate::runtime::host::clock;
+
+/// Flag of a job, for a try-acquire: the job ends after one term, or as soon as another member
+/// leads. On a banned node it fails with GOSSIP_ERR_BANNED.
+pub const GOSSIP_JOB_ONCE: u32 = 1;
+
+fn options(quorum: usize, lease_ms: i32, watchdog_ms: i64, flags: u32) -> Result<JobOptions> {
+    let watchdog = u64::try_from(watchdog_ms).map_err(|_| {
+        invalid(format!(
+            "the watchdog timeout is {watchdog_ms} ms; it must be positive, or 0 for none"
+        ))
+    })?;
+    Ok(JobOptions {
+        election: election(quorum, lease_ms)?,
+        watchdog: (watchdog > 0).then(|| Duration::from_millis(watchdog)),
+        once: input::flags(flags, GOSSIP_JOB_ONCE)? != 0,
+    })
+}
+
+/// Calls `work` on this thread whenever this node leads the election `name`.
+///
+/// When the work has returned, the node releases the lease and campaigns again, also after a ban is
+/// lifted. Returns GOSSIP_OK when the job is over: it was stopped, or the node has left or was
+/// closed. The other arguments and errors are those of gossip_watch_job and gossip_term_wait.
+///
+/// GOSSIP_ERR_FAILED if the work fails, unless its term was already lost; see gossip_term_failed.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_run_as_leader(
+    node: gossip_node,
+    name: *const c_char,
+    name_len: usize,
+    quorum: usize,
+    lease_ms: i32,
+    watchdog_ms: i64,
+    flags: u32,
+    work: gossip_work_fn,
+    user: *mut c_void,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a name as its length says or with a NUL, a function that accepts
+    // `user`, and an errbuf with room for errbuf_len bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let name = sized_text("name", name, name_len, SETTINGS_MAX)?;
+            let work = work.ok_or_else(|| invalid("work is NULL; pass the function to run"))?;
+            let options = options(quorum, lease_ms, watchdog_ms, flags)?;
+            let id = add(node, |object, id| object.node.watch_job(id, name, options))?;
+            let job = gossip_watch { id };
+            let result = find(job).and_then(|(object, node)| {
+                node.node.run_job(object.watch.seat()?, |term| match work(user, job, term) {
+                    0 => Ok(()),
+                    code => Err(Error::new(Status::Failed, format!("the work returned {code}"))),
+                })
+            });
+            gossip_watch_free(job);
+            result
+        })
+    }
+}
+
+/// Starts to campaign for a job, whose terms you take with gossip_term_wait.
+///
+/// Unlike a plain candidate, a job holds the lease for as long as its work runs: leaving never
+/// releases the lease early. gossip_watch_free declares that the work has stopped, and resigns.
+///
+/// - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
+/// - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
+/// - flags: 0 or GOSSIP_JOB_ONCE.
+///
+/// The errors are those of gossip_watch_leader, but a job waits until a ban is lifted.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_watch_job(
+    node: gossip_node,
+    name: *const c_char,
+    name_len: usize,
+    quorum: usize,
+    lease_ms: i32,
+    watchdog_ms: i64,
+    flags: u32,
+    out: *mut gossip_watch,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a name as its length says or with a NUL, a place for the result,
+    // and an errbuf with room for errbuf_len bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let place = self::out(out)?;
+            let name = sized_text("name", name, name_len, SETTINGS_MAX)?;
+            let options = options(quorum, lease_ms, watchdog_ms, flags)?;
+            let id = add(node, |object, id| object.node.watch_job(id, name, options))?;
+            place.put(gossip_watch { id });
+            Ok(())
+        })
+    }
+}
+
+/// Waits until a job or a candidate leads, and returns the term.
+///
+/// Your work counts as running from then until gossip_term_done, gossip_watch_free or the next call
+/// of this function, so only one thread at a time may use it for a watch. While work outlives its
+/// term, the node warns and does not campaign.
+///
+/// - flags: 0 or GOSSIP_WATCH_BRIEF.
+/// - term: 0 if the job is over: it was stopped, or the node has left or was closed. See also
+///   GOSSIP_JOB_ONCE. Never 0 for gossip_watch_leader, which gets the errors of gossip_watch_wait.
+///
+/// GOSSIP_ERR_TIMEOUT (errbuf says why, and the node stays a candidate), GOSSIP_ERR_BAD_SETTING,
+/// GOSSIP_ERR_FAILED. In an event loop, call it with a timeout of 0 after each GOSSIP_EVENTS_WAIT
+/// that arrives while no work is running.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_term_wait(
+    watch: gossip_watch,
+    flags: u32,
+    timeout_ms: i32,
+    term: *mut u64,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a place for the result, and an errbuf with room for errbuf_len
+    // bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let (place, timeout) = (out(term)?, timeout(timeout_ms)?);
+            let explains = input::flags(flags, GOSSIP_WATCH_BRIEF)? == 0 && !errbuf.is_null();
+            let object = handle::get::<WatchObject>(watch.id)?;
+            let seat = object.watch.seat()?;
+            let term = match handle::get::<NodeObject>(object.node) {
+                Ok(node) => node.node.next_term(seat, timeout, explains)?,
+                Err(error) => seat.outcome_of(error)?,
+            };
+            place.put(term.unwrap_or(0));
+            Ok(())
+        })
+    }
+}
+
+/// Waits until the work of a term must stop.
+///
+/// GOSSIP_ERR_TIMEOUT: the work may go on. Every other status means that it must stop.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_term_wait_end(
+    watch: gossip_watch,
+    term: u64,
+    timeout_ms: i32,
+) -> gossip_status {
+    guard(|| {
+        let (object, node) = find(watch)?;
+        node.node.wait_term_end(&object.watch, term, timeout(timeout_ms)?)
+    })
+}
+
+/// Restarts the watchdog of a job. Does nothing without a watchdog, or after the term.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_term_progress(watch: gossip_watch, term: u64) -> gossip_status {
+    guard(|| {
+        handle::get::<WatchObject>(watch.id)?.watch.seat()?.report_progress(clock::now(), term);
+        Ok(())
+    })
+}
+
+/// Reports that the work of a term has failed, and learns whether the job should go on.
+///
+/// Canceled work often fails with an error of its own. So if the term was already lost, `message`
+/// is logged and *goes_on is 1. Otherwise it is 0: free the watch, and pass the failure on.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_term_failed(
+    watch: gossip_watch,
+    term: u64,
+    message: *const c_void,
+    message_len: usize,
+    goes_on: *mut i32,
+) -> gossip_status {
+    guard(|| {
+        // SAFETY: the caller passes a place for the result, and message_len bytes.
+        let (place, message) = unsafe { (out(goes_on)?, bytes("message", message, message_len)?) };
+        let ((object, node), message) = (find(watch)?, String::from_utf8_lossy(message));
+        place.put(node.node.excuse_failure(object.watch.seat()?, term, &message).into());
+        Ok(())
+    })
+}
+
+/// Declares that the work of a term has stopped. A job then releases the lease and campaigns again;
+/// a plain candidate keeps its lease.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_term_done(watch: gossip_watch, term: u64) -> gossip_status {
+    guard(|| {
+        let (object, node) = find(watch)?;
+        node.node.finish_work(object.watch.seat()?, Some(term));
+        Ok(())
+    })
+}
+
+/// Ends a job without waiting. Its work sees the end of its term, but the lease is renewed until
+/// the work has stopped. GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a job.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_job_stop(job: gossip_watch) -> gossip_status {
+    guard(|| {
+        let (object, node) = find(job)?;
+        let seat = object.watch.seat().ok().filter(|seat| seat.is_job());
+        node.node.store()?.stop_job(seat.ok_or_else(|| invalid("this watch is not a job"))?);
+        Ok(())
+    })
+}
+
+/// Stops all jobs of a node that is about to leave, and waits for their work.
+///
+/// gossip_leave and gossip_leave_flush do this themselves. Call it before gossip_leave_nowait, so
+/// that a successor need not wait for the leases to run out.
+///
+/// GOSSIP_OK when the work has stopped, or leave_timeout after the first call. GOSSIP_ERR_TIMEOUT
+/// if timeout_ms passes first.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_stop_jobs(node: gossip_node, timeout_ms: i32) -> gossip_status {
+    guard(|| {
+        let is_over = handle::get::<NodeObject>(node.id)?.node.stop_jobs(timeout(timeout_ms)?);
+        if is_over { Ok(()) } else { Err(Status::Timeout.into()) }
+    })
+}
+
+/// Lets the leases of the node's plain candidates run out when it leaves, instead of releasing them.
+///
+/// Call it before you leave if their work may still be running. gossip_leave_flush does this
+/// itself. Until the node leaves, gossip_watch_free still releases a lease.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_abandon_leases(node: gossip_node) -> gossip_status {
+    guard(|| {
+        handle::get::<NodeObject>(node.id)?.node.store()?.abandon_leases();
+        Ok(())
+    })
+}

@@ -1,0 +1,125 @@
+//! The steps of the leader loop, which the Rust API and the C API share: wait for a term, run the
+//! work, and report that it has returned.
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use crate::error::{Error, Result, Status};
+use crate::model::JobOptions;
+use crate::runtime::api::node::Node;
+use crate::runtime::api::watch::Watch;
+use crate::runtime::host::{clock, worker};
+use crate::store::goal::Goal;
+use crate::store::leaders::Seat;
+
+impl Node {
+    /// Starts to campaign for a job.
+    pub(crate) fn watch_job(&self, id: u64, name: &str, options: JobOptions) -> Result<Watch> {
+        if options.watchdog.is_some_and(|timeout| timeout.is_zero()) {
+            let text = "the watchdog timeout is 0; choose a positive timeout, or no watchdog";
+            return Err(Error::new(Status::InvalidArgument, text));
+        }
+        self.watch_seat(Seat::for_job(id, name, options), options.election)
+    }
+
+    /// Runs `work` in each term, until the job is over or the work fails as the leader.
+    pub(crate) fn run_job<E: From<Error> + Display>(
+        &self,
+        seat: &Seat,
+        mut work: impl FnMut(u64) -> std::result::Result<(), E>,
+    ) -> std::result::Result<(), E> {
+        while let Some(term) = self.next_term(seat, None, false)? {
+            if let Err(error) = work(term)
+                && !self.excuse_failure(seat, term, &error.to_string())
+            {
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until a term has ended. Every result but `Timeout` means that it has.
+    pub(crate) fn wait_term_end(
+        &self,
+        watch: &Watch,
+        term: u64,
+        timeout: Option<Duration>,
+    ) -> Result<()> {
+        watch.seat()?;
+        match self.wait_for(Goal::TermEnd(term), timeout) {
+            // After a pause, the clock shows the end before the engine has run.
+            Err(error) if error.status() == Status::Timeout => match self.leads(watch)? {
+                Some((held, _)) if held == term => Err(error),
+                _ => Ok(()),
+            },
+            result => result,
+        }
+    }
+
+    /// Finishes the work of the previous term, and waits for a term. `None`: the job is over. The
+    /// error of a timeout names what is missing only with `explains`.
+    pub(crate) fn next_term(
+        &self,
+        seat: &Seat,
+        timeout: Option<Duration>,
+        explains: bool,
+    ) -> Result<Option<u64>> {
+        self.shared().check_process()?;
+        self.finish_work(seat, None);
+        self.shared().signals.wait(timeout, || self.take_term(seat)).unwrap_or_else(|| {
+            seat.outcome_of(if explains { self.explain_seat(seat) } else { Status::Timeout.into() })
+        })
+    }
+
+    /// [`Node::next_term`] without blocking the thread.
+    pub(crate) async fn next_term_async(&self, seat: &Seat) -> Result<Option<u64>> {
+        self.shared().check_process()?;
+        self.finish_work(seat, None);
+        self.shared().signals.wait_async(|| self.take_term(seat)).await
+    }
+
+    fn take_term(&self, seat: &Seat) -> Option<Result<Option<u64>>> {
+        let taken = match self.store() {
+            Ok(store) => store.take_term(clock::now(), seat)?,
+            Err(error) => Err(error),
+        };
+        Some(taken.or_else(|error| seat.outcome_of(error)))
+    }
+
+    /// Notes that the work of `term`, or of any term, has returned.
+    pub(crate) fn finish_work(&self, seat: &Seat, term: Option<u64>) {
+        if let Ok(store) = self.store() {
+            store.finish_work(clock::now(), seat, term);
+        }
+    }
+
+    /// Whether a job goes on although the work of `term` has failed with `error`.
+    pub(crate) fn excuse_failure(&self, seat: &Seat, term: u64, error: &str) -> bool {
+        self.store().is_ok_and(|store| store.excuse_failure(clock::now(), seat, term, error))
+    }
+
+    /// Stops all jobs, and waits for their work, so that leaving can release their leases. Gives up
+    /// on the work `leave_timeout` after the first call. Returns false if `timeout` passes first.
+    pub(crate) fn stop_jobs(&self, timeout: Option<Duration>) -> bool {
+        let is_idle = || !self.store().is_ok_and(|store| store.stop_jobs());
+        // Leases are not renewed while a worker thread waits.
+        if is_idle() || worker::serves_nodes() {
+            return true;
+        }
+        let (shared, now) = (self.shared(), clock::now());
+        let end = shared.jobs_deadline.get_or_init(|| now + shared.store.settings().leave_timeout);
+        let left = end.since(now);
+        let wait = timeout.map_or(left, |timeout| timeout.min(left));
+        shared.signals.wait(Some(wait), || is_idle().then_some(())).is_some() || wait == left
+    }
+
+    /// Starts to leave once the jobs have stopped. Returns what is left of `timeout`.
+    pub(crate) fn leave_after_jobs(&self, timeout: Option<Duration>) -> Result<Option<Duration>> {
+        let (began, mut left) = (clock::now(), timeout);
+        if self.store()?.stop_jobs() {
+            self.stop_jobs(timeout);
+            left = timeout.map(|timeout| timeout.saturating_sub(clock::now().since(began)));
+        }
+        self.leave_nowait().map(|()| left)
+    }
+}

@@ -1,0 +1,136 @@
+//! Hands terms to the application's work, and tells the engine when that work starts and stops.
+
+use std::sync::Arc;
+
+use crate::error::{Result, Status, shown};
+use crate::model::event::{Level, leadership};
+use crate::store::Store;
+use crate::store::leaders::{Seat, leader_of};
+use crate::store::news::News;
+use crate::time::Time;
+
+/// Part of the library that these log lines name.
+const TARGET: &str = "engine";
+
+impl Store {
+    /// Starts the work of the current term. `Ok(None)`: the job is over. `None`: keep waiting.
+    pub(crate) fn take_term(&self, now: Time, seat: &Seat) -> Option<Result<Option<u64>>> {
+        let (why_over, is_beaten) = (self.why_over(), self.is_beaten(now, seat));
+        let mut state = seat.state.lock();
+        if state.work.is_over() {
+            return Some(Ok(None));
+        }
+        if let Some(error) = state.tenure.clone().err().or(why_over) {
+            drop(state);
+            let waits = error.status() == Status::Banned && seat.outlasts_bans();
+            return (!waits).then_some(Err(error));
+        }
+        if let Some(tenure) = state.usable().filter(|tenure| now < tenure.until) {
+            state.work.start(now, tenure.term);
+            return Some(Ok(Some(tenure.term)));
+        }
+        state.work.is_stopped = is_beaten;
+        is_beaten.then_some(Ok(None))
+    }
+
+    /// Whether the seat tries to acquire the lease only once, and another member leads.
+    fn is_beaten(&self, now: Time, seat: &Seat) -> bool {
+        let is_trying = {
+            let work = &seat.state.lock().work;
+            work.is_once() && !work.is_over() && !work.is_job_running()
+        };
+        is_trying
+            && leader_of(&self.candidates(now, &seat.name)).is_some_and(|it| !it.member.is_self)
+    }
+
+    /// Notes that the work of `term`, or of any term, has returned.
+    pub(crate) fn finish_work(&self, now: Time, seat: &Seat, term: Option<u64>) {
+        self.report_overrun(now, seat);
+        let has_changed = {
+            let work = &mut seat.state.lock().work;
+            (term.is_none() || term == work.running_term()) && work.finish()
+        };
+        if has_changed {
+            self.on_intent_changed();
+        }
+    }
+
+    /// Whether a job goes on although the work of `term` has failed; logs the failure if so.
+    ///
+    /// Canceled work often fails with an error of its own, such as an aborted query or a rejected
+    /// fencing token. That must not end the job at its first lost lease.
+    pub(crate) fn excuse_failure(&self, now: Time, seat: &Seat, term: u64, error: &str) -> bool {
+        let is_lost = seat.leads(|| now).is_ok_and(|lead| lead.is_none_or(|lead| lead.0 != term));
+        let goes_on = is_lost && seat.outlasts_bans() && !seat.state.lock().work.is_over();
+        if goes_on {
+            self.log(Level::Warn, TARGET, || {
+                let name = shown(&seat.name);
+                format!("the work for {name} failed after term {term} had ended: {error}")
+            });
+        }
+        goes_on
+    }
+
+    /// Cancels the work of a job for good. Its lease is renewed until the work has returned.
+    pub(crate) fn stop_job(&self, seat: &Seat) {
+        let was_stopped = std::mem::replace(&mut seat.state.lock().work.is_stopped, true);
+        if !was_stopped {
+            self.report_seat(seat, leadership::ENDED, "the job was stopped");
+            self.on_intent_changed();
+        }
+    }
+
+    /// Stops all jobs. Returns whether the work of any is still running.
+    pub(crate) fn stop_jobs(&self) -> bool {
+        let mut jobs = self.all_seats();
+        jobs.retain(|seat| seat.is_job());
+        jobs.iter().for_each(|seat| self.stop_job(seat));
+        jobs.iter().any(|seat| seat.state.lock().work.is_job_running())
+    }
+
+    /// Makes the departure of this node keep the leases of plain candidates. A job needs no such
+    /// mark, because it knows whether its work runs.
+    pub(crate) fn abandon_leases(&self) {
+        self.all_seats().iter().filter(|seat| !seat.is_job()).for_each(|s| s.set_abandoned(true));
+    }
+
+    /// Reports overruns, and wakes the callers whose attempt to acquire a lease has failed.
+    pub(crate) fn review_seats(&self, now: Time, steady: Time) {
+        for seat in self.all_seats() {
+            self.report_overrun(steady, &seat);
+            if self.is_beaten(now, &seat) {
+                // Decided here, because a short term may be over before the caller looks.
+                let mut state = seat.state.lock();
+                state.work.is_stopped |= state.term().is_none();
+                drop(state);
+                self.report_seat(&seat, leadership::ENDED, "another member is the leader");
+            }
+        }
+    }
+
+    fn report_overrun(&self, now: Time, seat: &Seat) {
+        let mut state = seat.state.lock();
+        // A successor can start about a tenth of a lease after the term has ended.
+        let (held, grace) = (state.term(), state.lease / 10);
+        let Some((term, late)) = state.work.take_overrun(now, held, grace) else { return };
+        drop(state);
+        let text = format!(
+            "the work for {} was still running {} ms after term {term} ended, so it may overlap \
+             with the next leader; make it stop sooner, or use a longer lease",
+            shown(&seat.name),
+            late.as_millis()
+        );
+        self.warn("leader_overrun", Level::Warn, Status::Timeout, TARGET, &text);
+    }
+
+    fn on_intent_changed(&self) {
+        self.news.add(News::CANDIDATES);
+        self.waker.wake_engine();
+        self.check_goals();
+    }
+
+    /// A copy, so that callers hold no lock while they report events.
+    fn all_seats(&self) -> Vec<Arc<Seat>> {
+        self.seats.lock().clone()
+    }
+}

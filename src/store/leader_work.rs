@@ -1,0 +1,192 @@
+//! The application's work under a lease: when it must stop, and when the lease may be released.
+//!
+//! This is a state machine without locks or clocks. All times are those of the steady clock.
+
+use std::time::Duration;
+
+use crate::model::JobOptions;
+use crate::time::Time;
+
+/// What the application needs from the election right now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Intent {
+    /// Campaign, or renew the lease.
+    Lead {
+        /// The watchdog's deadline, at which the engine must ask again.
+        until: Time,
+    },
+    /// Vote, but do not campaign. A current term ends for this reason, and its lease runs out.
+    Abstain(&'static str),
+    /// The work has returned: end the term, release its lease, and stay a candidate.
+    Release,
+}
+
+/// Work that was given a term and has not returned yet.
+#[derive(Clone, Copy, Debug)]
+struct Running {
+    term: u64,
+    /// When the term ended; `Time::NEVER` while it lasts.
+    ended_at: Time,
+    is_overrun_reported: bool,
+}
+
+/// The work of one candidacy. Methods take the term that the engine holds as `held`.
+#[derive(Debug, Default)]
+pub(super) struct Work {
+    /// `None` for a plain candidate, which keeps its lease until it resigns.
+    pub job: Option<JobOptions>,
+    /// The job was told to stop for good.
+    pub is_stopped: bool,
+    /// The candidacy ends without a sign that the work has stopped.
+    pub is_abandoned: bool,
+    running: Option<Running>,
+    /// The last term whose job has returned.
+    finished: Option<u64>,
+    /// The term that the watchdog guards, and the time of its last progress.
+    progress: Option<(u64, Time)>,
+    /// The term whose watchdog has expired.
+    stalled: Option<u64>,
+}
+
+impl Work {
+    pub(super) fn new(job: Option<JobOptions>) -> Work {
+        Work { job, ..Work::default() }
+    }
+
+    pub(super) fn intent(&mut self, now: Time, held: Option<u64>) -> Intent {
+        let Some(term) = held else {
+            // A node whose application hangs must not win again, or the job would run nowhere.
+            let is_busy = self.running.is_some() || self.stalled.is_some() || self.is_over();
+            return match is_busy {
+                true => Intent::Abstain("its application is not ready for a new term"),
+                false => Intent::Lead { until: Time::NEVER },
+            };
+        };
+        let is_in_use = self.running_term() == held;
+        if self.job.is_some() && !is_in_use && (self.running.is_some() || !self.may_use(term)) {
+            return Intent::Release;
+        }
+        let Some(watchdog) = self.job.and_then(|job| job.watchdog) else {
+            return Intent::Lead { until: Time::NEVER };
+        };
+        // Starts at the election, because the application may hang before it takes the term.
+        self.progress.take_if(|(guarded, _)| *guarded != term);
+        let until = self.progress.get_or_insert((term, now)).1 + watchdog;
+        if now < until {
+            return Intent::Lead { until };
+        }
+        self.stalled = held;
+        Intent::Abstain("its work reported no progress within the watchdog timeout")
+    }
+
+    /// Whether the application may work in a term that the engine holds.
+    pub(super) fn may_use(&self, term: u64) -> bool {
+        !self.is_over() && self.finished != Some(term) && self.stalled != Some(term)
+    }
+
+    /// Whether the job takes no further term.
+    pub(super) fn is_over(&self) -> bool {
+        self.is_stopped || (self.is_once() && self.finished.is_some())
+    }
+
+    pub(super) fn is_once(&self) -> bool {
+        self.job.is_some_and(|job| job.once)
+    }
+
+    pub(super) fn running_term(&self) -> Option<u64> {
+        self.running.map(|running| running.term)
+    }
+
+    pub(super) fn is_job_running(&self) -> bool {
+        self.job.is_some() && self.running.is_some()
+    }
+
+    pub(super) fn start(&mut self, now: Time, term: u64) {
+        self.running = Some(Running { term, ended_at: Time::NEVER, is_overrun_reported: false });
+        self.progress = Some((term, now));
+    }
+
+    pub(super) fn report_progress(&mut self, now: Time, term: u64) {
+        if self.running_term() == Some(term) && self.stalled.is_none() {
+            self.progress = Some((term, now));
+        }
+    }
+
+    /// Notes that no work runs. Returns whether that changes the intent.
+    pub(super) fn finish(&mut self) -> bool {
+        let term = self.running.take().map(|running| running.term);
+        if self.job.is_some() {
+            self.finished = term.or(self.finished);
+        }
+        self.stalled.take().or(term).is_some()
+    }
+
+    /// The term of work that has outlived it by more than `grace`, and by how long. Reports each
+    /// term once.
+    pub(super) fn take_overrun(
+        &mut self,
+        now: Time,
+        held: Option<u64>,
+        grace: Duration,
+    ) -> Option<(u64, Duration)> {
+        let running = self.running.as_mut().filter(|running| Some(running.term) != held)?;
+        running.ended_at = running.ended_at.min(now);
+        let late = now.since(running.ended_at);
+        let is_new = late > grace && !std::mem::replace(&mut running.is_overrun_reported, true);
+        is_new.then_some((running.term, late))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+    const LEAD: Intent = Intent::Lead { until: Time::NEVER };
+
+    fn at(ms: u64) -> Time {
+        Time::from_micros(ms * 1000)
+    }
+
+    #[test]
+    fn stopped_job_renews_its_lease_until_the_work_returns() {
+        let mut work = Work::new(Some(JobOptions::new()));
+        work.start(at(0), 7);
+        work.is_stopped = true;
+        assert!(!work.may_use(7));
+        assert_eq!(work.intent(at(1), Some(7)), LEAD);
+        work.finish();
+        assert_eq!(work.intent(at(2), Some(7)), Intent::Release);
+        assert!(matches!(work.intent(at(3), None), Intent::Abstain(_)));
+    }
+
+    #[test]
+    fn only_progress_in_the_current_term_defers_the_watchdog() {
+        let mut work = Work::new(Some(JobOptions::new().watchdog(SECOND)));
+        work.start(at(0), 7);
+        work.report_progress(at(500), 7);
+        work.report_progress(at(900), 6);
+        assert_eq!(work.intent(at(1499), Some(7)), Intent::Lead { until: at(1500) });
+        assert!(matches!(work.intent(at(1500), Some(7)), Intent::Abstain(_)));
+    }
+
+    #[test]
+    fn watchdog_ends_a_term_that_the_application_never_takes() {
+        let mut work = Work::new(Some(JobOptions::new().watchdog(SECOND)));
+        assert_eq!(work.intent(at(5000), Some(7)), Intent::Lead { until: at(6000) });
+        assert!(matches!(work.intent(at(6000), Some(7)), Intent::Abstain(_)));
+        assert!(matches!(work.intent(at(9000), None), Intent::Abstain(_)));
+        assert!(work.finish());
+        assert_eq!(work.intent(at(9000), None), LEAD);
+    }
+
+    #[test]
+    fn overrun_is_reported_once_after_the_grace_period() {
+        let mut work = Work::new(None);
+        work.start(at(0), 7);
+        assert_eq!(work.take_overrun(at(5000), Some(7), SECOND), None);
+        assert_eq!(work.take_overrun(at(6000), None, SECOND), None);
+        assert_eq!(work.take_overrun(at(8000), None, SECOND), Some((7, 2 * SECOND)));
+        assert_eq!(work.take_overrun(at(9000), None, SECOND), None);
+    }
+}
