@@ -58,6 +58,8 @@
 #define GOSSIP_VERSION_NUMBER 0x00020000
 // As the length of a key or text: it ends at its NUL.
 #define GOSSIP_NUL SIZE_MAX
+// As a quorum: a majority of a voter set that follows the candidates.
+#define GOSSIP_QUORUM_AUTO SIZE_MAX
 // Size in bytes of an errbuf that holds every message with its NUL.
 #define GOSSIP_ERRBUF 512
 
@@ -215,6 +217,12 @@ typedef void (*gossip_event_fn)(void *user, const struct gossip_event *event);
 // Runs on the dispatcher thread or on the thread that ends the subscription. The rules of
 // gossip_event_fn apply.
 typedef void (*gossip_drop_fn)(void *user);
+
+// The work of gossip_run_as_leader for one term. Returns 0, or any other number for a failure.
+//
+// It must return promptly once gossip_term_wait_end no longer times out. It may call any function,
+// but the library owns `job`. No exception, no longjmp, no pthread_exit.
+typedef int32_t (*gossip_work_fn)(void *user, struct gossip_watch job, uint64_t term);
 
 
 /* ---- statuses in words ---- */
@@ -452,7 +460,8 @@ gossip_status gossip_self(gossip_node node, gossip_members **out);
 // until a member that stays holds the shared values, journals and bans of this node.
 //
 // The wait ends after leave_timeout or timeout_ms, whichever is shorter (-1: only leave_timeout,
-// 0: no wait). The node can still be read; close it afterwards.
+// 0: no wait). The node can still be read; close it afterwards. Leader jobs are stopped first, as
+// in gossip_stop_jobs.
 //
 // GOSSIP_OK if enough members have acknowledged, or if there is no other member.
 // GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead, or if the flush has failed;
@@ -465,7 +474,8 @@ gossip_status gossip_leave(gossip_node node, int32_t timeout_ms);
 gossip_status gossip_leave_nowait(gossip_node node);
 
 // Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
-// Returns at once if the node has nothing to flush. For destructors and exit handlers.
+// Returns at once if the node has nothing to flush. For destructors and exit handlers. Includes
+// gossip_abandon_leases and gossip_stop_jobs.
 //
 // GOSSIP_ERR_TIMEOUT if shared values, journal entries or bans may be lost. GOSSIP_ERR_FAILED.
 gossip_status gossip_leave_flush(gossip_node node);
@@ -1762,16 +1772,17 @@ gossip_status gossip_owners_queue(gossip_node node,
 //
 // - quorum: the number of candidates that must grant a lease, this one included. There are never
 //   two leaders while fewer than twice as many run. 0: no vote; each side of a partition has one.
+//   GOSSIP_QUORUM_AUTO: a majority of a voter set that follows the candidates.
 // - lease_ms: 500 to 60000; 0 for 3000. With a quorum, a new candidate waits that long.
 //
-// gossip_watch_wait waits until this node leads, and gossip_leads then has the term.
+// Most programs need only gossip_run_as_leader. Here, gossip_term_wait waits for a term.
 // GOSSIP_EVENT_LEADER and GOSSIP_WAIT_TERM_END report its end; the node stays a candidate.
 // gossip_watch_free and gossip_leave resign at once, so stop the work first.
 //
 // GOSSIP_ERR_INVALID_ARGUMENT (also if the node stands under this name already), GOSSIP_ERR_LIMIT
 // (more than 64 names), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.
 // GOSSIP_ERR_BAD_SETTING: another candidate has another quorum or lease. If the node is not synced
-// yet, gossip_watch_wait gives that error.
+// yet, the wait gives that error.
 gossip_status gossip_watch_leader(gossip_node node,
                                   const char *name,
                                   size_t name_len,
@@ -1797,6 +1808,114 @@ gossip_status gossip_leader(gossip_node node,
                             const char *name,
                             size_t name_len,
                             gossip_members **out);
+
+
+/* ---- leader jobs: work that runs whenever this node leads ---- */
+
+// Flag of a job, for a try-acquire: the job ends after one term, or as soon as another member
+// leads. On a banned node it fails with GOSSIP_ERR_BANNED.
+#define GOSSIP_JOB_ONCE 1
+
+// Calls `work` on this thread whenever this node leads the election `name`.
+//
+// When the work has returned, the node releases the lease and campaigns again, also after a ban is
+// lifted. Returns GOSSIP_OK when the job is over: it was stopped, or the node has left or was
+// closed. The other arguments and errors are those of gossip_watch_job and gossip_term_wait.
+//
+// GOSSIP_ERR_FAILED if the work fails, unless its term was already lost; see gossip_term_failed.
+gossip_status gossip_run_as_leader(gossip_node node,
+                                   const char *name,
+                                   size_t name_len,
+                                   size_t quorum,
+                                   int32_t lease_ms,
+                                   int64_t watchdog_ms,
+                                   uint32_t flags,
+                                   gossip_work_fn work,
+                                   void *user,
+                                   char *errbuf,
+                                   size_t errbuf_len);
+
+// Starts to campaign for a job, whose terms you take with gossip_term_wait.
+//
+// Unlike a plain candidate, a job holds the lease for as long as its work runs: leaving never
+// releases the lease early. gossip_watch_free declares that the work has stopped, and resigns.
+//
+// - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
+// - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
+// - flags: 0 or GOSSIP_JOB_ONCE.
+//
+// The errors are those of gossip_watch_leader, but a job waits until a ban is lifted.
+gossip_status gossip_watch_job(gossip_node node,
+                               const char *name,
+                               size_t name_len,
+                               size_t quorum,
+                               int32_t lease_ms,
+                               int64_t watchdog_ms,
+                               uint32_t flags,
+                               gossip_watch *out,
+                               char *errbuf,
+                               size_t errbuf_len);
+
+// Waits until a job or a candidate leads, and returns the term.
+//
+// Your work counts as running from then until gossip_term_done, gossip_watch_free or the next call
+// of this function, so only one thread at a time may use it for a watch. While work outlives its
+// term, the node warns and does not campaign.
+//
+// - flags: 0 or GOSSIP_WATCH_BRIEF.
+// - term: 0 if the job is over: it was stopped, or the node has left or was closed. See also
+//   GOSSIP_JOB_ONCE. Never 0 for gossip_watch_leader, which gets the errors of gossip_watch_wait.
+//
+// GOSSIP_ERR_TIMEOUT (errbuf says why, and the node stays a candidate), GOSSIP_ERR_BAD_SETTING,
+// GOSSIP_ERR_FAILED. In an event loop, call it with a timeout of 0 after each GOSSIP_EVENTS_WAIT
+// that arrives while no work is running.
+gossip_status gossip_term_wait(gossip_watch watch,
+                               uint32_t flags,
+                               int32_t timeout_ms,
+                               uint64_t *term,
+                               char *errbuf,
+                               size_t errbuf_len);
+
+// Waits until the work of a term must stop.
+//
+// GOSSIP_ERR_TIMEOUT: the work may go on. Every other status means that it must stop.
+gossip_status gossip_term_wait_end(gossip_watch watch, uint64_t term, int32_t timeout_ms);
+
+// Restarts the watchdog of a job. Does nothing without a watchdog, or after the term.
+gossip_status gossip_term_progress(gossip_watch watch, uint64_t term);
+
+// Reports that the work of a term has failed, and learns whether the job should go on.
+//
+// Canceled work often fails with an error of its own. So if the term was already lost, `message`
+// is logged and *goes_on is 1. Otherwise it is 0: free the watch, and pass the failure on.
+gossip_status gossip_term_failed(gossip_watch watch,
+                                 uint64_t term,
+                                 const void *message,
+                                 size_t message_len,
+                                 int32_t *goes_on);
+
+// Declares that the work of a term has stopped. A job then releases the lease and campaigns again;
+// a plain candidate keeps its lease.
+gossip_status gossip_term_done(gossip_watch watch, uint64_t term);
+
+// Ends a job without waiting. Its work sees the end of its term, but the lease is renewed until
+// the work has stopped. GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a job.
+gossip_status gossip_job_stop(gossip_watch job);
+
+// Stops all jobs of a node that is about to leave, and waits for their work.
+//
+// gossip_leave and gossip_leave_flush do this themselves. Call it before gossip_leave_nowait, so
+// that a successor need not wait for the leases to run out.
+//
+// GOSSIP_OK when the work has stopped, or leave_timeout after the first call. GOSSIP_ERR_TIMEOUT
+// if timeout_ms passes first.
+gossip_status gossip_stop_jobs(gossip_node node, int32_t timeout_ms);
+
+// Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
+//
+// Call it before you leave if their work may still be running. gossip_leave_flush does this
+// itself. Until the node leaves, gossip_watch_free still releases a lease.
+gossip_status gossip_abandon_leases(gossip_node node);
 
 
 /* ---- shared values: they belong to the cluster, and stay when their writer is gone ---- */

@@ -192,6 +192,24 @@ package clustergossip
 // #cgo nocallback shim_leads
 // #cgo noescape shim_leader
 // #cgo nocallback shim_leader
+// #cgo noescape shim_watch_job
+// #cgo nocallback shim_watch_job
+// #cgo noescape shim_term_wait
+// #cgo nocallback shim_term_wait
+// #cgo noescape shim_term_wait_end
+// #cgo nocallback shim_term_wait_end
+// #cgo noescape shim_term_progress
+// #cgo nocallback shim_term_progress
+// #cgo noescape shim_term_failed
+// #cgo nocallback shim_term_failed
+// #cgo noescape shim_term_done
+// #cgo nocallback shim_term_done
+// #cgo noescape shim_job_stop
+// #cgo nocallback shim_job_stop
+// #cgo noescape shim_stop_jobs
+// #cgo nocallback shim_stop_jobs
+// #cgo noescape shim_abandon_leases
+// #cgo nocallback shim_abandon_leases
 // #cgo noescape shim_share
 // #cgo nocallback shim_share
 // #cgo noescape shim_share_plain
@@ -892,6 +910,66 @@ func gossip_leads(watch watchID) (uint64, int64, error) {
 func gossip_leader(node nodeID, name string) ([]Member, error) {
 	result := C.shim_leader(node.c(), chars(name), C.size_t(len(name)))
 	return takeMembers(&result)
+}
+
+// Starts to campaign for a job, whose terms you take with gossip_term_wait.
+func gossip_watch_job(node nodeID, name string, quorum int, leaseMS int32,
+	watchdogMS int64, flags uint32) (watchID, error) {
+	var out C.gossip_watch
+	result := C.shim_watch_job(node.c(), chars(name), C.size_t(len(name)), C.size_t(quorum),
+		C.int32_t(leaseMS), C.int64_t(watchdogMS), C.uint32_t(flags), &out)
+	return watchID(out.id), failure(&result)
+}
+
+// Waits until a job or a candidate leads, and returns the term.
+func gossip_term_wait(watch watchID, flags uint32, timeoutMS int32) (uint64, error) {
+	var term C.uint64_t
+	result := C.shim_term_wait(watch.c(), C.uint32_t(flags), C.int32_t(timeoutMS), &term)
+	return uint64(term), failure(&result)
+}
+
+// Waits until the work of a term must stop.
+func gossip_term_wait_end(watch watchID, term uint64, timeoutMS int32) error {
+	result := C.shim_term_wait_end(watch.c(), C.uint64_t(term), C.int32_t(timeoutMS))
+	return failure(&result)
+}
+
+// Restarts the watchdog of a job.
+func gossip_term_progress(watch watchID, term uint64) error {
+	result := C.shim_term_progress(watch.c(), C.uint64_t(term))
+	return failure(&result)
+}
+
+// Reports that the work of a term has failed, and learns whether the job should go on.
+func gossip_term_failed(watch watchID, term uint64, message []byte) (int32, error) {
+	var goesOn C.int32_t
+	result := C.shim_term_failed(watch.c(), C.uint64_t(term), byteChars(message),
+		C.size_t(len(message)), &goesOn)
+	return int32(goesOn), failure(&result)
+}
+
+// Declares that the work of a term has stopped.
+func gossip_term_done(watch watchID, term uint64) error {
+	result := C.shim_term_done(watch.c(), C.uint64_t(term))
+	return failure(&result)
+}
+
+// Ends a job without waiting.
+func gossip_job_stop(job watchID) error {
+	result := C.shim_job_stop(job.c())
+	return failure(&result)
+}
+
+// Stops all jobs of a node that is about to leave, and waits for their work.
+func gossip_stop_jobs(node nodeID, timeoutMS int32) error {
+	result := C.shim_stop_jobs(node.c(), C.int32_t(timeoutMS))
+	return failure(&result)
+}
+
+// Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
+func gossip_abandon_leases(node nodeID) error {
+	result := C.shim_abandon_leases(node.c())
+	return failure(&result)
 }
 
 // Writes a shared value; the arguments are those of gossip_set_with.

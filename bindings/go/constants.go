@@ -172,6 +172,10 @@ const leaderBegun = C.GOSSIP_LEADER_BEGUN
 // Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
 const leaderEnded = C.GOSSIP_LEADER_ENDED
 
+// Flag of a job, for a try-acquire: the job ends after one term, or as soon as another member
+// leads. On a banned node it fails with GOSSIP_ERR_BANNED.
+const jobOnce = C.GOSSIP_JOB_ONCE
+
 // Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
 // deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node
 // that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"runtime"
 	"sync"
 	"time"
@@ -15,11 +16,21 @@ import (
 // ErrTermEnded is the cause of the context of [Node.Leading] if the node has lost its lease.
 var ErrTermEnded = errors.New("this node is no longer the leader")
 
+// Special values of the Quorum in [JobOptions] and [LeaderOptions].
+const (
+	// QuorumAuto requires a majority of a voter set that follows the candidates as they come and
+	// go. Candidates may then use different leases.
+	QuorumAuto = math.MaxInt
+	// QuorumNone elects without a vote, so each side of a network partition has a leader.
+	QuorumNone = math.MinInt
+)
+
 // LeaderOptions are the options of [Node.Leading]. All candidates under a name need the same Quorum
 // and Lease.
 type LeaderOptions struct {
 	// Quorum is the number of candidates that must grant a lease, this one included. There are never
 	// two leaders while fewer than twice as many run. With 0, each side of a partition has a leader.
+	// See also [QuorumAuto].
 	Quorum int
 	// Lease is 500 ms to a minute, in whole milliseconds; 0 for 3 s. With a Quorum, a new candidate
 	// waits that long.
@@ -55,7 +66,8 @@ func (l *Lead) Left() time.Duration {
 }
 
 // Leading stands as a candidate under a name, waits until this node leads, and calls work. It
-// resigns when work has returned, and returns its error. Call it again to lead again.
+// resigns when work has returned, and returns its error. To lead again and again, use
+// [Node.RunAsLeader].
 //
 // The context of work is done when the term ends, when ctx is done, and before the node leaves or
 // is closed. context.Cause says why, for example [ErrTermEnded]. If work returns the error of its
@@ -73,7 +85,8 @@ func (n *Node) Leading(ctx context.Context, name string, options LeaderOptions,
 	if err := cmp.Or(options.check(), contextError(ctx)); err != nil {
 		return err
 	}
-	id, err := gossip_watch_leader(n.id, name, options.Quorum, int32(options.Lease.Milliseconds()))
+	id, err := gossip_watch_leader(n.id, name, options.nativeQuorum(),
+		int32(options.Lease.Milliseconds()))
 	if err != nil {
 		return n.withReason(err)
 	}
@@ -82,6 +95,14 @@ func (n *Node) Leading(ctx context.Context, name string, options LeaderOptions,
 	if err != nil {
 		return err
 	}
+	_, err = n.runTerm(ctx, id, term, work)
+	return err
+}
+
+// runTerm calls work with a context that ends with the term. It also returns whether the error
+// only reports that cancellation.
+func (n *Node) runTerm(ctx context.Context, id watchID, term uint64,
+	work func(context.Context, *Lead) error) (canceled bool, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	// Runs before id.free, so that goroutines of the work are stopped before the node resigns.
 	defer stop(nil)
@@ -89,23 +110,31 @@ func (n *Node) Leading(ctx context.Context, name string, options LeaderOptions,
 	leads.Store(lead, nil)
 	defer leads.Delete(lead)
 	if n.leaving.Load() {
-		return n.withReason(newError(ErrLeft, ""))
+		return true, n.withReason(newError(ErrLeft, ""))
 	}
 	go func() { stop(cmp.Or(n.await(ctx, waitTermEnd, term), ErrTermEnded)) }()
 	err = work(ctx, lead)
-	if cause := context.Cause(ctx); cause != nil && errors.Is(err, ctx.Err()) &&
-		!errors.Is(err, cause) {
-		return fmt.Errorf("%w: %w", err, cause)
+	cause := context.Cause(ctx)
+	if cause != nil && errors.Is(err, ctx.Err()) && !errors.Is(err, cause) {
+		err = fmt.Errorf("%w: %w", err, cause)
 	}
-	return err
+	return cause != nil && errors.Is(err, cause), err
+}
+
+// nativeQuorum returns the quorum for the library, where -1 becomes GOSSIP_QUORUM_AUTO.
+func (o LeaderOptions) nativeQuorum() int {
+	if o.Quorum == QuorumAuto {
+		return -1
+	}
+	return max(o.Quorum, 0)
 }
 
 // check refuses what the arguments of the library cannot express.
 func (o LeaderOptions) check() error {
 	var problem string
 	switch {
-	case o.Quorum < 0:
-		problem = fmt.Sprintf("the quorum is %d; choose 0 or more", o.Quorum)
+	case o.Quorum < 0 && o.Quorum != QuorumNone:
+		problem = fmt.Sprintf("the quorum is %d; choose QuorumAuto, 0 or more", o.Quorum)
 	case o.Lease != time.Duration(int32(o.Lease.Milliseconds()))*time.Millisecond:
 		problem = fmt.Sprintf("the lease is %v; choose 500 to 60000 whole milliseconds", o.Lease)
 	case o.Timeout < 0:
@@ -116,7 +145,7 @@ func (o LeaderOptions) check() error {
 	return newError(ErrInvalidArgument, problem)
 }
 
-// awaitTerm waits until a candidate leads, and returns its term.
+// awaitTerm waits until a candidate leads, and returns its term; 0 if its job is over.
 func (n *Node) awaitTerm(ctx context.Context, id watchID, timeout time.Duration) (
 	term uint64, err error) {
 	if timeout > 0 {
@@ -124,12 +153,12 @@ func (n *Node) awaitTerm(ctx context.Context, id watchID, timeout time.Duration)
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	// The lease may end between the wait and the read.
-	for term == 0 && err == nil {
-		if _, err = n.wait(ctx, id, 0); err == nil {
-			term, _, err = gossip_leads(id)
-			err = cmp.Or(err, contextError(ctx))
-		}
+	err = n.poll(ctx, id, func(flags uint32) (err error) {
+		term, err = gossip_term_wait(id, flags, 0)
+		return err
+	})
+	if term != 0 {
+		err = contextError(ctx)
 	}
 	return term, err
 }

@@ -1107,6 +1107,88 @@ static inline shim_result shim_leader(gossip_node node, const char *name, size_t
     return result;
 }
 
+static inline shim_result shim_watch_job(gossip_node node, const char *name, size_t name_len,
+    size_t quorum, int32_t lease_ms, int64_t watchdog_ms, uint32_t flags, gossip_watch *out)
+{
+    shim_result result = {0};
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_watch_job(node, name, name_len, quorum, lease_ms, watchdog_ms,
+            flags, out, errbuf, sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
+static inline shim_result shim_term_wait(gossip_watch watch, uint32_t flags, int32_t timeout_ms,
+    uint64_t *term)
+{
+    shim_result result = {0};
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_term_wait(watch, flags, timeout_ms, term, errbuf, sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
+static inline shim_result shim_term_wait_end(gossip_watch watch, uint64_t term, int32_t timeout_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_term_wait_end(watch, term, timeout_ms);
+    return result;
+}
+
+static inline shim_result shim_term_progress(gossip_watch watch, uint64_t term)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_term_progress(watch, term);
+    return result;
+}
+
+static inline shim_result shim_term_failed(gossip_watch watch, uint64_t term, const char *message,
+    size_t message_len, int32_t *goes_on)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_term_failed(watch, term, message, message_len, goes_on);
+    return result;
+}
+
+static inline shim_result shim_term_done(gossip_watch watch, uint64_t term)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_term_done(watch, term);
+    return result;
+}
+
+static inline shim_result shim_job_stop(gossip_watch job)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_job_stop(job);
+    return result;
+}
+
+static inline shim_result shim_stop_jobs(gossip_node node, int32_t timeout_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_stop_jobs(node, timeout_ms);
+    return result;
+}
+
+static inline shim_result shim_abandon_leases(gossip_node node)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_abandon_leases(node);
+    return result;
+}
+
 static inline shim_result shim_share(gossip_node node, const char *key, size_t key_len,
     const char *type_url, size_t type_url_len, const char *value, size_t value_len, int64_t ttl_ms,
     uint32_t flags, uint64_t *seq)

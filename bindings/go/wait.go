@@ -39,8 +39,11 @@ func (n *Node) WaitAnnounced(ctx context.Context) error {
 //
 // It fails with ErrTimeout if too few members acknowledge within the setting leave_timeout, or with
 // an error that wraps the context's if the context ends first. The node leaves in both cases.
+//
+// The work of [Node.RunAsLeader] is canceled first, and gets up to leave_timeout to return.
 func (n *Node) Leave(ctx context.Context) error {
 	n.stopLeads()
+	n.awaitJobs(ctx)
 	if err := gossip_leave_nowait(n.id); err != nil {
 		return err
 	}
@@ -62,15 +65,24 @@ func (n *Node) await(ctx context.Context, wait int32, number uint64) error {
 	return err
 }
 
-// wait looks at a watch until it has a result: at once, and after each of its events. Every wait of
+// wait waits until a watch has a result.
+func (n *Node) wait(ctx context.Context, id watchID, flags uint32) (entry Entry, err error) {
+	err = n.poll(ctx, id, func(more uint32) (err error) {
+		entry, err = id.look(flags | more)
+		return err
+	})
+	return entry, err
+}
+
+// poll looks at a watch until it has a result: at once, and after each of its events. Every wait of
 // this package is one of these.
-func (n *Node) wait(ctx context.Context, id watchID, flags uint32) (Entry, error) {
+func (n *Node) poll(ctx context.Context, id watchID, look func(flags uint32) error) error {
 	defer runtime.KeepAlive(n)
 	var events *waiter
 	stop := contextError(ctx)
 	for stop == nil {
-		if entry, err := id.look(flags | watchBrief); !errors.Is(err, ErrTimeout) {
-			return entry, n.withReason(err)
+		if err := look(watchBrief); !errors.Is(err, ErrTimeout) {
+			return n.withReason(err)
 		}
 		if events != nil {
 			stop = events.next(ctx)
@@ -79,8 +91,7 @@ func (n *Node) wait(ctx context.Context, id watchID, flags uint32) (Entry, error
 			defer events.close()
 		}
 	}
-	entry, err := id.look(flags)
-	return entry, n.withReason(explained(stop, err))
+	return n.withReason(explained(stop, look(0)))
 }
 
 // explained returns the error of a wait that had to stop, from the error of its last look. The
@@ -144,6 +155,8 @@ func (n *Node) end(leave bool) (err error) {
 		n.closing.Store(true)
 		n.stopLeads()
 		if leave {
+			// The work of Leading may not have returned yet.
+			_ = gossip_abandon_leases(n.id)
 			// Ignore the error: the node must also be closed if nobody has acknowledged, or if it
 			// had left, was banned or has failed.
 			_ = n.Leave(context.Background())

@@ -228,12 +228,14 @@ pub extern "C" fn gossip_job_stop(job: gossip_watch) -> gossip_status {
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_stop_jobs(node: gossip_node, timeout_ms: i32) -> gossip_status {
     guard(|| {
-        let is_over = handle::get::<NodeObject>(node.id)?.node.stop_jobs(timeout(timeout_ms)?);
+        let object = handle::get::<NodeObject>(node.id)?;
+        object.node.store()?;
+        let is_over = object.node.stop_jobs(timeout(timeout_ms)?);
         if is_over { Ok(()) } else { Err(Status::Timeout.into()) }
     })
 }
 
-/// Lets the leases of the node's plain candidates run out when it leaves, instead of releasing them.
+/// Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
 ///
 /// Call it before you leave if their work may still be running. gossip_leave_flush does this
 /// itself. Until the node leaves, gossip_watch_free still releases a lease.

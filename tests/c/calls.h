@@ -101,6 +101,8 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
       OUT_ID(gossip_sub, gossip_owners_subscribe(it, NULL, never_called, NULL, NULL, &out)))       \
     X(gossip_watch_leader,                                                                         \
       OUT_ID(gossip_watch, gossip_watch_leader(it, "n", 1, 0, 0, &out, NULL, 0)))                  \
+    X(gossip_stop_jobs, return gossip_stop_jobs(it, 0))                                            \
+    X(gossip_abandon_leases, return gossip_abandon_leases(it))                                     \
     X(gossip_leader,                                                                               \
       OUT_POINTER(gossip_members, gossip_members_free, gossip_leader(it, "n", 1, &out)))           \
     X(gossip_share,                                                                                \

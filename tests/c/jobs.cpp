@@ -157,6 +157,66 @@ TEST(end_of_the_node_ends_term_and_waits) {
     }
 }
 
+TEST(slow_callback_does_not_delay_the_stop_function) {
+    std::atomic<bool> is_blocked{false}, has_stopped{false}, was_in_time{false};
+    auto node = open("a");
+    const auto lead = *node.try_leading("cron", lasting, patience, [&] { has_stopped = true; });
+    const auto slow = *node.try_subscribe_owners("", [&](const cg::event &) noexcept {
+        if (!is_blocked.exchange(true)) was_in_time = UNTIL(has_stopped.load());
+    });
+    CHECK_SOON(is_blocked.load());
+    CHECK(node.try_leave_nowait());
+    CHECK_SOON(was_in_time.load());
+}
+
+TEST(job_survives_its_watchdog_until_it_is_stopped) {
+    std::atomic<int> runs{0}, ends{0};
+    auto node = open("a");
+    const auto job = *node.try_leader_job("cron", {0, 60s, 50ms});
+    const auto work = [&](const cg::leadership &lead) {
+        lead.report_progress();
+        if (!lead.wait_end(patience) || ++runs == 2) return job.stop();
+#if CLUSTER_GOSSIP_EXCEPTIONS
+        throw std::runtime_error("query aborted");
+#endif
+    };
+    CHECK(job.try_run(work, [&] { ++ends; }));
+    CHECK(runs == 2 && ends == 2);
+    CHECK(fails(node.try_run_as_leader("other", {}, nullptr), GOSSIP_ERR_INVALID_ARGUMENT, "work"));
+}
+
+TEST(try_acquire_wins_alone_and_skips_beside_a_leader) {
+    auto a = open("a"), b = join(a, "b");
+    int runs = 0;
+    const auto work = [&](const cg::leadership &) { ++runs; };
+    CHECK(a.try_run_if_elected("alone", {cg::quorum_auto, 500ms}, patience, work) && runs == 1);
+    const auto lead = *a.try_leading("cron", lasting, patience);
+    CHECK_SOON(static_cast<bool>(*b.try_leader("cron")));
+    CHECK(!*b.try_run_if_elected("cron", {0, 60s}, patience, work) && runs == 1);
+}
+
+TEST(lease_runs_out_at_a_close_during_the_work) {
+    using clock = std::chrono::steady_clock;
+    auto a = open("a"), b = join(a, "b"), c = join(a, "c");
+    const std::vector<cg::node *> nodes{&a, &b, &c};
+    std::vector<cg::candidate> all;
+    all.reserve(nodes.size());
+    for (auto *node : nodes) all.push_back(*node->try_candidate("cron", {2, 1s}));
+    std::optional<cg::leadership> first, second;
+    std::size_t at = 0;
+    const auto next_leads = [&](std::optional<cg::leadership> &lead) {
+        if (lead) return true;
+        if (auto won = all[++at % all.size()].try_lead(0ms)) lead = std::move(*won);
+        return lead.has_value();
+    };
+    CHECK_SOON(next_leads(first));
+    auto promised = clock::now();
+    if (first) promised += first->left();
+    CHECK(nodes[at % all.size()]->try_close());
+    CHECK_SOON(next_leads(second));
+    CHECK(clock::now() >= promised);
+}
+
 TEST(shared_values_are_written_read_and_viewed) {
     std::atomic<int> added{0}, changed{0}, removed{0};
     auto a = open("a"), b = join(a, "b");
@@ -269,6 +329,10 @@ int main() {
     RUN(work_is_told_to_stop_before_the_node_resigns);
     RUN(lost_term_stays_over_while_its_candidate_leads_again);
     RUN(end_of_the_node_ends_term_and_waits);
+    RUN(slow_callback_does_not_delay_the_stop_function);
+    RUN(job_survives_its_watchdog_until_it_is_stopped);
+    RUN(try_acquire_wins_alone_and_skips_beside_a_leader);
+    RUN(lease_runs_out_at_a_close_during_the_work);
     RUN(shared_values_are_written_read_and_viewed);
     RUN(saved_value_survives_a_restart_and_beats_a_default);
     RUN(errors_name_the_argument);

@@ -158,11 +158,79 @@ TEST(bad_arguments_are_refused) {
     CHECK_OK(gossip_close(node));
 }
 
+static gossip_status run(gossip_node node, size_t quorum, int64_t watchdog_ms, uint32_t flags,
+                         gossip_work_fn work, int *runs) {
+    return gossip_run_as_leader(node, "cron", GOSSIP_NUL, quorum, quorum == 0 ? LONG_MS : SHORT_MS,
+                                watchdog_ms, flags, work, runs, message, sizeof message);
+}
+
+static int32_t fail_third_run(void *runs, gossip_watch job, uint64_t term) {
+    gossip_term_progress(job, term);
+    return ++*(int *)runs == 3 ? 42 : 0;
+}
+
+static int32_t hang_and_fail_once(void *runs, gossip_watch job, uint64_t term) {
+    gossip_term_wait_end(job, term, PATIENCE_MS);
+    return ++*(int *)runs == 1 ? 42 : gossip_job_stop(job);
+}
+
+TEST(job_ends_at_a_failure_unless_its_term_was_lost) {
+    const gossip_node node = open_with("a", "");
+    int runs = 0;
+    CHECK_REFUSED(run(node, 0, 0, 0, fail_third_run, &runs), GOSSIP_ERR_FAILED, "42");
+    CHECK(runs == 3 && names(node, ""));
+    runs = 0;
+    CHECK_OK(run(node, 0, 50, 0, hang_and_fail_once, &runs));
+    CHECK_EQ(runs, 2);
+    CHECK_REFUSED(run(node, 0, 0, 0, NULL, NULL), GOSSIP_ERR_INVALID_ARGUMENT, "work");
+    CHECK_REFUSED(run(node, 0, -5, 0, fail_third_run, &runs), GOSSIP_ERR_INVALID_ARGUMENT, "-5");
+    CHECK_REFUSED(run(node, 0, 0, 2, fail_third_run, &runs), GOSSIP_ERR_INVALID_ARGUMENT, "flags");
+    CHECK_OK(gossip_close(node));
+}
+
+TEST(try_acquire_wins_alone_with_the_automatic_quorum) {
+    const gossip_node node = open_with("a", "");
+    int runs = 0;
+    CHECK_OK(run(node, GOSSIP_QUORUM_AUTO, 0, GOSSIP_JOB_ONCE, fail_third_run, &runs));
+    CHECK_EQ(runs, 1);
+    CHECK_OK(gossip_close(node));
+}
+
+TEST(job_holds_its_lease_until_its_work_is_done) {
+    const gossip_node a = open_with("a", "leave_timeout=30s"), b = join_with(a, "b", "");
+    gossip_watch job;
+    uint64_t term = 0;
+    int32_t goes_on = 1;
+    int runs = 0;
+    CHECK_OK(gossip_watch_job(a, "cron", GOSSIP_NUL, 0, LONG_MS, 0, 0, &job, NULL, 0));
+    CHECK_OK(gossip_term_wait(job, 0, PATIENCE_MS, &term, NULL, 0));
+    CHECK(term != 0 && term == term_of(job));
+    CHECK_STATUS(gossip_term_wait_end(job, term, 0), GOSSIP_ERR_TIMEOUT);
+    CHECK_STATUS(gossip_stop_jobs(a, 10), GOSSIP_ERR_TIMEOUT);
+    CHECK_OK(gossip_term_wait_end(job, term, 0));
+    CHECK_SOON(names(b, "a"));
+    CHECK_OK(run(b, 0, 0, GOSSIP_JOB_ONCE, fail_third_run, &runs));
+    CHECK_OK(gossip_term_failed(job, term, "broken", 6, &goes_on));
+    CHECK(runs == 0 && goes_on == 0);
+    CHECK_OK(gossip_term_done(job, term));
+    CHECK_OK(gossip_stop_jobs(a, 0));
+    CHECK_SOON(names(b, ""));
+    CHECK_OK(gossip_abandon_leases(a));
+    CHECK_OK(gossip_close(a));
+    CHECK_OK(gossip_term_wait(job, 0, PATIENCE_MS, &term, NULL, 0));
+    CHECK_EQ(term, 0);
+    CHECK_OK(gossip_watch_free(job));
+    CHECK_OK(gossip_close(b));
+}
+
 int main(void) {
     RUN(successor_waits_and_gets_a_higher_term);
     RUN(lease_needs_its_quorum);
     RUN(unsynced_node_neither_leads_nor_names_a_leader);
     RUN(names_are_limited_and_free_after_resigning);
     RUN(bad_arguments_are_refused);
+    RUN(job_ends_at_a_failure_unless_its_term_was_lost);
+    RUN(try_acquire_wins_alone_with_the_automatic_quorum);
+    RUN(job_holds_its_lease_until_its_work_is_done);
     return check_end();
 }

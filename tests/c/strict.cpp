@@ -23,6 +23,7 @@ int main() {
     if (!node->try_owners("k") || !node->try_owns(cg::bytes{1}, 2, {"a=b", true})) return 1;
     if (!node->try_subscribe_owners("", [](const cg::event &) noexcept {})) return 1;
     if (!node->try_leading("n", {1}, cg::forever, [] {}) || !node->try_leader("n")) return 1;
+    if (!node->try_run_as_leader("n", {}, [](const cg::leadership &) {})) return 1;
     auto seen = node->try_subscribe(cg::filter(), [](const cg::event &) noexcept {});
     return seen && node->try_heartbeats() && node->try_set_statistic("n", 1) ? 0 : 1;
 }

@@ -170,6 +170,16 @@
     X(gossip_watch_leader) \
     X(gossip_leads) \
     X(gossip_leader) \
+    X(gossip_run_as_leader) \
+    X(gossip_watch_job) \
+    X(gossip_term_wait) \
+    X(gossip_term_wait_end) \
+    X(gossip_term_progress) \
+    X(gossip_term_failed) \
+    X(gossip_term_done) \
+    X(gossip_job_stop) \
+    X(gossip_stop_jobs) \
+    X(gossip_abandon_leases) \
     X(gossip_share) \
     X(gossip_share_plain) \
     X(gossip_unshare) \

@@ -5,19 +5,45 @@
 
 #include <atomic>
 #include <functional>
+#include <thread>
 
 #include "cluster_gossip/subscription.hpp"
 
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
 
+/// As a quorum: a majority of a voter set that follows the candidates as they come and go.
+inline constexpr std::int64_t quorum_auto = INT64_MAX;
+
 /// Options of a candidate. All candidates under a name need the same.
 struct leader_options {
-    std::int64_t quorum = 0;  ///< candidates that must grant a lease; 0: no vote
+    std::int64_t quorum = 0;  ///< candidates that must grant a lease, or quorum_auto; 0: no vote
     milliseconds lease{0};    ///< 500 ms to 60 s; 0 for 3 s
 };
 
 namespace detail {
+
+/// The options of an election as the C interface takes them.
+struct election {
+    std::size_t quorum;
+    std::int32_t lease_ms;
+
+    static result<election> of(leader_options how) {
+        const auto ms = how.lease.count();
+        if (!fits<std::int32_t>(ms))
+            return error(GOSSIP_ERR_INVALID_ARGUMENT,
+                         "the lease is " + std::to_string(ms) + " ms; choose 500 to 60000");
+        const auto lease = static_cast<std::int32_t>(ms);
+        if (how.quorum == quorum_auto) return election{GOSSIP_QUORUM_AUTO, lease};
+        const auto count = not_negative(how.quorum, "the quorum");
+        if (!count) return count.error();
+        return election{*count, lease};
+    }
+};
+
+/// How long a stop function waits for its turn among the node's callbacks. Well below the 50 ms
+/// that work has to stop under the shortest lease.
+inline constexpr milliseconds callback_patience{10};
 
 /// Owns a watch of the C interface.
 struct watch : id<gossip_watch> {
@@ -29,12 +55,17 @@ struct watch : id<gossip_watch> {
 struct tenure {
     std::shared_ptr<watch> seat;
     std::uint64_t term;
-    watch end;
+    gossip_watch end{0};
     std::function<void()> stop{};
     std::optional<subscription> changes{};
+    std::unique_ptr<std::thread> guard{};
     ~tenure() {
         changes.reset();
         if (stop) stop();
+        // Freeing the watch wakes the guard, which does not exist in a forked child.
+        if (gossip_watch_free(end) == GOSSIP_ERR_FORKED) static_cast<void>(guard.release());
+        if (guard) guard->get_id() == std::this_thread::get_id() ? guard->detach() : guard->join();
+        gossip_term_done(seat->get(), term);
     }
 };
 
@@ -56,7 +87,12 @@ public:
     }
     /// Waits until the term has ended, as it does with the node. Returns false on timeout.
     bool wait_end(milliseconds timeout) const noexcept {
-        return !it_ || is_over(it_->end.get(), timeout) || left().count() == 0;
+        const auto ms = detail::timeout(timeout);
+        return !it_ || gossip_term_wait_end(it_->seat->get(), term(), ms) != GOSSIP_ERR_TIMEOUT;
+    }
+    /// Restarts the watchdog of job_options. Does nothing without one, or after the term.
+    void report_progress() const noexcept {
+        if (it_) gossip_term_progress(it_->seat->get(), term());
     }
 
 private:
@@ -76,30 +112,12 @@ public:
     ///
     /// `on_end` is called once, and must not throw: as a callback of the node when the term ends,
     /// or else by the destructor of the result, before the node resigns. If the term ends during
-    /// this call, this thread may call it.
+    /// this call, this thread may call it. If a slow callback is in the way, another thread does.
     result<std::optional<leadership>> try_lead(milliseconds timeout,
                                                std::function<void()> on_end = nullptr) const {
-        using clock = std::chrono::steady_clock;
-        const auto start = clock::now();
-        char message[GOSSIP_ERRBUF];
-        std::uint64_t term = 0;
-        // The lease may run out between the wait and the reading.
-        for (std::int64_t left = 0; term == 0; gossip_leads(raw(), &term, &left)) {
-            const auto spent = std::chrono::floor<milliseconds>(clock::now() - start);
-            const auto rest = timeout > spent ? timeout - spent : milliseconds(0);
-            const auto status = gossip_watch_wait(raw(), 0, detail::timeout(rest), nullptr, message,
-                                                  sizeof message);
-            if (status == GOSSIP_ERR_TIMEOUT) return std::optional<leadership>();
-            if (status != GOSSIP_OK) return error(status, message);
-        }
-        gossip_watch end{0};
-        if (const auto status = gossip_watch_node(node_, GOSSIP_WAIT_TERM_END, term, nullptr, &end,
-                                                  message, sizeof message))
-            return error(status, message);
-        leadership made(new detail::tenure{seat_, term, detail::watch(end)});
-        if (on_end)
-            if (auto done = report(*made.it_, std::move(on_end)); !done) return done.error();
-        return std::optional(std::move(made));
+        auto next = next_term(timeout, std::move(on_end));
+        if (next.status() == GOSSIP_ERR_TIMEOUT) return std::optional<leadership>();
+        return next;
     }
     /// Says who leads, or what this node lacks. Empty if it leads.
     std::string explain() const {
@@ -120,23 +138,49 @@ public:
 private:
     template <class N>
     friend class electing;
+    friend class leader_job;
     candidate(gossip_node owner, gossip_watch seat)
         : node_(owner), seat_(std::make_shared<detail::watch>(seat)) {}
 
-    static result<void> report(detail::tenure &of, std::function<void()> on_end) {
-        auto stop = [is_called = std::make_shared<std::atomic<bool>>(false),
+    /// None if the job is over.
+    result<std::optional<leadership>> next_term(milliseconds timeout,
+                                                std::function<void()> on_end) const {
+        char message[GOSSIP_ERRBUF];
+        std::uint64_t term = 0;
+        if (const auto status = gossip_term_wait(raw(), 0, detail::timeout(timeout), &term, message,
+                                                 sizeof message))
+            return error(status, message);
+        if (term == 0) return std::optional<leadership>();
+        leadership made(new detail::tenure{seat_, term});
+        if (on_end)
+            if (auto done = report(*made.it_, std::move(on_end)); !done) return done.error();
+        return std::optional(std::move(made));
+    }
+
+    result<void> report(detail::tenure &of, std::function<void()> on_end) const {
+        char message[GOSSIP_ERRBUF];
+        if (const auto status = gossip_watch_node(node_, GOSSIP_WAIT_TERM_END, of.term, nullptr,
+                                                  &of.end, message, sizeof message))
+            return error(status, message);
+        const auto is_called = std::make_shared<std::atomic<bool>>(false);
+        auto stop = [is_called,
                      call = std::make_shared<std::function<void()>>(std::move(on_end))]() noexcept {
             if (!is_called->exchange(true)) (*call)();
         };
-        auto look = [stop, end = of.end.get()](const event &e) noexcept {
+        auto look = [stop, end = of.end](const event &e) noexcept {
             if (e.kind() == event_kind::closed || leadership::is_over(end, {})) stop();
         };
-        const auto made = detail::listen(of.end.get(), GOSSIP_EVENTS_WAIT, std::move(look));
+        const auto made = detail::listen(of.end, GOSSIP_EVENTS_WAIT, std::move(look));
         if (!made) return made.error();
         of.changes = subscription(*made);
         of.stop = stop;
+        of.guard = std::make_unique<std::thread>([stop, is_called, end = of.end]() noexcept {
+            leadership::is_over(end, forever);
+            if (!*is_called) std::this_thread::sleep_for(detail::callback_patience);
+            stop();
+        });
         // An end before the subscription has no event.
-        if (leadership::is_over(of.end.get(), {})) stop();
+        if (leadership::is_over(of.end, {})) stop();
         return {};
     }
 
@@ -165,17 +209,13 @@ public:
     /// Stands as a candidate under a name of 1 to 242 bytes. docs/leader.md has the guarantees.
     result<cluster_gossip::candidate> try_candidate(std::string_view name,
                                                     leader_options how = {}) {
-        const auto quorum = detail::not_negative(how.quorum, "the quorum");
-        if (!quorum) return quorum.error();
-        const auto ms = how.lease.count();
-        if (!detail::fits<std::int32_t>(ms))
-            return error(GOSSIP_ERR_INVALID_ARGUMENT,
-                         "the lease is " + std::to_string(ms) + " ms; choose 500 to 60000");
+        const auto terms = detail::election::of(how);
+        if (!terms) return terms.error();
         gossip_watch raw{0};
         char message[GOSSIP_ERRBUF];
         if (const auto status =
-                gossip_watch_leader(self(), detail::data(name), name.size(), *quorum,
-                                    static_cast<std::int32_t>(ms), &raw, message, sizeof message))
+                gossip_watch_leader(self(), detail::data(name), name.size(), terms->quorum,
+                                    terms->lease_ms, &raw, message, sizeof message))
             return error(status, message);
         return cluster_gossip::candidate(self(), raw);
     }

@@ -8,7 +8,7 @@
 
 #include "cluster_gossip/config.hpp"
 #include "cluster_gossip/heartbeat.hpp"
-#include "cluster_gossip/leader.hpp"
+#include "cluster_gossip/leader_job.hpp"
 #include "cluster_gossip/owners.hpp"
 #include "cluster_gossip/state.hpp"
 #include "cluster_gossip/subscribing.hpp"
@@ -23,7 +23,8 @@ inline namespace CLUSTER_GOSSIP_FORM {
 ///     auto node = cluster_gossip::node::open({{"cluster", "shop"}});
 ///     node.set("price:apple", 3);
 class node : public keeping<node>, public subscribing<node>, public viewing<node>,
-             public watching<node>, public owning<node>, public electing<node> {
+             public watching<node>, public owning<node>, public electing<node>,
+             public running_jobs<node> {
 public:
     using name_and_value = std::pair<std::string_view, std::string_view>;
 
@@ -117,6 +118,7 @@ public:
     /// it returns, no callback of the node runs any more. Inside a callback of this node it does
     /// not wait for the end. Succeeds if the node is closed already.
     result<void> try_close() {
+        gossip_abandon_leases(id_.get());
         gossip_leave(id_.get(), -1);
         return try_kill();
     }

@@ -5,19 +5,23 @@ using ClusterGossip.Interop;
 
 namespace ClusterGossip
 {
-    /// <summary>One term in which a node leads. Made by <see cref="Node.LeadAsync"/>.</summary>
+    /// <summary>
+    /// One term in which a node leads, from <see cref="Node.RunAsLeaderAsync"/> or
+    /// <see cref="Node.LeadAsync"/>.
+    /// </summary>
     public sealed class Leadership : IDisposable
     {
         // Never disposed of, because work may use the token after the term.
         private readonly CancellationTokenSource source = new CancellationTokenSource();
         private readonly Watch watch;
+        private readonly bool ownsWatch;
 
-        internal Leadership(Watch watch, ulong term, Watch end, CancellationToken resigning)
+        internal Leadership(Watch watch, bool ownsWatch, CancellationToken stopping)
         {
-            (this.watch, Term) = (watch, term);
-            CancellationTokenRegistration link = resigning.Register(Stop);
+            (this.watch, this.ownsWatch, Term) = (watch, ownsWatch, watch.Term);
+            CancellationTokenRegistration link = stopping.Register(Stop);
             // A thread of its own, because a busy thread pool would let the work outlast the lease.
-            Task.Factory.StartNew(() => Guard(end, link), CancellationToken.None,
+            Task.Factory.StartNew(() => Guard(link), CancellationToken.None,
                 TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
 
@@ -31,26 +35,29 @@ namespace ClusterGossip
         public TimeSpan TimeLeft =>
             TimeSpan.FromMilliseconds(watch.Leads(out long leftMs) == Term ? leftMs : 0);
 
+        /// <summary>Restarts the <see cref="LeaderJobOptions.Watchdog"/>, if any.</summary>
+        public void ReportProgress() => watch.ReportProgress(Term);
+
         /// <summary>Cancels <see cref="Token"/>, and resigns. Await the work first.</summary>
+        /// <remarks>A leader job resigns only once its work has completed.</remarks>
         public void Dispose()
         {
             Stop();
-            watch.Dispose();
+            if (ownsWatch)
+            {
+                watch.Dispose();
+            }
         }
 
-        private void Guard(Watch end, CancellationTokenRegistration link)
+        // Passes the token, so that work that waited too long for a pool thread does not start.
+        internal Task RunAsync(Func<Leadership, CancellationToken, Task> work) =>
+            Task.Run(() => work(this, Token), Token);
+
+        private void Guard(CancellationTokenRegistration link)
         {
-            try
-            {
-                end.Wait(0, null, Token);
-            }
-            catch (Exception)
-            {
-                // Any error of the wait ends the term too.
-            }
+            watch.WaitEnd(Term);
             Stop();
             link.Dispose();
-            end.Dispose();
         }
 
         private void Stop()

@@ -9,6 +9,11 @@ namespace ClusterGossip
     /// <content>One member does a job.</content>
     public sealed partial class Node
     {
+        /// <summary>
+        /// As a quorum: a majority of a voter set that follows the candidates as they come and go.
+        /// </summary>
+        public const int QuorumAuto = int.MaxValue;
+
         /// <summary>Cancelled before the node leaves, because that resigns at once.</summary>
         private readonly CancellationTokenSource resigning = new CancellationTokenSource();
 
@@ -17,10 +22,13 @@ namespace ClusterGossip
         /// <param name="quorum">
         /// Number of candidates that must grant the lease, this one included. There are never two
         /// leaders while fewer than twice as many run. With 0, each side of a partition has one.
+        /// See also <see cref="QuorumAuto"/>.
         /// </param>
         /// <param name="lease">0.5 s to 60 s, rounded up to milliseconds; null for 3 s.</param>
         /// <param name="timeout">As for <see cref="WaitForMembers"/>.</param>
-        /// <param name="cancellationToken">Ends the wait and the candidacy, but no term.</param>
+        /// <param name="cancellationToken">
+        /// Ends the wait and the candidacy, but no term, unlike in <see cref="RunAsLeaderAsync"/>.
+        /// </param>
         /// <returns>The term. Dispose of it to resign, also after it has ended.</returns>
         public Leadership Lead(string name, int quorum = 0, TimeSpan? lease = null,
             TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
@@ -56,22 +64,14 @@ namespace ClusterGossip
             {
                 Check((int)(IsDisposed ? GossipStatus.Closed : GossipStatus.Left));
             }
-            Deadline deadline = new Deadline(timeout);
             Watch watch = Watch.Leader(this, handle.Id, Named("name", "the name", seat.Name),
-                Size(seat.Quorum, "quorum"), LeaseMs(seat.Lease));
+                NativeQuorum(seat.Quorum), LeaseMs(seat.Lease));
             try
             {
-                ulong term;
-                // The lease may end right after the wait.
-                while ((term = watch.Leads(out _)) == 0)
-                {
-                    TimeSpan left = TimeSpan.FromMilliseconds(deadline.LeftMs);
-                    _ = blocks
-                        ? watch.Wait(0, left, cancellationToken)
-                        : await watch.WaitAsync(0, left, cancellationToken).ConfigureAwait(false);
-                }
-                Watch end = Watch.Goal(this, handle.Id, Constants.WaitTermEnd, term);
-                return new Leadership(watch, term, end, resigning.Token);
+                _ = blocks
+                    ? watch.Wait(0, timeout, cancellationToken)
+                    : await watch.WaitAsync(0, timeout, cancellationToken).ConfigureAwait(false);
+                return new Leadership(watch, true, resigning.Token);
             }
             catch
             {
@@ -79,6 +79,10 @@ namespace ClusterGossip
                 throw;
             }
         }
+
+        private static UIntPtr NativeQuorum(int quorum) => quorum == QuorumAuto
+            ? new UIntPtr(UIntPtr.Size == sizeof(ulong) ? ulong.MaxValue : uint.MaxValue)
+            : Size(quorum, nameof(quorum));
 
         // The library checks the range, but would take 0 for the default.
         private static int LeaseMs(TimeSpan? lease) =>

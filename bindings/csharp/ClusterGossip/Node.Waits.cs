@@ -100,11 +100,14 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            Deadline deadline = new Deadline(timeout);
             resigning.Cancel();
+            await StopJobsAsync(deadline, cancellationToken).ConfigureAwait(false);
             Check(Native.gossip_leave_nowait(handle.Id));
             try
             {
-                await WaitAsync(Constants.WaitLeft, 0, timeout, cancellationToken)
+                TimeSpan left = TimeSpan.FromMilliseconds(deadline.LeftMs);
+                await WaitAsync(Constants.WaitLeft, 0, left, cancellationToken)
                     .ConfigureAwait(false);
                 return true;
             }

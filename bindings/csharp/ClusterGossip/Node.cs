@@ -473,6 +473,7 @@ namespace ClusterGossip
                 {
                     // Ignore the status: the node may have left already, be banned or have failed,
                     // or the exit hook has closed it first. Close it in all cases.
+                    Native.gossip_abandon_leases(handle.Id);
                     Native.gossip_leave(handle.Id, Timeout.Infinite);
                 }
             }

@@ -197,6 +197,12 @@ namespace ClusterGossip.Interop
         internal const int LeaderEnded = 2;
 
         /// <summary>
+        /// Flag of a job, for a try-acquire: the job ends after one term, or as soon as another
+        /// member leads. On a banned node it fails with GOSSIP_ERR_BANNED.
+        /// </summary>
+        internal const int JobOnce = 1;
+
+        /// <summary>
         /// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real
         /// write or deletion of the key, earlier or later. Does nothing if the key has a value or
         /// was deleted. A node that is not synced yet accepts the default, and writes it when it
@@ -1163,6 +1169,63 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_leader(
             ulong node, byte* name, UIntPtr nameLen, IntPtr* @out);
+
+        /// <summary>
+        /// Calls `work` on this thread whenever this node leads the election `name`.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_run_as_leader(
+            ulong node, byte* name, UIntPtr nameLen, UIntPtr quorum, int leaseMs, long watchdogMs,
+            uint flags, IntPtr work, byte* user, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Starts to campaign for a job, whose terms you take with gossip_term_wait.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_job(
+            ulong node, byte* name, UIntPtr nameLen, UIntPtr quorum, int leaseMs, long watchdogMs,
+            uint flags, ulong* @out, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Waits until a job or a candidate leads, and returns the term.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_wait(
+            ulong watch, uint flags, int timeoutMs, ulong* term, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Waits until the work of a term must stop.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_wait_end(ulong watch, ulong term, int timeoutMs);
+
+        /// <summary>Restarts the watchdog of a job.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_progress(ulong watch, ulong term);
+
+        /// <summary>
+        /// Reports that the work of a term has failed, and learns whether the job should go on.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_failed(
+            ulong watch, ulong term, byte* message, UIntPtr messageLen, int* goesOn);
+
+        /// <summary>Declares that the work of a term has stopped.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_done(ulong watch, ulong term);
+
+        /// <summary>Ends a job without waiting.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_job_stop(ulong job);
+
+        /// <summary>
+        /// Stops all jobs of a node that is about to leave, and waits for their work.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_stop_jobs(ulong node, int timeoutMs);
+
+        /// <summary>
+        /// Lets the leases of plain candidates run out when the node leaves, instead of releasing
+        /// them.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_abandon_leases(ulong node);
 
         /// <summary>Writes a shared value; the arguments are those of gossip_set_with.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

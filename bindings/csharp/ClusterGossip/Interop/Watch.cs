@@ -117,13 +117,16 @@ namespace ClusterGossip.Interop
         internal bool Look(uint flags, int timeoutMs, bool isLast, out Entry? entry)
         {
             byte[] error = Scratch.Current.Error;
-            IntPtr entries;
+            IntPtr entries = IntPtr.Zero;
+            ulong term = 0;
             int status;
+            flags |= isLast ? 0u : Constants.WatchBrief;
             fixed (byte* e = error)
             {
-                status = Native.gossip_watch_wait(handle.Id,
-                    isLast ? flags : flags | Constants.WatchBrief, timeoutMs, &entries, e,
-                    (UIntPtr)(uint)error.Length);
+                UIntPtr room = (UIntPtr)(uint)error.Length;
+                status = takesTerms
+                    ? Native.gossip_term_wait(handle.Id, flags, timeoutMs, &term, e, room)
+                    : Native.gossip_watch_wait(handle.Id, flags, timeoutMs, &entries, e, room);
             }
             // Until here, no finalizer may free the watch.
             GC.KeepAlive(this);
@@ -137,7 +140,8 @@ namespace ClusterGossip.Interop
                 Errors.Check((int)GossipStatus.Closed);
             }
             Node.CheckWithWords(status);
-            entry = Packed.Entries(entries, node.Codecs).FirstOrDefault();
+            Term = term;
+            entry = takesTerms ? null : Packed.Entries(entries, node.Codecs).FirstOrDefault();
             return true;
         }
 

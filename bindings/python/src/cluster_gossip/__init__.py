@@ -23,6 +23,7 @@ from ._constants import ConsensusChange, Kind, MemberStatus, Merge, NodeState, V
 from ._dispatch import Subscription
 from ._feeds import AsyncChanges, Changes
 from ._leader import Lead, LeaseLostError
+from ._leader_job import LeaderJob
 from ._loader import LibraryError, load, version
 from ._native import new_key
 from ._node import Node
@@ -80,6 +81,7 @@ __all__ = [
     "Holders",
     "Kind",
     "Lead",
+    "LeaderJob",
     "LeaseLostError",
     "LibraryError",
     "LiveSettings",

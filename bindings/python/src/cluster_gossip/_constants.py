@@ -185,6 +185,9 @@ OWNERS_ZONES = 0x1
 LEADER_BEGUN = 1
 #: Code of GOSSIP_EVENT_LEADER: this node does not lead any more, or is no candidate any more.
 LEADER_ENDED = 2
+#: Flag of a job, for a try-acquire: the job ends after one term, or as soon as another member
+#: leads. On a banned node it fails with GOSSIP_ERR_BANNED.
+JOB_ONCE = 1
 #: Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
 #: deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node
 #: that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0

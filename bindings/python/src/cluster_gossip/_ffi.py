@@ -563,6 +563,58 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_leads": (c_int32, (c_uint64, POINTER(c_uint64), POINTER(c_int64))),
     # Reads the present member with the highest term under a name, as a list of none or one.
     "gossip_leader": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
+    # Calls `work` on this thread whenever this node leads the election `name`.
+    "gossip_run_as_leader": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_size_t,
+            c_int32,
+            c_int64,
+            c_uint32,
+            c_void_p,
+            c_void_p,
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Starts to campaign for a job, whose terms you take with gossip_term_wait.
+    "gossip_watch_job": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_size_t,
+            c_int32,
+            c_int64,
+            c_uint32,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Waits until a job or a candidate leads, and returns the term.
+    "gossip_term_wait": (
+        c_int32,
+        (c_uint64, c_uint32, c_int32, POINTER(c_uint64), c_void_p, c_size_t),
+    ),
+    # Waits until the work of a term must stop.
+    "gossip_term_wait_end": (c_int32, (c_uint64, c_uint64, c_int32)),
+    # Restarts the watchdog of a job.
+    "gossip_term_progress": (c_int32, (c_uint64, c_uint64)),
+    # Reports that the work of a term has failed, and learns whether the job should go on.
+    "gossip_term_failed": (c_int32, (c_uint64, c_uint64, c_void_p, c_size_t, POINTER(c_int32))),
+    # Declares that the work of a term has stopped.
+    "gossip_term_done": (c_int32, (c_uint64, c_uint64)),
+    # Ends a job without waiting.
+    "gossip_job_stop": (c_int32, (c_uint64,)),
+    # Stops all jobs of a node that is about to leave, and waits for their work.
+    "gossip_stop_jobs": (c_int32, (c_uint64, c_int32)),
+    # Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
+    "gossip_abandon_leases": (c_int32, (c_uint64,)),
     # Writes a shared value; the arguments are those of gossip_set_with.
     "gossip_share": (
         c_int32,

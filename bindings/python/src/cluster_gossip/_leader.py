@@ -1,43 +1,117 @@
-"""A term of a leader: a block of code that runs while this node leads."""
+"""One term of a leader, and the cancellation of its asyncio work."""
 
 from __future__ import annotations
 
 import asyncio
-import time
-from ctypes import c_int64, c_uint64
+import contextlib
+import threading
+import warnings
+from ctypes import c_int64, c_size_t, c_uint64
+from operator import index
+from typing import TYPE_CHECKING, Callable, Literal, Union
 
-from . import errors
-from ._constants import WAIT_TERM_END
-from ._native import Unique
-from ._times import Seconds, deadline
-from ._watch import Watch, goal
+from . import _green, errors
+from ._constants import ERR_FAILED, ERR_TIMEOUT, ERRBUF
+from ._native import ErrBuf, Unique
+from ._open_node import COUNT_MAX
+from ._settings import c_text
+from ._times import Seconds, deadline, seconds, wait_slice
+from ._watch import Watch
+
+if TYPE_CHECKING:
+    from ._open_node import OpenNode
+
+Quorum = Union[int, Literal["auto"]]
+
+#: Seconds between the cancellations of work that outlives its term. Before Python 3.12,
+#: ``asyncio.wait_for`` can swallow a cancellation. A shorter interval would interrupt cleanup code.
+_CANCEL_INTERVAL = 1.0
 
 
-class LeaseLostError(Exception):
+class LeaseLostError(errors.GossipError):
     """The term has ended inside ``async with node.leading(...)``."""
+
+    def __init__(self, *args: object) -> None:
+        self.args = args
+        self.status, self.name, self.can_retry = ERR_FAILED, "GOSSIP_ERR_FAILED", True
+        self.message = Exception.__str__(self)
+
+    def __str__(self) -> str:
+        return self.message
+
+    def __reduce__(self) -> tuple[object, tuple[object, ...]]:
+        return (type(self), self.args)
+
+
+def election(name: str, quorum: Quorum, lease: Seconds) -> tuple[bytes, int, int, int]:
+    """Checks and encodes the arguments that all elections have."""
+    text, exact_ms = c_text("the name", name), seconds("a lease", lease) * 1000
+    # Not rounded up: 16.1 s must be the same 16,100 ms as at candidates in other languages.
+    if not 1 <= exact_ms < 1 << 31 or abs(exact_ms - round(exact_ms)) > 1e-6:
+        raise ValueError(f"lease must be 0.5 to 60 s in whole milliseconds, not {lease!r}")
+    if quorum == "auto":
+        return text, len(text), c_size_t(-1).value, round(exact_ms)
+    if isinstance(quorum, str) or not 0 <= index(quorum) <= COUNT_MAX:
+        raise ValueError(f'quorum must be "auto" or between 0 and {COUNT_MAX}, not {quorum!r}')
+    return text, len(text), index(quorum), round(exact_ms)
+
+
+class Candidacy(Watch):
+    """A watch whose waits take a term."""
+
+    #: The result of the wait; 0 if the job is over. Reset it to wait for the next term.
+    term = 0
+
+    def __init__(self, node: OpenNode, start: Callable[..., int], *arguments: object) -> None:
+        super().__init__(node, start, *arguments)
+        # Freeing the watch releases the lease, but a daemon thread may still be working at exit.
+        self._finalizer.atexit = False
+
+    def look(self, flags: int, timeout_ms: int) -> None:
+        # A wait that times out just as it succeeds looks again, which would end the term.
+        if self.term:
+            return
+        term, wait, errbuf = c_uint64(), self.library.gossip_term_wait, ErrBuf.lend()
+        try:
+            if status := _green.wait(
+                lambda ms: wait(self.id, flags, ms, term, errbuf.address, ERRBUF), timeout_ms
+            ):
+                raise errbuf.error(status)
+        finally:
+            errbuf.give_back()
+        self.term = term.value
 
 
 class Lead(Unique):
-    """One term in which this node leads. Made by :meth:`Node.leading`; any thread may read it."""
+    """One term in which this node leads. Any thread may use it.
+
+    :meth:`Node.run_as_leader` passes it to the work, and :meth:`Node.leading` returns it.
+    """
 
     #: Grows from one leader to the next, so that a database can refuse a former leader's writes.
     term = 0
     _failure: Exception | None = None
 
-    def __init__(self, watch: Watch, name: str, timeout: Seconds | None) -> None:
+    def __init__(self, watch: Candidacy, name: str, timeout: Seconds | None) -> None:
         self._watch, self._name, self._timeout = watch, name, timeout
+        self.term = watch.term
 
-    def _read(self) -> tuple[int, float]:
-        # A call that fails leaves both at 0, as after resigning.
-        term, left_ms = c_uint64(), c_int64()
-        self._watch.library.gossip_leads(self._watch.id, term, left_ms)
-        return term.value, left_ms.value / 1000
+    def __bool__(self) -> bool:
+        if not self.term:
+            message = (
+                "`if node.leading(...)` is true on every node, whether it leads or not: "
+                "use `node.run_if_elected(...)` or `with node.leading(...)`"
+            )
+            warnings.warn(message, RuntimeWarning, stacklevel=2)
+        return True
 
     @property
     def left(self) -> float:
         """Seconds for which this node surely leads; 0 after the term. Right also after a pause."""
-        term, left = self._read()
-        return left if term == self.term and self._failure is None else 0.0
+        # A call that fails leaves both at 0, as after resigning.
+        term, left_ms = c_uint64(), c_int64()
+        self._watch.library.gossip_leads(self._watch.id, term, left_ms)
+        return left_ms.value / 1000 if term.value == self.term else 0.0
 
     @property
     def is_held(self) -> bool:
@@ -46,28 +120,25 @@ class Lead(Unique):
 
     def wait_end(self, timeout: Seconds | None = None) -> bool:
         """Waits until the term has ended. Returns False if ``timeout`` has passed first."""
-        try:
-            goal(self._watch.node, WAIT_TERM_END, self.term).wait_once(timeout)
-        except errors.TimeoutError:
-            return not self.is_held
-        except errors.GossipError as error:
-            self._failure = error
-        return True
+        end, wait = deadline(timeout), self._watch.library.gossip_term_wait_end
+        while True:
+            slice_ms = wait_slice(end)
+            status = _green.wait(lambda ms: wait(self._watch.id, self.term, ms), slice_ms)
+            if status != ERR_TIMEOUT:
+                self._failure = errors.make(status) if status else None
+                return True
+            if not slice_ms:
+                return False
 
-    async def _cancel_at_end(self) -> None:
-        try:
-            await goal(self._watch.node, WAIT_TERM_END, self.term).wait_once_async(None)
-        except Exception as error:  # noqa: BLE001 (work must not go on while nobody watches)
-            self._failure = error
-        self._task.cancel()
+    def report_progress(self) -> None:
+        """Restarts the ``watchdog`` of :meth:`Node.run_as_leader`. Does nothing after the term."""
+        self._watch.library.gossip_term_progress(self._watch.id, self.term)
 
     def __enter__(self) -> Lead:  # noqa: PYI034 (Python 3.8 has no Self)
         try:
-            end = deadline(self._timeout)
-            # A loop, because the lease may end between the wait and the read.
-            while not self.is_held:
-                self._watch.wait(0, end and end - time.monotonic())
-                self.term = self._read()[0]
+            self._watch.term = 0
+            self._watch.wait(0, self._timeout)
+            self.term = self._watch.term
         except BaseException:
             self._watch.close()
             raise
@@ -78,29 +149,73 @@ class Lead(Unique):
 
     async def __aenter__(self) -> Lead:  # noqa: PYI034 (Python 3.8 has no Self)
         try:
-            end, task = deadline(self._timeout), asyncio.current_task()
-            assert task is not None, "coroutines of asyncio run in tasks"
-            while not self.is_held:
-                await self._watch.wait_async(0, end and end - time.monotonic())
-                self.term = self._read()[0]
+            self._watch.term = 0
+            await self._watch.wait_async(0, self._timeout)
+            self.term = self._watch.term
+            self._guard = Guard(self)
         except BaseException:
             self._watch.close()
             raise
-        self._task: asyncio.Task[object] = task
-        # Before Python 3.11 a task does not count its cancellations.
-        self._cancels: int = getattr(task, "cancelling", int)()
-        self._guard = asyncio.create_task(self._cancel_at_end())
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         # Awaits nothing, so that the guard's cancellation can only arrive inside the block.
-        has_cancelled = not self._guard.cancel() and not self._guard.cancelled()
-        is_lost = error is None and not self.is_held
+        is_cancelled = self._guard.close() and isinstance(error, asyncio.CancelledError)
+        has_ended, failure = self.wait_end(0), self._failure
         self._watch.close()
-        # Another's cancellation must go on, also if it comes together with that of the guard.
-        if has_cancelled and getattr(self._task, "uncancel", int)() <= self._cancels:
-            is_lost = is_lost or isinstance(error, asyncio.CancelledError)
-        if is_lost:
-            why = self._failure or "its lease expired or another member is the leader"
+        if is_cancelled or (error is None and has_ended):
+            why = failure or "its lease expired or another member is the leader"
             message = f"this node no longer leads {self._name!r} in term {self.term}: {why}"
-            raise LeaseLostError(message) from self._failure or error
+            raise LeaseLostError(message) from failure or error
+
+
+class Guard:
+    """Cancels the current task when a term ends, and again until the guard is closed.
+
+    A thread waits for the end, because a coroutine would need several turns of a busy event loop.
+    """
+
+    def __init__(self, lead: Lead) -> None:
+        task = asyncio.current_task()
+        assert task is not None, "coroutines of asyncio run in tasks"
+        self._lead, self._task, self._loop = lead, task, task.get_loop()
+        # Before Python 3.11 a task does not count its cancellations.
+        self._earlier_cancels: int = getattr(task, "cancelling", int)()
+        self._cancels = 0
+        self._is_closed = False
+        threading.Thread(target=self._watch, name="cluster-gossip-term", daemon=True).start()
+        self._timer = self._loop.call_later(lead.left, self._on_timer)
+
+    def _watch(self) -> None:
+        self._lead.wait_end()
+        # Fails if the loop was closed meanwhile.
+        with contextlib.suppress(RuntimeError):
+            self._loop.call_soon_threadsafe(self._cancel_once)
+
+    def _cancel_once(self) -> bool:
+        is_first = not (self._is_closed or self._cancels)
+        if is_first:
+            self._cancel()
+        return is_first
+
+    def _cancel(self) -> None:
+        self._cancels += 1
+        self._timer.cancel()
+        if self._task.cancel():
+            self._timer = self._loop.call_later(_CANCEL_INTERVAL, self._cancel)
+
+    def _on_timer(self) -> None:
+        # The thread cannot wake a loop whose selector a forked child has closed.
+        if not self.check():
+            self._timer = self._loop.call_later(self._lead.left, self._on_timer)
+
+    def check(self) -> bool:
+        """Reads the clock. Returns True if that has caused the first cancellation."""
+        return not self._lead.is_held and self._cancel_once()
+
+    def close(self) -> bool:
+        """Returns True if the task was cancelled by this guard, and by nobody else."""
+        self._is_closed = True
+        self._timer.cancel()
+        pending = [getattr(self._task, "uncancel", int)() for _ in range(self._cancels)]
+        return bool(pending) and pending[-1] <= self._earlier_cancels

@@ -11,15 +11,15 @@ from typing import Callable, Dict, List, Mapping, Optional, Tuple
 from . import _constants, _heartbeat, _packed, errors
 from ._constants import WAIT_ANNOUNCED, WAIT_MEMBERS, WAIT_SAVED, WAIT_SYNCED, WAIT_TOPOLOGY
 from ._dispatch import Callback, Subscription, dispatcher
+from ._elections import Elections
 from ._feeds import AsyncChanges, Changes
-from ._leader import Lead
+from ._leader import Candidacy, Lead, Quorum, election
 from ._native import Key, Subscribe, check, key_bytes, take, take_table
 from ._open_node import COUNT_MAX
 from ._records import Ban, Member, Topology, Value
 from ._settings import c_text
-from ._state import State
-from ._times import Seconds, seconds, ttl_in_ms
-from ._watch import Consensus, Holders, Part, Watch, consensus, goal, held
+from ._times import Seconds, ttl_in_ms
+from ._watch import Consensus, Holders, Part, consensus, goal, held
 
 
 def _member_count(alive: int, what: str = "the member count") -> int:
@@ -58,7 +58,7 @@ def _encode_choice(count: int, tag: Optional[str], zones: bool) -> Tuple[int, Op
     return count, text, _constants.OWNERS_ZONES if zones else 0
 
 
-class Members(State):
+class Members(Elections):
     """Base class of :class:`Node`."""
 
     def members(self, departed: bool = False) -> List[Member]:
@@ -214,20 +214,23 @@ class Members(State):
         return lambda queue, at, out: check(explain(start(node, how[1], queue.id, at, out), how))
 
     def leading(
-        self, name: str, *, quorum: int = 0, lease: Seconds = 3, timeout: Optional[Seconds] = None
+        self,
+        name: str,
+        *,
+        quorum: Quorum = 0,
+        lease: Seconds = 3,
+        timeout: Optional[Seconds] = None,
     ) -> Lead:
         """Stands as a candidate. ``with`` waits until this node leads, and resigns at its end.
 
         There are never two leaders while fewer than twice ``quorum`` candidates run. With 0, each
         side of a partition has one. ``timeout`` and the errors are as in :meth:`wait_for_members`.
         When the term ends, ``async with`` cancels its task and raises :class:`LeaseLostError`.
+
+        Prefer :meth:`run_as_leader`, which campaigns again and defaults to ``quorum="auto"``.
         """
-        text, exact_ms = c_text("the name", name), seconds("a lease", lease) * 1000
-        # Not rounded up: 16.1 s must be the same 16,100 ms as at candidates in other languages.
-        if not 1 <= exact_ms < 1 << 31 or abs(exact_ms - round(exact_ms)) > 1e-6:
-            raise ValueError(f"lease must be 0.5 to 60 s in whole milliseconds, not {lease!r}")
-        arguments = (text, len(text), _member_count(quorum, "quorum"), round(exact_ms))
-        return Lead(Watch(self, self._library.gossip_watch_leader, *arguments), name, timeout)
+        arguments = election(name, quorum, lease)
+        return Lead(Candidacy(self, self._library.gossip_watch_leader, *arguments), name, timeout)
 
     def leader(self, name: str) -> Optional[Member]:
         """Returns the leader under a name, or None. A hint, because its lease may have ended."""

@@ -9,13 +9,15 @@ import contextlib
 import ctypes
 import json
 import os
+import time
 import weakref
 from ctypes import byref, c_int32, c_size_t, c_uint64
+from functools import partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Dict, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _constants, _exit, _loader, errors
+from . import _constants, _exit, _green, _loader, errors
 from ._constants import NodeState
 from ._dispatch import dispatcher_thread, end_callbacks
 from ._members import Members
@@ -23,7 +25,7 @@ from ._native import check, survivors, take_bytes, take_table
 from ._records import Member
 from ._settings import c_text, encode, takes_secrets
 from ._threads import on_own_thread
-from ._times import Seconds, wait_seconds
+from ._times import Seconds, deadline, wait_slice
 from ._watch import goal
 
 if TYPE_CHECKING:
@@ -289,11 +291,15 @@ class Node(Members):
         shorter. Returns True if enough members have acknowledged and the flush is complete,
         otherwise False; the departure is announced in both cases. The node can still be read, but
         not written.
+
+        Leader jobs are stopped first, and their work gets up to ``leave_timeout`` to return.
         """
-        left = wait_seconds(timeout)
+        end, stop_jobs = deadline(timeout), partial(self._library.gossip_stop_jobs, self._id)
+        while stop_jobs(0) == _constants.ERR_TIMEOUT and (slice_ms := wait_slice(end)):
+            _green.wait(stop_jobs, slice_ms)
         check(self._library.gossip_leave_nowait(self._id))
         try:
-            goal(self, _constants.WAIT_LEFT).wait_once(left)
+            goal(self, _constants.WAIT_LEFT).wait_once(end and end - time.monotonic())
         except (errors.TimeoutError, errors.LeftError):
             return False
         return True
@@ -325,6 +331,7 @@ class Node(Members):
         # by this one.
         try:
             if leave:
+                self._library.gossip_abandon_leases(self._id)
                 # The node is closed even if it has failed.
                 with contextlib.suppress(errors.GossipError):
                     Node.leave(self)

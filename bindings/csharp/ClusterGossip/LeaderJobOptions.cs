@@ -1,0 +1,22 @@
+using System;
+
+namespace ClusterGossip
+{
+    /// <summary>
+    /// Options of <see cref="Node.RunAsLeaderAsync"/>. The defaults suit any number of replicas.
+    /// </summary>
+    public sealed class LeaderJobOptions
+    {
+        /// <summary><see cref="Node.QuorumAuto"/>, a fixed quorum, or 0 for no vote.</summary>
+        public int Quorum { get; set; } = Node.QuorumAuto;
+
+        /// <summary>0.5 s to 60 s, rounded up to milliseconds; null for 3 s.</summary>
+        public TimeSpan? Lease { get; set; }
+
+        /// <summary>
+        /// Ends the term if <see cref="Leadership.ReportProgress"/> is not called for this long;
+        /// null for no watchdog.
+        /// </summary>
+        public TimeSpan? Watchdog { get; set; }
+    }
+}

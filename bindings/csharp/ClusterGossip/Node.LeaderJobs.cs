@@ -1,0 +1,119 @@
+using System;
+using System.Threading;
+using System.Threading.Tasks;
+using ClusterGossip.Interop;
+
+namespace ClusterGossip
+{
+    /// <content>Jobs that run whenever this node leads.</content>
+    public sealed partial class Node
+    {
+        /// <summary>Runs a function whenever this node leads an election.</summary>
+        /// <remarks>
+        /// Once the work has completed, the node releases the lease and campaigns again, also after
+        /// a ban is lifted. An exception of the work ends the call, unless the term was already
+        /// lost: then it is only logged.
+        /// </remarks>
+        /// <param name="name">The name of the election: 1 to 242 bytes of UTF-8.</param>
+        /// <param name="work">Runs on the thread pool, and must observe its token.</param>
+        /// <param name="options">Null for the automatic quorum and a lease of 3 s.</param>
+        /// <param name="cancellationToken">
+        /// Cancels the work. The call waits for it, releases the lease, and is then cancelled.
+        /// </param>
+        /// <returns>A task that completes when the node leaves or is disposed of.</returns>
+        public async Task RunAsLeaderAsync(string name,
+            Func<Leadership, CancellationToken, Task> work, LeaderJobOptions? options = null,
+            CancellationToken cancellationToken = default)
+        {
+            _ = work ?? throw new ArgumentNullException(nameof(work));
+            using Watch job = WatchJob(name, options, 0);
+            while (await NextTermAsync(job, null, cancellationToken).ConfigureAwait(false))
+            {
+                using Leadership lead = new Leadership(job, false, cancellationToken);
+                try
+                {
+                    await lead.RunAsync(work).ConfigureAwait(false);
+                }
+                catch (OperationCanceledException) when (lead.Token.IsCancellationRequested)
+                {
+                    // The work has stopped as it was asked to.
+                }
+                catch (Exception error) when (job.Excuses(error))
+                {
+                    // The library has logged it.
+                }
+            }
+        }
+
+        /// <summary>Try-acquire: runs a function once if this node wins an election.</summary>
+        /// <param name="name">The name of the election: 1 to 242 bytes of UTF-8.</param>
+        /// <param name="work">Runs on the thread pool. All of its exceptions are rethrown.</param>
+        /// <param name="options">Null for the automatic quorum and a lease of 3 s.</param>
+        /// <param name="timeout">Limits the wait for the election's outcome, not the work.</param>
+        /// <param name="cancellationToken">Cancels the wait and the work.</param>
+        /// <returns>True after the work has run; false as soon as another member leads.</returns>
+        public async Task<bool> RunIfElectedAsync(string name,
+            Func<Leadership, CancellationToken, Task> work, LeaderJobOptions? options = null,
+            TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+        {
+            _ = work ?? throw new ArgumentNullException(nameof(work));
+            using Watch job = WatchJob(name, options, Constants.JobOnce);
+            if (!await NextTermAsync(job, timeout, cancellationToken).ConfigureAwait(false))
+            {
+                return false;
+            }
+            using Leadership lead = new Leadership(job, false, cancellationToken);
+            await lead.RunAsync(work).ConfigureAwait(false);
+            return true;
+        }
+
+        private Watch WatchJob(string name, LeaderJobOptions? options, uint flags)
+        {
+            options ??= new LeaderJobOptions();
+            if (options.Watchdog <= TimeSpan.Zero)
+            {
+                throw new ArgumentOutOfRangeException(nameof(options), options.Watchdog,
+                    "the watchdog timeout must be positive; pass null for no watchdog");
+            }
+            long watchdogMs = (long)TtlMs(options.Watchdog);
+            return Watch.Job(this, handle.Id, Named(nameof(name), "the name", name),
+                (NativeQuorum(options.Quorum), LeaseMs(options.Lease), watchdogMs), flags);
+        }
+
+        /// <summary>False if the job is over.</summary>
+        private static async Task<bool> NextTermAsync(Watch job, TimeSpan? timeout,
+            CancellationToken cancellationToken)
+        {
+            try
+            {
+                await job.WaitAsync(0, timeout, cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception error) when (error is ObjectDisposedException
+                || (error as GossipException)?.Status == GossipStatus.Left)
+            {
+                // The wait could not subscribe, because the node has ended.
+                return false;
+            }
+            return job.Term != 0;
+        }
+
+        /// <summary>Stops the jobs, and waits for their work within leave_timeout.</summary>
+        private Task StopJobsAsync(Deadline deadline, CancellationToken cancellationToken)
+        {
+            bool IsRunning(int waitMs) =>
+                Native.gossip_stop_jobs(handle.Id, waitMs) == (int)GossipStatus.Timeout;
+            void WaitForWork()
+            {
+                while (!deadline.HasPassed && !cancellationToken.IsCancellationRequested
+                    && IsRunning(deadline.Slice))
+                {
+                }
+            }
+            // Not on the thread pool, which the work needs in order to stop.
+            return IsRunning(0)
+                ? Task.Factory.StartNew(WaitForWork, CancellationToken.None,
+                    TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                : Task.CompletedTask;
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//go:build cgo
+
+package clustergossip
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+)
+
+// JobOptions are the options of [Node.RunAsLeader] and [Node.RunIfElected]. The zero value suits
+// any number of replicas.
+type JobOptions struct {
+	// Quorum is [QuorumAuto] if it is 0. Otherwise it is a fixed quorum, or [QuorumNone].
+	Quorum int
+	// Lease is 500 ms to a minute, in whole milliseconds; 0 for 3 s.
+	Lease time.Duration
+	// Watchdog ends the term if [Lead.ReportProgress] is not called for this long; 0 for none.
+	Watchdog time.Duration
+	// Timeout limits each wait for an election, but not the work; 0 for no limit.
+	Timeout time.Duration
+}
+
+// RunAsLeader calls work whenever this node leads the named election.
+//
+// The context of work is done when the term ends, when ctx is done, and before the node leaves.
+// Once work has returned, the node releases the lease and campaigns again, also after a ban is
+// lifted.
+//
+// RunAsLeader returns nil when the node leaves or is closed, and an error that wraps that of ctx
+// when ctx is done. An error of work ends the call, unless the term was already lost: then it is
+// only logged. The other errors are those of [Node.Leading].
+func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
+	work func(ctx context.Context, lead *Lead) error) error {
+	defer runtime.KeepAlive(n)
+	id, err := n.watchJob(ctx, name, options, 0, work)
+	if err != nil {
+		return err
+	}
+	defer id.free()
+	for {
+		term, err := n.awaitTerm(ctx, id, options.Timeout)
+		if term == 0 || err != nil {
+			return err
+		}
+		if canceled, err := n.runTerm(ctx, id, term, work); err != nil && !canceled {
+			if goesOn, _ := gossip_term_failed(id, term, []byte(err.Error())); goesOn == 0 {
+				return err
+			}
+		}
+		if err := contextError(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// RunIfElected is a try-acquire. If this node wins the election, it calls work once like
+// [Node.Leading], and returns true with the error of work. It returns false as soon as another
+// member leads.
+func (n *Node) RunIfElected(ctx context.Context, name string, options JobOptions,
+	work func(ctx context.Context, lead *Lead) error) (bool, error) {
+	defer runtime.KeepAlive(n)
+	id, err := n.watchJob(ctx, name, options, jobOnce, work)
+	if err != nil {
+		return false, err
+	}
+	defer id.free()
+	term, err := n.awaitTerm(ctx, id, options.Timeout)
+	if term == 0 || err != nil {
+		return false, err
+	}
+	_, err = n.runTerm(ctx, id, term, work)
+	return true, err
+}
+
+// ReportProgress restarts the Watchdog of [JobOptions]. It does nothing after the term.
+func (l *Lead) ReportProgress() {
+	_ = gossip_term_progress(l.id, l.term)
+}
+
+func (n *Node) watchJob(ctx context.Context, name string, options JobOptions, flags uint32,
+	work func(context.Context, *Lead) error) (watchID, error) {
+	if work == nil {
+		return 0, nilArgument("work")
+	}
+	if options.Watchdog != 0 && options.Watchdog < time.Millisecond {
+		return 0, newError(ErrInvalidArgument, fmt.Sprintf(
+			"the watchdog timeout is %v; choose at least 1ms, or 0 for none", options.Watchdog))
+	}
+	election := LeaderOptions{cmp.Or(options.Quorum, QuorumAuto), options.Lease, options.Timeout}
+	if err := cmp.Or(election.check(), contextError(ctx)); err != nil {
+		return 0, err
+	}
+	id, err := gossip_watch_job(n.id, name, election.nativeQuorum(),
+		int32(options.Lease.Milliseconds()), options.Watchdog.Milliseconds(), flags)
+	return id, n.withReason(err)
+}
+
+// awaitJobs stops the node's jobs, and waits for their work within leave_timeout and ctx.
+func (n *Node) awaitJobs(ctx context.Context) {
+	if !errors.Is(gossip_stop_jobs(n.id, 0), ErrTimeout) || contextError(ctx) != nil {
+		return
+	}
+	stopped := make(chan error, 1)
+	go func() { stopped <- gossip_stop_jobs(n.id, -1) }()
+	select {
+	case <-stopped:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,107 @@
+"""The methods of a node that run leader jobs."""
+
+from __future__ import annotations
+
+from ._constants import JOB_ONCE
+from ._leader import Candidacy, LeaseLostError, Quorum, election
+from ._leader_job import AsyncWork, LeaderJob, Work
+from ._state import State
+from ._times import Seconds, ttl_in_ms
+
+
+class Elections(State):
+    """Leader jobs. A base class of :class:`Node`."""
+
+    def run_as_leader(
+        self,
+        name: str,
+        work: Work,
+        *,
+        quorum: Quorum = "auto",
+        lease: Seconds = 3,
+        watchdog: Seconds | None = None,
+    ) -> None:
+        """Calls ``work(lead)`` whenever this node leads, until the node leaves or is closed.
+
+        The work runs on this thread, and must return promptly when ``lead.wait_end()`` returns
+        True. The node then releases the lease and campaigns again, also after a ban is lifted. An
+        exception ends the call, unless the term was already lost: then it is only logged.
+
+        With ``watchdog``, the term ends if ``lead.report_progress()`` is not called for that long.
+        """
+        self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog).run(work)
+
+    async def run_as_leader_async(
+        self,
+        name: str,
+        work: AsyncWork,
+        *,
+        quorum: Quorum = "auto",
+        lease: Seconds = 3,
+        watchdog: Seconds | None = None,
+    ) -> None:
+        """Like :meth:`run_as_leader`, but runs the work in a task that ends with its term.
+
+        Cancelling this call cancels the work, waits for it, and then releases the lease.
+        """
+        await self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog).run_async(work)
+
+    def run_if_elected(
+        self,
+        name: str,
+        work: Work,
+        *,
+        quorum: Quorum = "auto",
+        lease: Seconds = 3,
+        watchdog: Seconds | None = None,
+        timeout: Seconds | None = None,
+    ) -> bool:
+        """Try-acquire: calls ``work(lead)`` once and returns True if this node wins the election.
+
+        Returns False as soon as another member leads. Raises :class:`TimeoutError` if the election
+        has no outcome within ``timeout``. The other arguments are those of :meth:`run_as_leader`.
+        """
+        return self._job(election(name, quorum, lease), watchdog, JOB_ONCE, timeout).run(work)
+
+    async def run_if_elected_async(
+        self,
+        name: str,
+        work: AsyncWork,
+        *,
+        quorum: Quorum = "auto",
+        lease: Seconds = 3,
+        watchdog: Seconds | None = None,
+        timeout: Seconds | None = None,
+    ) -> bool:
+        """Like :meth:`run_if_elected`, for asyncio.
+
+        Raises :class:`LeaseLostError` if the work was cancelled because its term ended.
+        """
+        job = self._job(election(name, quorum, lease), watchdog, JOB_ONCE, timeout)
+        has_led = await job.run_async(work)
+        if job.was_interrupted:
+            raise LeaseLostError(f"this node no longer leads {name!r}, so its work was cancelled")
+        return has_led
+
+    def leader_job(
+        self,
+        name: str,
+        *,
+        quorum: Quorum = "auto",
+        lease: Seconds = 3,
+        watchdog: Seconds | None = None,
+    ) -> LeaderJob:
+        """Starts to campaign like :meth:`run_as_leader`, and returns a job to run and stop."""
+        return self._job(election(name, quorum, lease), watchdog, 0, None)
+
+    def _job(
+        self,
+        encoded: tuple[bytes, int, int, int],
+        watchdog: Seconds | None,
+        flags: int,
+        timeout: Seconds | None,
+    ) -> LeaderJob:
+        name, _, _, lease_ms = encoded
+        watchdog_ms = 0 if watchdog is None else ttl_in_ms(watchdog, "watchdog")
+        watch = Candidacy(self, self._library.gossip_watch_job, *encoded, watchdog_ms, flags)
+        return LeaderJob(watch, name.decode(), lease_ms / 1000, timeout)

@@ -1,0 +1,157 @@
+"""Jobs that run whenever this node leads. The library decides when a term starts and ends."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+import types
+from ctypes import c_int32
+from typing import Any, Awaitable, Callable, Coroutine, Generator
+
+from . import errors
+from ._leader import Candidacy, Guard, Lead
+from ._native import Unique
+from ._times import Seconds
+
+Work = Callable[[Lead], object]
+AsyncWork = Callable[[Lead], Awaitable[object]]
+
+
+class LeaderJob(Unique):
+    """A job that another thread or a signal handler can stop. Made by :meth:`Node.leader_job`."""
+
+    #: Whether the end of the last term cancelled the work of :meth:`run_async`.
+    was_interrupted = False
+
+    def __init__(self, watch: Candidacy, name: str, lease: float, timeout: Seconds | None) -> None:
+        self._watch, self._name, self._lease, self._timeout = watch, name, lease, timeout
+        self._callers: dict[str, object] = {}
+
+    def stop(self) -> None:
+        """Tells the work to stop, without waiting. The lease is renewed until it has returned."""
+        self._watch.library.gossip_job_stop(self._watch.id)
+
+    def run(self, work: Work) -> bool:
+        """Runs the job as :meth:`Node.run_as_leader` does. Returns whether this node ever led."""
+        with self._claim():
+            if not callable(work) or inspect.iscoroutinefunction(work):
+                raise _not_blocking(work)
+            has_led = False
+            while True:
+                self._watch.wait(0, self._timeout)
+                if (lead := self._take_lead()) is None:
+                    return has_led
+                has_led = True
+                with self._excusing(lead):
+                    if inspect.iscoroutine(result := work(lead)):
+                        result.close()
+                        raise _not_blocking(work)
+
+    async def run_async(self, work: AsyncWork) -> bool:
+        """Like :meth:`run`, for :meth:`Node.run_as_leader_async`."""
+        with self._claim():
+            if not callable(work):
+                raise TypeError(f"work must be an async function, not {work!r:.100}")
+            has_led = False
+            while True:
+                try:
+                    await self._watch.wait_async(0, self._timeout)
+                except (errors.ClosedError, errors.LeftError):
+                    # The wait could not subscribe, but the job still has a result.
+                    self._watch.look(0, 0)
+                if (lead := self._take_lead()) is None:
+                    return has_led
+                has_led = True
+                with self._excusing(lead):
+                    task = asyncio.create_task(_run_term(work, lead))
+                    self.was_interrupted = await self._join(task)
+
+    def _claim(self) -> contextlib.closing[Candidacy]:
+        # A second caller would release the lease under the first caller's work.
+        caller = object()
+        if self._callers.setdefault("first", caller) is not caller:
+            raise RuntimeError(f"job {self._name!r} was already run: call leader_job again")
+        return contextlib.closing(self._watch)
+
+    def _take_lead(self) -> Lead | None:
+        lead = Lead(self._watch, self._name, None)
+        self._watch.term = 0
+        return lead if lead.term else None
+
+    @contextlib.contextmanager
+    def _excusing(self, lead: Lead) -> Generator[None, None, None]:
+        try:
+            yield
+        except Exception as error:
+            text, goes_on = repr(error).encode(errors="replace"), c_int32()
+            watch = self._watch
+            watch.library.gossip_term_failed(watch.id, lead.term, text, len(text), goes_on)
+            if not goes_on.value:
+                raise
+
+    async def _join(self, task: asyncio.Task[bool]) -> bool:
+        """Waits for the work. If the caller is cancelled, cancels the work and still waits."""
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            # asyncio.run cancels all tasks, and a second cancellation would interrupt the cleanup.
+            if not getattr(task, "cancelling", int)():
+                task.cancel()
+            while not task.done():
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.wait([task], timeout=self._lease)
+                task.cancel()
+            self.stop()
+            task.result()
+            raise
+        return task.result()
+
+
+def _not_blocking(work: object) -> TypeError:
+    return TypeError(
+        f"work must be a regular function, not {work!r:.100}: "
+        "for an async function, use the method whose name ends in _async"
+    )
+
+
+async def _run_term(work: AsyncWork, lead: Lead) -> bool:
+    """Returns True if the term ended before the work did."""
+
+    async def call() -> None:
+        await work(lead)
+
+    if not lead.is_held:
+        return True
+    guard, cancellation = Guard(lead), None
+    try:
+        await _checked(call(), guard)
+    except asyncio.CancelledError as error:
+        cancellation = error
+    finally:
+        is_lost = guard.close()
+    if cancellation is not None and not is_lost:
+        raise cancellation
+    return cancellation is not None
+
+
+@types.coroutine
+def _checked(work: Coroutine[Any, None, None], guard: Guard) -> Generator[Any, None, None]:
+    """Awaits ``work``, and checks the lease each time before resuming it.
+
+    After a blocked event loop or a paused process, the work's next step is already queued ahead of
+    any cancellation.
+    """
+    error: BaseException | None = None
+    while True:
+        try:
+            awaited = work.send(None) if error is None else work.throw(error)
+        except StopIteration:
+            return
+        try:
+            error = None
+            yield awaited
+            if guard.check():
+                yield None  # lets the task deliver the cancellation
+        except BaseException as thrown:  # noqa: BLE001 (passed on to the work)
+            error = thrown

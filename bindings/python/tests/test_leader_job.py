@@ -1,0 +1,218 @@
+"""Leader jobs, and what happens to a lease when its node closes or its process exits."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from typing import Any
+
+import cluster_gossip as cg
+import pytest
+from cluster_gossip import Lead, LeaseLostError, Node
+from conftest import PATIENCE, Open, ending, program, until
+
+# Elects at once, and loses no lease on a busy machine.
+STEADY: dict[str, Any] = {"quorum": 0, "lease": 60}
+
+
+def never(_: Lead) -> None:
+    pytest.fail("the work was called")
+
+
+def test_lone_node_leads_with_the_automatic_quorum(node: Node) -> None:
+    assert node.run_if_elected("job", lambda _: None, lease=0.5, timeout=PATIENCE)
+    with node.leading("job", quorum="auto", lease=0.5, timeout=PATIENCE) as lead:
+        assert lead.term > 0
+
+
+def test_job_campaigns_again_until_it_fails_as_the_leader(node: Node) -> None:
+    terms = []
+
+    def work(lead: Lead) -> None:
+        terms.append(lead.term)
+        if len(terms) == 3:
+            raise ZeroDivisionError
+
+    with pytest.raises(ZeroDivisionError):
+        node.run_as_leader("job", work, **STEADY)
+    assert terms == sorted(set(terms))
+    assert node.leader("job") is None
+
+
+def test_hung_work_loses_its_term_is_logged_and_may_fail(node: Node) -> None:
+    warnings: list[str] = []
+    node.on_change(lambda change: warnings.append(change.text), kinds=cg.Kind.WARNING)
+    job, terms = node.leader_job("job", quorum=0, lease=2, watchdog=0.05), []
+
+    def work(lead: Lead) -> None:
+        terms.append(lead.term)
+        if len(terms) == 1:
+            until("it is reported", lambda: any(f"term {lead.term} ended" in w for w in warnings))
+            assert node.leader("job") is None
+            terms.append(0)
+            raise ZeroDivisionError
+        job.stop()
+
+    assert job.run(work)
+    assert len(terms) == 3
+    with pytest.raises(RuntimeError, match="already run"):
+        job.run(work)
+
+
+@pytest.mark.slow
+def test_progress_keeps_the_term_beyond_the_watchdog(node: Node) -> None:
+    def work(lead: Lead) -> None:
+        for _ in range(30):
+            lead.report_progress()
+            assert not lead.wait_end(0.1)
+        assert lead.wait_end(PATIENCE)
+
+    assert node.run_if_elected("job", work, watchdog=2, **STEADY)
+
+
+def test_close_waits_for_the_work(open_node: Open) -> None:
+    node, started = open_node(leave_timeout=30), threading.Event()
+
+    def work(lead: Lead) -> None:
+        started.set()
+        assert lead.wait_end(PATIENCE)
+        time.sleep(0.15)
+        node.set("cleaned-up", 1)  # fails if the node has left
+
+    with ThreadPoolExecutor() as pool:
+        job = pool.submit(node.run_as_leader, "job", work, **STEADY)
+        assert started.wait(PATIENCE)
+        node.close()
+        job.result(PATIENCE)
+
+
+def test_try_acquire_skips_beside_a_leader_and_times_out_without_one(pair: list[Node]) -> None:
+    def work(_: Lead) -> None:
+        until("the other knows it", lambda: pair[1].is_synced and pair[1].leader("job"))
+        assert not pair[1].run_if_elected("job", never, timeout=0, **STEADY)
+
+    assert pair[0].run_if_elected("job", work, **STEADY)
+    with pytest.raises(cg.TimeoutError, match="quorum"):
+        pair[0].run_if_elected("other", never, quorum=2, timeout=0.01)
+
+
+def test_async_job_survives_a_ban_and_cleans_up_under_its_lease(pair: list[Node]) -> None:
+    node, other = pair
+    held_in_cleanup = []
+
+    async def main() -> None:
+        steps: asyncio.Queue[None] = asyncio.Queue()
+
+        async def work(lead: Lead) -> None:
+            steps.put_nowait(None)
+            try:
+                await asyncio.sleep(PATIENCE)
+            finally:
+                await asyncio.sleep(0.01)
+                held_in_cleanup.append(lead.is_held)
+                steps.put_nowait(None)
+
+        job = asyncio.create_task(node.run_as_leader_async("job", work, **STEADY))
+        for action in (lambda: other.ban(node.id), lambda: other.unban(node.id), job.cancel):
+            await asyncio.wait_for(steps.get(), PATIENCE)
+            action()
+        with pytest.raises(asyncio.CancelledError):
+            await job
+
+    asyncio.run(main())
+    assert held_in_cleanup == [False, True]
+    assert node.leader("job") is None
+
+
+@pytest.mark.parametrize("quorum", [0, 2])
+@pytest.mark.parametrize("end", [Node.close, Node.kill])
+def test_async_job_returns_when_the_node_ends(node: Node, quorum: int, end: Any) -> None:
+    async def main() -> None:
+        job = node.leader_job("job", quorum=quorum).run_async(lambda _: asyncio.sleep(PATIENCE))
+        threading.Timer(0.15, end, [node]).start()
+        await asyncio.wait_for(job, PATIENCE / 2)
+
+    asyncio.run(main())
+
+
+def test_work_takes_no_step_after_the_loop_was_blocked(node: Node) -> None:
+    steps = []
+
+    async def work(lead: Lead) -> None:
+        asyncio.get_running_loop().call_soon(lead.wait_end, PATIENCE)
+        await asyncio.sleep(0)
+        steps.append(lead.term)
+
+    with pytest.raises(LeaseLostError):
+        asyncio.run(node.run_if_elected_async("job", work, watchdog=0.2, **STEADY))
+    assert not steps
+
+
+def test_swallowed_cancellation_is_repeated(node: Node) -> None:
+    async def main() -> None:
+        async with node.leading("job", lease=60):
+            node.leave()
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(PATIENCE)
+            await asyncio.sleep(PATIENCE)
+            pytest.fail("the work went on")
+
+    with pytest.raises(LeaseLostError) as raised:
+        asyncio.run(main())
+    assert isinstance(raised.value, cg.GossipError)
+    assert copy.copy(raised.value).message == str(raised.value)
+
+
+SHUTDOWN = """
+import sys, threading, time
+import cluster_gossip as cg
+node = cg.Node(cluster=sys.argv[1], seeds=sys.argv[2], bind="127.0.0.1:0")
+leads = []
+def work():
+    with node.leading("job", quorum=2, lease=2) as lead:
+        leads.append(lead)
+        print("leads", flush=True)
+        time.sleep(600)
+threading.Thread(target=work, daemon=True).start()
+sys.stdin.readline()
+print(time.monotonic() + leads[0].left, flush=True)
+if sys.argv[3] == "close":
+    node.close()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("how", ["exit", "close"])
+def test_lease_runs_out_at_a_shutdown_during_the_work(pair: list[Node], how: str) -> None:
+    starts: list[float] = []
+
+    def work(_: Lead) -> None:
+        starts.append(time.monotonic())
+
+    for node in pair:
+        job = node.leader_job("job", quorum=2, lease=2)
+        threading.Thread(target=job.run, args=[work], daemon=True).start()
+    host: Any = program(SHUTDOWN, pair[0].setting("cluster"), pair[0].address, how)
+    assert host.stdout.readline() == "leads\n"
+    starts.clear()
+    promised = float(ending(host, "\n")[1])
+    assert until("a successor leads", lambda: starts)[0] >= promised
+
+
+def test_mistakes_are_named(node: Node) -> None:
+    async def work(_: Lead) -> None:
+        pass
+
+    wrong: Any = "most"
+    with pytest.raises(TypeError, match="_async"):
+        node.run_as_leader("job", work, **STEADY)
+    with pytest.raises(ValueError, match=r"auto.*most"):
+        node.run_as_leader("job", never, quorum=wrong)
+    with pytest.raises(ValueError, match="watchdog"):
+        node.run_as_leader("job", never, watchdog=0)
+    with pytest.warns(RuntimeWarning, match="run_if_elected"):
+        bool(node.leading("job"))
