@@ -56,22 +56,13 @@ pub fn missing_name(
 }
 
 /// Opens a node that has the state of the cluster.
-fn open(access: &Access, config: Config, spare: Option<&str>) -> Outcome<Node> {
-    open_within(access, config, spare, access.timeout)
-}
-
-fn open_within(
-    access: &Access,
-    mut config: Config,
-    spare: Option<&str>,
-    timeout: Duration,
-) -> Outcome<Node> {
+fn open(access: &Access, mut config: Config, spare: Option<&str>) -> Outcome<Node> {
     let start = Instant::now();
     if let Some(name) = missing_name(&config, access, spare)? {
         config.set("cluster", &name)?;
     }
     let node = guest::open(&config, access)?;
-    match catch_up(&node, start, timeout, spare) {
+    match catch_up(&node, start, access.timeout, spare) {
         Ok(()) => Ok(node),
         Err(why) => Err(Failure::NoAccess(format!("cannot connect to the cluster {why}"))),
     }
@@ -84,13 +75,13 @@ pub fn observer(access: &Access) -> Outcome<Node> {
 
 /// As [`observer`], with its [`Guest::spare`].
 pub fn observer_and_spare(access: &Access) -> Outcome<(Node, Option<String>)> {
-    let Guest { config, spare } = guest::read(access)?;
+    let Guest { config, spare, .. } = guest::read(access)?;
     Ok((open(access, config.observer(true), spare.as_deref())?, spare))
 }
 
 /// Opens a member.
 pub fn member(access: &Access) -> Outcome<Node> {
-    let Guest { config, spare } = member_settings(access)?;
+    let Guest { config, spare, .. } = member_settings(access)?;
     open(access, config, spare.as_deref())
 }
 
@@ -103,40 +94,87 @@ pub fn saving_member(access: &Access) -> Outcome<Node> {
         let text = "--wait-saved needs a file: pass the service's --config, or -o shared_file=PATH";
         return Err(Failure::Usage(text.into()));
     }
-    let Guest { config, spare } = member_settings(access)?;
+    let Guest { config, spare, .. } = member_settings(access)?;
     open(access, config.shared_file(path), spare.as_deref())
 }
 
 /// Opens a member that stays. With a `bind` of its own it may be the first of the seeds, which
 /// founds the cluster only after `bootstrap_timeout`.
+///
+/// With `keeps_trying`, a network that is not ready is reported to `on_retry` instead of failing.
 #[cfg(unix)]
-pub fn resident(access: &Access) -> Outcome<Node> {
-    let Guest { config, spare } = member_settings(access)?;
+pub fn resident(
+    access: &Access,
+    guest: Guest,
+    keeps_trying: bool,
+    mut on_retry: impl FnMut(&str),
+) -> Outcome<Node> {
+    /// Avoids a busy loop when attempts fail immediately.
+    const RETRY_DELAY: Duration = Duration::from_millis(500);
+
+    let Guest { config, spare, .. } = as_member(guest, access)?;
     let founding = Config::parse_duration(&config.get("bootstrap_timeout")?);
     let founding = founding.filter(|_| is_option(access, "bind")).unwrap_or_default();
-    open_within(access, config, spare.as_deref(), access.timeout.saturating_add(founding))
+    let (timeout, spare) = (access.timeout.saturating_add(founding), spare.as_deref());
+    let mut joined = None;
+    loop {
+        let (start, mut config) = (Instant::now(), config.clone());
+        if let Some(name) = missing_name(&config, access, spare)? {
+            config.set("cluster", &name)?;
+        }
+        // A node that has reached nobody is replaced, because its cluster name and its local
+        // address were chosen without a network.
+        let why = match joined.take().map_or_else(|| guest::open(&config, access), Ok) {
+            Ok(node) => {
+                let Err(why) = catch_up(&node, start, timeout, spare) else { return Ok(node) };
+                let why = format!("cannot connect to the cluster {why}");
+                match node.state() {
+                    state if !keeps_trying || state == NodeState::Failed => {
+                        return Err(Failure::NoAccess(why));
+                    }
+                    NodeState::Joined | NodeState::Banned => joined = Some(node),
+                    _ => node.close()?,
+                }
+                why
+            }
+            Err(error) if keeps_trying && is_address_missing(&error) => error.message().into(),
+            Err(error) => return Err(error.into()),
+        };
+        on_retry(&format!("{why}; retrying"));
+        std::thread::sleep(RETRY_DELAY);
+    }
+}
+
+/// Whether binding may succeed once the network is up, unlike a port that is taken or privileged.
+#[cfg(unix)]
+fn is_address_missing(error: &cluster_gossip::Error) -> bool {
+    let is_permanent = ["in use", "denied"].iter().any(|text| error.message().contains(text));
+    error.kind() == ErrorKind::Bind && !is_permanent
 }
 
 fn member_settings(access: &Access) -> Outcome<Guest> {
-    let Guest { config, spare } = guest::read(access)?;
-    let mut config = config.observer(false);
+    as_member(guest::read(access)?, access)
+}
+
+fn as_member(guest: Guest, access: &Access) -> Outcome<Guest> {
+    let mut config = guest.config.observer(false);
     // A member that leaves at once has no addresses to keep. Observers only read the file.
     if !is_option(access, "state_file") {
         config.set("state_file", "")?;
     }
-    Ok(Guest { config, spare })
+    Ok(Guest { config, ..guest })
 }
 
 /// The settings of an observer beside another node of this command, which has any fixed port.
 fn second_observer(access: &Access) -> Outcome<Guest> {
-    let Guest { config, spare } = guest::read(access)?;
-    let bind = with_any_port(&config.get("bind")?);
-    Ok(Guest { config: config.observer(true).bind(bind), spare })
+    let guest = guest::read(access)?;
+    let bind = with_any_port(&guest.config.get("bind")?);
+    Ok(Guest { config: guest.config.observer(true).bind(bind), ..guest })
 }
 
 /// Opens an observer that runs beside [`member`].
 pub fn witness(access: &Access) -> Outcome<Node> {
-    let Guest { config, spare } = second_observer(access)?;
+    let Guest { config, spare, .. } = second_observer(access)?;
     open(access, config, spare.as_deref())
 }
 

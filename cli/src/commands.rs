@@ -112,9 +112,9 @@ pub enum Command {
     /// Run a program on only one host at a time, using leader election.
     ///
     /// The program runs while this process is the leader. If the lease is not renewed, the
-    /// program's process group gets SIGTERM and then SIGKILL before the lease expires, and `lead`
-    /// campaigns again. When the program exits on its own, `lead` resigns and exits with the same
-    /// status. Signals are forwarded to the program.
+    /// program and its descendants get SIGTERM and then SIGKILL before the lease expires, and
+    /// `lead` campaigns again. When the program exits on its own, `lead` resigns and exits with the
+    /// same status. Signals are forwarded to the program.
     Lead(Job),
     /// Ban a member, temporarily or until the ban is lifted.
     Ban(NewBan),

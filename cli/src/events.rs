@@ -95,8 +95,8 @@ pub fn text(directory: &Directory, event: &Event) -> Option<String> {
         Event::EntryChanged(entry) => format!("{} {}", about(entry), show(entry.value().as_ref())),
         Event::EntryDeleted(entry) => match entry.member_status() {
             status if status.is_present() => about(entry),
-            MemberStatus::Left => format!("{} (its owner has left)", about(entry)),
-            status => format!("{} (its owner is {})", about(entry), status.word()),
+            MemberStatus::Left => format!("{} (its writer has left)", about(entry)),
+            status => format!("{} (its writer is {})", about(entry), status.word()),
         },
         Event::EntryRefused { key, reason, .. } => {
             format!("{} {word} {}: {}", owner?, escape(key), escape(reason))

@@ -21,11 +21,14 @@ pub struct Guest {
     /// The service's own address, if it was added to other seeds. Nobody has claimed that a member
     /// runs there, so its silence is no problem.
     pub spare: Option<String>,
+    /// The service's `bind`, if it has a port and no option overrides it.
+    #[cfg_attr(not(unix), allow(dead_code))]
+    pub unused_bind: Option<String>,
 }
 
 /// The settings of file and variables without the service's identity, and over them the options.
 pub fn read(access: &Access) -> Outcome<Guest> {
-    let mut spare = None;
+    let (mut spare, mut unused_bind) = (None, None);
     let mut config = sources::read_leniently(access, &IDENTITY)?;
     let bind = config.get("bind")?;
     config.set("bind", &with_any_port(&bind))?;
@@ -33,6 +36,7 @@ pub fn read(access: &Access) -> Outcome<Guest> {
     if let (host, Some(ports)) = split_ports(&bind)
         && ports != "0"
     {
+        unused_bind = (!is_option(access, "bind")).then(|| bind.clone());
         let seeds = config.get("seeds")?;
         let seeds: Vec<_> = seeds.split_terminator(',').map(|s| with_ports(s, ports)).collect();
         let service = || with_ports(&reachable(host), ports);
@@ -54,7 +58,7 @@ pub fn read(access: &Access) -> Outcome<Guest> {
                     agent` on this machine, use --address 127.0.0.1:4711";
         return Err(Failure::Usage(text.into()));
     }
-    Ok(Guest { config, spare })
+    Ok(Guest { config, spare, unused_bind })
 }
 
 /// Adds a seed. Returns it as the library writes it, if it is new.
@@ -78,7 +82,7 @@ pub fn given_seeds(seeds: &str, spare: Option<&str>) -> String {
 }
 
 /// Opens the node. The host of `bind` may be that of a service on another machine.
-pub fn open(config: &Config, access: &Access) -> Outcome<Node> {
+pub fn open(config: &Config, access: &Access) -> cluster_gossip::Result<Node> {
     Ok(match Node::open(config) {
         Err(e) if e.kind() == ErrorKind::Bind && !is_option(access, "bind") => {
             Node::open(&config.clone().bind(""))?

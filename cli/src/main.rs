@@ -26,13 +26,17 @@ mod progress;
 mod serve;
 mod share;
 mod sources;
+mod stderr;
+#[cfg(unix)]
+mod terminal;
 mod text;
 mod top;
 mod versions;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::parser::ValueSource;
+use clap::{CommandFactory, FromArgMatches};
 use cluster_gossip::{Config, new_key};
 use serde_json::json;
 
@@ -41,8 +45,8 @@ use failure::{Failure, Outcome};
 use output::Output;
 
 fn main() -> ExitCode {
-    let cli = || Cli::try_parse().unwrap_or_else(|error| output::refuse(&error));
-    match lead::run_helper().unwrap_or_else(|| run(&cli())) {
+    let cli = || parse().unwrap_or_else(|error| output::refuse(&error));
+    let status = match lead::run_helper().unwrap_or_else(|| run(&cli())) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if let Some(text) = failure.text() {
@@ -50,7 +54,17 @@ fn main() -> ExitCode {
             }
             failure.exit_code()
         }
-    }
+    };
+    stderr::flush();
+    status
+}
+
+fn parse() -> Result<Cli, clap::Error> {
+    let matches = Cli::command().try_get_matches()?;
+    let mut cli = Cli::from_arg_matches(&matches)?;
+    cli.options.access.is_timeout_given =
+        matches.value_source("timeout") == Some(ValueSource::CommandLine);
+    Ok(cli)
 }
 
 fn run(Cli { options, command }: &Cli) -> Outcome {

@@ -34,10 +34,13 @@ pub struct Access {
     /// Override a node setting. Can be repeated; see `cluster-gossip settings`.
     #[arg(short = 'o', long = "setting", value_name = "NAME=VALUE", global = true)]
     pub settings: Vec<String>,
-    /// Give up after this long without progress.
+    /// Give up after this long without progress. `lead` keeps trying unless this is given.
     #[arg(long, value_name = "TIME", default_value = "10", value_parser = duration)]
     #[arg(global = true)]
     pub timeout: Duration,
+    /// Whether `timeout` comes from the command line.
+    #[arg(skip)]
+    pub is_timeout_given: bool,
 }
 
 /// Reads a time with a unit, or a number of seconds.

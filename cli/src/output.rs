@@ -15,7 +15,7 @@ use crate::text::{escape, escape_lines, hide_keys, json_text};
 
 /// Writes a message to the standard error. Unlike `eprintln!`, it survives a closed pipe.
 pub fn note(text: &str) {
-    let _ = writeln!(io::stderr(), "cluster-gossip: {}", escape_lines(&hide_keys(text)));
+    crate::stderr::write_line(&format!("cluster-gossip: {}", escape_lines(&hide_keys(text))));
 }
 
 /// Prints the help, or what is wrong with the arguments, and ends the process.

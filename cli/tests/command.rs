@@ -192,7 +192,7 @@ fn watch_deletes_an_entry_when_its_owner_goes() {
     assert!(json.next().unwrap().contains("address"));
     drop(b);
     let line = text.next().unwrap();
-    assert!(line.contains("(b) deleted k (its owner "), "{line}");
+    assert!(line.contains("(b) deleted k (its writer "), "{line}");
     let gone: Value = serde_json::from_str(&json.next().unwrap()).unwrap();
     assert_eq!(gone["event"], "deleted");
     assert_eq!((&gone["entry"]["member"], &gone["entry"]["value"]), (&"b".into(), &Value::Null));

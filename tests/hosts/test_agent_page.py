@@ -86,7 +86,7 @@ def test_blocks_of_the_page_work(host: Host) -> None:
 
     (host.folder / "program.py").write_text(blocks.pop("program"))
     assert host.run(f"{sys.executable} program.py") == "orders are at http://10.0.0.5:8080\n"
-    host.expect("seed", "deleted load (its owner has left)")
+    host.expect("seed", "deleted load (its writer has left)")
 
     (host.folder / "lines").write_text(blocks.pop("lines"))
     host.start("input", "cat lines - | cluster-gossip agent -a 127.0.0.1 --stdin")

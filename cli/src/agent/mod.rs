@@ -26,7 +26,7 @@ use signals::{LOOK_INTERVAL, Signals};
 
 /// Runs a member until a signal comes, its input or output ends, or its node ends.
 pub fn run(options: &Options, agent: &Agent) -> Outcome {
-    let signals = Signals::catch()?;
+    let mut signals = Signals::catch()?;
     let mut settings = Settings::read(&options.access)?;
     // The cluster may know this member from here on, so it must leave.
     signals.ends_at_once.store(false, Ordering::SeqCst);
@@ -36,7 +36,7 @@ pub fn run(options: &Options, agent: &Agent) -> Outcome {
     let mut on_change = None;
     let outcome = begin(&node, agent, &log).and_then(|started| {
         on_change = started;
-        supervise(&node, agent, &settings, &signals, &log)
+        supervise(&node, agent, &settings, &mut signals, &log)
     });
     if let Some(on_change) = &on_change {
         on_change.stop();
@@ -71,7 +71,7 @@ fn supervise(
     node: &Node,
     agent: &Agent,
     settings: &Settings,
-    signals: &Signals,
+    signals: &mut Signals,
     log: &Log,
 ) -> Outcome {
     let input = agent.stdin.then(|| input::start(node.clone(), log.notes.clone()));
@@ -87,7 +87,12 @@ fn supervise(
         if log.is_closed() {
             break "standard output is closed";
         }
-        if signals.reload.swap(false, Ordering::SeqCst) {
+        let got_sighup = signals.reload.swap(false, Ordering::SeqCst);
+        #[cfg(unix)]
+        if signals.hangup.poll(got_sighup) {
+            break "the terminal was closed";
+        }
+        if got_sighup {
             settings.reload(node, &log.notes);
         }
         children::reap();

@@ -20,12 +20,20 @@ pub struct Signals {
     pub reload: Arc<AtomicBool>,
     /// SIGTERM and SIGINT end the process at once, because it has no cluster to leave.
     pub ends_at_once: Arc<AtomicBool>,
+    #[cfg(unix)]
+    pub hangup: crate::terminal::Hangup,
 }
 
 impl Signals {
     pub fn catch() -> Outcome<Signals> {
         let [stop, reload, ends_at_once] = [false, false, true].map(|is_on| Arc::new(is_on.into()));
-        let signals = Signals { stop, reload, ends_at_once };
+        let signals = Signals {
+            stop,
+            reload,
+            ends_at_once,
+            #[cfg(unix)]
+            hangup: crate::terminal::Hangup::watch(),
+        };
         signals
             .register()
             .map_err(|e| Failure::Other(format!("cannot install signal handlers: {e}")))?;

@@ -1,12 +1,75 @@
 //! Finds elections that can have two leaders, or none.
 
-use cluster_gossip::{Election, LeaderOptions, Member};
+use std::time::{Duration, Instant};
+
+use cluster_gossip::{Election, LeaderOptions, Member, Node};
 
 use super::finding::{Finding, NAMES_MAX, names};
-use crate::elections::{common_options, options_text};
+use crate::elections::{common_options, lease_range, options_text, rules_text};
+use crate::failure::Outcome;
+
+/// Time that a healthy election may take beyond one lease.
+const VOTING_TIME: Duration = Duration::from_secs(1);
+
+/// Interval at which an election in progress is read again.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Reads the elections. Waits up to `timeout` for those in progress, so that a normal failover is
+/// not reported as a problem.
+pub(super) fn settled(node: &Node, timeout: Duration) -> Outcome<Vec<Election>> {
+    let start = Instant::now();
+    let is_in_progress = |election: &Election| {
+        let (waited, needed) = (start.elapsed(), election_time(election));
+        election.leader.is_none()
+            && misconfiguration(election).is_none()
+            && waited < needed.min(timeout)
+            // Waiting is pointless if the candidates will still be too new to judge.
+            && uptime(election).saturating_add(timeout - waited) >= needed
+    };
+    loop {
+        let elections = node.elections()?;
+        if !elections.iter().any(is_in_progress) {
+            return Ok(elections);
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
+
+fn election_time(election: &Election) -> Duration {
+    lease_range(election).1 + VOTING_TIME
+}
+
+/// How long the oldest candidate has been alive.
+fn uptime(election: &Election) -> Duration {
+    election.candidates.iter().map(|(member, _)| member.status_age()).max().unwrap_or_default()
+}
 
 /// The problem of an election, if it has one.
 pub(super) fn examine(election: &Election) -> Option<Finding> {
+    misconfiguration(election).or_else(|| missing_leader(election))
+}
+
+fn missing_leader(election: &Election) -> Option<Finding> {
+    if election.leader.is_some() || uptime(election) < election_time(election) {
+        return None;
+    }
+    let (name, count, rules) = (&election.name, election.candidates.len(), rules_text(election));
+    let remedy = match common_options(election)?.is_auto_quorum() {
+        true => {
+            "The candidates' warnings name the silent voters. Repair the network to them, or ban \
+             them if they are gone for good."
+        }
+        false => "Read the candidates' warnings, and repair the network between them.",
+    };
+    Some(Finding {
+        kind: "leaderless",
+        subject: name.clone(),
+        text: format!("\"{name}\" has {count} candidate(s) but no leader ({rules})"),
+        remedy: remedy.to_owned(),
+    })
+}
+
+fn misconfiguration(election: &Election) -> Option<Finding> {
     let (name, count) = (&election.name, election.candidates.len());
     let stand = |quorum| format!("\"{name}\" has quorum {quorum} and {count} candidate(s)");
     let (kind, text, remedy) = match common_options(election).map(|options| options.quorum) {
@@ -15,6 +78,7 @@ pub(super) fn examine(election: &Election) -> Option<Finding> {
             format!("the candidates for \"{name}\" use different options: {}", sides(election)),
             "Give all candidates the same quorum and lease. To change them, use a new name.".into(),
         ),
+        Some(LeaderOptions::QUORUM_AUTO) => return None,
         Some(quorum) if count < quorum => (
             "quorum",
             format!("{}, so no leader can be elected", stand(quorum)),
@@ -24,7 +88,7 @@ pub(super) fn examine(election: &Election) -> Option<Finding> {
             "surplus",
             format!("{}, so a partition can produce two leaders", stand(quorum)),
             format!(
-                "Run at most {}, or use a new name with quorum {}.",
+                "Run at most {}, or use a new name with quorum auto or {}.",
                 2 * quorum - 1,
                 count / 2 + 1
             ),

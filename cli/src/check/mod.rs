@@ -25,7 +25,8 @@ use finding::{Finding, VISITS_MAX, first_of, names};
 pub fn check(options: &Options, out: &mut Output) -> Outcome {
     let (node, spare) = observer_and_spare(&options.access)?;
     let members = node.members()?;
-    let (leaders, shared) = (node.elections()?, node.get_shared_prefix("")?);
+    let (leaders, shared) =
+        (candidates::settled(&node, options.access.timeout)?, node.get_shared_prefix("")?);
     let (directory, keys) =
         (Directory::read(&node)?, Vec::from_iter(shared.iter().map(Entry::key)));
     let mut findings = examine(&options.access, &node, &members, spare.as_deref())?;

@@ -1,43 +1,53 @@
-//! The command as a candidate: waits until it leads, runs the program, and stands again.
+//! The campaign loop: waits to be elected, runs the program, and decides whether to campaign again.
 
-use std::collections::VecDeque;
-use std::io::{Write, stderr};
-use std::time::Duration;
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::time::{Duration, Instant};
 
-use cluster_gossip::{Changes, ErrorKind, Event, EventKinds, LeaderOptions, Node};
-use serde_json::json;
+use cluster_gossip::{ErrorKind, Lead, LeaderJob, LeaderOptions, Member, Node, NodeState};
 
+use super::guard::{self, POLL_INTERVAL};
 use super::job::Job;
+use super::log::Log;
+use super::program::{self, Cause};
+use super::schedule;
 use super::signals::Signals;
-use super::{guard, launch, program};
 use crate::access::resident;
-use crate::events;
+use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
+use crate::guest;
 use crate::options::Options;
-use crate::output::note;
-use crate::text::{escape, json_text};
 
-/// Interval at which a waiting candidate looks for signals.
-const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+/// Longest time for which a waiting candidate does not check for signals.
+const WAIT_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Number of reasons for the wait that are not logged again. Some alternate with each failed vote.
-const REASONS_MAX: usize = 4;
-
-/// Stands until the program ends by itself, or a signal comes.
+/// Campaigns until the program exits by itself, or a stop signal arrives.
 pub fn run(options: &Options, job: &Job) -> Outcome {
-    launch::check(&job.program[0])?;
+    let access = &options.access;
+    guard::check_program(&job.program[0])?;
+    schedule::check(job)?;
     let mut signals = Signals::catch()
         .map_err(|e| Failure::Other(format!("cannot install signal handlers: {e}")))?;
-    let node = resident(&options.access)?;
-    signals.defer();
-    let warnings = node.changes(EventKinds::WARNING)?;
-    let mut log = Log { name: &job.name, is_json: options.json, warnings };
-    let status = stand(&node, job, &mut signals, &mut log);
-    // The status of the program matters more.
+    let mut log = Log::new(&job.name, options.json);
+    let keeps_trying = !job.once && !access.is_timeout_given;
+    let node = signals.exit_during(|| {
+        let guest = guest::read(access)?;
+        if let Some(bind) = &guest.unused_bind {
+            let text = format!(
+                "the port in bind={bind} is left to the service, so lead uses a random port; if \
+                 the port is meant for lead, pass -o bind={bind}"
+            );
+            log.add("warning", None, &text);
+        }
+        resident(access, guest, keeps_trying, |why| log.waiting(why))
+    })?;
+    log.follow(&node)?;
+    let mut campaign = Campaign { node: &node, job, timeout: access.timeout, signals, log };
+    let status = campaign.run();
+    // The program's status matters more than a failure to leave.
     if let Err(error) = node.leave(None)
         && status.is_ok()
     {
-        log.add("warning", None, error.message());
+        campaign.log.add("warning", None, error.message());
     }
     match status? {
         0 => Ok(()),
@@ -45,77 +55,123 @@ pub fn run(options: &Options, job: &Job) -> Outcome {
     }
 }
 
-/// Returns the exit status. It resigns at its return, when no program runs.
-fn stand(node: &Node, job: &Job, signals: &mut Signals, log: &mut Log) -> Outcome<u8> {
-    let options = LeaderOptions::new().quorum(job.quorum).lease(job.lease);
-    let candidate = node.candidate(&job.name, options)?;
-    let mut reasons = VecDeque::new();
-    loop {
-        let waited = candidate.lead(Some(LOOK_INTERVAL));
-        // A later program must not get the signals of this time.
-        signals.take();
-        if signals.is_ending() {
-            return Ok(0);
+struct Campaign<'a> {
+    node: &'a Node,
+    job: &'a Job,
+    timeout: Duration,
+    signals: Signals,
+    log: Log,
+}
+
+impl Campaign<'_> {
+    /// Returns the exit status, after resigning.
+    fn run(&mut self) -> Outcome<u8> {
+        let (node, job) = (self.node, self.job);
+        let options = LeaderOptions::new().quorum(job.quorum).lease(job.lease);
+        if self.skip_for_leader().is_some() {
+            return Ok(job.skip_status);
         }
-        log.add_warnings();
-        program::reap_orphans();
-        let lead = match waited {
-            Ok(lead) if lead.left() > job.lease / 2 => lead,
-            // Its renewal is late, so the program would be stopped at once.
-            Ok(_) => {
-                std::thread::sleep(guard::look_interval(job.lease));
-                continue;
+        let election = node.leader_job(&job.name, options.into())?;
+        loop {
+            let lead = match self.wait_for_term(&election)? {
+                Continue(lead) => lead,
+                Break(status) => return Ok(status),
+            };
+            let (term, elected) = (lead.term(), Instant::now());
+            self.log.leading(term);
+            let (status, cause) = program::run(self.job, lead, &mut self.signals, &mut self.log)
+                .map_err(|e| Failure::Other(format!("cannot run the program: {e}")))?;
+            if cause == Cause::Exited || self.signals.should_stop() {
+                let text = format!("the program exited with status {status}");
+                self.log.add("ended", Some(term), &text);
+                let hold = self.job.min_hold.unwrap_or_default();
+                self.idle_while(|| elected.elapsed() < hold && lead.is_held());
+                return Ok(status);
             }
-            Err(error) if error.kind() == ErrorKind::Timeout => {
-                if !reasons.iter().any(|reason| reason == error.message()) {
-                    reasons.push_front(error.message().to_owned());
-                    reasons.truncate(REASONS_MAX);
-                    log.add("waiting", None, error.message());
+            let (event, why) = match cause {
+                Cause::Unhealthy => ("unhealthy", "the health check failed".to_owned()),
+                _ => ("lost", self.why_lost()),
+            };
+            self.log.add(event, Some(term), &format!("{why}, so the program was stopped"));
+            if self.job.once {
+                return Err(Failure::Other("the program was stopped before it finished".into()));
+            }
+        }
+    }
+
+    /// Releases the previous term and waits for the next, or breaks with an exit status.
+    fn wait_for_term<'j>(&mut self, election: &'j LeaderJob) -> Outcome<ControlFlow<u8, Lead<'j>>> {
+        // The first election takes one lease, and a split vote can take another.
+        let (start, limit) = (Instant::now(), self.timeout.saturating_add(self.job.lease * 2));
+        loop {
+            if let Some(leader) = self.skip_for_leader() {
+                self.keep_voting_for(&leader);
+                return Ok(Break(self.job.skip_status));
+            }
+            let waited = election.next_term(Some(WAIT_INTERVAL));
+            if !self.tick() {
+                return Ok(Break(0));
+            }
+            match waited {
+                Ok(Some(lead)) => return Ok(Continue(lead)),
+                Ok(None) => return Err(Failure::Other("this member has left the cluster".into())),
+                Err(error) if error.kind() != ErrorKind::Timeout => return Err(error.into()),
+                Err(error) if self.job.once && start.elapsed() >= limit => {
+                    let text = format!("no leader was elected in {limit:?}: {}", error.message());
+                    return Err(Failure::Other(text));
                 }
-                continue;
+                Err(error) => self.log.waiting(error.message()),
             }
-            Err(error) => return Err(error.into()),
-        };
-        let term = lead.term();
-        log.add("leading", Some(term), &format!("elected leader of {:?} in term {term}", job.name));
-        let end = program::run(job, lead, signals, &mut || log.add_warnings())
-            .map_err(|e| Failure::Other(format!("cannot run the program: {e}")))?;
-        if !end.is_lost || signals.is_ending() {
-            let text = format!("the program exited with status {}", end.status);
-            log.add("ended", Some(term), &text);
-            return Ok(end.status);
         }
-        log.add(
-            "lost",
-            Some(term),
-            "the lease was not renewed in time, so the program was stopped",
-        );
-        reasons.clear();
+    }
+
+    /// With `--once`, logs and returns the other member that runs the program instead.
+    fn skip_for_leader(&self) -> Option<Member> {
+        let leader = self.job.once.then(|| other_leader(self.node, &self.job.name))??;
+        self.log.add("skipped", None, &format!("{} is the leader", self.label(&leader)));
+        Some(leader)
+    }
+
+    /// A fixed quorum does not shrink, so the leader may need this vote until it has finished.
+    /// That is why `--once` does not use `JobOptions::once`, whose losers withdraw immediately.
+    fn keep_voting_for(&mut self, leader: &Member) {
+        let (node, job) = (self.node, self.job);
+        if (2..LeaderOptions::QUORUM_AUTO).contains(&job.quorum) {
+            let leads = |current: Member| current.id() == leader.id();
+            self.idle_while(|| other_leader(node, &job.name).is_some_and(leads));
+        }
+    }
+
+    fn why_lost(&self) -> String {
+        if self.node.state() == NodeState::Banned {
+            return "this member is banned".to_owned();
+        }
+        match other_leader(self.node, &self.job.name) {
+            Some(leader) => format!("{} has become the leader", self.label(&leader)),
+            None => "the lease was not renewed in time".to_owned(),
+        }
+    }
+
+    fn label(&self, member: &Member) -> String {
+        Directory::read(self.node).map_or_else(|_| member.id().into(), |all| all.label(member.id()))
+    }
+
+    /// Waits while the condition holds, or until a stop signal arrives.
+    fn idle_while(&mut self, condition: impl Fn() -> bool) {
+        while self.tick() && condition() {
+            std::thread::park_timeout(POLL_INTERVAL);
+        }
+    }
+
+    /// Does the periodic work while no program runs. Returns false if `lead` must exit.
+    fn tick(&mut self) -> bool {
+        self.log.add_warnings();
+        guard::reap_children();
+        !self.signals.should_stop()
     }
 }
 
-/// Lines on the standard error, because the standard output is the program's.
-struct Log<'a> {
-    name: &'a str,
-    is_json: bool,
-    warnings: Changes,
-}
-
-impl Log<'_> {
-    fn add(&self, event: &str, term: Option<u64>, text: &str) {
-        if !self.is_json {
-            return note(&format!("{event}: {}", escape(text)));
-        }
-        let line = json!({
-            "event": event, "time": events::now(), "name": self.name, "term": term, "text": text,
-        });
-        // One write, because the program writes there too. A closed pipe must not end the command.
-        let _ = stderr().write_all(format!("{}\n", json_text(&line)).as_bytes());
-    }
-
-    fn add_warnings(&mut self) {
-        while let Some(Event::Warning(error)) = self.warnings.next_timeout(Duration::ZERO) {
-            self.add("warning", None, error.message());
-        }
-    }
+fn other_leader(node: &Node, election: &str) -> Option<Member> {
+    let me = node.me().ok()?;
+    node.leader(election).ok()?.filter(|leader| leader.id() != me.id())
 }

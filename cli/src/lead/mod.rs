@@ -1,34 +1,42 @@
-//! `lead`: runs a program only while this command leads.
+//! `lead`: runs a program only while this process is the leader.
 //!
-//! Three processes take part. The command is the candidate. The program is its child, and begins as
-//! [`launch`]. The [`guard`] stops the program in time, also if the command is paused or killed.
+//! ```text
+//! lead              campaigns, logs, and handles signals and the terminal
+//! └─ guard          stops its descendants in time, even if `lead` is paused or killed
+//!    ├─ program     starts as `launch`, in a new process group
+//!    └─ sentinel    an idle shell in that group, which reveals the signals that the group gets
+//! ```
+//!
+//! Each run of the health command has a guard of its own.
 
 #[cfg(unix)]
 mod candidate;
 #[cfg(unix)]
+mod foreground;
+#[cfg(unix)]
 mod guard;
+#[cfg(unix)]
+mod health;
 mod job;
 #[cfg(unix)]
-mod launch;
+mod log;
 #[cfg(unix)]
 mod program;
 #[cfg(unix)]
+mod schedule;
+#[cfg(unix)]
 mod signals;
 
+#[cfg(not(unix))]
 use crate::failure::Outcome;
 #[cfg(unix)]
 pub use candidate::run;
+#[cfg(unix)]
+pub use guard::run_helper;
 pub use job::Job;
 
-/// Does the work of [`guard`] or [`launch`], if `lead` has started this process for that. They are
-/// no subcommands, because completions and suggestions would show them.
+#[cfg(not(unix))]
 pub fn run_helper() -> Option<Outcome> {
-    #[cfg(unix)]
-    match std::env::args_os().skip(1).collect::<Vec<_>>().split_first()? {
-        (first, rest) if first == guard::FLAG => return guard::run(rest),
-        (first, rest) if first == launch::FLAG => return launch::run(rest),
-        _ => {}
-    }
     None
 }
 

@@ -1,63 +1,87 @@
-//! The signals that `lead` passes on.
+//! The signals that `lead` forwards to its program.
 
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::thread;
+use std::time::Duration;
 
 use rustix::process::Signal;
-use signal_hook::flag;
 use signal_hook::iterator;
 
-/// These end the command, once the program has ended.
-const ENDING: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::QUIT];
+use crate::terminal::{self, Hangup};
+
+/// These stop the program, and then `lead`.
+pub const STOPPING: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::QUIT];
 
 /// These mean something only to the program.
-const OTHERS: [Signal; 3] = [Signal::HUP, Signal::USR1, Signal::USR2];
+const OTHERS: [Signal; 4] = [Signal::HUP, Signal::USR1, Signal::USR2, Signal::WINCH];
+
+/// Interval at which signals and the terminal are checked during [`Signals::exit_during`].
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Catches the forwarded signals. They and SIGCHLD unpark the calling thread.
+pub fn subscribe() -> io::Result<Receiver<Signal>> {
+    // A handler would undo `nohup`, for the program too.
+    let is_wanted = |signal: &Signal| *signal != Signal::HUP || !terminal::is_sighup_ignored();
+    let wanted = STOPPING.into_iter().chain(OTHERS).chain([Signal::CHILD]).filter(is_wanted);
+    let mut caught = iterator::Signals::new(wanted.map(Signal::as_raw))?;
+    let ((sender, receiver), caller) = (channel(), thread::current());
+    thread::Builder::new().spawn(move || {
+        // The parent process may have left signals blocked.
+        let _ = nix::sys::signal::SigSet::empty().thread_set_mask();
+        for signal in caught.forever().filter_map(Signal::from_named_raw) {
+            if signal != Signal::CHILD {
+                let _ = sender.send(signal);
+            }
+            caller.unpark();
+        }
+    })?;
+    Ok(receiver)
+}
 
 pub struct Signals {
-    caught: iterator::Signals,
-    is_ending: Arc<AtomicBool>,
-    ends_at_once: Arc<AtomicBool>,
+    caught: Receiver<Signal>,
+    hangup: Hangup,
+    is_stopping: bool,
 }
 
 impl Signals {
-    /// Until [`Signals::defer`], a signal to end does so at once, also in process 1.
     pub fn catch() -> io::Result<Signals> {
-        let [is_ending, ends_at_once] = [false, true].map(|is_on| Arc::new(AtomicBool::new(is_on)));
-        for signal in ENDING.map(Signal::as_raw) {
-            flag::register_conditional_shutdown(signal, 0, ends_at_once.clone())?;
-            flag::register(signal, is_ending.clone())?;
+        let hangup = Hangup::watch();
+        Ok(Signals { caught: subscribe()?, hangup, is_stopping: false })
+    }
+
+    /// Runs blocking work that needs no cleanup. A stop signal exits the process meanwhile.
+    pub fn exit_during<T>(&mut self, work: impl FnOnce() -> T) -> T {
+        let (working, done) = channel::<()>();
+        thread::scope(|scope| {
+            scope.spawn(move || {
+                while done.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                    if self.should_stop() {
+                        std::process::exit(0);
+                    }
+                }
+            });
+            let _working = working;
+            work()
+        })
+    }
+
+    /// Whether a stop signal has ever arrived. Discards pending signals, so that a program that
+    /// starts later does not get them.
+    pub fn should_stop(&mut self) -> bool {
+        self.take(false);
+        self.is_stopping
+    }
+
+    /// The signals since the last call. A terminal hangup adds SIGTERM. While the program is in the
+    /// foreground, the terminal's SIGHUP may go only to the program, so none is required.
+    pub fn take(&mut self, is_program_in_foreground: bool) -> Vec<Signal> {
+        let mut signals: Vec<_> = self.caught.try_iter().collect();
+        if self.hangup.poll(is_program_in_foreground || signals.contains(&Signal::HUP)) {
+            signals.push(Signal::TERM);
         }
-        let wanted = all().filter(|signal| *signal != Signal::HUP || !is_under_nohup());
-        let caught = iterator::Signals::new(wanted.map(Signal::as_raw))?;
-        Ok(Signals { caught, is_ending, ends_at_once })
+        self.is_stopping |= signals.iter().any(|signal| STOPPING.contains(signal));
+        signals
     }
-
-    /// Leaves the end to the caller from now on.
-    pub fn defer(&self) {
-        self.ends_at_once.store(false, Ordering::SeqCst);
-    }
-
-    /// Whether a signal to end has ever come.
-    pub fn is_ending(&self) -> bool {
-        self.is_ending.load(Ordering::SeqCst)
-    }
-
-    /// The signals since the last call, and whether each is one to end.
-    pub fn take(&mut self) -> Vec<(Signal, bool)> {
-        let signals = self.caught.pending().filter_map(Signal::from_named_raw);
-        signals.map(|signal| (signal, ENDING.contains(&signal))).collect()
-    }
-}
-
-/// All signals that are passed on.
-pub fn all() -> impl Iterator<Item = Signal> {
-    ENDING.into_iter().chain(OTHERS)
-}
-
-/// Whether SIGHUP is ignored. A handler would undo that, also for the program.
-fn is_under_nohup() -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok()).is_some_and(|m| m & 1 == 1)
 }

@@ -127,16 +127,17 @@ function showEntries({ rows, note }, labelOf) {
 }
 
 function showLeaders({ rows, note }, labelOf) {
-  const options = ({ quorum, lease }) =>
-    `${quorum ? `quorum ${quorum}` : "no quorum"}, lease ${lease} s`;
+  const options = ({ quorum, auto_quorum, lease }) =>
+    `${quorum ? `quorum ${auto_quorum ? "auto" : quorum}` : "no quorum"}, lease ${lease} s`;
   element("leaders-note").textContent = safe(note);
   fill("leaders", rows.map(({ name, leader, candidates }) => {
     const all = [...new Set(candidates.map(options))];
+    const conflict = all.length > 1 && !candidates.every(({ auto_quorum }) => auto_quorum);
     return [
       name,
       leader ? labelOf(leader.id) : ["nobody", "failed"],
       `${leader?.term ?? ""}`,
-      [all.join("; "), all.length > 1 ? "failed" : ""],
+      [all.join("; "), conflict ? "failed" : ""],
       `${candidates.length}: ${candidates.map(({ id }) => labelOf(id)).join(", ")}`,
     ];
   }));

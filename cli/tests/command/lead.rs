@@ -152,8 +152,32 @@ fn program_dies_with_the_command_or_its_guard() {
     signal("-STOP", third.0.id());
     signal("-KILL", guard);
     drop(third);
-    until("the program is gone without both", || !runs(run.program));
-    signal("-KILL", run.child);
+    until("the group is gone without both", || run.is_gone());
+}
+
+#[test]
+fn detached_descendant_ends_with_lead() {
+    let site = Site::new("cli-lead-detached");
+    let script = format!("(setsid sh -c '{NOTES_ITSELF}' &); sleep 300");
+    let mut term = 0;
+    for name in ["-TERM", "-KILL"] {
+        let lead = site.lead(&name[1..], "--lease 60s", &script);
+        let run = site.run_after(term);
+        signal(name, lead.0.id());
+        until("the daemon is gone", || run.is_gone());
+        term = run.term;
+    }
+}
+
+#[test]
+fn once_is_skipped_while_a_finished_run_holds_the_lease() {
+    let site = Site::new("cli-lead-once");
+    let mut first = site.lead("first", "--lease 60s --once --min-hold 1h", "exit 7");
+    until("the program has run", || site.read("first.log").contains("ended: "));
+    let mut late = site.lead("late", "--lease 60s --once --skip-status 75", "exit 8");
+    assert_eq!(status(&mut late), Some(75));
+    signal("-TERM", first.0.id());
+    assert_eq!(status(&mut first), Some(7));
 }
 
 #[test]
@@ -223,6 +247,9 @@ fn wrong_arguments_are_refused_before_anything_runs() {
         ("job -- /", "not an executable file"),
         ("job --quorum -1 -- true", "whole number"),
         ("job --quorum 99999999 -- true", "can never be reached"),
+        ("job --lease-grace 2s -- true", "at most 40%"),
+        ("job --health-retries 2 -- true", "--health-cmd"),
+        ("job --health-cmd true --health-interval 0 -- true", "greater than 0"),
         ("job --lease 100ms -- true", "500 ms to 60 s"),
     ] {
         let all: Vec<_> = ["-a", &site.seed, "lead"].into_iter().chain(args.split(' ')).collect();

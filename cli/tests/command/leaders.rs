@@ -76,3 +76,21 @@ fn check_finds_candidates_with_different_options() {
     let text = diagnosis(&seed, &["options"])["text"].to_string();
     assert!(text.contains("lease 60s at") && text.contains("lease 30s at"), "{text}");
 }
+
+#[test]
+fn auto_quorum_is_shown_and_allows_mixed_leases() {
+    let ([a, b], seed) = cluster(&Config::new().cluster("cli-auto"));
+    let _candidates = [(&a, 500), (&b, 600)].map(|(node, lease)| {
+        node.candidate("cron", steady().auto_quorum().lease(Duration::from_millis(lease))).unwrap()
+    });
+    let mut report = Value::Null;
+    until("check sees both candidates and no problem", || {
+        let output = run(&["-a", &seed, "--json", "check"]);
+        report = serde_json::from_slice(&output.stdout).unwrap();
+        output.status.success() && report["leaders"][0]["candidates"][1].is_object()
+    });
+    let first = &report["leaders"][0]["candidates"][0];
+    assert_eq!((&first["quorum"], &first["auto_quorum"]), (&u32::MAX.into(), &true.into()));
+    let report = String::from_utf8(run(&["-a", &seed, "check"]).stdout).unwrap();
+    assert!(report.contains("quorum auto, lease 500ms to 600ms"), "{report}");
+}

@@ -1,5 +1,5 @@
-//! The first moments of the program's process: it ties its life to the command, waits for its
-//! guard, and becomes the program. Between fork and exec, these steps would need unsafe code.
+//! The first moments of the program's process: it ties its life to the guard, waits to be
+//! resumed, and becomes the program. Between fork and exec, these steps would need unsafe code.
 
 use std::ffi::{OsStr, OsString};
 use std::io::ErrorKind;
@@ -13,7 +13,7 @@ use rustix::process::{Pid, Signal, getpid, getppid, kill_process};
 use crate::failure::{Failure, Outcome};
 use crate::output::note;
 
-/// The first argument of this process. The id of the command and the program follow.
+/// The first argument of this process. The ID of the guard and the program follow.
 pub const FLAG: &str = "--lead-launch";
 
 /// This executable with the flag of a helper, in a process group of its own.
@@ -21,7 +21,8 @@ pub fn helper(flag: &str) -> std::io::Result<Command> {
     // The link still works after an upgrade has replaced the file.
     let link = PathBuf::from("/proc/self/exe");
     let mut command = Command::new(if link.exists() { link } else { std::env::current_exe()? });
-    command.arg0("cluster-gossip").arg(flag).process_group(0);
+    // With another name, the guard survives when all `cluster-gossip` processes are killed.
+    command.arg0("gossip-helper").arg(flag).process_group(0);
     Ok(command)
 }
 
@@ -47,11 +48,12 @@ pub fn run(args: &[OsString]) -> Option<Outcome> {
     // For the case that command and guard are killed together. The signal is valid, so it works.
     #[cfg(target_os = "linux")]
     let _ = rustix::process::set_parent_process_death_signal(Some(Signal::KILL));
-    // The guard lets this process go on, so that the program never runs without one.
+    // The guard resumes this process once the sentinel and the terminal are set up.
     if getppid() != parent || kill_process(getpid(), Signal::STOP).is_err() || getppid() != parent {
         return Some(Err(Failure::Other("`lead` exited before its program started".into())));
     }
     let error = Command::new(program).args(args).exec();
+    crate::stderr::write_in_background();
     note(&format!("cannot start the program {program:?}: {error}"));
     // As in a shell.
     Some(Err(Failure::Program(if error.kind() == ErrorKind::NotFound { 127 } else { 126 })))
