@@ -22,6 +22,8 @@ pub(super) enum Effect {
     StatusChanged(LifeId),
     /// A member has returned that counted as dead.
     Returned,
+    /// A member has failed a regular probe of this node, or has refused its connection.
+    Unreachable(LifeId),
     /// The set of present members has changed.
     RingChanged,
     /// A claim that this node must announce to all members.

@@ -354,6 +354,7 @@ impl Engine {
                     self.readiness.on_members_changed(cx);
                 }
                 Effect::Returned => self.detector.on_returned(cx),
+                Effect::Unreachable(life) => self.on_unreachable_member(life),
                 Effect::RingChanged => {
                     self.topology.on_ring_changed(cx);
                     self.beacons.on_ring_changed(cx);
@@ -397,6 +398,12 @@ impl Engine {
                 Effect::StreamsDropped(peer) => Detector::on_streams_dropped(cx, peer),
                 Effect::PathChanged(peer) => self.sync.on_path_changed(cx, peer),
             }
+        }
+    }
+
+    fn on_unreachable_member(&mut self, life: LifeId) {
+        if let Some(roster) = &self.roster {
+            self.detector.sweep(&mut self.cx, roster.members_to_probe(life));
         }
     }
 

@@ -43,6 +43,13 @@ fn no_two_roster_members_drop_each_other() {
 }
 
 #[test]
+fn no_observer_drops_a_healthy_roster_member() {
+    let only = [Fault::Observe, Fault::StrandSeed, Fault::Restart];
+    let how = Adversary { time: 120 * SECOND, faults: 10, ..focused(Workload::Roster, 4, &only) };
+    adversary(0..12, |_| how.clone());
+}
+
+#[test]
 fn routine_operations_lose_no_shared_value() {
     adversary(0..8, |_| Adversary { faults: 8, ..focused(Workload::Shared, 3, OPERATIONS) });
 }

@@ -115,6 +115,7 @@ impl Detector {
                     cx.adjust_health(probe.silent_relays() as i64);
                 }
                 self.accuse(cx, target, cause);
+                probe.report_unreachable(cx);
                 // Several neighbors may have died at once. Do not wait for the next interval.
                 match probe.reason {
                     ProbeReason::Random => {}
@@ -270,6 +271,11 @@ impl Detector {
         if !self.probes.any(life, |r| matches!(r, ProbeReason::Verify(_))) {
             self.probes.start(cx, life, ProbeReason::Verify(record));
         }
+    }
+
+    /// Probes these members now, except those that are accused or being probed.
+    pub(super) fn sweep(&mut self, cx: &mut Context, lives: Vec<LifeId>) {
+        lives.into_iter().for_each(|life| self.probes.start_sweep(cx, life));
     }
 
     /// The members that only relays have reached.

@@ -21,6 +21,7 @@ use crate::engine::detector::evidence::inquire;
 use crate::engine::detector::indirect::{Indirect, request_relayed_probes};
 use crate::engine::detector::reason::ProbeReason;
 use crate::engine::detector::turns::Turns;
+use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::newcomer;
@@ -125,6 +126,14 @@ impl Probe {
         matches!(self.connection, Some(Reached::Silent | Reached::Proxy))
     }
 
+    /// Reports the target to higher modules, which may start a sweep. A sweep reports nothing, so
+    /// that it cannot start the next sweep.
+    pub(super) fn report_unreachable(&self, cx: &mut Context) {
+        if !matches!(self.reason, ProbeReason::Sweep | ProbeReason::Path(_)) {
+            cx.effects.push(Effect::Unreachable(self.target));
+        }
+    }
+
     /// Number of relays that have not even sent a `NACK`.
     pub(super) fn silent_relays(&self) -> usize {
         self.relays.len().saturating_sub(self.nacks)
@@ -221,6 +230,16 @@ impl Probes {
         let target = cx.members.ring.after(cx.me()).take(SUCCESSORS_MAX).find(is_free);
         if let Some(target) = target {
             self.start(cx, target, reason);
+        }
+    }
+
+    /// Probes a member out of turn, unless it is accused or being probed.
+    pub(super) fn start_sweep(&mut self, cx: &mut Context, life: LifeId) {
+        let can_probe = cx.members.claim(life).is_some_and(|claim| {
+            claim.status == MemberStatus::Alive && cx.outbox.routes.reaches(claim.address)
+        });
+        if can_probe && life != cx.me() && self.open.len() < SWEEP_MAX && !self.is_probed(life) {
+            self.start(cx, life, ProbeReason::Sweep);
         }
     }
 
@@ -410,6 +429,7 @@ impl Probes {
             if reached == Reached::Accepted {
                 self.repeat(cx, seq);
             } else if matches!(reached, Reached::Refused | Reached::Other) {
+                probe.report_unreachable(cx);
                 // Only an answer that is already on its way can still arrive.
                 let way = probe.relays.iter().chain([&probe.target]);
                 let rtt = way.filter_map(|life| cx.members.usual_rtt(*life)).max();

@@ -11,7 +11,7 @@ use crate::wire::frame::Record;
 pub(super) enum ProbeReason {
     /// It is the successor on the ring, or this node stands in for its predecessor.
     Ring,
-    /// It follows a successor whose host is silent. Many more may be lost.
+    /// Another member is unreachable, and many more may be lost.
     Sweep,
     /// Its turn in random order.
     Random,

@@ -270,6 +270,7 @@ impl Engine {
         self.begin(now);
         let to = self.cx.outbox.routes.advertised(to);
         self.detector.on_greeting_answered(&mut self.cx, to);
+        self.roster.iter_mut().for_each(|roster| roster.on_greeting_answered(&self.cx, to));
         self.finish();
     }
 

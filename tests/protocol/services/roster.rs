@@ -187,6 +187,30 @@ fn restarted_process_is_never_listed_with_its_former_one() {
 }
 
 #[test]
+fn restarts_in_quick_succession_exclude_nobody() {
+    for seed in seeds(4) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Majority);
+        for old in 0..50 {
+            if seed % 2 == 1 {
+                cluster.world.leave(old);
+                cluster.world.run_until(5 * SECOND, MS, |world| !world.nodes[old].running());
+            }
+            let next = cluster.restart(old, &[old + 1]);
+            // A process is slow while it starts.
+            cluster.world.slow(next, MS * (old as u32 % 7) * 3);
+            while cluster.host(next).list.is_none() {
+                cluster.run(20 * MS);
+                let exclusion = cluster.hosts.0.values().find_map(|host| host.exclusion.as_ref());
+                assert_eq!(exclusion, None, "seed {seed}, restart {old}");
+            }
+            cluster.world.slow(next, Duration::ZERO);
+        }
+        cluster.run(5 * SECOND);
+        assert_eq!(cluster.members(), [50, 51, 52], "seed {seed}");
+    }
+}
+
+#[test]
 fn rosters_that_were_founded_apart_merge_without_a_drop() {
     for seed in seeds(4) {
         let mut cluster = Cluster::new(seed, 2, RosterRule::Majority);
@@ -201,7 +225,7 @@ fn rosters_that_were_founded_apart_merge_without_a_drop() {
 }
 
 #[test]
-fn observer_that_has_dropped_a_voter_for_a_second_roster_is_excluded_at_the_merge() {
+fn observer_that_reaches_only_a_second_roster_is_excluded_and_drops_nobody() {
     for seed in seeds(2) {
         let mut cluster = Cluster::new(seed, 2, RosterRule::Majority);
         let seeds = ["seeds.test:4000".to_owned()].to_vec();
@@ -212,12 +236,72 @@ fn observer_that_has_dropped_a_voter_for_a_second_roster_is_excluded_at_the_merg
         let founder = cluster.join(&[], |_| ());
         cluster.world.partition(&[client, founder]);
         cluster.run(70 * SECOND);
-        assert_eq!(cluster.list(client), [founder], "seed {seed}");
+        assert_eq!(cluster.list(client), [0, 1], "seed {seed}");
+        cluster.assert_excluded(client, "a different roster");
         cluster.world.heal();
         let bridge = cluster.join(&[0, founder], |_| ());
         cluster.run(40 * SECOND);
-        cluster.assert_excluded(client, "two rosters have merged");
         assert_eq!(cluster.members(), [0, 1, founder, bridge], "seed {seed}");
+    }
+}
+
+#[test]
+fn observer_follows_a_cluster_that_restarts_at_its_addresses() {
+    for seed in seeds(3) {
+        let mut cluster = Cluster::new(seed, 2, RosterRule::Majority);
+        let client = cluster.join(&[0, 1], |settings| settings.observer = true);
+        cluster.run(2 * SECOND);
+        let restarted = [0, 1].map(|node| cluster.restart(node, &[0, 1]));
+        cluster.run(60 * SECOND);
+        assert_eq!(cluster.host(client).exclusion, None, "seed {seed}");
+        assert_eq!(cluster.members(), restarted, "seed {seed}");
+    }
+}
+
+#[test]
+fn member_without_udp_has_time_to_stop_before_it_is_dropped() {
+    let cases = [(3, true), (5, true), (12, true), (5, false), (12, false)];
+    for (seed, (count, tcp_probes)) in seeds(3).into_iter().flat_map(|s| cases.map(|c| (s, c))) {
+        let mut cluster = Cluster::new(seed, 0, RosterRule::Majority);
+        cluster.world.base.tcp_probes = tcp_probes;
+        (0..count).for_each(|node| _ = cluster.join(&[0][..node.min(1)], |_| ()));
+        cluster.run(5 * SECOND);
+        cluster.world.nodes[1].udp_blocked = true;
+        cluster.run(40 * SECOND);
+        cluster.assert_excluded(1, "no majority");
+        let stopped = cluster.host(1).exclusion.as_ref().unwrap().0;
+        let margin = cluster.host(0).dropped[&1].since(stopped);
+        assert!(margin >= 3 * SECOND, "seed {seed}, {count} members, {tcp_probes}: {margin:?}");
+    }
+}
+
+#[test]
+fn excluded_member_has_time_to_stop_although_the_others_hear_it() {
+    for seed in seeds(3) {
+        let world = &mut Cluster::new(seed, 3, RosterRule::Majority).world;
+        let listed = |world: &World| world.nodes[0].store.roster(world.now).unwrap().1.len();
+        world.partition(&[2]);
+        world.run_until(20 * SECOND, 20 * MS, |w| w.nodes[2].store.roster_version().is_err());
+        world.heal();
+        world.run(4 * SECOND);
+        assert_eq!(listed(world), 3, "seed {seed}");
+        world.run(3 * SECOND);
+        assert_eq!(listed(world), 2, "seed {seed}");
+    }
+}
+
+#[test]
+fn survivors_run_on_when_killed_pods_lose_their_addresses() {
+    for seed in seeds(12) {
+        let mut cluster = Cluster::new(seed, 8, RosterRule::Majority);
+        (0..6).for_each(|node| cluster.world.kill(node));
+        let refusals = |world: &World| world.sum("connects_refused");
+        let before = refusals(&cluster.world);
+        cluster.world.run_until(2 * SECOND, MS, |world| refusals(world) > before);
+        cluster.run(60 * MS);
+        (0..6).for_each(|node| cluster.world.lose_host(node));
+        cluster.run(30 * SECOND);
+        assert_eq!(cluster.members(), [6, 7], "seed {seed}");
     }
 }
 

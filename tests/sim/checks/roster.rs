@@ -27,6 +27,7 @@ pub struct Host {
     version: u64,
     /// It was banned, or its id was taken, while it ran. Others then drop it without a majority.
     is_deposed: bool,
+    is_observer: bool,
 }
 
 impl Host {
@@ -65,7 +66,8 @@ impl Hosts {
     /// Lets a new process with the setting `roster_key` apply.
     pub fn apply(&mut self, world: &mut World, node: usize) {
         world.set(node, KEY, b"", None);
-        self.0.insert(node, Host::default());
+        let is_observer = world.nodes[node].settings.observer;
+        self.0.insert(node, Host { is_observer, ..Host::default() });
     }
 
     /// Runs the world. Hosts read their lists, and leave when they are excluded.
@@ -141,6 +143,20 @@ impl Hosts {
         Ok(())
     }
 
+    /// Checks that no observer has dropped one of these healthy members unless a member has too.
+    /// Observers that have since stopped count, because Proto.Actor gossips their block lists.
+    fn check_observers(&self, members: &BTreeSet<usize>) -> Result<(), String> {
+        for member in members.iter().filter(|member| !self.0[member].is_deposed) {
+            let droppers = || self.0.iter().filter(|(_, host)| host.dropped.contains_key(member));
+            if let Some((observer, _)) = droppers().next()
+                && droppers().all(|(_, host)| host.is_observer)
+            {
+                return Err(format!("roster: observer {observer} dropped healthy member {member}"));
+            }
+        }
+        Ok(())
+    }
+
     /// Checks, after all faults, that each running host lists exactly the running members. So
     /// nobody that runs has dropped one of them. Returns these members.
     pub fn at_rest(&self, world: &World) -> Result<Vec<usize>, String> {
@@ -154,6 +170,7 @@ impl Hosts {
                 return Err(format!("roster: {node} lists {:?}, but {members:?} run", host.list));
             }
         }
+        self.check_observers(&members)?;
         Ok(members.into_iter().collect())
     }
 }
@@ -161,6 +178,18 @@ impl Hosts {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn member_dropped_only_by_an_observer_is_found() {
+        let dropper = |is_observer| {
+            let dropped = BTreeMap::from([(0, Time::from_micros(1))]);
+            Host { is_observer, dropped, ..Host::default() }
+        };
+        let mut hosts = Hosts(BTreeMap::from([(0, Host::default()), (1, dropper(true))]));
+        assert!(hosts.check_observers(&BTreeSet::from([0])).is_err());
+        hosts.0.insert(2, dropper(false));
+        assert!(hosts.check_observers(&BTreeSet::from([0])).is_ok());
+    }
 
     #[test]
     fn mutual_drop_and_return_are_found() {

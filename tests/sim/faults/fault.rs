@@ -71,6 +71,9 @@ faults! {
         OneVersion,
         /// A broken member states wrong sequence numbers of another one.
         Lie,
+        /// A member and some observers are partitioned for a long time. The member restarts there
+        /// as a seed, and so bootstraps a second cluster.
+        StrandSeed,
     }
 
     /// Kinds that start the mechanisms for many members. Runs with small thresholds draw them too.

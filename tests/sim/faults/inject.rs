@@ -259,6 +259,7 @@ impl Run<'_> {
             | Fault::CutLink
             | Fault::OneWaySplit
             | Fault::LongPause
+            | Fault::StrandSeed
             | Fault::Outage => self.strike_workloads(fault),
             Fault::Rollout
             | Fault::Reload

@@ -97,7 +97,13 @@ impl Decision {
         debug_assert!(own.promised >= promised, "a voter never withdraws a promise");
         let (ballot, lives) = own.accepted.as_ref()?;
         let has_accepted = |vote: &Vote| vote.accepted.as_ref().is_some_and(|(b, _)| b == ballot);
-        at.is_quorum(|life| at.states(life, has_accepted)).then(|| lives.clone())
+        let is_with = |life| at.states(life, has_accepted);
+        // A quorum is not enough for an admission. Voter A alone is a quorum of {A, B}. If A
+        // admitted C and left before B heard of it, B would decide on a different roll than C has.
+        let admits = lives.iter().any(|life| !at.voters.contains(life));
+        let mut staying = at.voters.iter().filter(|life| at.going.binary_search(life).is_err());
+        let is_decided = at.is_quorum(is_with) && (!admits || staying.all(|life| is_with(*life)));
+        is_decided.then(|| lives.clone())
     }
 
     /// The applicants of this voter's ballot that still want to come.

@@ -37,6 +37,10 @@ impl List {
         !self.guests.is_empty()
     }
 
+    pub(super) fn is_guest(&self, life: LifeId) -> bool {
+        self.guests.contains(&life)
+    }
+
     /// Whether a member has another entry than the listed one.
     fn has_news(&self, cx: &Context, life: LifeId) -> bool {
         entry_of(cx, life).is_some_and(|new| !self.entries.get(&life).is_some_and(|e| e.same(&new)))

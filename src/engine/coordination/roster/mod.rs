@@ -19,8 +19,9 @@ mod list;
 mod peers;
 mod vote;
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use rand::seq::IteratorRandom;
@@ -66,6 +67,9 @@ pub(crate) struct Roster {
     is_ready: bool,
     /// When a silent member is contacted next.
     next_contact: Time,
+    /// Until when the application may be stopping its work after the loss of the majority. The
+    /// exclusion is published only then, because the others take over as soon as they read it.
+    stops_until: Option<Time>,
 }
 
 fn votes(cx: &Context) -> bool {
@@ -95,6 +99,7 @@ impl Roster {
             list: List::default(),
             is_ready: false,
             next_contact: cx.now,
+            stops_until: None,
         }))
     }
 
@@ -105,9 +110,31 @@ impl Roster {
         }
     }
 
+    /// The members to probe at once because `unreachable` has not answered a probe.
+    ///
+    /// The majority depends on all of them, and probing one after the other takes too long. A
+    /// partitioned node must suspect the others as soon as they suspect it, and a killed pod
+    /// refuses connections only until its address is released.
+    pub(in crate::engine) fn members_to_probe(&self, unreachable: LifeId) -> Vec<LifeId> {
+        let is_affected = !self.own.is_excluded && self.list.lives().any(|l| l == unreachable);
+        self.list.lives().filter(|life| is_affected && *life != unreachable).collect()
+    }
+
+    /// Notes that the member at an address has answered over TCP.
+    pub(in crate::engine) fn on_greeting_answered(&mut self, cx: &Context, at: SocketAddr) {
+        self.peers.note_running(cx, self.list.lives(), at);
+    }
+
     /// Takes all steps that are possible now.
     pub(crate) fn look(&mut self, cx: &mut Context) {
-        if self.own.is_excluded || !cx.is_staying() {
+        if !cx.is_staying() {
+            return;
+        }
+        if self.own.is_excluded {
+            // Only a withheld exclusion remains to be published.
+            if self.stops_until.is_some() {
+                self.publish(cx);
+            }
             return;
         }
         self.peers.read(cx);
@@ -125,9 +152,7 @@ impl Roster {
             let voters = self.own.roll.as_ref().map_or(&[][..], |roll| &roll.lives);
             self.list.update(cx, &mut self.peers, voters);
         }
-        if votes(cx) {
-            self.publish(cx);
-        }
+        self.publish(cx);
         self.contact_silent(cx);
         let is_waiting = self.decision.is_open() || list::has_undecided_guest(cx);
         if !self.is_ready || is_waiting || self.peers.silent().len() > 0 {
@@ -155,8 +180,8 @@ impl Roster {
 
     /// A dropped member never returns to the list, so the list would stay wrong for good.
     ///
-    /// For example, observer C loses A in a partition, follows the roster that B founds on its
-    /// side, and drops A. When the partition heals, B joins the roster of A, which C cannot list.
+    /// For example, C moves from the roster of B to the roster of A, loses B in a partition, and
+    /// drops B. When the partition heals, A admits B, which C cannot list.
     fn check_returned(&self, cx: &Context) -> Result<(), String> {
         let mut voters = self.own.roll.iter().flat_map(|roll| &roll.lives);
         if voters.any(|life| self.peers.has_returned(cx, *life)) {
@@ -175,15 +200,42 @@ impl Roster {
         check_ban(cx)?;
         let is_complete = !cx.members.role().writes() || entry_of(cx, cx.me()).is_some();
         self.is_ready |= is_complete && (cx.store.is_synced() || self.is_late(cx));
-        let own = self.own.roll.as_ref().map(|roll| roll.version);
-        let is_news = |Version { origin, epoch }| {
-            own.is_none_or(|own| own.origin != origin || own.epoch < epoch)
-        };
-        let best = self.peers.best_roll(cx).filter(|roll| is_news(roll.version)).cloned();
-        if let Some(roll) = best.filter(|_| cx.settings.roster_rule != RosterRule::Local) {
-            self.adopt(cx, roll);
+        if cx.settings.roster_rule == RosterRule::Local {
+            return Ok(());
         }
-        Ok(())
+        self.peers.drop_replaced(cx);
+        let mut is_stranded = false;
+        if let Some(roll) = self.peers.best_roll(cx) {
+            let is_news = self.own.roll.as_ref().is_none_or(|own| {
+                match roll.version.origin.cmp(&own.version.origin) {
+                    Ordering::Less => true,
+                    Ordering::Equal => own.version.epoch < roll.version.epoch,
+                    Ordering::Greater => {
+                        is_stranded = own.lives.iter().any(|life| !self.peers.has_ended(cx, *life));
+                        !is_stranded
+                    }
+                }
+            });
+            if is_news {
+                self.adopt(cx, roll.clone());
+            }
+        }
+        self.check_abandoned(cx, is_stranded)
+    }
+
+    /// Excludes an observer that has lost a voter on which no reachable roster can decide.
+    /// `is_stranded`: it reaches only a later roster than the roster that it follows.
+    ///
+    /// For example, an observer and seed C are partitioned from A and B. C restarts, and bootstraps
+    /// a second roster. That roster says nothing about A and B. If the observer dropped them,
+    /// Proto.Actor would spread the removal when the partition heals, and A and B would shut down.
+    fn check_abandoned(&self, cx: &Context, is_stranded: bool) -> Result<(), String> {
+        let is_abandoned = |life: LifeId| {
+            let is_voter = self.own.roll.as_ref().is_some_and(|roll| roll.has(life));
+            let is_undecidable = if is_voter { is_stranded } else { !self.list.is_guest(life) };
+            is_undecidable && self.peers.is_overdue(cx, life) && !self.peers.has_ended(cx, life)
+        };
+        if self.peers.silent().any(is_abandoned) { Err(ABANDONED.to_owned()) } else { Ok(()) }
     }
 
     /// The steps of a voter, or of a newcomer. An error says why this node is excluded.
@@ -196,7 +248,8 @@ impl Roster {
         if !self.is_ready {
             return if self.is_late(cx) { Err(self.why_not_admitted(cx)) } else { Ok(()) };
         }
-        self.check_majority(cx)?;
+        self.check_majority(cx)
+            .inspect_err(|_| self.stops_until = Some(cx.now + cx.settings.roster_timeout / 2))?;
         match self.decide(cx) {
             Some(roll) if !roll.has(cx.me()) => return Err(DROPPED.to_owned()),
             Some(roll) => self.adopt(cx, roll),
@@ -392,7 +445,14 @@ impl Roster {
         Err(format!("roster: {why}"))
     }
 
-    fn publish(&self, cx: &mut Context) {
+    fn publish(&mut self, cx: &mut Context) {
+        if !votes(cx) {
+            return;
+        }
+        self.stops_until.take_if(|until| *until <= cx.now);
+        if let Some(until) = self.stops_until {
+            return cx.timers.hasten(Timer::Roster, until);
+        }
         let value = self.own.encode();
         let published = cx.store.entry(key::VOTE, cx.me());
         if published.as_ref().map_or(&[][..], |entry| entry.value()) == value {
@@ -457,6 +517,10 @@ const SPLIT: &str = "this node is excluded from the roster: two sides of a parti
 const RETURNED: &str = "this node is excluded from the roster: two rosters have merged after a \
     partition, and it had removed a member of the other one. Start it again. To prevent a second \
     roster, set roster_founders";
+
+const ABANDONED: &str = "this observer is excluded from the roster: it now reaches a different \
+    roster, and cannot tell whether the members of its previous roster still run. Restart it. To \
+    prevent a second roster, set roster_founders";
 
 fn check_ban(cx: &Context) -> Result<(), String> {
     if cx.store.state() == NodeState::Banned {

@@ -1,6 +1,7 @@
 //! What this node knows of the others: their votes, and whether they answer.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::config::RosterRule;
@@ -19,6 +20,8 @@ pub(super) struct Peers {
     votes: BTreeMap<LifeId, (u64, Vote)>,
     /// Since when each watched member has not been alive.
     silent: BTreeMap<LifeId, Time>,
+    /// Silent members that have answered over TCP. They are not paused: UDP is blocked.
+    running: BTreeSet<LifeId>,
     /// Members that are out for good.
     dropped: BTreeSet<LifeId>,
     /// Those of them that this node has dropped by its own timeout, not by a decision.
@@ -35,6 +38,12 @@ pub(super) fn takes_part(cx: &Context, life: LifeId) -> bool {
 
 fn status(cx: &Context, life: LifeId) -> Option<MemberStatus> {
     cx.members.claim(life).map(|claim| claim.status)
+}
+
+/// Whether a member is a suspect whose machine still responds.
+fn is_stalled(cx: &Context, life: LifeId) -> bool {
+    let claim = cx.members.claim(life);
+    claim.is_some_and(|c| c.status == MemberStatus::Suspect && c.cause == Cause::Stalled)
 }
 
 impl Peers {
@@ -64,11 +73,45 @@ impl Peers {
             } else if !self.is_alive(cx, life) {
                 // Answers may wait in the sockets after a pause of this process.
                 let since = former.get(&life).map_or(cx.now, |at| cx.pace.health.woke().max(*at));
-                self.silent.insert(life, since);
+                // A stalled member may in turn count this node as paused, beyond the timeout. Its
+                // time to stop begins only when both suspicions end, so the clock waits until then.
+                let held = is_stalled(cx, life).then(|| cx.now.back(cx.settings.roster_timeout));
+                self.silent.insert(life, held.map_or(since, |held| since.max(held)));
             }
         }
+        self.running.retain(|life| self.silent.contains_key(life));
         self.dropped.retain(|life| lives.contains(life) || cx.members.claim(*life).is_some());
         self.timed_out.retain(|life| self.dropped.contains(life));
+    }
+
+    /// Notes that a stalled member at this address has answered over TCP.
+    pub(super) fn note_running(
+        &mut self,
+        cx: &Context,
+        lives: impl Iterator<Item = LifeId>,
+        at: SocketAddr,
+    ) {
+        let is_there = |life| cx.members.claim(life).is_some_and(|claim| claim.address == at);
+        self.running.extend(lives.filter(|life| is_there(*life) && is_stalled(cx, *life)));
+    }
+
+    /// Drops the dead members whose address a later process has taken. An observer sends no probes,
+    /// and after a full restart no member is left that could report these members as replaced.
+    pub(super) fn drop_replaced(&mut self, cx: &Context) {
+        if cx.settings.roster_rule == RosterRule::Strict {
+            return;
+        }
+        let is_replaced = |life: &&LifeId| {
+            let dead = cx.members.claim(**life).filter(|old| old.status == MemberStatus::Dead);
+            dead.is_some_and(|old| {
+                cx.members.others().map(|(_, member)| &member.claim).any(|new| {
+                    new.status == MemberStatus::Alive
+                        && new.address == old.address
+                        && new.life.generation > old.life.generation
+                })
+            })
+        };
+        self.dropped.extend(self.silent.keys().filter(is_replaced));
     }
 
     /// Notes that a member is out for good.
@@ -135,9 +178,7 @@ impl Peers {
     /// Whether a member no longer counts for this node's side. A paused one does until it is dead,
     /// because its host shows that there is no partition.
     pub(super) fn is_out_of_reach(&self, cx: &Context, life: LifeId) -> bool {
-        let is_paused = cx.members.claim(life).is_some_and(|claim| {
-            claim.status == MemberStatus::Suspect && claim.cause == Cause::Stalled
-        });
+        let is_paused = is_stalled(cx, life) && !self.running.contains(&life);
         !is_paused && self.is_silent_for(cx, life, cx.settings.roster_timeout)
     }
 

@@ -5,10 +5,12 @@ use std::time::Duration;
 use rand::Rng;
 use rand::seq::SliceRandom;
 
+use crate::checks::observers;
 use crate::faults::Fault;
 use crate::faults::adversary::Run;
 use crate::faults::inject::Undo;
 use crate::run::MS;
+use crate::world::Start;
 
 /// The key that a process updates until its long pause, and again when it wakes.
 const COUNTER: &str = "counter";
@@ -24,6 +26,7 @@ impl Run<'_> {
             }
             Fault::OneWaySplit => self.split_one_way(),
             Fault::LongPause => self.pause_beyond_grace(),
+            Fault::StrandSeed => return self.strand_seed(),
             Fault::Outage => return self.outage(),
             _ => unreachable!("{fault:?} is of another group"),
         }
@@ -81,6 +84,19 @@ impl Run<'_> {
             let gap = MS * self.draw(5) as u32;
             self.world.run(gap);
         }
+    }
+
+    fn strand_seed(&mut self) -> bool {
+        let Some(seed) = self.victim().filter(|_| self.world.cuts.is_empty()) else { return false };
+        let mut side = observers::running(&self.world);
+        side.retain(|_| self.world.rng.random_bool(0.5));
+        self.end(seed, false);
+        let address = self.world.nodes[seed].address;
+        let seeds = vec![address.to_string()];
+        side.push(self.join_from(Start { address: Some(address), seeds, ..Start::default() }));
+        self.world.partition(&side);
+        self.later(10_000, 90_000, Undo::Join);
+        true
     }
 
     fn outage(&mut self) -> bool {
