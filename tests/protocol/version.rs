@@ -12,12 +12,10 @@ use crate::helpers::has;
 /// from the first start until all are synced and see each other.
 fn cold_start(seed: u64, members: usize, has_version: bool) -> (World, Duration) {
     let mut world = World::new(seed, Network::default());
+    world.version = world.version.filter(|_| has_version);
     let start = world.now;
     for node in 0..members {
         world.start(&format!("m{node}"), &[0][..node.min(1)], |_| ());
-        if has_version {
-            world.call(node, |engine, _| engine.set_version("1.2.3"));
-        }
         world.run(20 * MS);
     }
     let is_ready = |world: &World| {

@@ -86,6 +86,8 @@ fn batch_of_broken_member_mutes_no_owner_and_is_no_load() {
 /// Checks that entries travel alone and at once again, soon after a load.
 pub(crate) fn assert_batches_end(world: &mut World, seed: u64) {
     world.run(2 * SECOND);
+    // A member whose last batch was late, for example through loss, stays in load mode for longer.
+    world.run_until(SECOND, 10 * MS, |world| world.sum("load_lag_microseconds") == 0);
     let batches = world.sum("batches_started");
     must(seed, checks::at_once(world, 7));
     assert_eq!((world.sum("batches_started"), world.sum("load_lag_microseconds")), (batches, 0));

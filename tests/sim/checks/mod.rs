@@ -32,7 +32,7 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
-use cluster_gossip::model::keys::{journal_slot, lead_key};
+use cluster_gossip::model::keys::{journal_slot, key, lead_key};
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
@@ -293,7 +293,10 @@ pub fn sizes(world: &World) -> Result<(), String> {
         let shared = copies.fold((0, 0), |(keys, bytes), copy| (keys + 1, bytes + copy.size()));
         let all = listed.iter().fold(shared, |sum: (usize, usize), m| {
             let (hosts, library) = (hosts(m.life.nonce), node.store.reserved_size(m.life.nonce));
-            (sum.0 + hosts.0 + library.0, sum.1 + hosts.1 + library.1)
+            // The metrics leave out the version entry.
+            let version = node.store.entry(key::VERSION, m.life.nonce);
+            let version = version.map_or((0, 0), |entry| (1, entry.size()));
+            (sum.0 + hosts.0 + library.0 - version.0, sum.1 + hosts.1 + library.1 - version.1)
         });
         let counted = (node.metric("keys") as usize, node.metric("state_bytes") as usize);
         same_size(&node.id, "of all members", all, counted)?;

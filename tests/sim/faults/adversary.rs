@@ -233,6 +233,7 @@ impl Run<'_> {
         let mut drawn = 0;
         while (drawn < self.how.faults || self.world.now < until) && self.world.now < end {
             let fault = kinds[self.world.rng.random_range(0..kinds.len())];
+            self.world.log(format_args!("fault: {fault:?}"));
             if self.inject(fault) {
                 drawn += 1;
                 *self.report.faults.entry(format!("{fault:?}")).or_default() += 1;

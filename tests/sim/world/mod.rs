@@ -3,6 +3,7 @@
 mod agenda;
 mod balancer;
 mod candidates;
+mod log;
 mod multicast;
 mod network;
 mod pairs;
@@ -121,6 +122,8 @@ pub struct World {
     pub trace: u64,
     /// Default settings of every process.
     pub base: Settings,
+    /// The library version that new processes publish. Older releases publish none.
+    pub version: Option<&'static str>,
     /// Thresholds of every process.
     pub tuning: Tuning,
     /// Kinds of event to which each node subscribes when it starts. 0: no subscription.
@@ -180,6 +183,7 @@ impl World {
             traffic: Traffic::default(),
             trace: 0,
             base: Settings::default(),
+            version: Some(env!("CARGO_PKG_VERSION")),
             tuning: Tuning::default(),
             events: kind::ENTRIES | kind::MEMBERS | kind::NODE,
             vote: None,
@@ -273,6 +277,7 @@ impl World {
         self.out = out;
         let node = &mut self.nodes[number];
         node.orphans.extend(node.store.members.orphans.lives());
+        self.print_log(number);
         checks::proofs::after_step(self, number);
         checks::durability::after_step(self, number);
         if ends {

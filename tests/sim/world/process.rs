@@ -21,6 +21,7 @@ use rand::Rng;
 
 use super::agenda::SimEvent;
 use super::candidates::WALL_START_MS;
+use super::log::{self, Log};
 use super::{START, World};
 use crate::checks::consensus::Votes;
 use crate::checks::journals::JOURNAL;
@@ -104,6 +105,7 @@ pub struct SimNode {
     /// Events of the world's subscription. Empty if the world subscribes to nothing.
     pub queue: Arc<Queue>,
     pub subscriber: Subscriber,
+    pub(super) log: Option<Log>,
     /// Lives whose orphaned journals it has had. It drops their entries if they return.
     pub orphans: std::collections::BTreeSet<LifeId>,
     /// Whether all members have the same value under the key of the world's vote.
@@ -290,6 +292,8 @@ impl World {
         if self.regions.are_zones {
             settings.zone = format!("r{}", self.regions.of(number));
         }
+        settings.log_level = log::LEVEL.or(settings.log_level);
+        self.log(format_args!("{}#{number}: starts with seeds {:?}", start.id, settings.seeds));
         let settings = Arc::new(settings);
         let identity = Identity {
             id: MemberId::new(&start.id).expect("an id is 1 to 255 bytes"),
@@ -313,6 +317,7 @@ impl World {
         let mut engine =
             Engine::with_hints(settings.clone(), identity, store.clone(), self.now, nearby);
         engine.set_tuning(self.tuning);
+        self.version.into_iter().for_each(|version| engine.set_version(version));
         let queue = self.subscription(&store);
         let small = self.events != 0 && number < 200;
         let consensus = self.vote.filter(|_| small).map(|key| {
@@ -328,6 +333,7 @@ impl World {
             id: start.id,
             nonce,
             engine: Running(Some(engine)),
+            log: Log::new(&store, self.now),
             store,
             address,
             other_address: None,
@@ -432,6 +438,7 @@ impl World {
     pub fn kill(&mut self, node: usize) {
         let now = self.now;
         self.disturb(node);
+        self.log(format_args!("{}#{node}: ends", self.nodes[node].id));
         let node = &mut self.nodes[node];
         if let Some(engine) = node.engine.0.take() {
             node.last_metrics = engine.metrics();
@@ -473,6 +480,7 @@ impl World {
 
     /// Stops the process for `d`. Packets wait in its socket.
     pub fn pause(&mut self, node: usize, d: Duration) {
+        self.log(format_args!("{}#{node}: pauses for {d:?}", self.nodes[node].id));
         let until = self.now + d;
         self.disturb(node);
         if self.nodes[node].asleep_until < until {
