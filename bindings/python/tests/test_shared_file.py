@@ -113,6 +113,24 @@ def test_stuck_lock_fails_the_save_but_not_the_open(open_node: Open, tmp_path: P
     node.wait_saved(PATIENCE)
 
 
+@pytest.mark.parametrize("stop", ["close", "kill"])
+def test_stuck_lock_loses_no_write_of_a_stopping_node(
+    open_node: Open, tmp_path: Path, stop: str
+) -> None:
+    path = str(tmp_path / "shared")
+    with open(tmp_path / "shared.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        node = open_node(shared_file=path)
+        node.share("k", 1)
+        getattr(node, stop)()
+        assert list(tmp_path.glob("shared.pending.*"))
+        successor = open_node(shared_file=path)
+        assert [entry.value for entry in successor.shared_entries()] == [1]
+    successor.close()
+    assert sorted(file.name for file in tmp_path.iterdir()) == ["shared", "shared.lock"]
+    assert [entry.value for entry in open_node(shared_file=path).shared_entries()] == [1]
+
+
 def in_small_file_system(folder: Path, code: str) -> None:
     """Runs a program in a mount namespace of its own, where `folder` has room for 256 KiB."""
     unshare = ["unshare", "-m" if os.getuid() == 0 else "-rm"]

@@ -79,7 +79,7 @@ async fn end_node(shared: Arc<Shared>, tasks: Arc<Tasks>) {
         let _ = timeout(state_file::DISK_WAIT, write.ended()).await;
     }
     if let Some(file) = &shared.shared_file {
-        file.supervise(&shared.store, &file.save(&shared.store)).await;
+        file.supervise(&shared.store, &file.save_last(&shared.store)).await;
     }
     let _ = caught(|| shared.store.warn_if_last_holder());
     if shared.has_unreported_loss() {

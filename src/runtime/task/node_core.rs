@@ -541,7 +541,7 @@ impl Shared {
 impl Tenant for Shared {
     fn on_exit(&self) {
         // Starts before the departure, which may use up the time that an exit waits.
-        let save = || self.shared_file.as_ref().map(|file| file.save(&self.store));
+        let save = || self.shared_file.as_ref().map(|file| file.save_last(&self.store));
         save();
         self.depart();
         if self.store.flush.is_running() {

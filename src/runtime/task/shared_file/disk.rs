@@ -1,6 +1,9 @@
 //! The files behind `shared_file`: the data, its lock, its temporary copy and corrupt originals.
 //!
 //! The data file is only ever replaced by a rename, so readers need no lock.
+//!
+//! A stopping node cannot wait for a lock whose holder may be paused. It leaves its values in a
+//! *pending file*, `PATH.pending.ID`, which counts as part of the data until a save merges it.
 
 #![allow(clippy::disallowed_methods, reason = "polls for a lock that another process holds")]
 
@@ -16,6 +19,12 @@ use crate::wire::shared_file::{self, Content, Unreadable};
 
 /// Maximum wait for the lock. Its holder may be a stopped process.
 pub(super) const LOCK_WAIT: Duration = Duration::from_secs(5);
+
+/// Maximum wait of a stopping node: about the duration of another worker's save.
+const STOPPING_LOCK_WAIT: Duration = Duration::from_millis(100);
+
+/// What the name of a pending file adds to the path, before its ID.
+const PENDING: &str = ".pending.";
 
 /// Interval between attempts to take the lock.
 const LOCK_POLL: Duration = Duration::from_millis(2);
@@ -56,6 +65,33 @@ impl Disk {
         Ok(read(&self.path, usize::MAX)?.map(|bytes| shared_file::decode(&bytes)))
     }
 
+    /// The pending files, in a stable order.
+    pub(super) fn pending(&self) -> Vec<Disk> {
+        let prefix = self.sibling(PENDING).into_os_string().into_encoded_bytes();
+        let is_pending = |path: &PathBuf| {
+            let id = path.as_os_str().as_encoded_bytes().strip_prefix(&prefix[..]);
+            id.is_some_and(|id| id.iter().all(u8::is_ascii_hexdigit))
+        };
+        // Saves report an unreadable directory when they sync it.
+        let entries = self.path.parent().into_iter().flat_map(fs::read_dir).flatten().flatten();
+        let mut paths: Vec<PathBuf> =
+            entries.map(|entry| entry.path()).filter(is_pending).collect();
+        paths.sort_unstable();
+        paths.into_iter().map(|path| Disk { path }).collect()
+    }
+
+    /// Writes a pending file atomically and durably. It is never replaced, because the lock's
+    /// holder could then delete values that it has not merged.
+    pub(super) fn add_pending(&self, unique: u64, content: &Content) -> io::Result<()> {
+        let name = format!("{PENDING}{unique:016x}{:x}", clock::now().as_micros());
+        self.write(&self.sibling(&format!("{name}.tmp")), &self.sibling(&name), content)
+    }
+
+    /// Deletes a pending file that is merged. If that fails, the next save merges it again.
+    pub(super) fn remove(self, _lock: &FileLock) {
+        let _ = fs::remove_file(self.path);
+    }
+
     /// Checks that saves are permitted, without waiting for the lock. No other process may use
     /// `unique` at the same time.
     pub(super) fn probe(&self, unique: u64) -> io::Result<()> {
@@ -75,17 +111,20 @@ impl Disk {
         Ok(lock.inspect(|lock| self.copy_access(&lock.file)))
     }
 
-    /// What tells two states of the file apart without reading it; `None` if it is missing.
-    pub(super) fn revision(&self) -> Option<Revision> {
-        let data = fs::metadata(&self.path).ok()?;
-        Some(Revision { size: data.len(), modified: data.modified().ok() })
+    /// What tells two states of the data apart without reading it.
+    pub(super) fn revision(&self) -> Vec<Revision> {
+        let pending = self.pending();
+        let files = pending.iter().chain([self]).flat_map(|file| fs::metadata(&file.path));
+        files.map(|data| Revision { size: data.len(), modified: data.modified().ok() }).collect()
     }
 
-    /// Takes the lock that every change needs.
-    pub(super) fn lock(&self) -> io::Result<FileLock> {
-        let deadline = clock::now() + LOCK_WAIT;
-        while clock::now() < deadline {
-            if let Some(lock) = self.try_lock()? {
+    /// Takes the lock that every change of the data file needs. `None` if it is busy, and the node
+    /// is stopping.
+    pub(super) fn lock(&self, is_stopping: impl Fn() -> bool) -> io::Result<Option<FileLock>> {
+        let began = clock::now();
+        while clock::now() < began + LOCK_WAIT {
+            let lock = self.try_lock()?;
+            if lock.is_some() || clock::now() >= began + STOPPING_LOCK_WAIT && is_stopping() {
                 return Ok(lock);
             }
             std::thread::sleep(LOCK_POLL);
@@ -112,16 +151,19 @@ impl Disk {
     /// Replaces the file atomically and durably. A failure leaves the old file intact.
     pub(super) fn replace(&self, _lock: &FileLock, content: &Content) -> io::Result<()> {
         // One fixed name, so that killed workers leave at most one such file behind.
-        let temporary = self.sibling(".tmp");
+        self.write(&self.sibling(".tmp"), &self.path, content)
+    }
+
+    fn write(&self, temporary: &Path, path: &Path, content: &Content) -> io::Result<()> {
         let write = || {
-            let _ = fs::remove_file(&temporary);
-            let mut file = private_file().create_new(true).open(&temporary)?;
+            let _ = fs::remove_file(temporary);
+            let mut file = private_file().create_new(true).open(temporary)?;
             self.copy_access(&file);
             file.write_all(&shared_file::encode(content))?;
             file.sync_all()
         };
-        let result = write().and_then(|()| fs::rename(&temporary, &self.path));
-        result.inspect_err(|_| _ = fs::remove_file(&temporary))?;
+        let result = write().and_then(|()| fs::rename(temporary, path));
+        result.inspect_err(|_| _ = fs::remove_file(temporary))?;
         self.sync_directory()
     }
 

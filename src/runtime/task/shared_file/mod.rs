@@ -8,6 +8,7 @@ mod disk;
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::time::timeout;
@@ -15,6 +16,7 @@ use tokio::time::timeout;
 use crate::config::settings::Settings;
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::Mutex;
+use crate::model::NodeState;
 use crate::model::event::Level;
 use crate::runtime::host::blocking::Job;
 use crate::runtime::host::clock;
@@ -54,7 +56,10 @@ pub(crate) struct SharedFile {
     /// Locked during a save.
     baseline: Mutex<Baseline>,
     /// The state of the file before it was last loaded.
-    loaded: Mutex<Option<Revision>>,
+    loaded: Mutex<Vec<Revision>>,
+    /// Distinguishes this node's pending files from those of other workers.
+    unique: u64,
+    is_closing: AtomicBool,
 }
 
 impl SharedFile {
@@ -70,7 +75,9 @@ impl SharedFile {
         }
         let disk = Disk::new(&settings.shared_file);
         let loaded = Mutex::new(disk.revision());
-        let file = SharedFile { disk, baseline: Mutex::default(), loaded };
+        let (baseline, is_closing) = Default::default();
+        let file = SharedFile { disk, baseline, loaded, unique, is_closing };
+        let (_, pending) = file.read_pending(&settings);
         let found = file.read(&settings)?;
         if let Found::Content(content) = &found {
             file.check_limits(content, &settings)?;
@@ -85,12 +92,13 @@ impl SharedFile {
             Found::Content(content) => Some(content),
             Found::Missing => None,
             // Another worker may have replaced it by now. Without the lock, a save tries again.
-            Found::Corrupt => match file.disk.lock() {
-                Ok(lock) => file.read_locked(&lock, store)?,
-                Err(_) => None,
+            Found::Corrupt => match file.disk.lock(|| false) {
+                Ok(Some(lock)) => file.read_locked(&lock, store)?,
+                Ok(None) | Err(_) => None,
             },
         };
         let records = content.map(|content| content.records).unwrap_or_default();
+        let (records, _) = unite(records, pending, &settings);
         store.log(Level::Info, TARGET, || {
             format!("shared_file: loaded {} keys from {:?}", records.len(), file.disk.path)
         });
@@ -138,6 +146,21 @@ impl SharedFile {
         Err(self.error(Status::BadSetting, &why))
     }
 
+    /// The valid pending files of this cluster, and their records. Without the lock, read them
+    /// before the data file, because a save moves their records there.
+    fn read_pending(&self, settings: &Settings) -> (Vec<Disk>, Vec<Record>) {
+        let (mut files, mut records) = (Vec::new(), Vec::new());
+        for file in self.disk.pending() {
+            if let Ok(Some(Ok(content))) = file.read()
+                && settings.cluster_names().any(|name| name == content.cluster)
+            {
+                records = unite(records, content.records, settings).0;
+                files.push(file);
+            }
+        }
+        (files, records)
+    }
+
     /// Reads the file, and sets it aside if it is corrupt.
     fn read_locked(&self, lock: &FileLock, store: &Store) -> Result<Option<Content>> {
         match self.read(&store.settings())? {
@@ -180,22 +203,40 @@ impl SharedFile {
 
     /// Merges `held` into the file, and writes it if that changes it.
     fn write(&self, store: &Store, held: Vec<Record>, baseline: &Baseline) -> Result<()> {
-        let lock = self.disk.lock().map_err(|error| self.save_error(error))?;
-        let (old, settings) =
-            (self.read_locked(&lock, store)?.unwrap_or_default(), store.settings());
-        let (records, has_changed) = snapshot::merge(old.records, held, baseline, &settings);
+        let is_stopping = || {
+            self.is_closing.load(Ordering::Relaxed)
+                || matches!(store.state(), NodeState::Leaving | NodeState::Left)
+        };
+        let lock = self.disk.lock(is_stopping).map_err(|error| self.save_error(error))?;
+        let settings = store.settings();
         let (cluster, limits) = (settings.cluster.clone(), snapshot::limits(&settings));
-        let result = if has_changed || cluster != old.cluster || limits != old.limits {
+        let Some(lock) = lock else {
+            let content = Content { cluster, limits, records: held };
+            return self.disk.add_pending(self.unique, &content).map_err(|e| self.save_error(e));
+        };
+        let old = self.read_locked(&lock, store)?.unwrap_or_default();
+        let (files, pending) = self.read_pending(&settings);
+        let (saved, has_grown) = unite(old.records, pending, &settings);
+        let (records, has_changed) = snapshot::merge(saved, held, baseline, &settings);
+        let result = if has_grown || has_changed || cluster != old.cluster || limits != old.limits {
             self.disk.replace(&lock, &Content { cluster, limits, records })
         } else {
             // The worker that wrote the file may have been killed right after its rename.
             self.disk.sync_directory()
         };
-        result.map_err(|error| self.save_error(error))
+        result.map_err(|error| self.save_error(error))?;
+        files.into_iter().for_each(|file| file.remove(&lock));
+        Ok(())
+    }
+
+    /// Like [`SharedFile::save`], for a node that closes or exits.
+    pub(crate) fn save_last(self: &Arc<Self>, store: &Arc<Store>) -> Job<bool> {
+        self.is_closing.store(true, Ordering::Relaxed);
+        self.save(store)
     }
 
     /// Starts a save, which does nothing if all changes are saved. The store gets the result.
-    pub(crate) fn save(self: &Arc<Self>, store: &Arc<Store>) -> Job<bool> {
+    fn save(self: &Arc<Self>, store: &Arc<Store>) -> Job<bool> {
         let (file, store) = (self.clone(), store.clone());
         Job::start(move || {
             let mut baseline = file.baseline.lock();
@@ -229,15 +270,18 @@ impl SharedFile {
     /// Loads what other workers have saved since the last load. The next save reports errors.
     fn reload(&self, store: &Store) {
         let revision = self.disk.revision();
-        if std::mem::replace(&mut *self.loaded.lock(), revision) == revision {
+        if std::mem::replace(&mut *self.loaded.lock(), revision.clone()) == revision {
             return;
         }
-        if let Ok(Found::Content(Content { mut records, .. })) = self.read(&store.settings()) {
-            let baseline = self.baseline.lock();
-            records.retain(|record| !baseline.covers(record));
-            if !records.is_empty() {
-                store.restore_shared(clock::now(), clock::wall_us(), records);
-            }
+        let settings = store.settings();
+        let (_, mut records) = self.read_pending(&settings);
+        if let Ok(Found::Content(content)) = self.read(&settings) {
+            records.extend(content.records);
+        }
+        let baseline = self.baseline.lock();
+        records.retain(|record| !baseline.covers(record));
+        if !records.is_empty() {
+            store.restore_shared(clock::now(), clock::wall_us(), records);
         }
     }
 
@@ -282,6 +326,14 @@ enum Found {
     Content(Content),
     Missing,
     Corrupt,
+}
+
+/// Keeps the higher version of each key. Also returns whether `more` has changed anything.
+fn unite(records: Vec<Record>, more: Vec<Record>, settings: &Settings) -> (Vec<Record>, bool) {
+    if more.is_empty() {
+        return (records, false);
+    }
+    snapshot::merge(records, more, &Baseline::default(), settings)
 }
 
 fn is_full(error: &io::Error) -> bool {
