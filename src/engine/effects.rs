@@ -28,6 +28,8 @@ pub(super) enum Effect {
     RingChanged,
     /// A claim that this node must announce to all members.
     Announce(LifeId),
+    /// This node must announce its new stage to all members.
+    AnnounceStage,
     /// A first member is known besides this node.
     FirstPeer,
     /// This member has become synced.

@@ -351,7 +351,7 @@ impl Engine {
                 Effect::StatusChanged(life) => {
                     self.detector.on_status_changed(cx, life);
                     key_proofs::on_changed(cx, life);
-                    self.readiness.on_members_changed(cx);
+                    self.readiness.on_member_changed(cx, life);
                 }
                 Effect::Returned => self.detector.on_returned(cx),
                 Effect::Unreachable(life) => self.on_unreachable_member(life),
@@ -369,6 +369,7 @@ impl Engine {
                     self.carrier.on_ring_changed(cx);
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),
+                Effect::AnnounceStage => self.rumors.announce_stage(cx),
                 // Peers that sync from this node must first learn of values that it has to publish.
                 Effect::Synced => self.carrier.on_ring_changed(cx),
                 Effect::FirstPeer => self.on_first_peer(),
@@ -453,7 +454,8 @@ impl Engine {
                 self.carrier.republish_all(cx);
                 flush.on_republished(cx);
             }
-            if let Some(flush) = self.flush.take_if(|flush| flush.advance(cx)) {
+            let is_acknowledged = self.leaving.as_ref().is_none_or(|one| one.is_acknowledged(cx));
+            if let Some(flush) = self.flush.take_if(|flush| flush.advance(cx, is_acknowledged)) {
                 // This node may be the last one from which they can become synced.
                 flush.unsynced_holders().for_each(|peer| self.sync.request(cx, peer));
             }

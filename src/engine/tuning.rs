@@ -26,6 +26,9 @@ pub struct Tuning {
     /// Number of claims in a group that postpone comparisons of tables. A group that is half full
     /// shows that more are under way. 1 or more.
     pub spreading_claims: usize,
+    /// Number of peers from which members that join together announce in groups that they are
+    /// synced. With fewer, groups save few packets and only add their wait. Any value.
+    pub grouped_stage_peers: usize,
 
     /// Minimum number of peers for load without a sign of strain. With fewer, batches save few
     /// packets and only add their wait. Any value.
@@ -105,6 +108,7 @@ impl Default for Tuning {
             surge_members: SMALL_CLUSTER,
             surge_claims: 16,
             spreading_claims: 8,
+            grouped_stage_peers: MANY_CHANGES,
             load_peers: 7,
             load_changes: 32,
             flat_peers: 32,

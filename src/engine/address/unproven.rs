@@ -102,6 +102,11 @@ impl Unproven {
         lives.any(|life| life.generation > generation && life.id.as_str() == id)
     }
 
+    /// Whether no record waits.
+    pub(in crate::engine) fn is_empty(&self) -> bool {
+        self.records.is_empty()
+    }
+
     /// Number of records.
     pub(super) fn len(&self) -> usize {
         self.records.len()

@@ -166,10 +166,8 @@ impl Leaving {
     /// time is over, and the flush has ended. Otherwise repeats the notice when it is due. Returns
     /// whether the node has left.
     pub(crate) fn advance(&mut self, cx: &mut Context) -> bool {
-        let progress = self.progress(cx);
-        let is_known = progress.is_complete() || cx.settings.leave_acks == 0;
-        if (is_known || self.until <= cx.now) && !cx.store.flush.is_running() {
-            let (is_known, why) = self.outcome(cx, progress);
+        if (self.is_acknowledged(cx) || self.until <= cx.now) && !cx.store.flush.is_running() {
+            let (is_known, why) = self.outcome(cx, self.progress(cx));
             cx.set_left(is_known, &why);
             cx.timers.stop(Timer::Exchange);
             cx.timers.stop(Timer::Leave);
@@ -180,6 +178,11 @@ impl Leaving {
         }
         cx.timers.hasten(Timer::Leave, self.repeat_at.min(self.until));
         false
+    }
+
+    /// Whether the departure needs no further acknowledgement.
+    pub(crate) fn is_acknowledged(&self, cx: &Context) -> bool {
+        cx.settings.leave_acks == 0 || self.progress(cx).is_complete()
     }
 
     /// The acknowledgements so far, in words.

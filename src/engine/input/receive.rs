@@ -444,6 +444,9 @@ impl Engine {
         if statement.purpose != Purpose::Request || self.cx.reply.may_compare() {
             self.sync.on_statement(&mut self.cx, sender, statement);
         }
+        if let Some(coverage) = self.sync.take_coverage() {
+            self.readiness.on_coverage(&mut self.cx, &self.joining, sender.0, &coverage);
+        }
         if self.flush.is_some() {
             self.advance_leaving();
         }

@@ -71,7 +71,7 @@ pub(crate) fn set_own_stage(cx: &mut Context, stage: JoinStage) {
     });
     report_stage(cx, cx.me());
     if is_known {
-        cx.effects.push(Effect::Announce(cx.me()));
+        cx.effects.push(Effect::AnnounceStage);
     }
 }
 

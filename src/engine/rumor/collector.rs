@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
 use crate::engine::rumor::policy::Policy;
-use crate::model::{LifeId, MemberStatus};
+use crate::model::{JoinStage, LifeId, MemberStatus};
 use crate::time::Time;
 
 /// Maximum size of all waiting items in bytes. That holds a datagram of each of 870 owners, or
@@ -103,20 +103,26 @@ pub(super) struct Choice {
 }
 
 impl Choice {
-    /// The first fit member on the ring of this zone. This node if there is none, or if too many
-    /// have `failed`.
+    /// The first fit member on the ring of this zone, or else the oldest synced member. This node
+    /// if there is none, or if too many have `failed`.
     pub(super) fn choose(&mut self, cx: &Context, policy: &Policy, failed: &[LifeId]) -> LifeId {
         self.avoided.retain(|_, until| *until > cx.now);
         let way = policy.submission.as_ref().filter(|_| failed.len() < policy.failed_max);
         let (Some(way), Some(ring)) = (way, cx.members.local_ring()) else { return cx.me() };
-        let is_fit = |member: &Member| {
+        let untried =
+            ring.iter().filter(|life| !failed.contains(life) && !self.avoided.contains_key(life));
+        let usable = untried.filter_map(|life| cx.members.get(*life)).filter(|member| {
             member.claim.status == MemberStatus::Alive
                 && cx.outbox.routes.reaches(member.claim.address)
-                && (!way.needs_established || member.is_established(cx.now))
+        });
+        let is_fit = |member: &&Member| !way.needs_established || member.is_established(cx.now);
+        // No member of a new cluster is established. In a surge, its seeds fill groups themselves.
+        let oldest = || {
+            let synced = usable.clone().filter(|member| member.claim.stage == JoinStage::Synced);
+            let oldest = synced.min_by_key(|member| member.claim.life.generation);
+            oldest.filter(|_| !cx.pace.surge.is_high(cx.now))
         };
-        let mut untried =
-            ring.iter().filter(|life| !failed.contains(life) && !self.avoided.contains_key(life));
-        untried.find(|life| cx.members.get(**life).is_some_and(is_fit)).map_or(cx.me(), |l| *l)
+        usable.clone().find(is_fit).or_else(oldest).map_or(cx.me(), |member| member.claim.nonce)
     }
 
     /// Passes over a collector for a while.

@@ -1,4 +1,4 @@
-//! Groups: during a surge, the claims of many origins share one tree.
+//! Groups: during a surge or a cold start, the claims of many origins share one tree.
 //!
 //! 1. An origin submits its claims to the collector.
 //! 2. The collector sends full datagrams of claims down a tree.
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
+use crate::engine::members::member::ESTABLISHED_AFTER;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload};
@@ -17,7 +18,7 @@ use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{Kind, RUMOR_BYTES_MAX, RUMOR_HEAD_BYTES, rumor_room};
 use crate::engine::rumor::records::{self, RECORD_BYTES};
 use crate::engine::rumor::tree::{self, Branch};
-use crate::model::{Cause, ClaimRank, LifeId, RingRange, claim_rank};
+use crate::model::{Cause, Claim, ClaimRank, LifeId, RingRange, claim_rank};
 use crate::time::Time;
 use crate::wire::frame::{Frame, Group, kind};
 
@@ -189,8 +190,12 @@ impl GroupRumors {
             if is_news {
                 meters::note_claims(cx, 1);
             }
-            // In a surge, exchanges bring many claims first. The range still lacks them.
-            if is_news || cx.pace.surge.is_high(cx.now) {
+            // While many members join, exchanges bring claims first. The range still lacks them.
+            let is_young = |known: &Claim| cx.now.since(known.since) < ESTABLISHED_AFTER;
+            if is_news
+                || cx.members.claim(claim.0).is_some_and(is_young)
+                || cx.pace.surge.is_high(cx.now)
+            {
                 claims.push(claim);
             }
         }

@@ -118,6 +118,17 @@ impl Rumors {
         }
     }
 
+    /// Sends this node's new stage to all members. Members that start together become synced
+    /// together, and a tree for each of them would cost as many packets as their joins.
+    pub(super) fn announce_stage(&mut self, cx: &mut Context) {
+        let (peers, synced) = (cx.members.peer_count(), cx.members.synced_peers());
+        if peers >= cx.tuning.grouped_stage_peers && (1..peers).contains(&synced) {
+            self.groups.announce(cx, cx.me());
+        } else {
+            self.announce(cx, cx.me());
+        }
+    }
+
     /// Passes on a claim of a rumor that has waited for the proof of its address.
     pub(super) fn pass_on_claim(&mut self, cx: &mut Context, range: RingRange, life: LifeId) {
         claims::spread(cx, &mut self.hops, Branch::Local(range), &[life]);

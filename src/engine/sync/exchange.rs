@@ -24,6 +24,7 @@ use crate::engine::members::role::Relation;
 use crate::engine::membership::follow;
 use crate::engine::membership::inform;
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
+use crate::engine::sync::catch_up::Coverage;
 use crate::engine::sync::compare::Plan;
 use crate::engine::sync::{Sync, ranges, refused};
 use crate::engine::timers::Timer;
@@ -237,6 +238,9 @@ impl Sync {
             .is_none_or(|theirs| cx.members.fingerprints_with(&statement.rows).digest() == theirs);
         if statement.purpose == Purpose::Ack {
             return;
+        }
+        if relation == Relation::Member && !cx.store.is_synced() {
+            self.coverage = Coverage::of(cx, sender, &statement, is_explained);
         }
         let is_comparison = statement.digest.is_some() || statement.range.is_some();
         let is_outdated = cx.members.is_remote(sender)

@@ -8,6 +8,7 @@
 //! `CONTENT_ROWS`, `REFUSED`, `ORPHANS`.
 
 mod apply;
+pub(in crate::engine) mod catch_up;
 mod compare;
 mod content;
 mod exchange;
@@ -34,6 +35,7 @@ use crate::wire::frame::{
     Refused, Statement,
 };
 use crate::wire::segment::Segment;
+use catch_up::Coverage;
 use content::Contents;
 use exchange::Exchange;
 use gaps::Gaps;
@@ -53,6 +55,8 @@ pub(in crate::engine) struct Sync {
     contents: Contents,
     refusals: Refusals,
     offers: Offers,
+    /// What the last statement has shown to this unsynced node.
+    coverage: Option<Coverage>,
 }
 
 /// Lives that a packet was about. The sender gets their rows in one answer.
@@ -77,7 +81,13 @@ impl Sync {
             contents: Contents::new(cx),
             refusals: Refusals::default(),
             offers: Offers::default(),
+            coverage: None,
         }
+    }
+
+    /// Takes what the last statement has shown, if this node is joining.
+    pub(super) fn take_coverage(&mut self) -> Option<Coverage> {
+        self.coverage.take()
     }
 
     /// Applies a segment of a member. Returns whether more is held than before.

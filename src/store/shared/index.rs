@@ -77,6 +77,8 @@ pub(in crate::store) struct Index {
     bytes: usize,
     tombstone_bytes: usize,
     placeholders: usize,
+    /// The highest stamp that any version has had.
+    pub(super) stamp_max: u64,
     /// A tombstone was dropped before it expired.
     pub(super) has_trimmed: bool,
 }
@@ -132,6 +134,7 @@ impl Index {
             self.tombstone_bytes += size(&version);
             self.placeholders += usize::from(is_placeholder(&version));
         }
+        self.stamp_max = self.stamp_max.max(version.seq());
         self.bytes += size(&version);
         self.versions.insert(key, version);
         old

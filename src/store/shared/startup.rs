@@ -43,6 +43,11 @@ impl Store {
         self.shared.startup.has_restored.load(Ordering::Relaxed)
     }
 
+    /// The timestamp of the latest write or deletion that this node knows; 0 if there is none.
+    pub(crate) fn latest_shared_stamp(&self) -> u64 {
+        self.shared.index.read().stamp_max
+    }
+
     /// Whether subscriptions get no shared values yet. The caller holds the lock of the index.
     pub(in crate::store) fn is_hiding_shared(&self) -> bool {
         self.shared.startup.is_hiding.load(Ordering::Relaxed)

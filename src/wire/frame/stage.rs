@@ -67,18 +67,27 @@ pub struct BootstrapVote {
     pub search: Search,
     /// Number of present members that the sender knows, besides itself.
     pub peers: u64,
+    /// The highest timestamp among the sender's shared values; 0 if it has none.
+    pub stamp: u64,
+    /// The sender has counted all votes, and tells the receiver to bootstrap.
+    pub is_decision: bool,
 }
 
 impl BootstrapVote {
     pub(super) fn read(r: &mut Reader<'_>) -> Decoded<BootstrapVote> {
         let all = [Search::Expecting, Search::Waiting, Search::Exhausted, Search::TimedOut];
         let search = *all.get(usize::from(r.u8()?)).ok_or(Malformed)?;
-        Ok(BootstrapVote { search, peers: r.varint()? })
+        let peers = r.varint()?;
+        let (stamp, is_decision) =
+            if r.is_empty() { (0, false) } else { (r.varint()?, r.u8()? != 0) };
+        Ok(BootstrapVote { search, peers, stamp, is_decision })
     }
 
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.push(self.search as u8);
         out.put_varint(self.peers);
+        out.put_varint(self.stamp);
+        out.push(self.is_decision.into());
     }
 }
 

@@ -177,7 +177,12 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         (0..4usize, any::<u64>()).prop_map(|(at, peers)| {
             let search =
                 [Search::Expecting, Search::Waiting, Search::Exhausted, Search::TimedOut][at];
-            Frame::BootstrapVote(BootstrapVote { search, peers })
+            Frame::BootstrapVote(BootstrapVote {
+                search,
+                peers,
+                stamp: peers / 3,
+                is_decision: peers % 2 == 1,
+            })
         }),
         any::<(u64, u32)>().prop_map(|(salt, number)| Frame::Salt(Salt { salt, number })),
         (any::<(u64, u64)>(), record(), 0..3usize).prop_map(|((token, run_ms), record, step)| {

@@ -305,3 +305,23 @@ fn write_that_only_older_members_hold_gives_a_warning() {
         assert_eq!(warned.contains("no other member will keep"), is_older, "{leaves}: {warned}");
     }
 }
+
+/// The old workers leave at each point of the new worker's handshake with one of them.
+#[test]
+fn member_that_appears_during_a_flush_gets_the_last_write_or_the_leave_fails() {
+    let mut met = 0;
+    for step in 0..120 {
+        let mut world = settled(step.into(), 2, |_| ());
+        world.net.latency = Latency::exponential(MS, MS);
+        let new = world.start("new", &[0], |_| ());
+        world.run(MS / 8 * step);
+        let knows_new = |world: &World| world.nodes[1].store.members.by_id("new").is_some();
+        let knew = knows_new(&world);
+        share(&mut world, 1, "k", 5000);
+        // A worker that first hears of a node after its departure accepts nothing from it.
+        let (is_ok, has_write) = (leave(&mut world, &[0, 1]).0, stored(&world, new) == 1);
+        assert!(!is_ok || !knows_new(&world) || has_write, "seed {step}");
+        met += usize::from(!knew && has_write);
+    }
+    assert!(met > 0);
+}

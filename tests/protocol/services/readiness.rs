@@ -9,7 +9,7 @@ use cluster_gossip::model::event::kind;
 use cluster_gossip::store::members::owners::Choice;
 use gossip_sim::checks::shared::{read, write};
 use gossip_sim::run::{MS, SECOND, seeds};
-use gossip_sim::world::{Start, World};
+use gossip_sim::world::{Latency, Start, World};
 
 use crate::helpers::{address_of, deployment, noise, start_with, until_whole, warnings};
 
@@ -252,4 +252,86 @@ fn cold_start_needs_few_admissions_for_each_member() {
     assert!(world.run_until(3 * SECOND, MS, |w| (0..60).all(|node| is_synced(w, node))));
     let (admissions, connections) = (world.sum("joins_accepted"), world.sum("connects_accepted"));
     assert!(admissions <= 60 * 8 && connections <= 60, "{admissions} and {connections}");
+}
+
+/// A joining member of an older release publishes no version, and its record reads as synced.
+#[test]
+fn joining_member_of_an_older_release_makes_no_node_synced() {
+    for seed in seeds(3) {
+        let mut world = with_value(seed, &noise(0, 1_000_000));
+        world.net.bandwidth = 30e3;
+        let version = world.version.take();
+        let older = start_with(&mut world, &[]);
+        world.version = version;
+        let new = world.start("new", &[0, older], |_| ());
+        world.run(8 * SECOND);
+        assert_eq!(world.nodes[new].engine.digest(), world.nodes[older].engine.digest());
+        assert!(is_synced(&world, older) && !is_synced(&world, new));
+        until_synced_with_value(&mut world, &[new], 60 * SECOND);
+    }
+}
+
+/// Each member writes 100 expiring values a second, and all of them overwrite one key.
+fn join_while_all_members_write(seed: u64, members: usize, latency: Duration) {
+    let mut world = with_value(seed, b"on");
+    (1..members).for_each(|_| _ = start_with(&mut world, &["10.0.0.0:4000"]));
+    world.net.latency = Latency::exponential(latency, latency / 2);
+    world.run(10 * SECOND);
+    let mut written = 0;
+    let mut step = |world: &mut World| {
+        written += 1;
+        let node = written % members;
+        write(world, node, &format!("session/{written}"), Some((b"v", Some(SECOND)))).unwrap();
+        write(world, node, "contended", Some((b"v", None))).unwrap();
+        world.run(10 * MS / members as u32);
+    };
+    (0..120 * members).for_each(|_| step(&mut world));
+    let (new, start) = (start_with(&mut world, &["10.0.0.0:4000"]), world.now);
+    while !is_synced(&world, new) {
+        assert!(world.now.since(start) < 2 * SECOND, "{members} writers, {latency:?}");
+        step(&mut world);
+    }
+    println!("{members} writers, {latency:?}: synced after {:?}", world.now.since(start));
+    let values = read(&world, new);
+    assert!(values.contains_key("flag") && values.contains_key("contended"));
+}
+
+#[test]
+fn several_busy_writers_do_not_delay_a_join() {
+    let cases = [(3, MS), (3, 20 * MS), (6, 5 * MS), (12, MS)];
+    for (seed, (members, latency)) in seeds(4).into_iter().zip(cases) {
+        join_while_all_members_write(seed, members, latency);
+    }
+}
+
+/// Datagrams until 100 members that start together know each other as synced.
+fn datagrams_of_cold_start(seed: u64, seed_count: usize, is_grouped: bool) -> u64 {
+    let mut world = deployment(seed);
+    if !is_grouped {
+        world.tuning.grouped_stage_peers = usize::MAX;
+    }
+    world.dns.set("pods", (0..seed_count).map(address_of).collect());
+    for node in 0..100 {
+        start_with(&mut world, &["pods:4000"]);
+        world.run(MS * u32::from(node == 0));
+    }
+    let all = Choice { count: 100, tag: None, zones: false };
+    let is_ready = |world: &World| {
+        world.nodes.iter().all(|n| n.store.owners(b"k", &all).is_ok_and(|all| all.len() == 100))
+    };
+    assert!(world.run_until(10 * SECOND, 10 * MS, is_ready), "seed {seed}");
+    let (time, frames) = (world.seconds(), gossip_sim::checks::kinds(&world));
+    println!("seed {seed}: {} datagrams in {time} s; {frames}", world.traffic.datagrams);
+    world.traffic.datagrams
+}
+
+#[test]
+#[ignore = "slow"]
+fn members_that_start_together_share_their_announcements() {
+    for (seed, seed_count) in seeds(2).into_iter().zip([1, 100]) {
+        let [single, grouped] =
+            [false, true].map(|on| datagrams_of_cold_start(seed, seed_count, on));
+        // A tree for each member costs 100 * 99 datagrams, and as many acknowledgements.
+        assert!(grouped + 100 * 99 < single, "seed {seed}: {grouped} and {single}");
+    }
 }

@@ -94,6 +94,45 @@ fn no_start_order_of_old_disks_reverts_or_revives_a_value() {
 }
 
 #[test]
+fn nodes_that_start_together_never_read_an_outdated_file() {
+    for seed in seeds(6) {
+        let mut world = forgetful_world(seed);
+        let mut disks = disks_of_three_ages(&mut world);
+        disks.rotate_left(seed as usize % 3);
+        let seeds: Vec<String> = (3..6).map(|n| format!("10.0.0.{n}:4000")).collect();
+        world.net.loss = if seed < 3 { 0.0 } else { 0.1 };
+        for (n, disk) in disks.into_iter().enumerate() {
+            let start = Start { id: format!("r{n}"), seeds: seeds.clone(), ..Start::default() };
+            world.spawn_from_disk(start, disk, |_| ());
+            world.run(5 * MS);
+        }
+        let all_synced = |world: &World| {
+            let synced = (3..6).filter(|node| world.nodes[*node].store.is_synced());
+            let tables: Vec<String> = synced.map(|node| table(world, node)).collect();
+            assert!(
+                tables.iter().all(|t| t == "back=3 changed=3 kept=1"),
+                "seed {seed}: {tables:?}"
+            );
+            tables.len() == 3
+        };
+        assert!(world.run_until(10 * SECOND, MS, all_synced), "seed {seed}");
+    }
+}
+
+#[test]
+fn newer_file_replaces_outdated_values_without_waiting_for_a_turn() {
+    for seed in seeds(2) {
+        let mut world = forgetful_world(seed);
+        let [old, _, new] = disks_of_three_ages(&mut world);
+        (0..4).for_each(|_| _ = start(&mut world, old.clone()));
+        world.run(10 * SECOND);
+        start(&mut world, new);
+        world.run(500 * MS);
+        assert_all_read(&format!("seed {seed}"), &world, "back=3 changed=3 kept=1");
+    }
+}
+
+#[test]
 fn newcomer_without_a_file_is_synced_only_with_the_restored_values() {
     for seed in seeds(4) {
         let mut world = at_rest(seed, Network::default(), 1);

@@ -124,10 +124,12 @@ fn has_last_append(holder: &SimNode, writer: &SimNode) -> bool {
 }
 
 /// Checks a node whose leave has just succeeded, and returns the shared versions that it has handed
-/// off. A lone node hands off nothing. The receiver may have crashed since it acknowledged.
+/// off. A lone node hands off nothing, and members accept nothing from a banned node. The receiver
+/// may have crashed since it acknowledged.
 pub fn flushed(world: &World, node: usize) -> Result<Versions, String> {
     let node = &world.nodes[node];
-    if peers(world, node).next().is_none() || node.settings.leave_acks == 0 {
+    let is_banned = bans::at(node).iter().any(|ban| ban.id == node.id);
+    if peers(world, node).next().is_none() || is_banned || node.settings.leave_acks == 0 {
         return Ok(Versions::new());
     }
     let since = world.now.back(node.settings.leave_timeout);

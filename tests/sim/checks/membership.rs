@@ -215,10 +215,19 @@ pub fn departures(world: &World) -> Result<(), String> {
     let back = Bounds::of(world).back;
     let last_fault = touched.map(|n| n.disturbed + back).max().unwrap_or(START);
     let known_since = world.now.back(departure_known_within(world));
+    // In a reload, a new worker may learn of a node that never learns of that worker. Nobody can
+    // pass the departure on if all members that the node knew have stopped too.
+    let has_only_ended_peers = |node: &SimNode| {
+        let is_peer =
+            |n: &&SimNode| n.nonce != node.nonce && node.store.members.get(n.nonce).is_some();
+        let mut peers = world.nodes.iter().filter(is_peer).peekable();
+        peers.peek().is_some() && peers.all(|peer| !peer.takes_part())
+    };
     let is_judged = |n: &&SimNode| {
         n.settings.leave_acks > 0
             && n.store.leave_result() == Some(true)
             && n.ended.is_some_and(|at| at > last_fault && at < known_since)
+            && !has_only_ended_peers(n)
     };
     for subject in world.nodes.iter().filter(is_judged) {
         for observer in world.members().into_iter().filter(|n| !world.is_paused(*n)) {

@@ -52,5 +52,6 @@ pub fn tuning(seed: u64) -> Tuning {
         observers_served: draw(real.observers_served, 0..=1),
         shared_claims_members: draw(real.shared_claims_members, 0..=8),
         flat_peers: draw(real.flat_peers, 0..=8),
+        grouped_stage_peers: draw(real.grouped_stage_peers, 2..=6),
     }
 }

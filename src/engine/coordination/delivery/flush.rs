@@ -15,6 +15,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::collections::hash::HashSet;
 use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::coordination::delivery::{keepers, labels, proof};
@@ -105,6 +106,7 @@ impl Knowledge {
 /// A flush in progress.
 #[derive(Debug)]
 pub(crate) struct Flush {
+    began: Time,
     until: Time,
     repeat_at: Time,
     /// Sequence numbers of the entries that must outlive this node, ascending.
@@ -113,8 +115,6 @@ pub(crate) struct Flush {
     /// This node has republished everything that it knows.
     has_republished: bool,
     peers: Vec<Peer>,
-    /// Members that are not queried yet, and whether each is synced; the best last.
-    reserve: Vec<(bool, LifeId)>,
 }
 
 fn outlives_owner(entry: &Entry) -> bool {
@@ -144,13 +144,10 @@ impl Flush {
         let shared = cx.store.shared_size().0 > 0;
         let knows = Knowledge { shared, bans: !cx.members.banned.is_empty() };
         let seqs = collect(cx);
-        let peers = cx.members.others().filter(|(_, member)| may_hold(cx, member));
-        let mut reserve: Vec<_> = peers.map(|(life, m)| (knows.is_known_to(cx, m), life)).collect();
-        if seqs.is_empty() && reserve.iter().all(|(is_synced, _)| *is_synced) {
+        let lacks_state = |member: &Member| may_hold(cx, member) && !knows.is_known_to(cx, member);
+        if seqs.is_empty() && !cx.members.others().any(|(_, member)| lacks_state(member)) {
             return None;
         }
-        // Each node has another order, so that nodes that leave together use different peers.
-        reserve.sort_unstable_by_key(|(is_synced, life)| (*is_synced, life.0 ^ cx.me().0));
         // At exit other threads may still write. A newer version would leave a gap in place of an
         // entry, and a peer that holds the gap holds neither version.
         cx.pace.flood.hold(true);
@@ -159,7 +156,7 @@ impl Flush {
         let (until, peers) = (cx.now + cx.settings.leave_timeout, Vec::new());
         let has_republished = !knows.shared && !knows.bans;
         let mut flush =
-            Flush { until, repeat_at: cx.now, seqs, knows, has_republished, peers, reserve };
+            Flush { began: cx.now, until, repeat_at: cx.now, seqs, knows, has_republished, peers };
         flush.add_peers(cx);
         Some(flush)
     }
@@ -169,10 +166,18 @@ impl Flush {
         self.seqs.last().copied().unwrap_or(0)
     }
 
+    /// Adds members that have not been queried, also those that have joined during the flush.
     fn add_peers(&mut self, cx: &Context) {
-        let members = std::iter::from_fn(|| self.reserve.pop())
-            .filter(|(_, life)| cx.members.get(*life).is_some_and(|member| may_hold(cx, member)));
-        self.peers.extend(members.take(PEERS_MAX).map(|(is_synced, life)| Peer {
+        let queried: HashSet<LifeId> = self.peers.iter().map(|peer| peer.life).collect();
+        let new =
+            cx.members.others().filter(|(life, m)| may_hold(cx, m) && !queried.contains(life));
+        let mut new: Vec<_> = new.map(|(life, m)| (self.knows.is_known_to(cx, m), life)).collect();
+        // Each node has another order, so that nodes that leave together use different peers.
+        new.sort_unstable_by_key(|(is_synced, life)| (*is_synced, life.0 ^ cx.me().0));
+        if !new.is_empty() {
+            self.repeat_at = cx.now;
+        }
+        self.peers.extend(new.into_iter().rev().take(PEERS_MAX).map(|(is_synced, life)| Peer {
             life,
             answer: Answer::Pending,
             is_synced,
@@ -183,7 +188,6 @@ impl Flush {
             is_connecting: false,
             refused: None,
         }));
-        self.repeat_at = cx.now;
     }
 
     /// Handles the rows of a statement.
@@ -238,7 +242,7 @@ impl Flush {
     /// B can give it the values that A publishes.
     pub(crate) fn must_republish(&mut self, cx: &Context) -> bool {
         self.notice_departures(cx);
-        if !self.reserve.is_empty() && !self.peers.iter().any(|peer| peer.is_usable(cx)) {
+        if !self.peers.iter().any(|peer| peer.is_usable(cx)) {
             self.add_peers(cx);
         }
         let mut usable = self.peers.iter().filter(|peer| peer.is_usable(cx)).peekable();
@@ -273,11 +277,15 @@ impl Flush {
     }
 
     /// Repeats the queries when they are due, or ends the flush. Returns whether it has ended.
-    pub(crate) fn advance(&mut self, cx: &mut Context) -> bool {
+    /// `is_acknowledged`: the node waits for nothing else.
+    pub(crate) fn advance(&mut self, cx: &mut Context, is_acknowledged: bool) -> bool {
         let is_pending = self.peers.iter().any(|peer| peer.answer == Answer::Pending);
         let is_awaited = self.peers.iter().any(|peer| peer.is_awaited(cx));
         let is_needless = self.seqs.is_empty() || self.holders().any(|peer| self.is_safe_at(peer));
-        if !is_pending || is_needless && !is_awaited || self.until <= cx.now {
+        // In a reload all known peers leave too, and the new workers appear a moment later.
+        let is_validating = !cx.addresses.unproven.is_empty() && cx.now < self.began + SILENCE;
+        let may_meet_peer = (is_validating || !is_acknowledged) && !cx.is_exiting();
+        if !is_pending && !may_meet_peer || is_needless && !is_awaited || self.until <= cx.now {
             self.end(cx);
             return true;
         }

@@ -323,6 +323,11 @@ impl Carrier {
         let best = copies.iter().max_by_key(standing);
         let carried = best.and_then(|best| carried_rank(best, now));
         if carried < Some(rank(&winner)) {
+            // No successor would take its turn, and members serve the outdated value meanwhile.
+            let is_outdated = carried.is_some_and(|(stamp, ..)| stamp < winner.seq());
+            if is_outdated && cx.store.has_restored_shared() && !is_published(cx, &winner) {
+                return carry(cx, key, "this node's file has a newer version");
+            }
             // A review finds the versions whose carrier has departed.
             let is_urgent = was_urgent
                 || self.is_reviewing && orphaned.is_none()
@@ -382,10 +387,15 @@ fn carry(cx: &mut Context, key: &str, why: &str) {
 /// Whether a winner lacks a carrier only because its value expires. A joining node reads the same
 /// without it, so it need not wait. `carried`: the rank of the best present copy.
 fn is_plain_expiry(cx: &Context, winner: &Entry, carried: Option<Rank>) -> bool {
-    let is_published = |copy: &Entry| carried_rank(copy, cx.now) == Some(rank(winner));
     let is_same_write = |(stamp, writer, _): Rank| (stamp, writer, true) == rank(winner);
     // The carrier deletes its copy when the value expires there, which may be a little earlier.
     (winner.head().deleted || winner.head().expires <= cx.now + TURN)
         && carried.is_none_or(is_same_write)
-        && !cx.store.shared_copies(winner.key()).iter().any(is_published)
+        && !is_published(cx, winner)
+}
+
+/// Whether any member, present or departed, has a copy of this version.
+fn is_published(cx: &Context, version: &Entry) -> bool {
+    let copies = cx.store.shared_copies(version.key());
+    copies.iter().any(|copy| carried_rank(copy, cx.now) == Some(rank(version)))
 }

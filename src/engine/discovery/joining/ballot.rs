@@ -1,10 +1,12 @@
 //! How a group of unsynced members agrees to bootstrap a cluster.
 //!
-//! Each member reports the result of its own search to one *bootstrapper*: the oldest member with
-//! restored values, or else the oldest member. Only that one bootstraps, and the others then sync
-//! from it. It needs a recent vote from every present member, because members know different
-//! things. For example, A and B are each other's seeds, and only B has met the paused member C.
-//! B votes `Expecting`, so A waits until C answers or is declared dead.
+//! Each member reports the result of its own search to one *coordinator*: the oldest member with
+//! restored values, or else the oldest member. It needs a recent vote from every present member,
+//! because members know different things. For example, A and B are each other's seeds, and only B
+//! has met the paused member C. B votes `Expecting`, so A waits until C answers or is declared dead.
+//!
+//! The coordinator lets the member with the newest shared values bootstrap, and the others then
+//! sync from that member. So no application reads a value from an outdated file.
 
 use std::time::Duration;
 
@@ -31,11 +33,18 @@ pub(super) struct Ballot {
     sent: Option<(LifeId, BootstrapVote, Time)>,
     /// A vote differs from its predecessor, and has not been counted yet.
     has_news: bool,
+    /// The group's result, if the coordinator has told this node to bootstrap.
+    decision: Option<Search>,
 }
 
 impl Ballot {
     /// Records the vote of a member.
     pub(super) fn record(&mut self, now: Time, voter: LifeId, vote: BootstrapVote) {
+        if vote.is_decision {
+            let is_coordinator = self.sent.is_some_and(|(to, ..)| to == voter);
+            self.decision = is_coordinator.then_some(vote.search);
+            return;
+        }
         self.has_news |= self.votes.insert(voter, (vote, now)).is_none_or(|(old, _)| old != vote);
     }
 
@@ -43,29 +52,34 @@ impl Ballot {
     pub(super) fn may_have_changed(&self, cx: &Context) -> bool {
         let peers = cx.members.peer_count();
         let agrees = |(vote, _): &(BootstrapVote, Time)| vote.peers == peers as u64;
-        self.has_news && self.votes.len() >= peers && self.votes.values().all(agrees)
+        self.decision.is_some()
+            || self.has_news && self.votes.len() >= peers && self.votes.values().all(agrees)
     }
 
-    /// Votes, or counts the votes if this node is the bootstrapper. `search`: its own result.
+    /// Votes, or counts the votes if this node is the coordinator. `search`: its own result.
     pub(super) fn advance(&mut self, cx: &mut Context, search: Search) {
         debug_assert!(cx.members.synced_peers() == 0, "a group with a synced member does not vote");
+        if let Some(result) = self.decision.take().filter(|_| search != Search::Expecting) {
+            return bootstrap(cx, result);
+        }
         self.has_news = false;
         self.votes.retain(|voter, (_, at)| {
             cx.now < *at + VALID && cx.members.get(*voter).is_some_and(|m| m.is_present())
         });
-        let own = BootstrapVote { search, peers: cx.members.peer_count() as u64 };
+        let (peers, stamp) = (cx.members.peer_count() as u64, cx.store.latest_shared_stamp());
+        let own = BootstrapVote { search, peers, stamp, is_decision: false };
         let present = cx.members.iter().filter(|(_, m)| m.is_present());
         // The generation is the start time by the member's own clock, so all members agree on it.
         let first = present.min_by_key(|(life, m)| (m.claim.stage, m.claim.life.generation, *life));
-        let Some((bootstrapper, _)) = first else { return };
-        if self.sent.is_some_and(|(to, ..)| to != bootstrapper) {
+        let Some((coordinator, _)) = first else { return };
+        if self.sent.is_some_and(|(to, ..)| to != coordinator) {
             self.retract(cx);
         }
-        if bootstrapper == cx.me() {
+        if coordinator == cx.me() {
             self.count(cx, own);
         } else if self.sent.is_none_or(|(_, vote, at)| vote != own || at + REPEAT <= cx.now) {
-            send(cx, bootstrapper, own);
-            self.sent = Some((bootstrapper, own, cx.now));
+            send(cx, coordinator, own);
+            self.sent = Some((coordinator, own, cx.now));
         }
     }
 
@@ -84,11 +98,30 @@ impl Ballot {
             return;
         }
         // A voter that knows more members than this node may know one that is still waiting.
-        if votes().all(|vote| vote == BootstrapVote { search: Search::Exhausted, ..own }) {
-            founding::bootstrap(cx, "all seeds have answered, and none of them is synced");
+        let search = if votes().all(|v| v.search == Search::Exhausted && v.peers == own.peers) {
+            Search::Exhausted
         } else if votes().any(|vote| vote.search == Search::TimedOut) {
-            founding::bootstrap_after_timeout(cx);
+            Search::TimedOut
+        } else {
+            return;
+        };
+        match self.votes.iter().map(|(voter, (vote, _))| (vote.stamp, *voter)).max() {
+            // The next count repeats a lost decision.
+            Some((stamp, voter)) if stamp > own.stamp => {
+                send(cx, voter, BootstrapVote { search, is_decision: true, ..own })
+            }
+            _ => bootstrap(cx, search),
         }
+    }
+}
+
+fn bootstrap(cx: &mut Context, result: Search) {
+    match result {
+        Search::Exhausted => {
+            founding::bootstrap(cx, "all seeds have answered, and none of them is synced")
+        }
+        Search::TimedOut => founding::bootstrap_after_timeout(cx),
+        Search::Expecting | Search::Waiting => {}
     }
 }
 

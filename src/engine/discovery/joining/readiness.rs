@@ -12,6 +12,7 @@ use crate::engine::discovery::joining::join::Joining;
 use crate::engine::members::member::{ESTABLISHED_AFTER, Member};
 use crate::engine::membership::update;
 use crate::engine::sync::Sync;
+use crate::engine::sync::catch_up::{CatchUp, Coverage};
 use crate::engine::timers::Timer;
 use crate::model::keys::key;
 use crate::model::{JoinStage, LifeId, MemberStatus};
@@ -33,6 +34,7 @@ pub(crate) struct Readiness {
     next: Time,
     /// The vote on bootstrapping, while all present members are unsynced.
     ballot: Option<Ballot>,
+    catch_up: CatchUp,
 }
 
 impl Readiness {
@@ -48,8 +50,30 @@ impl Readiness {
         }
     }
 
+    /// Handles a comparison that has found differences.
+    pub(crate) fn on_coverage(
+        &mut self,
+        cx: &mut Context,
+        joining: &Joining,
+        peer: LifeId,
+        coverage: &Coverage,
+    ) {
+        if !cx.members.get(peer).is_some_and(|m| is_source(cx, m, legacy_cutoff(cx, joining))) {
+            return;
+        }
+        if cx.store.may_lack_shared(cx.now) {
+            self.catch_up = CatchUp::default();
+        } else if self.catch_up.add(coverage) {
+            update::become_synced(cx);
+        }
+    }
+
     /// Handles a changed claim: the last synced peer may be gone, or the first one has appeared.
-    pub(crate) fn on_members_changed(&mut self, cx: &mut Context) {
+    pub(crate) fn on_member_changed(&mut self, cx: &mut Context, life: LifeId) {
+        // A departed member's values move to members that may have been matched already.
+        if life == cx.me() || !cx.members.ring.contains(life) {
+            self.catch_up = CatchUp::default();
+        }
         if cx.store.is_synced() {
             self.ballot = None;
         } else if cx.members.synced_peers() == 0 {

@@ -1,0 +1,131 @@
+//! Detects that a joining node has caught up with a cluster whose members never stop writing.
+//!
+//! Digests are equal only if no write is in transit. This module needs less: for each member, one
+//! moment at which this node was not behind a synced peer. A *round* ends when every member has had
+//! such a moment.
+//!
+//! One round is not enough, because shared values move between members. For example, this node
+//! matches the entries of B. Then B overwrites a value of A, and A withdraws its copy. If this node
+//! now matches the entries of A, it has seen neither version. A second round brings that of B.
+
+use crate::collections::hash::HashSet;
+use crate::engine::context::Context;
+use crate::model::{LifeId, claim_rank};
+use crate::wire::frame::{DigestRow, Statement};
+
+/// An inclusive range of instance IDs.
+type Span = (LifeId, LifeId);
+
+const ALL: Span = (LifeId::NONE, LifeId::MAX);
+
+/// What one statement shows about a range of members.
+#[derive(Debug)]
+pub(crate) struct Coverage {
+    span: Span,
+    /// The members in that range about which the peer has newer information.
+    behind: Vec<LifeId>,
+}
+
+impl Coverage {
+    /// `None` if the statement has only some rows of its range. `is_explained`: its rows account
+    /// for the whole difference between the digests.
+    pub(super) fn of(
+        cx: &Context,
+        sender: LifeId,
+        statement: &Statement,
+        is_explained: bool,
+    ) -> Option<Coverage> {
+        let (rows, claim) = (&statement.rows, cx.members.claim(sender)?);
+        // With another incarnation, the sender may have had another stage.
+        let is_other =
+            |row: &DigestRow| row.nonce == sender && row.incarnation != claim.incarnation;
+        if !claim.status.is_present() || rows.iter().any(is_other) {
+            return None;
+        }
+        let span = statement.range.or(statement.digest.filter(|_| is_explained).map(|_| ALL))?;
+        let behind = rows.iter().filter(|row| is_behind(cx, row));
+        let mut behind: Vec<LifeId> = behind.map(|row| row.nonce).collect();
+        if statement.range.is_some() {
+            let listed: HashSet<LifeId> = rows.iter().map(|row| row.nonce).collect();
+            let present = cx.members.ring.iter().filter(|life| (span.0..=span.1).contains(*life));
+            behind.extend(present.filter(|life| !listed.contains(*life)));
+        }
+        Some(Coverage { span, behind })
+    }
+}
+
+fn is_behind(cx: &Context, row: &DigestRow) -> bool {
+    match cx.members.get(row.nonce).filter(|member| member.is_present()) {
+        Some(member) => {
+            !row.status.is_present()
+                || member.claim.rank() < claim_rank(row.incarnation, row.status)
+                || !member.log.held().covers(&row.held)
+        }
+        None => row.status.is_present(),
+    }
+}
+
+/// The progress of a joining node.
+#[derive(Debug)]
+pub(crate) struct CatchUp {
+    /// The instance IDs that have not been matched in this round.
+    pending: Vec<Span>,
+    is_second_round: bool,
+}
+
+impl Default for CatchUp {
+    fn default() -> CatchUp {
+        CatchUp { pending: vec![ALL], is_second_round: false }
+    }
+}
+
+impl CatchUp {
+    /// Adds the coverage of a synced peer. Returns whether this node has caught up.
+    pub(crate) fn add(&mut self, coverage: &Coverage) -> bool {
+        let Coverage { span: (from, to), behind } = coverage;
+        if coverage.span == ALL && behind.is_empty() {
+            return true; // all members at one moment, which is as good as equal digests
+        }
+        for (first, last) in std::mem::take(&mut self.pending) {
+            self.pending.extend((first < *from).then(|| (first, last.min(LifeId(from.0 - 1)))));
+            self.pending.extend((last > *to).then(|| (first.max(to.next()), last)));
+            let overlap = first.max(*from)..=last.min(*to);
+            self.pending
+                .extend(behind.iter().filter(|at| overlap.contains(at)).map(|at| (*at, *at)));
+        }
+        // A faulty peer could otherwise multiply the list by repeating rows.
+        self.pending.sort_unstable();
+        self.pending.dedup();
+        if !self.pending.is_empty() {
+            return false;
+        }
+        self.pending.push(ALL);
+        std::mem::replace(&mut self.is_second_round, true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn coverage(from: u64, to: u64, behind: &[u64]) -> Coverage {
+        let behind = behind.iter().copied().map(LifeId).collect();
+        Coverage { span: (LifeId(from), LifeId(to)), behind }
+    }
+
+    #[test]
+    fn each_member_must_match_once_in_each_of_two_rounds() {
+        let mut progress = CatchUp::default();
+        let behind = [&[1, 2][..], &[2], &[2, 3], &[1], &[3], &[3, 1], &[1]];
+        let results = behind.map(|behind| progress.add(&coverage(0, u64::MAX, behind)));
+        assert_eq!(results, [false, false, false, false, false, false, true]);
+    }
+
+    #[test]
+    fn lost_part_of_a_table_keeps_the_round_open() {
+        let mut progress = CatchUp { is_second_round: true, ..CatchUp::default() };
+        assert!(!progress.add(&coverage(0, 9, &[])));
+        assert!(!progress.add(&coverage(11, u64::MAX, &[])));
+        assert!(progress.add(&coverage(5, 10, &[7])));
+    }
+}
