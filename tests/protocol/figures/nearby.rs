@@ -13,19 +13,29 @@ const MEMBERS: usize = 20;
 /// Time from the start of one process to that of the next.
 const APART: Duration = Duration::from_millis(10);
 
-fn on_one_network(seed: u64, n: usize) -> (World, Duration) {
+/// The times until the nodes list each other, and until they are synced. A new cluster bootstraps
+/// only when each node has finished its search for an existing cluster.
+fn until_found_and_synced(world: &mut World, nodes: &[usize]) -> [Duration; 2] {
+    let start = world.now;
+    let lists_all = |world: &World, n: usize| world.nodes[n].store.members.present() == nodes.len();
+    world.run_until(30 * SECOND, 5 * MS, |world| nodes.iter().all(|n| lists_all(world, *n)));
+    let found = world.now.since(start);
+    [found, found + until_one(world, nodes, 30 * SECOND)]
+}
+
+fn on_one_network(seed: u64, n: usize) -> (World, [Duration; 2]) {
     let mut world = new_world(seed, Network::default());
     let start = |_| {
         world.run(APART);
         on_lan(&mut world, |_| ())
     };
     let nodes: Vec<usize> = (0..n).map(start).collect();
-    let time = until_one(&mut world, &nodes, 30 * SECOND);
+    let time = until_found_and_synced(&mut world, &nodes);
     (world, time)
 }
 
 /// The process with the unchanged address starts last.
-fn restarted(seed: u64) -> (World, Duration) {
+fn restarted(seed: u64) -> (World, [Duration; 2]) {
     let mut world = new_world(seed, Network::default());
     let old = ended_cluster(&mut world, seed, MEMBERS);
     let start = |former: &usize| {
@@ -33,7 +43,7 @@ fn restarted(seed: u64) -> (World, Duration) {
         restart(&mut world, *former, Some(former) == old.last())
     };
     let nodes: Vec<usize> = old.iter().map(start).collect();
-    let time = until_one(&mut world, &nodes, 30 * SECOND);
+    let time = until_found_and_synced(&mut world, &nodes);
     (world, time)
 }
 
@@ -49,8 +59,12 @@ fn idle_bytes(mut world: World) -> f64 {
 #[ignore = "slow"]
 fn twenty_nodes_find_each_other_without_a_seed_soon() {
     figures::check(9, |seed, figures| {
-        figures.below("by beacons", on_one_network(seed, MEMBERS).1, 1000 * MS);
-        figures.below("by state files", restarted(seed).1, 1000 * MS);
+        let [found, synced] = on_one_network(seed, MEMBERS).1;
+        figures.below("found by beacons", found, SECOND);
+        figures.below("synced by beacons", synced, 2 * SECOND);
+        let [found, synced] = restarted(seed).1;
+        figures.below("found by state files", found, SECOND);
+        figures.below("synced by state files", synced, 2 * SECOND);
     });
 }
 
