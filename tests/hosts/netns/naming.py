@@ -135,7 +135,7 @@ def srv_records() -> Lab:
         third = lab.open(3, seeds="dnssrvnoa+alias.test")
         with lab.step("both find the member"):
             lab.whole()
-            assert not any(peer.texts("warning", "cannot resolve") for peer in (second, third))
+            assert not any(peer.texts("warning", "be resolved") for peer in (second, third))
         with lab.step("a name without records is named"):
             wrong = lab.open(3, "wrong", bind=":0", seeds="dnssrv+pod-1.shop.test")
             until("a warning", lambda: wrong.texts("warning", "has no SRV records"))

@@ -131,7 +131,7 @@ def lan_in_vain() -> Lab:
 
 def restart_by_state_file() -> Lab:
     """All processes are killed. The seed stays away, and only one host keeps its address."""
-    with Lab("statefile", 6) as lab, tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory() as directory, Lab("statefile", 6) as lab:
         files = {host: pathlib.Path(directory, f"state{host}") for host in lab.hosts}
         lab.settings["seeds"] = f"{lab.address(1)}:{PORT}"
         peers = [lab.open(host, state_file=files[host]) for host in lab.hosts]

@@ -249,7 +249,7 @@ def udp_blocked():
             until("a warning on the other side too", lambda: there.texts("warning", says, since))
         with lab.step("a newcomer with it as seed gets a warning that UDP is blocked"):
             newcomer = lab.open(6, seeds=f"{lab.address(4)}:{PORT}")
-            until("a warning", lambda: newcomer.texts("warning", "or UDP is blocked"))
+            until("a warning", lambda: newcomer.texts("warning", ": UDP is blocked"))
         with lab.step("it is dead as stalled, not sooner than a stopped process would be"):
             first, last = lab.all_hold("dead", there.id, others)
             died = min(peer.told("dead", there.id, since)[0]["at"] for peer in others) - since
@@ -574,7 +574,7 @@ def names():
         answers("seeds.example")
         first = [lab.open(host) for host in (1, 2, 3)]
         with lab.step("a name that does not exist: the node says so, and goes on trying"):
-            says = f"cannot resolve seeds.example:{PORT}"
+            says = f"seeds.example:{PORT} cannot be resolved"
             until("it says so", lambda: all(peer.texts("log", says) for peer in first))
             assert all(peer.ask("state") == "starting" for peer in first)
         with lab.step("the name gets an answer: they find each other"):

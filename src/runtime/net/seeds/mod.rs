@@ -153,7 +153,7 @@ async fn list_of(seed: &str, source: &SeedSource) -> Outcome<List> {
         }
         SeedSource::Srv { name, ports } => {
             let list = RECORDS.join(name, srv::look_up).ended().await;
-            let mut list = list.map_err(|why| format!("cannot resolve {seed}: {why}"))?;
+            let mut list = list.map_err(|why| format!("{seed} cannot be resolved: {why}"))?;
             list.hosts.iter_mut().for_each(|h| h.host.ports = ports.or(h.host.ports));
             Ok(list)
         }

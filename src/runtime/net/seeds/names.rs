@@ -76,7 +76,7 @@ impl Names {
                 (Some(text), _) => match self.0.get(text) {
                     Some(name) => (name.job.as_ref().and_then(Job::outcome))
                         .unwrap_or_else(|| Ok(name.former.clone()))
-                        .map_err(|why| format!("cannot resolve {text}: {why}")),
+                        .map_err(|why| format!("{text} cannot be resolved: {why}")),
                     None => {
                         Err(format!("{text} is skipped: a list can have at most {NAMES_MAX} names"))
                     }
