@@ -261,7 +261,7 @@ fn keep_route(cx: &mut Context, (life, advertised): Place) {
 
 /// Checks the table, and that the timer runs while records wait.
 pub(crate) fn check_invariants(cx: &Context) -> Result<(), String> {
-    if cx.addresses.unproven.len() > 0 && cx.timers.get(Timer::Unproven) == Time::NEVER {
+    if !cx.addresses.unproven.is_empty() && cx.timers.get(Timer::Unproven) == Time::NEVER {
         return Err("unproven records wait without a timer".to_owned());
     }
     cx.addresses.unproven.check_invariants()
