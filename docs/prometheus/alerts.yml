@@ -34,6 +34,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "a member of {{ $labels.job }} is banned: its entries are hidden"
+      - alert: GossipNoLeader
+        expr: cluster_gossip_elections_without_leader > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} campaigns in an election that has no leader"
       - alert: GossipPathBlocked
         expr: cluster_gossip_path_faults > 0
         for: 5m

@@ -416,6 +416,14 @@ settings! {
         67 shared_file: String = "", Text(parse::path) in "path of a file", Fixed;
     }
 
+    "Leader election" {
+        /// How long a voter in an election with an automatic quorum can be dead before this node
+        /// assumes that it has terminated. With 0, it never does, and nobody leads if most voters
+        /// vanish without leaving. Any other value restores a leader in that case, but a network
+        /// partition that lasts longer has a leader on each side.
+        69 voter_timeout: Duration = "0ms", Time in "0ms..24h", Live;
+    }
+
     "Split-brain resolver" {
         /// Key of the entry that a member sets to apply for the roster (the split-brain resolver).
         /// The roster lists the members that keep running after a network partition. The

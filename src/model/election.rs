@@ -56,6 +56,11 @@ impl LeaderOptions {
         self.quorum == LeaderOptions::QUORUM_AUTO
     }
 
+    /// The quorum in entries and frames, where the automatic quorum is 2^32 - 1.
+    pub(crate) fn wire_quorum(&self) -> u32 {
+        u32::try_from(self.quorum).unwrap_or(u32::MAX)
+    }
+
     /// Time after which a silent leader is replaced: 500 ms to 60 s, in whole milliseconds.
     pub fn lease(mut self, lease: Duration) -> LeaderOptions {
         self.lease = lease;

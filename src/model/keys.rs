@@ -75,6 +75,15 @@ pub const SHARED_PREFIX: &str = "cluster:=";
 /// The prefix of the keys of candidates.
 pub const LEAD_PREFIX: &str = "cluster:lead/";
 
+/// The prefix of the keys of members that hold a voter configuration. It is as long as
+/// [`LEAD_PREFIX`], so that every election name fits.
+pub const VOTER_PREFIX: &str = "cluster:poll/";
+
+/// The key of the members that hold the voter configuration of an election.
+pub fn voter_key(name: &str) -> String {
+    [VOTER_PREFIX, name].concat()
+}
+
 /// The key of the entry that carries a shared value.
 pub fn shared_key(key: &str) -> String {
     [SHARED_PREFIX, key].concat()
@@ -109,7 +118,7 @@ pub fn check_election(name: &str) -> Result<()> {
 
 /// Whether this key carries a shared value or a candidacy. These have limits of their own.
 pub fn is_of_service(key: &str) -> bool {
-    key.starts_with(SHARED_PREFIX) || key.starts_with(LEAD_PREFIX)
+    key.starts_with(SHARED_PREFIX) || key.starts_with(LEAD_PREFIX) || key.starts_with(VOTER_PREFIX)
 }
 
 /// Whether the library writes this key. Such keys do not count against the host's limits.

@@ -22,6 +22,7 @@ mod ring_range;
 mod sealing;
 mod stage;
 mod status;
+mod voters;
 
 pub use ban::{Ban, BanOptions};
 pub use claim::{Claim, ClaimRef};
@@ -40,3 +41,4 @@ pub use ring_range::RingRange;
 pub use sealing::{KEYS_MAX, KeyIds, SealMode, Sealing};
 pub use stage::JoinStage;
 pub use status::{Cause, MemberStatus, NodeState};
+pub use voters::{VOTERS_MAX, Voters, VotersVersion};

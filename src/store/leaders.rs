@@ -143,6 +143,18 @@ pub struct Candidate {
     pub options: LeaderOptions,
     /// The term in which it leads; 0 if it does not.
     pub term: u64,
+    /// What it reports about other leaders.
+    pub rivalry: Rivalry,
+}
+
+/// The fields of a candidacy that resolve a split brain in an election without a quorum.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Rivalry {
+    /// Number of candidates on the side of a leader that sees another leader, and otherwise 0.
+    /// `None` with a quorum, and from older releases.
+    pub side: Option<u32>,
+    /// A term that the leader must exceed.
+    pub highest_term: u64,
 }
 
 impl Candidate {
@@ -162,14 +174,28 @@ impl Store {
     fn candidate(&self, view: &EntryView) -> Option<Candidate> {
         let read = proto::Candidacy::decode(view.entry.value()).ok()?;
         let lease = Duration::from_millis(read.lease_ms.into());
-        let options = LeaderOptions::new().quorum(read.quorum as usize).lease(lease);
+        let options = match read.quorum {
+            u32::MAX => LeaderOptions::new().auto_quorum().lease(lease),
+            quorum => LeaderOptions::new().quorum(quorum as usize).lease(lease),
+        };
+        let rivalry = Rivalry { side: read.side, highest_term: read.highest_term };
         let member = self.members.get(view.entry.head().life.nonce)?;
-        (read.term < COUNTER_LIMIT).then_some(Candidate { member, options, term: read.term })
+        (read.term < COUNTER_LIMIT).then_some(Candidate {
+            member,
+            options,
+            term: read.term,
+            rivalry,
+        })
     }
 
     /// The present candidates under a name, ordered by member id.
     pub fn candidates(&self, now: Time, name: &str) -> Vec<Candidate> {
-        let entries = self.get(now, None, &lead_key(name), false);
+        self.candidacies(now, &lead_key(name), false)
+    }
+
+    /// Decodes the entries under a candidate key or a voter key.
+    pub(crate) fn candidacies(&self, now: Time, key: &str, with_departed: bool) -> Vec<Candidate> {
+        let entries = self.get(now, None, key, with_departed);
         entries.iter().filter_map(|view| self.candidate(view)).collect()
     }
 
@@ -202,13 +228,14 @@ impl Store {
     pub(crate) fn publish_candidacy(
         &self,
         now: Time,
-        name: &str,
+        key: &str,
         options: LeaderOptions,
-        term: u64,
+        (term, rivalry): (u64, Rivalry),
     ) -> Result<u64> {
-        let (quorum, lease_ms) = (options.quorum as u32, options.lease.as_millis() as u32);
-        let value = proto::Candidacy { quorum, lease_ms, term }.encode_to_vec();
-        self.set_reserved(now, &lead_key(name), SetRequest::if_changed(TYPE_URL, &value))
+        let Rivalry { side, highest_term } = rivalry;
+        let (quorum, lease_ms) = (options.wire_quorum(), options.lease.as_millis() as u32);
+        let value = proto::Candidacy { quorum, lease_ms, term, side, highest_term }.encode_to_vec();
+        self.set_reserved(now, key, SetRequest::if_changed(TYPE_URL, &value))
     }
 
     /// Tracks a seat until [`Store::end_seat`].

@@ -6,7 +6,7 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use crate::model::keys::{LEAD_PREFIX, RESERVED_PREFIX, SHARED_PREFIX, key};
+use crate::model::keys::{LEAD_PREFIX, RESERVED_PREFIX, SHARED_PREFIX, VOTER_PREFIX, key};
 
 /// Kinds of change, one bit each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,9 +38,10 @@ enum Keys {
 }
 
 /// The reserved keys that services follow.
-const KEYS: [(Keys, News); 5] = [
+const KEYS: [(Keys, News); 6] = [
     (Keys::Prefix(SHARED_PREFIX), News::SHARED),
     (Keys::Prefix(LEAD_PREFIX), News::CANDIDATES),
+    (Keys::Prefix(VOTER_PREFIX), News::CANDIDATES),
     (Keys::Exact(key::BANNED), News::BANS),
     (Keys::Exact(key::ROSTER), News::ROSTER),
     (Keys::Exact(key::VOTE), News::ROSTER),

@@ -23,6 +23,7 @@ FAULTS = {
     "GossipNodeNotJoined": ('state{state="starting"}', "1+0x20"),
     "GossipMemberLost": ("members_lost_total", "0x15 1x5"),
     "GossipMemberBanned": ('members{status="banned"}', "1+0x20"),
+    "GossipNoLeader": ("elections_without_leader", "1+0x20"),
     "GossipPathBlocked": ("path_faults", "1+0x20"),
     "GossipNotSealed": ("keys_unenforced", "1+0x20"),
     "GossipMembersFlap": ("refutations_total", "0+1x20"),

@@ -246,6 +246,7 @@ impl Engine {
         if reached != Reached::Other || !cx.sealer.is_on() || !cx.silence.is_young() {
             self.detector.on_connected(cx, to, reached);
         }
+        self.leases.on_connected(cx, to, reached);
         self.joining.seeds.on_connected(cx, to, reached);
         // A proxy may close a connection although the member runs.
         if let Some(leaving) = &mut self.leaving

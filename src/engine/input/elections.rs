@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::engine::Engine;
 use crate::error::{Error, Result};
-use crate::model::{Clocks, LeaderOptions};
+use crate::model::{Clocks, LeaderOptions, Voters};
 use crate::store::leaders::Seat;
 use crate::time::Time;
 
@@ -47,6 +47,11 @@ impl Engine {
         self.begin(now);
         self.leases.remove(&mut self.cx, seat, why);
         self.finish();
+    }
+
+    /// This node's voter configuration in an election in which it has campaigned.
+    pub fn voters(&self, name: &str) -> Option<&Voters> {
+        self.leases.voters(name)
     }
 
     /// Why this node does not lead under a name.

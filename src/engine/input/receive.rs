@@ -368,6 +368,8 @@ impl Engine {
             Frame::Readable(readable) => self.handle_readable(life, &readable),
             Frame::Lease(lease) => self.leases.on_lease(cx, life, &lease),
             Frame::LeaseAnswer(answer) => self.leases.on_answer(cx, life, &answer),
+            Frame::VotedLease(lease) => self.leases.on_voted_lease(cx, life, &lease),
+            Frame::Voters(update) => self.leases.on_voters(cx, life, &update),
             Frame::BootstrapVote(vote) => self.readiness.on_vote(cx, life, vote),
             Frame::Compressed(_)
             | Frame::Padding(_)

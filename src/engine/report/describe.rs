@@ -384,6 +384,12 @@ impl Engine {
                 "Paths to live members on which UDP or TCP is blocked",
                 self.path_faults.count(cx.now),
             ),
+            gauge("elections_led", "Elections that this node leads", self.leases.count_led()),
+            gauge(
+                "elections_without_leader",
+                "Elections in which this node campaigns and knows no leader",
+                self.leases.count_vacant(cx),
+            ),
             gauge("datagram_limit", "Maximum size of a datagram in bytes", cx.outbox.limit()),
             gauge(
                 "paths_narrow",

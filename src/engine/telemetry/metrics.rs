@@ -133,6 +133,8 @@ counters! {
         members_lost: "Members that died or restarted without leaving, as detected by any member",
         members_banned: "Bans that hid a member on this node",
         terms_begun: "Terms in which this node became leader",
+        terms_bootstrapped: "Terms won with an automatic quorum but without a voter majority: in a \
+                             new election, or after most voters had terminated",
         terms_lost: "Terms that ended without a resignation",
         shared_inherited: "Shared values that this node republished after their holder departed",
         shared_dropped: "Shared values dropped: malformed, or far beyond max_shared_size",

@@ -18,6 +18,7 @@ mod stage;
 mod statement;
 #[cfg(test)]
 mod tests;
+mod voters;
 mod vouch;
 
 pub use content::{Buckets, ContentQuery, ContentRow, ContentRows};
@@ -32,6 +33,7 @@ pub use refused::Refused;
 pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
 pub use stage::{BootstrapVote, Search};
 pub use statement::{DigestRow, Purpose, Statement};
+pub use voters::{VotedLease, VotersStep, VotersUpdate};
 pub use vouch::{SideQuery, Vouch, VouchQuery};
 
 use super::codec::{Decoded, Malformed, Put, Reader};
@@ -114,6 +116,8 @@ frames! {
     44 COPY "copy" "Settles which of two processes with one life stays.",
     45 LEASE "lease" "A candidate requests a lease, renews it, or gives it back.",
     46 LEASE_ANSWER "lease_answer" "Answers a `LEASE`.",
+    49 VOTED_LEASE "voted_lease" "A `LEASE` with the voter configuration of an automatic quorum.",
+    50 VOTERS "voters" "Exchanges the voter configuration of an election.",
     51 BOOTSTRAP_VOTE "bootstrap_vote" "An unsynced member states whether its group may bootstrap.",
 }
 
@@ -210,6 +214,10 @@ pub enum Frame<'a> {
     Lease(Lease),
     /// See [`kind::LEASE_ANSWER`].
     LeaseAnswer(LeaseAnswer),
+    /// See [`kind::VOTED_LEASE`].
+    VotedLease(Box<VotedLease>),
+    /// See [`kind::VOTERS`].
+    Voters(Box<VotersUpdate>),
     /// See [`kind::BOOTSTRAP_VOTE`].
     BootstrapVote(BootstrapVote),
     /// A frame of a later version.
@@ -272,6 +280,8 @@ impl<'a> Frame<'a> {
             kind::COPY => Frame::Copy(CopyStep::read(r)?),
             kind::LEASE => Frame::Lease(Lease::read(r)?),
             kind::LEASE_ANSWER => Frame::LeaseAnswer(LeaseAnswer::read(r)?),
+            kind::VOTED_LEASE => Frame::VotedLease(Box::new(VotedLease::read(r)?)),
+            kind::VOTERS => Frame::Voters(Box::new(VotersUpdate::read(r)?)),
             kind::BOOTSTRAP_VOTE => Frame::BootstrapVote(BootstrapVote::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
@@ -324,6 +334,8 @@ impl<'a> Frame<'a> {
             Frame::Copy(_) => kind::COPY,
             Frame::Lease(_) => kind::LEASE,
             Frame::LeaseAnswer(_) => kind::LEASE_ANSWER,
+            Frame::VotedLease(_) => kind::VOTED_LEASE,
+            Frame::Voters(_) => kind::VOTERS,
             Frame::BootstrapVote(_) => kind::BOOTSTRAP_VOTE,
             Frame::Unknown(kind) => *kind,
         }
@@ -392,6 +404,8 @@ impl<'a> Frame<'a> {
             Frame::Copy(step) => step.put(&mut out),
             Frame::Lease(lease) => lease.put(&mut out),
             Frame::LeaseAnswer(answer) => answer.put(&mut out),
+            Frame::VotedLease(lease) => lease.put(&mut out),
+            Frame::Voters(update) => update.put(&mut out),
             Frame::BootstrapVote(vote) => vote.put(&mut out),
             Frame::Withholding => out.push(0), // flags of later versions
             Frame::Unknown(_) => {}

@@ -7,6 +7,7 @@ use super::record::read_status;
 use super::*;
 use crate::model::{
     Cause, Held, INTERVALS_MAX, JoinStage, LifeId, MemberStatus, RingRange, SealMode, Sealing,
+    VOTERS_MAX, Voters, VotersVersion,
 };
 use crate::wire::segment::{SegmentBuilder, WireEntry};
 
@@ -154,6 +155,32 @@ fn lease_frame() -> impl Strategy<Value = Frame<'static>> {
     )
 }
 
+fn voters_frame() -> impl Strategy<Value = Frame<'static>> {
+    let set = || proptest::collection::btree_set(any::<u64>().prop_map(LifeId), 0..=VOTERS_MAX);
+    (lease_frame(), set(), set(), 0..COUNTER_LIMIT).prop_map(|(frame, current, next, term)| {
+        let voters = current.first().map_or_else(Voters::default, |leader| Voters {
+            version: VotersVersion { term, leader: *leader, changes: term / 2 },
+            current: current.iter().copied().collect(),
+            next: next.into_iter().collect(),
+        });
+        match frame {
+            Frame::Lease(lease) => Frame::VotedLease(Box::new(VotedLease { lease, voters })),
+            _ => {
+                let steps = [VotersStep::Query, VotersStep::Reply, VotersStep::Retire];
+                let (name, step) = ("cron".to_owned(), steps[term as usize % 3]);
+                Frame::Voters(Box::new(VotersUpdate { name, step, voters, terminated: !term }))
+            }
+        }
+    })
+}
+
+#[test]
+fn duplicate_voter_is_malformed() {
+    let voters = Voters { current: vec![LifeId(1), LifeId(2), LifeId(1)], ..Voters::default() };
+    let update = VotersUpdate { name: "a".into(), step: VotersStep::Query, voters, terminated: 0 };
+    assert!(Frame::decode(kind::VOTERS, &Frame::Voters(Box::new(update)).encode()).is_err());
+}
+
 fn frame() -> impl Strategy<Value = Frame<'static>> {
     // Leaked: a frame borrows from its packet, and strategies give owned values.
     let segment = Segment::decode(segment().leak()).unwrap();
@@ -174,6 +201,7 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         vec(record(), 0..5).prop_map(Frame::Orphans),
         any::<u64>().prop_map(Frame::ReadableQuery),
         lease_frame(),
+        voters_frame(),
         (0..4usize, any::<u64>()).prop_map(|(at, peers)| {
             let search =
                 [Search::Expecting, Search::Waiting, Search::Exhausted, Search::TimedOut][at];

@@ -86,7 +86,7 @@ pub struct Ballot {
 /// The value under cluster:lead/NAME: the member is a candidate under that name.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Candidacy {
-    /// Number of candidates that must grant a lease. 0: there is no vote.
+    /// Number of candidates that must grant a lease. 0: there is no vote. 2^32 - 1: automatic.
     #[prost(uint32, tag = "1")]
     pub quorum: u32,
     /// The lease in milliseconds.
@@ -95,4 +95,10 @@ pub struct Candidacy {
     /// The term in which the member leads. 0: it does not.
     #[prost(uint64, tag = "3")]
     pub term: u64,
+    /// Without a quorum: the number of candidates on the side of a leader that sees another leader.
+    #[prost(uint32, optional, tag = "4")]
+    pub side: ::core::option::Option<u32>,
+    /// Without a quorum: a term that the leader must exceed.
+    #[prost(uint64, tag = "5")]
+    pub highest_term: u64,
 }

@@ -1,40 +1,85 @@
-//! An election without a quorum: a candidate claims a term if it sees no leader, and the highest
-//! term stays.
+//! An election without a quorum: a candidate claims a term if it sees no leader.
+//!
+//! When two leaders meet, each publishes how many candidates were on its side, and the leader of
+//! the larger side stays. So if A leads B and C, and C elects itself during a short partition, A
+//! stays. A then starts a term above C's, because a database may have seen C's fencing token.
+//! All times are those of the steady clock.
 
+use std::time::Duration;
+
+use super::field::Field;
+use super::office::{Numbers, Office};
 use crate::engine::context::Context;
-use crate::engine::coordination::leases::field::Field;
-use crate::engine::coordination::leases::office::{Numbers, Office};
-use crate::store::leaders::leader_of;
+use crate::store::leaders::{Candidate, leader_of};
 use crate::time::Time;
 
-/// This node's part in it. All times are those of the steady clock.
+/// How long the candidate count must be stable to be the size of a side. When a partition heals,
+/// members return within a few round trips of each other, but possibly ahead of their leader.
+const SETTLE_TIME: Duration = Duration::from_secs(1);
+
+/// The number of alive candidates, ignoring the latest burst of changes.
+#[derive(Debug, Default)]
+struct Side {
+    settled: usize,
+    latest: usize,
+    changed_at: Time,
+}
+
+impl Side {
+    fn note(&mut self, now: Time, count: usize) {
+        if self.changed_at + SETTLE_TIME <= now {
+            self.settled = self.latest;
+        }
+        if count != self.latest {
+            (self.latest, self.changed_at) = (count, now);
+        }
+    }
+}
+
+/// This node's part in the election.
 #[derive(Debug, Default)]
 pub(super) struct Claim {
     highest: u64,
     /// Since when nobody leads.
     vacant_since: Option<Time>,
+    side: Side,
+    /// Since when this leader has seen another.
+    contested_since: Option<Time>,
+    /// After a pause, this node must learn of a successor before it claims again.
+    quiet_until: Time,
 }
 
 impl Claim {
+    /// Remembers the highest term, also between two candidacies.
+    pub(super) fn observe(&mut self, field: &Field) {
+        let terms = field.others.iter().map(|other| other.term.max(other.rivalry.highest_term));
+        self.highest = terms.fold(self.highest, u64::max);
+        if leader_of(&field.others).is_some() {
+            self.vacant_since = None;
+        }
+    }
+
     /// Takes all steps that are possible now. Returns the time of the next one.
     pub(super) fn step(
         &mut self,
         cx: &mut Context,
-        (office, numbers): (&mut Office, &mut Numbers),
-        field: &Field<'_>,
+        field: &Field,
+        office: &mut Office,
+        numbers: &mut Numbers,
     ) -> Time {
         debug_assert_eq!(office.options.quorum, 0, "only an election without a quorum has claims");
-        let (now, rival) = (cx.clocks.steady, leader_of(&field.others));
-        self.highest = self.highest.max(rival.map_or(0, |rival| rival.term));
+        let now = cx.clocks.steady;
+        let leader = leader_of(&field.others);
         if let Some(tenure) = office.tenure {
+            self.side.note(now, field.alive());
             if tenure.until <= now {
                 office.lose(cx, "its process was paused for longer than the lease");
-                // It must learn of a successor before it claims again.
-                office.quiet_until = now + office.options.lease;
-            } else if let Some(rival) =
-                rival.filter(|r| (r.term, r.life()) > (tenure.term, cx.me()))
-            {
-                office.lose(cx, &format!("member {} has a higher term", rival.member.label()));
+                self.quiet_until = now + office.options.lease;
+            } else if let Some(why) = self.contest(cx, field, office, tenure.term) {
+                office.lose(cx, &why);
+            } else if leader.is_none() && self.highest > tenure.term {
+                office.lose(cx, "another leader had a higher term, so a new term must begin");
+                return self.claim(cx, field, office, numbers);
             } else {
                 if office.renew_at <= now {
                     office.hold(cx, tenure.term, now);
@@ -42,22 +87,64 @@ impl Claim {
                 return office.renew_at;
             }
         }
-        if rival.is_some()
-            || !office.is_ready(cx)
-            || !cx.store.is_synced()
-            || field.conflict(office.options).is_some()
-        {
+        if leader.is_some_and(|leader| leader.term < self.highest) {
+            office.report_term(cx, self.highest);
+        }
+        if leader.is_some() || !office.may_campaign(cx, field) {
             self.vacant_since = None;
             return Time::NEVER;
         }
         let since = *self.vacant_since.get_or_insert(now);
-        let turn = since.max(office.quiet_until) + field.delay(cx, None);
-        if now < turn {
-            return turn;
-        }
-        self.vacant_since = None;
-        let term = numbers.next_term(cx, self.highest);
-        office.hold(cx, term, now);
+        let earliest = since.max(office.quiet_until).max(self.quiet_until);
+        let turn = earliest + field.delay(cx, None, |_| true);
+        if now < turn { turn } else { self.claim(cx, field, office, numbers) }
+    }
+
+    fn claim(
+        &mut self,
+        cx: &mut Context,
+        field: &Field,
+        office: &mut Office,
+        numbers: &mut Numbers,
+    ) -> Time {
+        let now = cx.clocks.steady;
+        (self.vacant_since, self.contested_since) = (None, None);
+        self.side = Side { settled: field.alive(), latest: field.alive(), changed_at: now };
+        self.highest = numbers.next_term(cx, self.highest);
+        office.hold(cx, self.highest, now);
         office.renew_at
+    }
+
+    /// Compares this leader with the others. Returns why it must step down, if it must.
+    fn contest(
+        &mut self,
+        cx: &mut Context,
+        field: &Field,
+        office: &mut Office,
+        term: u64,
+    ) -> Option<String> {
+        let now = cx.clocks.steady;
+        if leader_of(&field.others).is_none() {
+            self.contested_since = None;
+            office.report_side(cx, 0);
+            return None;
+        }
+        let since = *self.contested_since.get_or_insert_with(|| {
+            office.report_side(cx, self.side.settled as u32);
+            now
+        });
+        let own = office.side();
+        let beats = |rival: &Candidate| {
+            let is_later = (rival.term, rival.life()) > (term, cx.me());
+            let why = match rival.rivalry.side {
+                Some(0) if now < since + office.options.lease => None,
+                // The rival is of an older release, or does not hear this node.
+                Some(0) | None => is_later.then_some("has a higher term"),
+                Some(side) if side == own => (!is_later).then_some("was elected first"),
+                Some(side) => (side > own).then_some("led the larger side of a partition"),
+            };
+            why.map(|why| format!("member {} {why}", rival.member.label()))
+        };
+        field.others.iter().filter(|other| other.term > 0).find_map(beats)
     }
 }

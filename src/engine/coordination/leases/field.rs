@@ -1,14 +1,20 @@
 //! The candidates under one name as this node sees them, and the order of their turns.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::membership::local::GENERATION_AHEAD_MAX;
 use crate::error::{Status, shown};
+use crate::model::keys::{lead_key, voter_key};
 use crate::model::{Contact, LeaderOptions, LifeId, MemberStatus};
 use crate::store::leaders::Candidate;
 use crate::store::members::owners::score;
+
+/// A shorter lease is lost in the pauses of a busy host; nobody waits longer for a new leader.
+pub(super) const LEASES: RangeInclusive<Duration> =
+    Duration::from_millis(500)..=Duration::from_secs(60);
 
 /// Time between the turns of two candidates. Longer than a round trip within a region, so that
 /// mostly one of them asks; short enough for a silent one to cost little.
@@ -20,17 +26,49 @@ pub(super) fn is_plausible(cx: &Context, term: u64) -> bool {
     term <= cx.clocks.wall_us / 1000 + GENERATION_AHEAD_MAX
 }
 
-/// The present candidates besides this node.
-pub(super) struct Field<'a> {
-    name: &'a str,
+/// The entries that the other present members have published for one election.
+#[derive(Debug)]
+pub(super) struct Field {
+    pub name: String,
+    /// The candidates.
     pub others: Vec<Candidate>,
+    /// The members that hold a voter configuration.
+    pub holders: Vec<Candidate>,
 }
 
-impl<'a> Field<'a> {
-    pub(super) fn read(cx: &Context, name: &'a str) -> Field<'a> {
-        let mut others = cx.store.candidates(cx.now, name);
-        others.retain(|other| other.life() != cx.me() && is_plausible(cx, other.term));
-        Field { name, others }
+fn read(cx: &Context, key: &str, with_departed: bool) -> Vec<Candidate> {
+    let mut all = cx.store.candidacies(cx.now, key, with_departed);
+    all.retain(|other| {
+        other.life() != cx.me()
+            && is_plausible(cx, other.term.max(other.rivalry.highest_term))
+            && LEASES.contains(&other.options.lease)
+    });
+    all
+}
+
+impl Field {
+    pub(super) fn new(name: &str) -> Field {
+        Field { name: name.to_owned(), others: Vec::new(), holders: Vec::new() }
+    }
+
+    pub(super) fn refresh(&mut self, cx: &Context) {
+        self.others = read(cx, &lead_key(&self.name), false);
+        self.holders = read(cx, &voter_key(&self.name), false);
+    }
+
+    /// The longest lease of any member that holds a configuration, or departed with one.
+    pub(super) fn longest_lease(&self, cx: &Context) -> Duration {
+        let holders = read(cx, &voter_key(&self.name), true);
+        holders.iter().map(|holder| holder.options.lease).max().unwrap_or_default()
+    }
+
+    fn alive_others(&self) -> impl Iterator<Item = &Candidate> {
+        self.others.iter().filter(|other| other.member.status == MemberStatus::Alive)
+    }
+
+    /// Number of candidates that are alive, including this node.
+    pub(super) fn alive(&self) -> usize {
+        1 + self.alive_others().count()
     }
 
     /// Whether a member comes before this node among the owners of the name. Those without weight
@@ -43,26 +81,41 @@ impl<'a> Field<'a> {
         standing(other) > standing(&cx.members.local().claim.contact)
     }
 
-    /// Time for which this node lets others try first. `last` has had its turn, and comes last.
-    pub(super) fn delay(&self, cx: &Context, last: Option<LifeId>) -> Duration {
-        let is_before = |other: &&Candidate| {
-            other.member.status == MemberStatus::Alive
-                && Some(other.life()) != last
-                && (last == Some(cx.me()) || self.precedes(cx, &other.member))
+    /// Time for which this node lets others try first. Voters come first. `last` has had its turn,
+    /// and comes last.
+    pub(super) fn delay(
+        &self,
+        cx: &Context,
+        last: Option<LifeId>,
+        is_voter: impl Fn(LifeId) -> bool,
+    ) -> Duration {
+        let group = |life| (Some(life) == last, !is_voter(life));
+        let is_before = |other: &&Candidate| match group(other.life()).cmp(&group(cx.me())) {
+            Ordering::Equal => self.precedes(cx, &other.member),
+            order => order.is_lt(),
         };
-        TURN * self.others.iter().filter(is_before).count() as u32
+        TURN * self.alive_others().filter(is_before).count() as u32
     }
 
-    /// Names a candidate with other options, in words.
+    /// The same for a bootstrap. Older candidates come first, because their wait ends first.
+    pub(super) fn delay_by_age(&self, cx: &Context) -> Duration {
+        let own = cx.members.local().claim.life.rank();
+        TURN * self.alive_others().filter(|other| other.member.life.rank() < own).count() as u32
+    }
+
+    /// Names a candidate with incompatible options, in words.
     pub(super) fn conflict(&self, own: LeaderOptions) -> Option<String> {
-        let other = self.others.iter().find(|other| other.options != own)?;
-        let words =
-            |of: LeaderOptions| format!("quorum {} and a lease of {:?}", of.quorum, of.lease);
+        let fits = |of: LeaderOptions| of == own || of.is_auto_quorum() && own.is_auto_quorum();
+        let other = self.others.iter().find(|other| !fits(other.options))?;
+        let words = |of: LeaderOptions| match of.is_auto_quorum() {
+            true => "the automatic quorum".to_owned(),
+            false => format!("quorum {} and a lease of {:?}", of.quorum, of.lease),
+        };
         Some(format!(
             "member {} campaigns in {} with {}, but this node with {}; give all candidates the \
              same options, or use a new name",
             other.member.label(),
-            shown(self.name),
+            shown(&self.name),
             words(other.options),
             words(own)
         ))
@@ -70,18 +123,17 @@ impl<'a> Field<'a> {
 
     /// Warns of candidates that break the conditions of a lease.
     pub(super) fn warn(&self, cx: &mut Context, own: LeaderOptions) {
-        let is_alive = |other: &&Candidate| other.member.status == MemberStatus::Alive;
-        let (count, quorum) = (1 + self.others.iter().filter(is_alive).count(), own.quorum);
+        let (count, quorum) = (self.alive(), own.quorum);
         if let Some(conflict) = self.conflict(own) {
             cx.warn("candidates", Status::BadSetting, || {
                 format!("no leader can be elected: {conflict}")
             });
-        } else if quorum > 0 && count >= 2 * quorum {
+        } else if quorum > 0 && count / 2 >= quorum {
             cx.warn("candidates", Status::BadSetting, || {
                 format!(
                     "{count} candidates campaign in {} with quorum {quorum}, so a partition can \
-                     produce two leaders; they need a quorum of {}",
-                    shown(self.name),
+                     produce two leaders; they need a quorum of {}, or the automatic quorum",
+                    shown(&self.name),
                     count / 2 + 1
                 )
             });

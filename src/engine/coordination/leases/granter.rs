@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::model::LifeId;
+use crate::model::{LifeId, VotersVersion};
 use crate::time::Time;
 use crate::wire::frame::LeaseVerdict;
 
@@ -12,16 +12,19 @@ pub(super) fn round_time(lease: Duration) -> Duration {
 }
 
 /// A request for a lease.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Request {
     pub from: LifeId,
     pub round: u64,
     pub term: u64,
     /// The sender leads.
     pub is_renewal: bool,
+    pub lease: Duration,
+    /// The sender's configuration. `None` with a fixed quorum.
+    pub version: Option<VotersVersion>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Grant {
     to: LifeId,
     /// The highest round in which it was granted.
@@ -31,9 +34,8 @@ struct Grant {
 }
 
 /// All times are those of the steady clock.
-#[derive(Debug)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Granter {
-    lease: Duration,
     /// A former process may have granted a lease that lasts until then.
     ready_at: Time,
     /// The last grant; it may be over.
@@ -45,9 +47,9 @@ pub(super) struct Granter {
 }
 
 impl Granter {
-    pub(super) fn new(now: Time, lease: Duration) -> Granter {
-        let ready_at = now + lease;
-        Granter { lease, ready_at, grant: None, waiting: None, highest: (0, LifeId::NONE) }
+    /// Grants nothing before `time`.
+    pub(super) fn abstain_until(&mut self, time: Time) {
+        self.ready_at = self.ready_at.max(time);
     }
 
     /// The highest term that is known.
@@ -83,33 +85,40 @@ impl Granter {
     }
 
     /// From when a lease can be granted to a life.
-    fn free_for(&self, life: LifeId) -> Time {
+    pub(super) fn free_for(&self, life: LifeId) -> Time {
         if self.holder() == Some(life) { self.ready_at } else { self.free_at() }
     }
 
     /// Answers a request that has arrived by `now`. Without a grant, it may be answered later.
     pub(super) fn on_request(&mut self, now: Time, request: Request) -> Option<LeaseVerdict> {
-        let Request { from, round, term, is_renewal } = request;
+        let Request { from, round, term, is_renewal, lease, .. } = request;
         let own = self.grant.filter(|grant| grant.to == from);
         if own.is_some_and(|grant| grant.is_given_back && round <= grant.round) {
             return None;
         }
         let round = own.map_or(round, |grant| grant.round.max(round));
-        let grant = Grant { to: from, round, until: now + self.lease, is_given_back: false };
+        // A delayed request with a shorter lease must not cut a grant short.
+        let held_until = own.map_or(now, |grant| grant.until);
+        let grant_for = |time| {
+            Some(Grant { to: from, round, until: held_until.max(now + time), is_given_back: false })
+        };
         if is_renewal {
             self.note_term(term, from);
         }
         if now < self.free_for(from) {
             // The grant is kept for a leader, so that newcomers do not elect another one.
             if is_renewal && (own.is_some() || self.grant.is_none_or(|grant| grant.until <= now)) {
-                self.grant = Some(grant);
+                self.grant = grant_for(lease);
             }
-            self.waiting = Some((request, now + round_time(self.lease)));
+            self.waiting = Some((request, now + round_time(lease)));
             return self.is_starting(now).then_some(LeaseVerdict::Starting);
         }
         self.waiting.take_if(|(waiting, _)| waiting.from == from);
         // A renewal passes, because a round that has failed must not end a term.
         if !is_renewal && self.is_outdated(term, from) {
+            // Reserves the grant for the retry. Otherwise A's and B's turns could each come before
+            // the other's retry arrives, and they would outbid each other for ever.
+            self.grant = grant_for(round_time(lease));
             return Some(LeaseVerdict::Outdated);
         }
         debug_assert!(
@@ -117,7 +126,7 @@ impl Granter {
             "a candidate grants to one instance at a time"
         );
         self.note_term(term, from);
-        self.grant = Some(grant);
+        self.grant = grant_for(lease);
         Some(LeaseVerdict::Granted)
     }
 
@@ -154,12 +163,13 @@ mod tests {
     }
 
     fn request(from: u64, round: u64, term: u64) -> Request {
-        Request { from: LifeId(from), round, term, is_renewal: false }
+        Request { from: LifeId(from), round, term, is_renewal: false, lease: LEASE, version: None }
     }
 
     #[test]
     fn grant_waits_for_the_first_lease_and_for_the_former_grant() {
-        let mut granter = Granter::new(at(0), LEASE);
+        let mut granter = Granter::default();
+        granter.abstain_until(at(900));
         assert_eq!(granter.on_request(at(899), request(1, 1, 5)), Some(Starting));
         assert_eq!(granter.take_due(at(900)), Some(request(1, 1, 5)));
         assert_eq!(granter.on_request(at(900), request(1, 1, 5)), Some(Granted));
@@ -171,7 +181,7 @@ mod tests {
 
     #[test]
     fn late_packets_neither_end_nor_revive_a_grant() {
-        let mut granter = Granter::new(at(0), LEASE);
+        let mut granter = Granter::default();
         granter.on_request(at(1000), request(1, 2, 5));
         granter.on_request(at(1001), request(1, 1, 5));
         granter.on_release(at(1002), LifeId(1), 1);

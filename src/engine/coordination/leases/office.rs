@@ -2,30 +2,25 @@
 
 use std::sync::Arc;
 
+use super::field::Field;
+use super::granter::round_time;
+use super::machine::usable;
 use crate::engine::context::Context;
-use crate::engine::coordination::leases::granter::round_time;
 use crate::engine::membership::local;
 use crate::error::{Error, shown};
 use crate::model::LeaderOptions;
 use crate::model::event::Level;
 use crate::model::keys::lead_key;
-use crate::store::leaders::{Intent, Seat, Tenure};
+use crate::store::leaders::{Intent, Rivalry, Seat, Tenure};
 use crate::time::Time;
 
-/// Numbers that this node uses once, under whatever name.
+/// Terms that this node uses once, under whatever name.
 #[derive(Debug, Default)]
 pub(super) struct Numbers {
-    round: u64,
     term: u64,
 }
 
 impl Numbers {
-    /// The number of a new round. A late release of an earlier candidacy cannot end its grants.
-    pub(super) fn next_round(&mut self) -> u64 {
-        self.round += 1;
-        self.round
-    }
-
     /// A term above `known`. The wall clock keeps terms growing when all candidates restart.
     pub(super) fn next_term(&mut self, cx: &Context, known: u64) -> u64 {
         self.term = (self.term.max(known) + 1).max(cx.clocks.wall_us / 1000);
@@ -43,11 +38,25 @@ pub(super) struct Office {
     pub renew_at: Time,
     /// This node does not try to lead until then, by the steady clock.
     pub quiet_until: Time,
+    /// When the application began to campaign, by the steady clock.
+    pub created_at: Time,
+    /// This candidacy has had a tenure.
+    pub has_led: bool,
+    rivalry: Rivalry,
 }
 
 impl Office {
-    pub(super) fn new(seat: Arc<Seat>, options: LeaderOptions) -> Office {
-        Office { seat, options, tenure: None, renew_at: Time::NEVER, quiet_until: Time::default() }
+    pub(super) fn new(seat: Arc<Seat>, options: LeaderOptions, now: Time) -> Office {
+        Office {
+            seat,
+            options,
+            tenure: None,
+            renew_at: Time::NEVER,
+            quiet_until: Time::default(),
+            created_at: now,
+            has_led: false,
+            rivalry: Rivalry { side: (options.quorum == 0).then_some(0), highest_term: 0 },
+        }
     }
 
     /// Begins or extends a tenure. It lasts nine tenths of a lease from `since`. The rest is for
@@ -60,28 +69,31 @@ impl Office {
             "a renewal keeps the term"
         );
         let lease = self.options.lease;
-        let tenure = Tenure { term, until: since + lease * 9 / 10 };
+        let tenure = Tenure { term, until: since + usable(lease) };
         self.renew_at = since + round_time(lease);
         if self.tenure.replace(tenure).is_some() {
             return cx.store.show_tenure(&self.seat, self.tenure, "");
         }
         let text = format!("this node leads {} in term {term}", shown(&self.seat.name));
         cx.counters.terms_begun += 1;
+        self.has_led = true;
+        self.rivalry.side = self.rivalry.side.and(Some(0));
         // First, so that a host that leads finds itself named as the leader.
         self.publish(cx);
         cx.store.show_tenure(&self.seat, self.tenure, &text);
         cx.log(Level::Info, || text);
     }
 
-    /// Ends the tenure against the will of the host. Returns when its grants may be given back.
-    pub(super) fn lose(&mut self, cx: &mut Context, why: &str) -> Option<Time> {
-        let tenure = self.tenure.take()?;
+    /// Ends the tenure against the will of the host.
+    pub(super) fn lose(&mut self, cx: &mut Context, why: &str) {
+        if self.tenure.take().is_none() {
+            return;
+        }
         let text = format!("this node no longer leads {}: {why}", shown(&self.seat.name));
         cx.counters.terms_lost += 1;
         cx.store.show_tenure(&self.seat, None, &text);
         cx.log(Level::Warn, || text);
         self.publish(cx);
-        Some(tenure.until + self.options.lease / 10)
     }
 
     /// Ends the tenure, because its work has returned.
@@ -93,15 +105,41 @@ impl Office {
         self.publish(cx);
     }
 
-    /// Whether the application could work in a new term.
-    pub(super) fn is_ready(&self, cx: &Context) -> bool {
-        matches!(self.seat.intent(cx.clocks.steady), Intent::Lead { .. })
+    /// Whether this node may try to begin a term.
+    pub(super) fn may_campaign(&self, cx: &Context, field: &Field) -> bool {
+        cx.store.is_synced()
+            && matches!(self.seat.intent(cx.clocks.steady), Intent::Lead { .. })
+            && field.conflict(self.options).is_none()
+    }
+
+    /// The size of its side that this leader has published.
+    pub(super) fn side(&self) -> u32 {
+        self.rivalry.side.unwrap_or(0)
+    }
+
+    /// Publishes the size of this leader's side, or 0 once it has no rival.
+    pub(super) fn report_side(&mut self, cx: &mut Context, side: u32) {
+        if self.rivalry.side.replace(side) != Some(side) {
+            self.publish(cx);
+        }
+    }
+
+    /// Publishes a term that the leader must exceed.
+    pub(super) fn report_term(&mut self, cx: &mut Context, term: u64) {
+        if std::mem::replace(&mut self.rivalry.highest_term, term) != term {
+            self.publish(cx);
+        }
     }
 
     /// Publishes the candidacy, with the term.
     pub(super) fn publish(&self, cx: &mut Context) {
         let term = self.tenure.map_or(0, |tenure| tenure.term);
-        match cx.store.publish_candidacy(cx.now, &self.seat.name, self.options, term) {
+        match cx.store.publish_candidacy(
+            cx.now,
+            &lead_key(&self.seat.name),
+            self.options,
+            (term, self.rivalry),
+        ) {
             Ok(_) => local::drain(cx),
             Err(error) => cx.log(Level::Debug, || format!("cannot publish a candidacy: {error}")),
         }

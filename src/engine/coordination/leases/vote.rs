@@ -1,294 +1,295 @@
-//! An election with a quorum, after PaxosLease: this node requests leases in rounds, and answers
-//! those of the others. All times are those of the steady clock.
+//! Campaigning with a quorum: decides when this node starts, retransmits and abandons its rounds.
+//! All times are those of the steady clock.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rand::Rng;
+use rand::seq::IteratorRandom;
 
+use super::field::TURN;
+use super::granter::round_time;
+use super::machine::{Quorum, Round, State};
+use super::office::{Numbers, Office};
+use super::quorum::{Evidence, has_majorities};
+use super::selection::Plan;
+use super::voter::Voter;
 use crate::engine::context::Context;
-use crate::engine::coordination::leases::field::{Field, TURN};
-use crate::engine::coordination::leases::granter::{Granter, Request, round_time};
-use crate::engine::coordination::leases::office::{Numbers, Office};
-use crate::error::shown;
-use crate::model::event::Level;
-use crate::model::{LifeId, MemberStatus};
-use crate::store::leaders::Candidate;
+use crate::model::{LeaderOptions, MemberStatus};
+use crate::store::leaders::{Candidate, leader_of};
 use crate::time::Time;
-use crate::wire::frame::{Frame, Lease, LeaseAnswer, LeaseStep, LeaseVerdict};
+use crate::wire::frame::VotersStep;
 
 /// Maximum number of times that a request is sent in one round. With a fifth of the packets lost,
 /// all of them fail once in 27,000 rounds.
 const TRIES: u32 = 10;
 
-/// One request of this node to all candidates.
-#[derive(Debug)]
-struct Round {
-    request: Request,
-    sent: Time,
-    repeat_at: Time,
-    granted: BTreeSet<LifeId>,
-    /// Candidates that grant to nobody yet, and so do not count for the majority.
-    starting: BTreeSet<LifeId>,
-}
+/// Number of members that a blocked candidate asks for their configuration in each round. Replies
+/// spread like gossip, so asking all of them would only multiply the traffic.
+const QUERY_FANOUT: usize = 3;
 
-/// This node's part in the election.
-#[derive(Debug)]
+/// The timers of this node's campaigns in one election.
+#[derive(Debug, Default)]
 pub(super) struct Vote {
-    granter: Granter,
-    round: Option<Round>,
-    /// The last round whose grants are not given back.
-    unreleased: Option<u64>,
-    /// When the grants of a lost tenure are given back.
-    release_at: Option<Time>,
-    /// The last candidate that has released a round, and that round.
-    last_release: Option<(LifeId, u64)>,
+    /// When this node began to campaign with its current options.
+    joined_at: Time,
+    /// Since when the present members could give this node an automatic quorum.
+    electable_since: Option<Time>,
+    /// The last round that was sent, and when to retransmit it.
+    retransmit: (u64, Time),
+    query_at: Time,
 }
 
-fn send(cx: &mut Context, to: LifeId, frame: &Frame<'_>) {
-    if let Some(to) = cx.members.target(to) {
-        cx.send(to, frame);
-    }
+/// The number of grants that a round needs with a fixed quorum.
+fn grants_needed(voter: &Voter, round: &Round, quorum: usize) -> usize {
+    // Suspects do not count, or each restart would need more grants until its death is known.
+    let counts = |other: &&Candidate| {
+        let is_able =
+            other.member.status == MemberStatus::Alive && !round.starting.contains(&other.life());
+        is_able || round.granted.contains(&other.life())
+    };
+    let voters = 1 + voter.field.others.iter().filter(counts).count();
+    quorum.max(voters / 2 + 1)
 }
 
-fn lease_frame(office: &Office, step: LeaseStep, round: u64, term: u64) -> Frame<'static> {
-    let (quorum, lease_ms) =
-        (office.options.quorum as u64, office.options.lease.as_millis() as u64);
-    Frame::Lease(Lease { name: office.seat.name.clone(), step, round, term, quorum, lease_ms })
-}
-
-fn log(cx: &Context, office: &Office, text: impl FnOnce() -> String) {
-    cx.log(Level::Debug, || format!("election {}: {}", shown(&office.seat.name), text()));
-}
-
-fn label(cx: &Context, life: LifeId) -> String {
-    cx.members.view(life).map_or_else(|| format!("{life:?}"), |view| view.label().to_string())
+/// Whether a present leader must have a newer configuration than this node.
+fn is_behind(voter: &Voter) -> bool {
+    let known = voter.machine.voters().version.term;
+    leader_of(&voter.field.others).is_some_and(|leader| leader.term > known)
 }
 
 impl Vote {
-    pub(super) fn new(now: Time, lease: Duration) -> Vote {
-        let granter = Granter::new(now, lease);
-        Vote { granter, round: None, unreleased: None, release_at: None, last_release: None }
+    pub(super) fn new(now: Time) -> Vote {
+        Vote { joined_at: now, ..Vote::default() }
     }
 
-    /// Handles `LEASE` of a candidate with the same options.
-    pub(super) fn on_lease(&mut self, cx: &mut Context, office: &Office, from: LifeId, of: &Lease) {
-        debug_assert_eq!(of.quorum, office.options.quorum as u64, "candidates share the quorum");
-        if of.step == LeaseStep::Release {
-            log(cx, office, || format!("{} releases round {}", label(cx, from), of.round));
-            self.last_release = Some((from, of.round));
-            return self.granter.on_release(cx.clocks.steady, from, of.round);
-        }
-        // A renewal that its release has overtaken would make the successor yield for a lease.
-        if self.last_release.is_some_and(|(life, round)| life == from && of.round <= round) {
-            return;
-        }
-        let is_renewal = of.step == LeaseStep::Renewal;
-        // Of two candidates that ask at once one must yield, or neither may get a quorum.
-        if self.round.as_ref().is_some_and(|round| !round.request.is_renewal) {
-            let field = Field::read(cx, &office.seat.name);
-            let is_before = cx.members.claim(from).is_some_and(|c| field.precedes(cx, &c.contact));
-            if is_renewal || is_before {
-                self.release(cx, office, &field);
-            }
-        }
-        self.answer(cx, office, Request { from, round: of.round, term: of.term, is_renewal });
+    /// A leader may have exited just before this node started, with its work still running.
+    fn bootstrap_at(&self, voter: &Voter) -> Time {
+        self.joined_at + voter.peers.lease_max()
     }
 
-    fn answer(&mut self, cx: &mut Context, office: &Office, request: Request) {
-        if let Some(verdict) = self.granter.on_request(cx.clocks.steady, request) {
-            log(cx, office, || {
-                let Request { from, round, term, .. } = request;
-                format!("answering round {round}, term {term} of {}: {verdict:?}", label(cx, from))
-            });
-            let (name, term) = (office.seat.name.clone(), self.granter.highest());
-            let answer = LeaseAnswer { name, verdict, round: request.round, term };
-            send(cx, request.from, &Frame::LeaseAnswer(answer));
-        }
-    }
-
-    /// Handles `LEASE_ANSWER`. The next step counts it.
-    pub(super) fn on_answer(&mut self, from: LifeId, answer: &LeaseAnswer) {
-        let is_open = |round: &&mut Round| round.request.round == answer.round;
-        let Some(round) = self.round.as_mut().filter(is_open) else { return };
-        match answer.verdict {
-            LeaseVerdict::Granted => _ = round.granted.insert(from),
-            LeaseVerdict::Starting => _ = round.starting.insert(from),
-            LeaseVerdict::Outdated => self.granter.note_term(answer.term + 1, from),
-        }
-    }
-
-    /// Gives back all grants. The host must not rely on a lease any more.
-    pub(super) fn release(&mut self, cx: &mut Context, office: &Office, field: &Field<'_>) {
-        debug_assert!(office.tenure.is_none(), "a leader never releases the grants of its lease");
-        (self.round, self.release_at) = (None, None);
-        let Some(round) = self.unreleased.take() else { return };
-        self.granter.on_release(cx.clocks.steady, cx.me(), round);
-        let frame = lease_frame(office, LeaseStep::Release, round, 0);
-        field.others.iter().for_each(|other| send(cx, other.life(), &frame));
-    }
-
-    /// Ends the tenure and the round. The grants stay for as long as the host was promised.
-    pub(super) fn lose(&mut self, cx: &mut Context, office: &mut Office, why: &str) {
-        let at = office.lose(cx, why).or(self.release_at).unwrap_or(cx.clocks.steady);
-        (self.round, self.release_at, office.quiet_until) = (None, Some(at), at);
+    fn evidence(&self, cx: &Context, voter: &Voter) -> Evidence {
+        let now = cx.clocks.steady;
+        voter.peers.evidence(now, self.bootstrap_at(voter) <= now)
     }
 
     /// Takes all steps that are possible now. Returns the time of the next one.
     pub(super) fn step(
         &mut self,
         cx: &mut Context,
-        (office, numbers): (&mut Office, &mut Numbers),
-        field: &Field<'_>,
+        voter: &mut Voter,
+        office: &mut Office,
+        numbers: &mut Numbers,
     ) -> Time {
         debug_assert!(office.options.quorum > 0, "only an election with a quorum has rounds");
         let now = cx.clocks.steady;
-        field.others.iter().for_each(|other| self.granter.note_term(other.term, other.life()));
-        if office.tenure.is_some_and(|tenure| tenure.until <= now) {
-            self.lose(
-                cx,
-                office,
-                "too few candidates renewed its lease, or its process was paused",
-            );
+        let interval = round_time(office.options.lease);
+        self.count(cx, voter, office);
+        if matches!(voter.machine.state(), State::Requesting(round) if round.sent + interval <= now)
+        {
+            voter.release(cx);
+            office.quiet_until = now + interval.mul_f64(cx.rng.random());
         }
-        if self.release_at.is_some_and(|at| at <= now) {
-            self.release(cx, office, field);
+        voter.on_timeout(cx);
+        let review_at = self.review_voters(cx, voter, office.options);
+        if self.next_round(cx, voter, office) <= now {
+            if office.tenure.is_some() {
+                voter.machine.renew(now);
+            } else {
+                let term = numbers.next_term(cx, voter.machine.granter.highest());
+                voter.campaign(cx, term, office.options);
+            }
         }
-        self.count(cx, office, field);
-        let start = self.review(cx, office, field);
-        if let Some(request) = self.granter.take_due(now) {
-            self.answer(cx, office, request);
+        self.transmit(cx, voter, interval);
+        self.count(cx, voter, office);
+        while self.reconfigure(cx, voter, office.options) {
+            self.count(cx, voter, office);
         }
-        if start.unwrap_or_else(|| self.next_start(cx, office, field)) <= now {
-            self.begin(cx, office, numbers);
-            self.count(cx, office, field);
-        }
-        let repeat = self.repeat(cx, office, field);
-        let times = [office.tenure.map(|tenure| tenure.until), self.release_at, self.granter.due()];
-        let next = repeat.unwrap_or_else(|| self.next_start(cx, office, field));
-        times.into_iter().flatten().fold(next, Time::min)
+        let times = [
+            office.tenure.map(|tenure| tenure.until),
+            voter.machine.round().map(|round| self.retransmit.1.min(round.sent + interval)),
+            review_at,
+        ];
+        times.into_iter().flatten().fold(self.next_round(cx, voter, office), Time::min)
     }
 
-    /// Grants that the open round has and needs.
-    fn tally(&self, office: &Office, field: &Field<'_>) -> Option<(usize, usize)> {
-        let round = self.round.as_ref()?;
-        // Suspects do not count, or each restart would need more grants until its death is known.
-        let counts = |other: &&Candidate| {
-            let is_able = other.member.status == MemberStatus::Alive
-                && !round.starting.contains(&other.life());
-            is_able || round.granted.contains(&other.life())
-        };
-        let voters = 1 + field.others.iter().filter(counts).count();
-        Some((round.granted.len(), office.options.quorum.max(voters / 2 + 1)))
-    }
-
-    /// Takes the lease if the open round has enough grants, and its time is not over.
-    fn count(&mut self, cx: &mut Context, office: &mut Office, field: &Field<'_>) {
-        let is_won = self.tally(office, field).is_some_and(|(has, needs)| has >= needs);
-        let is_open = |round: &mut Round| cx.clocks.steady < round.sent + office.options.lease / 2;
-        if let Some(round) = self.round.take_if(|round| is_won && is_open(round)) {
-            debug_assert!(round.granted.len() >= office.options.quorum, "a lease needs a quorum");
-            log(cx, office, || {
-                let Request { round: number, term, .. } = round.request;
-                format!("won round {number}, term {term} with {} grants", round.granted.len())
+    /// Counts the open round, and shows the application the result.
+    fn count(&mut self, cx: &mut Context, voter: &mut Voter, office: &mut Office) {
+        let now = cx.clocks.steady;
+        voter.machine.expire(now);
+        while let Some(round) = voter.machine.round() {
+            let evidence = office.options.is_auto_quorum().then(|| self.evidence(cx, voter));
+            let quorum = match &evidence {
+                Some(evidence) => Quorum::Auto(evidence),
+                None => Quorum::Fixed(grants_needed(voter, round, office.options.quorum)),
+            };
+            let is_recovery = evidence.is_some()
+                && !round.request.is_renewal
+                && !has_majorities(voter.machine.voters(), |life| round.granted.contains(&life));
+            let Some(Round { request, granted, .. }) = voter.machine.count(now, quorum) else {
+                break;
+            };
+            cx.counters.terms_bootstrapped += u64::from(is_recovery);
+            voter.log(cx, || {
+                let grants = granted.len();
+                format!("won round {}, term {} with {grants} grants", request.round, request.term)
             });
-            office.hold(cx, round.request.term, round.sent);
+            self.transmit(cx, voter, round_time(request.lease));
+        }
+        match (voter.machine.state(), office.tenure) {
+            (State::Leading { won, since, .. }, _) => office.hold(cx, won.term, *since),
+            (_, Some(tenure)) if now < tenure.until => {
+                office.lose(cx, "another member was elected in a higher term");
+            }
+            _ => office.lose(cx, "too few candidates renewed its lease, or its process was paused"),
         }
     }
 
-    /// Ends a round that cannot succeed. Returns the time of the next one if it follows at once.
-    fn review(&mut self, cx: &mut Context, office: &mut Office, field: &Field<'_>) -> Option<Time> {
-        let (now, time, round) =
-            (cx.clocks.steady, round_time(office.options.lease), self.round.as_ref()?);
-        let is_over = round.sent + time <= now;
-        if round.request.is_renewal {
-            return is_over.then_some(now);
+    /// Sends the open round if it is new, or due for retransmission.
+    fn transmit(&mut self, cx: &mut Context, voter: &Voter, interval: Duration) {
+        let Some(Round { request, .. }) = voter.machine.round() else { return };
+        let is_new = self.retransmit.0 != request.round;
+        if is_new {
+            voter.log(cx, || format!("starting round {}, term {}", request.round, request.term));
         }
-        if is_over {
-            self.release(cx, office, field);
-            office.quiet_until = now + time.mul_f64(cx.rng.random());
+        if is_new || self.retransmit.1 <= cx.clocks.steady {
+            self.retransmit = (request.round, cx.clocks.steady + (interval / TRIES).max(TURN));
+            voter.send_request(cx);
+        }
+    }
+
+    /// Lets a leader's voter set follow the candidates. Returns whether a change has begun.
+    fn reconfigure(&mut self, cx: &mut Context, voter: &mut Voter, options: LeaderOptions) -> bool {
+        let is_settled = matches!(voter.machine.state(), State::Leading { round: None, .. });
+        if !is_settled || !options.is_auto_quorum() {
+            return false;
+        }
+        let interval = round_time(options.lease);
+        match voter.selection.plan(cx, &voter.peers, voter.machine.voters(), interval) {
+            Plan::Query(members) => {
+                voter.send_voters(cx, members, VotersStep::Query);
+                false
+            }
+            Plan::Reconfigure(set) => {
+                voter.log(cx, || format!("changing the voters to {set:?}"));
+                voter.machine.reconfigure(cx.clocks.steady, set);
+                self.transmit(cx, voter, interval);
+                true
+            }
+        }
+    }
+
+    /// Decides whether this node could win an automatic quorum, because a hopeless round would take
+    /// grants from other candidates. If it could not, looks for a newer configuration and for
+    /// voters that have terminated, and returns when to check again.
+    fn review_voters(
+        &mut self,
+        cx: &mut Context,
+        voter: &mut Voter,
+        options: LeaderOptions,
+    ) -> Option<Time> {
+        if !options.is_auto_quorum() || matches!(voter.machine.state(), State::Leading { .. }) {
             return None;
         }
-        // The grants stay, because a later round of the same life takes them over.
-        self.granter.is_outdated(round.request.term, cx.me()).then_some(now)
+        let now = cx.clocks.steady;
+        let voters = voter.machine.voters();
+        let has_leader = leader_of(&voter.field.others).is_some();
+        // A non-voter gets no renewals, so only the leader's entry tells it to wait.
+        if has_leader && !voters.contains(cx.me()) && !is_behind(voter) {
+            self.electable_since = None;
+            return None;
+        }
+        let is_present = |life| life == cx.me() || voter.peers.is_present(life);
+        let has_quorum = has_majorities(voters, is_present)
+            || self.evidence(cx, voter).is_quorum(voters, false, is_present);
+        if has_quorum && !is_behind(voter) {
+            self.electable_since.get_or_insert(now);
+            return None;
+        }
+        self.electable_since = None;
+        if self.query_at <= now {
+            self.query_at = now + round_time(options.lease);
+            let holders = voter.peers.iter().filter(|(_, peer)| peer.is_alive() && peer.has_voters);
+            let asked = holders.map(|(life, _)| life).choose_multiple(&mut cx.rng, QUERY_FANOUT);
+            voter.send_voters(cx, asked, VotersStep::Query);
+            voter.peers.probe(cx, voters);
+        }
+        let bootstrap_at = Some(self.bootstrap_at(voter)).filter(|at| now < *at);
+        let times = [bootstrap_at, voter.peers.next_lease_end(now)];
+        Some(times.into_iter().flatten().fold(self.query_at, Time::min))
     }
 
-    /// When this node begins a round.
-    fn next_start(&self, cx: &Context, office: &Office, field: &Field<'_>) -> Time {
-        if self.round.is_some() {
-            return Time::NEVER;
-        }
-        if office.tenure.is_some() {
-            return office.renew_at;
-        }
-        let is_possible = cx.store.is_synced()
-            && office.is_ready(cx)
-            && 1 + field.others.len() >= office.options.quorum
-            && field.conflict(office.options).is_none();
-        if !is_possible {
-            return Time::NEVER;
-        }
-        self.granter.free_at().max(office.quiet_until) + field.delay(cx, self.granter.holder())
-    }
-
-    /// Begins a round with this node's own grant.
-    fn begin(&mut self, cx: &Context, office: &Office, numbers: &mut Numbers) {
-        let (now, held) = (cx.clocks.steady, office.tenure.map(|tenure| tenure.term));
-        let term = held.unwrap_or_else(|| numbers.next_term(cx, self.granter.highest()));
-        let request = Request {
-            from: cx.me(),
-            round: numbers.next_round(),
-            term,
-            is_renewal: held.is_some(),
-        };
-        let is_granted = self.granter.on_request(now, request) == Some(LeaseVerdict::Granted);
-        let granted = is_granted.then_some(cx.me()).into_iter().collect();
-        log(cx, office, || format!("starting round {}, term {term}", request.round));
-        self.unreleased = Some(request.round);
-        self.round =
-            Some(Round { request, sent: now, repeat_at: now, granted, starting: BTreeSet::new() });
-    }
-
-    /// Sends the open round to the candidates that have not granted it, if that is due. Returns
-    /// when the round needs the next step.
-    fn repeat(&mut self, cx: &mut Context, office: &Office, field: &Field<'_>) -> Option<Time> {
-        let (now, time) = (cx.clocks.steady, round_time(office.options.lease));
-        let round = self.round.as_mut()?;
-        if round.repeat_at <= now {
-            round.repeat_at = now + (time / TRIES).max(TURN);
-            let Request { round: number, term, is_renewal, .. } = round.request;
-            let step = if is_renewal { LeaseStep::Renewal } else { LeaseStep::Request };
-            let frame = lease_frame(office, step, number, term);
-            let open = field.others.iter().filter(|other| !round.granted.contains(&other.life()));
-            open.for_each(|other| send(cx, other.life(), &frame));
-        }
-        Some(round.repeat_at.min(round.sent + time))
-    }
-
-    /// Checks the open round and the grants against the leadership.
-    pub(super) fn check_invariants(&self, office: &Office) -> Result<(), &'static str> {
-        let term = office.tenure.map(|tenure| tenure.term);
-        let request = self.round.as_ref().map(|round| round.request);
-        if request.is_some_and(|request| request.is_renewal.then_some(request.term) != term) {
-            Err("a round must renew the leader's term, and only a leader renews")
-        } else if request.is_some_and(|request| self.unreleased != Some(request.round)) {
-            Err("the grants of the open round could not be released")
-        } else if term.is_some() && (self.unreleased.is_none() || self.release_at.is_some()) {
-            Err("the leader's grants are released, or about to be")
-        } else {
-            Ok(())
-        }
-    }
-
-    /// Why this node does not lead, if there are enough candidates and none leads.
-    pub(super) fn explain(&self, cx: &Context, office: &Office, field: &Field<'_>) -> String {
-        let lease = office.options.lease;
-        match self.tally(office, field) {
-            Some((has, needs)) => format!("it has {has} of the {needs} votes that it needs"),
-            None if self.granter.is_starting(cx.clocks.steady) => {
-                format!("a new candidate must wait for one lease period, {lease:?}")
+    /// When this node starts its next round.
+    fn next_round(&self, cx: &Context, voter: &Voter, office: &Office) -> Time {
+        let Voter { machine, field, .. } = voter;
+        let options = office.options;
+        match machine.state() {
+            State::Follower => {}
+            State::Leading { since, round, .. } => {
+                return round.as_ref().map_or(*since, |r| r.sent) + round_time(options.lease);
             }
-            None => "it is waiting for its turn, or for another lease to expire".to_owned(),
+            // The grants stay, because a later round of the same node takes them over.
+            State::Requesting(Round { request, .. })
+                if machine.is_stale(request)
+                    || machine.granter.is_outdated(request.term, cx.me()) =>
+            {
+                return cx.clocks.steady;
+            }
+            State::Requesting(_) | State::Deposed { .. } => return Time::NEVER,
+        }
+        let earliest = match options.is_auto_quorum() {
+            true => self.electable_since,
+            false => (1 + field.others.len() >= options.quorum).then(Time::default),
+        };
+        let Some(earliest) = earliest.filter(|_| office.may_campaign(cx, field)) else {
+            return Time::NEVER;
+        };
+        let last = machine.granter.holder();
+        let delay = match options.is_auto_quorum() {
+            true if machine.voters().is_empty() => field.delay_by_age(cx),
+            true => field.delay(cx, last, |life| machine.voters().contains(life)),
+            false => field.delay(cx, last, |_| true),
+        };
+        machine.granter.free_at().max(office.quiet_until).max(earliest) + delay
+    }
+
+    /// Why this node does not lead, if no other candidate does.
+    pub(super) fn explain(&self, cx: &Context, voter: &Voter, options: LeaderOptions) -> String {
+        let LeaderOptions { quorum, lease } = options;
+        let present = 1 + voter.field.others.len();
+        if options.is_auto_quorum() {
+            self.explain_auto(cx, voter)
+        } else if present < quorum {
+            format!("only {present} of the {quorum} candidates needed for a quorum are present")
+        } else if let Some(round) = voter.machine.round() {
+            let needs = grants_needed(voter, round, quorum);
+            format!("it has {} of the {needs} votes that it needs", round.granted.len())
+        } else if voter.machine.granter.is_starting(cx.clocks.steady) {
+            format!("a new candidate must wait for one lease period, {lease:?}")
+        } else {
+            "it is waiting for its turn, or for another lease to expire".to_owned()
+        }
+    }
+
+    fn explain_auto(&self, cx: &Context, voter: &Voter) -> String {
+        let voters = voter.machine.voters();
+        let unreachable: Vec<String> = (voter.peers.unreachable(voters))
+            .map(|(life, peer)| match &peer.contact {
+                Some(contact) => format!("{:?} at {}", contact.life.id.as_str(), contact.address),
+                None => format!("instance {life:?}"),
+            })
+            .collect();
+        if !unreachable.is_empty() && self.electable_since.is_none() {
+            format!(
+                "{} of the {} voters cannot be reached ({}); if they are gone for good, ban them, \
+                 set voter_timeout, or stop all candidate processes and start them again",
+                unreachable.len(),
+                voters.iter().count(),
+                unreachable.join(", ")
+            )
+        } else if voters.is_empty() && cx.clocks.steady < self.bootstrap_at(voter) {
+            format!("a new election must wait for one lease period, {:?}", voter.peers.lease_max())
+        } else {
+            "it is waiting for votes, or for another lease to expire".to_owned()
         }
     }
 }

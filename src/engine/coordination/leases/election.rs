@@ -1,0 +1,293 @@
+//! This node in one election: its current candidacy, and the state that outlives candidacies, so
+//! that an application can campaign in a loop of short calls. All times are those of the steady
+//! clock.
+
+use std::time::Duration;
+
+use super::claim::Claim;
+use super::field::TURN;
+use super::granter::round_time;
+use super::machine::State;
+use super::office::{Numbers, Office};
+use super::vote::Vote;
+use super::voter::Voter;
+use crate::engine::context::Context;
+use crate::engine::membership::local;
+use crate::error::{Error, Result, Status, shown};
+use crate::model::keys::voter_key;
+use crate::model::{LeaderOptions, NodeState};
+use crate::store::leaders::{Intent, Rivalry, leader_of};
+use crate::time::Time;
+use crate::wire::frame::{Lease, LeaseStep, VotersStep};
+
+/// Lease periods without a leader after which a candidate warns. A first election or a failover
+/// takes one.
+const VACANCY_LEASES: u32 = 2;
+
+/// The last candidacy that was published.
+#[derive(Clone, Copy, Debug)]
+struct Former {
+    options: LeaderOptions,
+    ended_at: Time,
+    /// It was a try-acquire, whose winner needs the votes of the losers.
+    keeps_voting: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Election {
+    pub voter: Voter,
+    /// The current candidacy.
+    pub office: Option<Office>,
+    /// Time of the next step.
+    pub next: Time,
+    /// The candidacy is published. That waits until the node is synced and can compare options.
+    is_entered: bool,
+    former: Option<Former>,
+    claim: Claim,
+    vote: Vote,
+    /// The lease in this node's voter entry, once that is published.
+    published_lease: Option<Duration>,
+    /// Since when this candidate knows no leader, not counting the time between its candidacies.
+    vacant_since: Option<Time>,
+}
+
+impl Election {
+    pub(super) fn new(cx: &Context, name: &str, last_round: u64) -> Election {
+        Election {
+            voter: Voter::new(cx, name, last_round),
+            office: None,
+            next: Time::default(),
+            is_entered: false,
+            former: None,
+            claim: Claim::default(),
+            vote: Vote::default(),
+            published_lease: None,
+            vacant_since: None,
+        }
+    }
+
+    /// Since when this node has had nothing to do in the election, if it is not a candidate.
+    pub(super) fn idle_since(&self) -> Option<Time> {
+        let ended_at = self.former.map(|former| former.ended_at).unwrap_or_default();
+        self.office.is_none().then(|| ended_at.max(self.voter.machine.granter.free_at()))
+    }
+
+    /// Whether this node campaigns, or did a moment ago, and knows no leader.
+    pub(super) fn is_vacant(&self, now: Time) -> bool {
+        let is_recent = self.former.is_some_and(|f| now < f.ended_at + f.options.lease);
+        self.vacant_since.is_some() && (self.is_entered || is_recent)
+    }
+
+    /// Whether this node takes part in a `LEASE` round. A fixed quorum relies on equal options.
+    pub(super) fn accepts(&self, lease: &Lease) -> bool {
+        let current = self.office.as_ref().filter(|_| self.is_entered).map(|office| office.options);
+        let options = current.or(self.former.filter(|f| f.keeps_voting).map(|f| f.options));
+        lease.step == LeaseStep::Release
+            || options.is_some_and(|own| {
+                (own.quorum as u64, own.lease.as_millis() as u64) == (lease.quorum, lease.lease_ms)
+                    && !own.is_auto_quorum()
+            })
+    }
+
+    /// Takes all steps that are possible now. An error has ended the candidacy.
+    pub(super) fn step(&mut self, cx: &mut Context, numbers: &mut Numbers) -> Result<()> {
+        // News make a step due. Other steps follow a frame, and the cached view is still valid.
+        if self.next <= cx.clocks.steady {
+            self.voter.refresh(cx);
+            self.claim.observe(&self.voter.field);
+        }
+        let stepped = self.step_candidacy(cx, numbers);
+        if let Err(error) = &stepped {
+            self.end_candidacy(cx, error, false);
+        }
+        self.voter.on_timeout(cx);
+        self.publish_voter(cx);
+        self.report_vacancy(cx);
+        self.next = self.voter.next_timeout().min(*stepped.as_ref().unwrap_or(&Time::NEVER));
+        stepped.map(drop)
+    }
+
+    fn step_candidacy(&mut self, cx: &mut Context, numbers: &mut Numbers) -> Result<Time> {
+        let now = cx.clocks.steady;
+        let Some(office) = &mut self.office else { return Ok(Time::NEVER) };
+        if !cx.is_staying() {
+            return Err(cx.store.why_over().unwrap_or_else(|| Status::Left.into()));
+        }
+        if cx.store.state() == NodeState::Banned {
+            office.lose(cx, "it is banned");
+            self.voter.withdraw(cx);
+            // The others may have replaced this voter, and need a moment to say so after the ban.
+            let interval = round_time(office.options.lease);
+            office.quiet_until = now + interval;
+            return Ok(now + interval / 2);
+        }
+        if !self.is_entered && cx.store.is_synced() {
+            self.enter(cx)?;
+        }
+        let Some(office) = self.office.as_mut().filter(|_| self.is_entered) else {
+            return Ok(Time::NEVER);
+        };
+        self.voter.field.warn(cx, office.options);
+        match office.seat.intent(now) {
+            Intent::Lead { .. } => {}
+            Intent::Abstain(why) => {
+                office.lose(cx, why);
+                self.voter.withdraw(cx);
+            }
+            Intent::Release => {
+                office.step_down(cx);
+                office.quiet_until = now + TURN;
+                self.voter.release(cx);
+            }
+        }
+        let next = match office.options.quorum {
+            0 => self.claim.step(cx, &self.voter.field, office, numbers),
+            _ => self.vote.step(cx, &mut self.voter, office, numbers),
+        };
+        Ok(match office.seat.intent(now) {
+            Intent::Lead { until } => next.min(until),
+            _ => next,
+        })
+    }
+
+    /// Publishes the candidacy.
+    fn enter(&mut self, cx: &mut Context) -> Result<()> {
+        let Some(office) = &mut self.office else { return Ok(()) };
+        let (now, options) = (cx.clocks.steady, office.options);
+        if let Some(conflict) = self.voter.field.conflict(options) {
+            return Err(Error::new(Status::BadSetting, conflict));
+        }
+        let resumed = self.former.filter(|former| former.options == options);
+        if resumed.is_none() {
+            self.vote = Vote::new(now);
+            self.voter.peers.note_lease(self.voter.field.longest_lease(cx).max(options.lease));
+        }
+        // A fixed quorum needs a new candidate to wait out the grants of the one that it replaces.
+        // A node that campaigns again replaces nobody, unless another has taken its place.
+        let is_replaced = |former: Former| {
+            self.voter.peers.is_outnumbered(former.ended_at, 2 * options.quorum - 1)
+        };
+        if options.quorum > 0 && !options.is_auto_quorum() && resumed.is_none_or(is_replaced) {
+            self.voter.machine.granter.abstain_until(office.created_at + options.lease);
+        }
+        // Candidates that start together see each other before one of them claims.
+        if resumed.is_none() || options.quorum == 0 {
+            office.quiet_until = office.quiet_until.max(now + TURN);
+        }
+        let gap = resumed.map(|former| now.since(former.ended_at));
+        self.vacant_since = self.vacant_since.zip(gap).map(|(since, gap)| since + gap);
+        self.is_entered = true;
+        office.publish(cx);
+        Ok(())
+    }
+
+    /// Ends the candidacy. With `releases`, the next leader need not wait for the lease.
+    pub(super) fn end_candidacy(&mut self, cx: &mut Context, why: &Error, releases: bool) {
+        let Some(mut office) = self.office.take() else { return };
+        office.close(cx, why);
+        // A lease that an earlier candidacy abandoned must still run out.
+        if releases && office.has_led && !office.seat.keeps_lease() {
+            self.voter.release(cx);
+        } else {
+            self.voter.withdraw(cx);
+        }
+        if std::mem::take(&mut self.is_entered) {
+            let keeps_voting = office.seat.is_job() && !office.seat.outlasts_bans();
+            let ended_at = cx.clocks.steady;
+            self.former = Some(Former { options: office.options, ended_at, keeps_voting });
+        }
+        self.next = self.next.min(self.voter.next_timeout());
+    }
+
+    /// Tells the others that they need not wait for this leaving node, unless its lease still runs.
+    pub(super) fn retire(&mut self, cx: &mut Context) {
+        let is_auto = self.former.is_some_and(|former| former.options.is_auto_quorum());
+        if is_auto && *self.voter.machine.state() == State::Follower {
+            self.voter.send_voters(cx, self.voter.present(), VotersStep::Retire);
+            self.unpublish_voter(cx);
+        }
+    }
+
+    /// Publishes that this node holds a configuration, so that nobody bootstraps without asking it.
+    fn publish_voter(&mut self, cx: &mut Context) {
+        let options = self.office.as_ref().map(|office| office.options);
+        let options = options.or(self.former.map(|former| former.options)).unwrap_or_default();
+        if self.voter.machine.voters().is_empty() || self.published_lease == Some(options.lease) {
+            return;
+        }
+        let key = voter_key(&self.voter.field.name);
+        if cx.store.publish_candidacy(cx.now, &key, options, (0, Rivalry::default())).is_ok() {
+            self.published_lease = Some(options.lease);
+            local::drain(cx);
+        }
+    }
+
+    pub(super) fn unpublish_voter(&mut self, cx: &mut Context) {
+        if self.published_lease.take().is_some() {
+            // Fails only if this node has left or failed, and then nobody counts its entries.
+            let _ = local::publish(cx, &voter_key(&self.voter.field.name), None);
+        }
+    }
+
+    /// Warns if the election has had no leader for longer than a failover takes.
+    pub(super) fn report_vacancy(&mut self, cx: &mut Context) {
+        let now = cx.clocks.steady;
+        let office = self.office.as_ref().filter(|_| self.is_entered);
+        let leads = office.is_some_and(|office| office.tenure.is_some());
+        if leads || leader_of(&self.voter.field.others).is_some() {
+            self.vacant_since = None;
+        } else if office.is_some() {
+            let vacancy = now.since(*self.vacant_since.get_or_insert(now));
+            if vacancy > self.voter.peers.lease_max() * VACANCY_LEASES
+                && cx.warnings.allow(cx.now, "no_leader")
+            {
+                let text = format!(
+                    "election {} has had no leader for {} s, and this node cannot lead: {}",
+                    shown(&self.voter.field.name),
+                    vacancy.as_secs(),
+                    self.explain(cx)
+                );
+                cx.warn_now("no_leader", Status::Timeout, text);
+            }
+        }
+    }
+
+    /// Why this node does not lead.
+    pub(super) fn explain(&self, cx: &Context) -> String {
+        let Some(office) = &self.office else { return "it is not a candidate".to_owned() };
+        if !cx.store.is_synced() {
+            "it is not synced with its cluster yet".to_owned()
+        } else if let Some(leader) = leader_of(&self.voter.field.others) {
+            format!("member {} is the leader, in term {}", leader.member.label(), leader.term)
+        } else if cx.store.state() == NodeState::Banned {
+            "it is banned".to_owned()
+        } else if let Intent::Abstain(why) = office.seat.intent(cx.clocks.steady) {
+            why.to_owned()
+        } else if let Some(conflict) = self.voter.field.conflict(office.options) {
+            conflict
+        } else if office.options.quorum > 0 {
+            self.vote.explain(cx, &self.voter, office.options)
+        } else {
+            "it is waiting for its turn".to_owned()
+        }
+    }
+
+    /// Checks what the application reads against the state machine.
+    pub(super) fn check_invariants(&self) -> std::result::Result<(), &'static str> {
+        let term_of = |office: &Office| office.tenure.map(|tenure| tenure.term);
+        let with_quorum = self.office.as_ref().filter(|office| office.options.quorum > 0);
+        let won = match self.voter.machine.state() {
+            State::Leading { won, .. } => Some(won.term),
+            _ => None,
+        };
+        if self.office.as_ref().and_then(term_of).is_some() && !self.is_entered {
+            Err("the leader has not published its candidacy")
+        } else if with_quorum.and_then(term_of) != won {
+            Err("the application and the state machine disagree about the term")
+        } else if self.voter.machine.round().is_some() && with_quorum.is_none() {
+            Err("a round is open without a candidacy")
+        } else {
+            Ok(())
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Connects the state machine to the network: encodes its requests, and answers those of others.
+//! A node does this whether or not it campaigns. All times are those of the steady clock.
+
+use std::time::Duration;
+
+use super::field::Field;
+use super::granter::Request;
+use super::machine::{Machine, Response, State};
+use super::peers::Peers;
+use super::selection::Selection;
+use crate::engine::context::Context;
+use crate::error::shown;
+use crate::model::event::Level;
+use crate::model::{LeaderOptions, LifeId, Voters, VotersVersion};
+use crate::time::Time;
+use crate::wire::frame::{
+    Frame, Lease, LeaseAnswer, LeaseStep, VotedLease, VotersStep, VotersUpdate,
+};
+
+/// This node's state in one election that outlives its candidacies.
+#[derive(Debug)]
+pub(super) struct Voter {
+    pub machine: Machine,
+    pub field: Field,
+    pub peers: Peers,
+    pub selection: Selection,
+    /// The options of this node's last request. A release must repeat them.
+    requested: LeaderOptions,
+    /// The last candidate that has released a round, and that round.
+    last_release: Option<(LifeId, u64)>,
+}
+
+fn send(cx: &mut Context, to: impl IntoIterator<Item = LifeId>, frame: &Frame<'_>) {
+    let body = frame.encode();
+    for life in to {
+        if let Some(to) = cx.members.target(life) {
+            cx.send_encoded(to, frame.kind(), &body);
+        }
+    }
+}
+
+fn label(cx: &Context, life: LifeId) -> String {
+    cx.members.view(life).map_or_else(|| format!("{life:?}"), |view| view.label())
+}
+
+impl Voter {
+    pub(super) fn new(cx: &Context, name: &str, last_round: u64) -> Voter {
+        Voter {
+            machine: Machine::new(cx.me(), last_round),
+            field: Field::new(name),
+            peers: Peers::default(),
+            selection: Selection::default(),
+            requested: LeaderOptions::new(),
+            last_release: None,
+        }
+    }
+
+    pub(super) fn log(&self, cx: &Context, text: impl FnOnce() -> String) {
+        cx.log(Level::Debug, || format!("election {}: {}", shown(&self.field.name), text()));
+    }
+
+    /// Rereads the candidates and the member table.
+    pub(super) fn refresh(&mut self, cx: &Context) {
+        self.field.refresh(cx);
+        self.peers.refresh(cx, &self.field, self.machine.voters());
+        self.selection.forget_departed(&self.peers);
+        for other in &self.field.others {
+            self.machine.granter.note_term(other.term, other.life());
+        }
+    }
+
+    /// The current and former candidates that are present.
+    pub(super) fn present(&self) -> Vec<LifeId> {
+        self.peers.iter().filter(|(_, peer)| peer.is_present()).map(|(life, _)| life).collect()
+    }
+
+    pub(super) fn campaign(&mut self, cx: &Context, term: u64, options: LeaderOptions) {
+        self.requested = options;
+        self.machine.campaign(cx.clocks.steady, term, options.lease, options.is_auto_quorum());
+    }
+
+    fn lease_frame(&self, step: LeaseStep, round: u64, term: u64) -> Frame<'static> {
+        let lease = Lease {
+            name: self.field.name.clone(),
+            step,
+            round,
+            term,
+            quorum: self.requested.wire_quorum().into(),
+            lease_ms: self.requested.lease.as_millis() as u64,
+        };
+        if !self.requested.is_auto_quorum() {
+            return Frame::Lease(lease);
+        }
+        Frame::VotedLease(Box::new(VotedLease { lease, voters: self.machine.voters().clone() }))
+    }
+
+    /// Sends the open round to the members that have not granted it. With an automatic quorum,
+    /// renewals go to the voters only.
+    pub(super) fn send_request(&self, cx: &mut Context) {
+        let Some(open) = self.machine.round() else { return };
+        debug_assert!(!self.machine.is_stale(&open.request), "a request carries its configuration");
+        let Request { round, term, is_renewal, version, .. } = open.request;
+        let is_asked = |life: &LifeId| {
+            !open.granted.contains(life)
+                && (!is_renewal || version.is_none() || self.machine.voters().contains(*life))
+        };
+        let step = if is_renewal { LeaseStep::Renewal } else { LeaseStep::Request };
+        send(cx, self.present().into_iter().filter(is_asked), &self.lease_frame(step, round, term));
+    }
+
+    /// Gives up all grants. No work may rely on the lease.
+    pub(super) fn release(&mut self, cx: &mut Context) {
+        if let Some(round) = self.machine.release(cx.clocks.steady) {
+            send(cx, self.present(), &self.lease_frame(LeaseStep::Release, round, 0));
+        }
+    }
+
+    /// Stops requesting and renewing. A lease runs out, because work may still rely on it.
+    pub(super) fn withdraw(&mut self, cx: &mut Context) {
+        match self.machine.state() {
+            State::Requesting(_) => self.release(cx),
+            _ => self.machine.step_down(),
+        }
+    }
+
+    /// Sends this node's configuration.
+    pub(super) fn send_voters(&self, cx: &mut Context, to: Vec<LifeId>, step: VotersStep) {
+        if !to.is_empty() {
+            let voters = self.machine.voters().clone();
+            let terminated = self.peers.terminated_bits(cx.clocks.steady, &voters);
+            let update = VotersUpdate { name: self.field.name.clone(), step, voters, terminated };
+            send(cx, to, &Frame::Voters(Box::new(update)));
+        }
+    }
+
+    fn adopt(&mut self, cx: &Context, voters: &Voters) {
+        if self.machine.adopt(voters) {
+            self.log(cx, || format!("adopting {voters:?}"));
+            self.peers.refresh(cx, &self.field, voters);
+        }
+    }
+
+    /// Handles `VOTERS`.
+    pub(super) fn on_voters(&mut self, cx: &mut Context, from: LifeId, update: &VotersUpdate) {
+        let now = cx.clocks.steady;
+        self.adopt(cx, &update.voters);
+        self.peers.merge_terminated(now, &update.voters, update.terminated);
+        match update.step {
+            VotersStep::Query => self.send_voters(cx, vec![from], VotersStep::Reply),
+            VotersStep::Reply => self.selection.on_answer(now, from, update.voters.version),
+            VotersStep::Retire => {
+                self.peers.on_retired(from);
+                self.machine.granter.on_release(now, from, u64::MAX);
+            }
+        }
+    }
+
+    /// Handles `LEASE`, or `VOTED_LEASE` with its configuration.
+    pub(super) fn on_lease(
+        &mut self,
+        cx: &mut Context,
+        from: LifeId,
+        frame: &Lease,
+        voters: Option<&Voters>,
+    ) {
+        let &Lease { step, round, term, lease_ms, .. } = frame;
+        let lease = Duration::from_millis(lease_ms);
+        self.peers.note_lease(lease);
+        voters.into_iter().for_each(|voters| self.adopt(cx, voters));
+        if step == LeaseStep::Release {
+            self.log(cx, || format!("{} releases round {round}", label(cx, from)));
+            self.last_release = Some((from, round));
+            return self.machine.granter.on_release(cx.clocks.steady, from, round);
+        }
+        // A renewal that its release has overtaken would make the successor yield for a lease.
+        if self.last_release.is_some_and(|(life, released)| life == from && round <= released) {
+            return;
+        }
+        let is_renewal = step == LeaseStep::Renewal;
+        let version = voters.map(|voters| voters.version);
+        let request = Request { from, round, term, lease, is_renewal, version };
+        // Of two candidates that ask at once one must yield, or neither may get a quorum.
+        let precedes = || cx.members.claim(from).is_some_and(|c| self.field.precedes(cx, c));
+        if matches!(self.machine.state(), State::Requesting(_))
+            && !self.machine.is_stale(&request)
+            && (is_renewal || precedes())
+        {
+            self.release(cx);
+        }
+        self.answer(cx, request);
+    }
+
+    fn answer(&mut self, cx: &mut Context, request: Request) {
+        let Request { from, round, term, .. } = request;
+        let Some(response) = self.machine.on_request(cx.clocks.steady, request) else { return };
+        self.log(cx, || {
+            format!("answering round {round}, term {term} of {}: {response:?}", label(cx, from))
+        });
+        match response {
+            Response::StaleVoters => self.send_voters(cx, vec![from], VotersStep::Reply),
+            Response::Verdict(verdict) => {
+                let name = self.field.name.clone();
+                let term = self.machine.granter.highest();
+                send(cx, [from], &Frame::LeaseAnswer(LeaseAnswer { name, verdict, round, term }));
+            }
+        }
+    }
+
+    /// Handles `LEASE_ANSWER`. The next step counts it.
+    pub(super) fn on_answer(&mut self, cx: &Context, from: LifeId, answer: &LeaseAnswer) {
+        self.selection.on_answer(cx.clocks.steady, from, VotersVersion::default());
+        self.machine.on_answer(from, answer.round, answer.verdict, answer.term);
+    }
+
+    /// Releases a lease that has run out, and answers a request that had to wait.
+    pub(super) fn on_timeout(&mut self, cx: &mut Context) {
+        let now = cx.clocks.steady;
+        if matches!(self.machine.state(), State::Deposed { until } if *until <= now) {
+            self.release(cx);
+        }
+        if let Some(request) = self.machine.granter.take_due(now) {
+            self.answer(cx, request);
+        }
+    }
+
+    /// When [`Voter::on_timeout`] is due.
+    pub(super) fn next_timeout(&self) -> Time {
+        let due = self.machine.granter.due().unwrap_or(Time::NEVER);
+        match self.machine.state() {
+            State::Deposed { until } => due.min(*until),
+            _ => due,
+        }
+    }
+}

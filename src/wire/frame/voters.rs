@@ -1,0 +1,102 @@
+//! The frames of elections with an automatic quorum, which carry a voter configuration.
+
+use super::{COUNTER_LIMIT, Decoded, Lease, Malformed, Put, Reader};
+use crate::model::{LifeId, VOTERS_MAX, Voters, VotersVersion};
+
+/// Body of `VOTED_LEASE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VotedLease {
+    /// The request or release.
+    pub lease: Lease,
+    /// The sender's configuration.
+    pub voters: Voters,
+}
+
+/// Why a member sends its configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum VotersStep {
+    /// It wants the receiver's configuration in return.
+    Query = 0,
+    /// It answers a query, or rejects a request that has an older configuration.
+    Reply = 1,
+    /// It is leaving the cluster, holds no lease, and will never request or grant one again.
+    Retire = 2,
+}
+
+/// Body of `VOTERS`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VotersUpdate {
+    /// Name of the election.
+    pub name: String,
+    /// Why it is sent.
+    pub step: VotersStep,
+    /// The sender's configuration.
+    pub voters: Voters,
+    /// One bit per voter, in the order of [`Voters::iter`]: it has terminated and holds no lease.
+    pub terminated: u64,
+}
+
+/// A duplicate would count one grant twice.
+fn read_set(r: &mut Reader<'_>) -> Decoded<Vec<LifeId>> {
+    let set: Vec<LifeId> = (0..r.count(VOTERS_MAX)?).map(|_| r.life()).collect::<Decoded<_>>()?;
+    let has_duplicate = (0..set.len()).any(|at| set[..at].contains(&set[at]));
+    if has_duplicate { Err(Malformed) } else { Ok(set) }
+}
+
+fn read_voters(r: &mut Reader<'_>) -> Decoded<Voters> {
+    let current = read_set(r)?;
+    if current.is_empty() {
+        return Ok(Voters::default());
+    }
+    let next = read_set(r)?;
+    let version = VotersVersion { term: r.varint()?, leader: r.life()?, changes: r.varint()? };
+    if version.term.max(version.changes) >= COUNTER_LIMIT {
+        return Err(Malformed);
+    }
+    Ok(Voters { version, current, next })
+}
+
+fn put_set(set: &[LifeId], out: &mut Vec<u8>) {
+    out.put_varint(set.len() as u64);
+    set.iter().for_each(|life| out.extend(life.to_le_bytes()));
+}
+
+fn put_voters(voters: &Voters, out: &mut Vec<u8>) {
+    put_set(&voters.current, out);
+    if !voters.is_empty() {
+        put_set(&voters.next, out);
+        out.put_varint(voters.version.term);
+        out.extend(voters.version.leader.to_le_bytes());
+        out.put_varint(voters.version.changes);
+    }
+}
+
+impl VotedLease {
+    pub(super) fn read(r: &mut Reader<'_>) -> Decoded<VotedLease> {
+        Ok(VotedLease { lease: Lease::read(r)?, voters: read_voters(r)? })
+    }
+
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        self.lease.put(out);
+        put_voters(&self.voters, out);
+    }
+}
+
+impl VotersUpdate {
+    pub(super) fn read(r: &mut Reader<'_>) -> Decoded<VotersUpdate> {
+        let steps = [VotersStep::Query, VotersStep::Reply, VotersStep::Retire];
+        Ok(VotersUpdate {
+            name: r.key()?.to_owned(),
+            step: *steps.get(usize::from(r.u8()?)).ok_or(Malformed)?,
+            voters: read_voters(r)?,
+            terminated: r.varint()?,
+        })
+    }
+
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        out.put_text(&self.name);
+        out.push(self.step as u8);
+        put_voters(&self.voters, out);
+        out.put_varint(self.terminated);
+    }
+}
