@@ -41,6 +41,7 @@ fn rare_frames() -> Coverage {
 
     for node in [owner, strict] {
         world.stand(node, "job", LeaderOptions::new().quorum(2)).unwrap();
+        world.stand(node, "task", LeaderOptions::new().auto_quorum()).unwrap();
     }
     world.run(5 * SECOND);
 

@@ -36,6 +36,12 @@ fn no_two_leases_overlap_when_links_fail() {
 }
 
 #[test]
+fn no_two_leases_overlap_when_a_partition_interrupts_a_voter_change() {
+    let only = [Fault::SplitVoters, Fault::Resign, Fault::Loss, Fault::Delay, Fault::Reordering];
+    adversary(0..10, |_| focused(Workload::Leases, 5, &only));
+}
+
+#[test]
 fn no_two_roster_members_drop_each_other() {
     let only = [Fault::Partition, Fault::OneWaySplit, Fault::Restart, Fault::Join, Fault::Pause];
     let how = Adversary { time: 60 * SECOND, faults: 10, ..focused(Workload::Roster, 5, &only) };

@@ -64,6 +64,11 @@ pub fn runs(options: &Options) -> ExitCode {
         start.elapsed(),
         outcome.failures.len(),
     );
+    let [checked, excused] =
+        [0, 1].map(|at| outcome.done.iter().map(|(_, report)| report.auto_terms[at]).sum::<u64>());
+    if checked + excused > 0 {
+        println!("automatic quorum: {checked} terms checked, {excused} under a stated exception");
+    }
     let missing = Coverage::sum(outcome.done.iter().map(|(_, report)| &report.coverage)).missing();
     if options.small && !missing.is_empty() {
         println!("never reached: {}", missing.join(", "));

@@ -5,22 +5,22 @@ use std::time::Duration;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::{ErrorKind, LeaderOptions};
 use gossip_sim::run::{MS, SECOND, at_rest, must, seeds};
-use gossip_sim::world::{Network, World};
+use gossip_sim::world::{Latency, Network, World};
 
 use crate::helpers::{listen, taken};
 
-const NAME: &str = "cron";
+pub(super) const NAME: &str = "cron";
 
 fn options(quorum: usize) -> LeaderOptions {
     LeaderOptions::new().quorum(quorum).lease(SECOND)
 }
 
-fn check(world: &World) -> Result<(), String> {
+pub(super) fn check(world: &World) -> Result<(), String> {
     world.violations.first().cloned().map_or(Ok(()), Err)
 }
 
 /// A cluster whose members all stand, and its leader.
-fn elected(seed: u64, count: usize, options: LeaderOptions) -> (World, usize) {
+pub(super) fn elected(seed: u64, count: usize, options: LeaderOptions) -> (World, usize) {
     let mut world = at_rest(seed, Network::default(), count);
     (0..count).for_each(|node| world.stand(node, NAME, options).unwrap());
     world.run(options.lease + SECOND);
@@ -28,7 +28,7 @@ fn elected(seed: u64, count: usize, options: LeaderOptions) -> (World, usize) {
     (world, leader)
 }
 
-fn the_leader(seed: u64, world: &World) -> usize {
+pub(super) fn the_leader(seed: u64, world: &World) -> usize {
     must(seed, check(world));
     let leaders = world.leaders(NAME);
     assert_eq!(leaders.len(), 1, "seed {seed}: {leaders:?}");
@@ -36,7 +36,7 @@ fn the_leader(seed: u64, world: &World) -> usize {
 }
 
 /// Runs until another node than `former` leads, and returns how long that took.
-fn succession(seed: u64, world: &mut World, former: usize) -> Duration {
+pub(super) fn succession(seed: u64, world: &mut World, former: usize) -> Duration {
     let (since, has_other) = (world.now, |w: &World| w.leaders(NAME).iter().any(|n| *n != former));
     assert!(world.run_until(30 * SECOND, MS, has_other), "seed {seed}: nobody leads");
     must(seed, check(world));
@@ -44,7 +44,7 @@ fn succession(seed: u64, world: &mut World, former: usize) -> Duration {
 }
 
 /// Starts a candidate whose seeds are the running members.
-fn newcomer(world: &mut World, options: LeaderOptions) -> usize {
+pub(super) fn newcomer(world: &mut World, options: LeaderOptions) -> usize {
     let node = world.start(&format!("n{}", world.nodes.len()), &world.members(), |_| ());
     world.stand(node, NAME, options).unwrap();
     node
@@ -155,7 +155,7 @@ fn too_many_candidates_get_a_warning_and_need_a_majority() {
 }
 
 #[test]
-fn without_a_quorum_each_side_has_a_leader_and_the_higher_term_stays() {
+fn without_a_quorum_each_side_has_a_leader_and_the_larger_side_keeps_it() {
     for seed in seeds(4) {
         let (mut world, leader) = elected(seed, 4, options(0));
         world.partition(&[leader]);
@@ -171,6 +171,85 @@ fn without_a_quorum_each_side_has_a_leader_and_the_higher_term_stays() {
         let next = the_leader(seed, &world);
         world.run(40 * SECOND);
         assert_eq!(the_leader(seed, &world), next, "seed {seed}");
+    }
+}
+
+#[test]
+fn without_a_quorum_the_incumbent_outlasts_an_isolated_follower_in_a_higher_term() {
+    for (seed, count) in seeds(9).into_iter().zip([2, 3, 6].into_iter().cycle()) {
+        let (mut world, leader) = elected(seed, count, options(0));
+        let follower = (leader + 1) % count;
+        world.partition(&[follower]);
+        succession(seed, &mut world, leader);
+        world.run(3 * SECOND * (seed / 3 % 3) as u32);
+        let (rival_term, _) = world.nodes[follower].leads(world.now, NAME).unwrap();
+        world.heal();
+        world.run(20 * SECOND);
+        assert_eq!(the_leader(seed, &world), leader, "seed {seed}");
+        assert!(world.nodes[leader].leads(world.now, NAME).unwrap().0 > rival_term, "seed {seed}");
+    }
+}
+
+#[test]
+fn calls_that_are_shorter_than_a_lease_elect_a_leader() {
+    for quorum in [2, LeaderOptions::QUORUM_AUTO] {
+        let mut world = at_rest(0, Network::default(), 3);
+        for node in (0..3).cycle().take(8) {
+            world.resign(node, NAME);
+            world.stand(node, NAME, options(quorum)).unwrap();
+            world.run(200 * MS);
+        }
+        the_leader(0, &world);
+    }
+}
+
+#[test]
+fn short_jobs_hand_over_at_once_in_growing_terms() {
+    for quorum in [0, 2, LeaderOptions::QUORUM_AUTO] {
+        let mut world = at_rest(0, Network::default(), 3);
+        for node in 0..3 {
+            world.nodes[node].back_ms = 60_000 * node as u64;
+            world.stand(node, NAME, options(quorum)).unwrap();
+        }
+        world.run(2 * SECOND);
+        let mut last = 0;
+        for _ in 0..12 {
+            let leader = the_leader(0, &world);
+            let (term, _) = world.nodes[leader].leads(world.now, NAME).unwrap();
+            assert!(std::mem::replace(&mut last, term) < term, "quorum {quorum}");
+            world.resign(leader, NAME);
+            world.stand(leader, NAME, options(quorum)).unwrap();
+            world.run(150 * MS);
+        }
+    }
+}
+
+/// Only three nodes campaign at any time, but the grant of the fourth is still valid.
+#[test]
+fn candidate_whose_place_was_taken_waits_for_a_lease_again() {
+    let (mut world, leader) = elected(0, 3, options(2));
+    let [returning, other] = [1, 2].map(|n| (leader + n) % 3);
+    world.resign(returning, NAME);
+    let substitute = newcomer(&mut world, options(2));
+    world.run(2 * SECOND);
+    world.partition(&[returning, other]);
+    world.run(30 * SECOND);
+    world.resign(substitute, NAME);
+    world.stand(returning, NAME, options(2)).unwrap();
+    succession(0, &mut world, leader);
+}
+
+#[test]
+fn two_candidates_elect_a_leader_when_a_round_trip_exceeds_a_turn() {
+    for seed in seeds(8) {
+        let latency = Latency::exponential(31 * MS, MS / 10);
+        let mut world = at_rest(seed, Network { latency, ..Network::default() }, 2);
+        world.nodes[0].back_ms = 400;
+        for node in 0..2 {
+            world.stand(node, NAME, options(2)).unwrap();
+            world.run(15 * MS * (seed % 4) as u32);
+        }
+        assert!(succession(seed, &mut world, usize::MAX) <= 2 * SECOND, "seed {seed}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! Joining, leaving, bans, heartbeats, the topology and proofs of delivery.
 
+mod auto_quorum;
 mod balancers;
 mod bans;
 mod comeback;

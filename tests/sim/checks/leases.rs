@@ -5,10 +5,14 @@ use std::collections::BTreeMap;
 
 use cluster_gossip::time::Time;
 
+use super::auto_quorum::Exceptions;
 use crate::world::seconds;
 
 /// The names of the elections in adversarial runs.
-pub const ELECTIONS: [&str; 2] = ["cron", "cache"];
+pub const ELECTIONS: [&str; 3] = ["cron", "cache", AUTO];
+
+/// The one with an automatic quorum.
+pub const AUTO: &str = "auto";
 
 /// What a host was told: it leads in a term until a time of the world.
 #[derive(Clone, Copy, Debug)]
@@ -24,6 +28,7 @@ pub struct Leases {
     last: BTreeMap<String, Promise>,
     /// Number of terms that have begun.
     pub terms: u64,
+    pub exceptions: Exceptions,
 }
 
 impl Leases {
@@ -32,7 +37,7 @@ impl Leases {
         let old = self.last.insert(name.to_owned(), new);
         let is_new = old.is_none_or(|old| (old.node, old.term) != (new.node, new.term));
         self.terms += u64::from(is_new);
-        match old.filter(|_| is_new) {
+        match old.filter(|_| is_new && !(name == AUTO && self.exceptions.applies())) {
             Some(old) if old.node != new.node && now < old.until => Err(format!(
                 "leases: {} leads {name:?}, but {} does until {:.3} s",
                 new.node,

@@ -3,6 +3,7 @@
 
 pub mod aftermath;
 pub mod agreement;
+pub mod auto_quorum;
 pub mod backwards;
 pub mod bans;
 pub mod consensus;
@@ -32,7 +33,7 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
-use cluster_gossip::model::keys::{journal_slot, key, lead_key};
+use cluster_gossip::model::keys::{journal_slot, key, lead_key, voter_key};
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
@@ -290,6 +291,9 @@ pub fn sizes(world: &World) -> Result<(), String> {
         let is_listed = |life: LifeId| listed.iter().any(|member| member.life.nonce == life);
         let copies = keys.iter().flat_map(|key| node.store.shared_copies(key));
         let copies = copies.filter(|copy| is_listed(copy.head().life.nonce));
+        let voter = |life| node.store.entry(&voter_key(leases::AUTO), life);
+        let voters = listed.iter().filter_map(|member| voter(member.life.nonce));
+        let copies = copies.chain(voters.filter(|entry| !entry.head().deleted));
         let shared = copies.fold((0, 0), |(keys, bytes), copy| (keys + 1, bytes + copy.size()));
         let all = listed.iter().fold(shared, |sum: (usize, usize), m| {
             let (hosts, library) = (hosts(m.life.nonce), node.store.reserved_size(m.life.nonce));

@@ -156,6 +156,8 @@ pub struct Report {
     pub trace: u64,
     /// Number of members that the roster has excluded.
     pub exclusions: usize,
+    /// Terms with an automatic quorum that were checked, and those that a stated exception excused.
+    pub auto_terms: [u64; 2],
     pub coverage: Coverage,
 }
 
@@ -330,6 +332,8 @@ impl Run<'_> {
         self.report.processes = self.world.nodes.len();
         self.report.events = self.world.nodes.iter().map(|n| n.subscriber.events).sum();
         self.report.datagrams = self.world.traffic.datagrams;
+        let exceptions = &self.world.leases.exceptions;
+        self.report.auto_terms = [exceptions.terms_checked, exceptions.terms_excused];
         self.report.exclusions = self.workloads.exclusions;
         self.report.trace = self.world.trace;
         self.report.coverage = Coverage::of(&self.world);

@@ -94,6 +94,8 @@ faults! {
     WORKLOAD_FAULTS {
         /// A candidate resigns and campaigns again.
         Resign,
+        /// The network splits while a leader changes its voter set.
+        SplitVoters,
         /// Two members cannot reach each other, but reach all others.
         CutLink,
         /// One side of the cluster hears the other, but is not heard by it.

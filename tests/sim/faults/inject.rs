@@ -256,6 +256,7 @@ impl Run<'_> {
                 self.test_answers(fault)
             }
             Fault::Resign
+            | Fault::SplitVoters
             | Fault::CutLink
             | Fault::OneWaySplit
             | Fault::LongPause

@@ -9,7 +9,7 @@ use cluster_gossip::time::Time;
 use cluster_gossip::{Result, Status};
 
 use super::{START, SimNode, World};
-use crate::checks::leases::Promise;
+use crate::checks::leases::{AUTO, Promise};
 
 /// The wall clock at the start of a world, in milliseconds.
 pub(super) const WALL_START_MS: u64 = 1_700_000_000_000;
@@ -24,7 +24,7 @@ impl SimNode {
 
     /// Gives the engine its clocks, as a driver does before each input.
     pub(super) fn note_clocks(&mut self, now: Time) {
-        if !self.seats.is_empty() {
+        if self.running() && self.engine.reads_clocks() {
             let clocks = self.clocks(now);
             self.engine.get_mut().into_iter().for_each(|engine| engine.set_clocks(clocks));
         }
@@ -65,8 +65,13 @@ impl World {
     /// Checks what the host of a node can read of its leases with a quorum.
     pub(super) fn check_leases(&mut self, number: usize) {
         let node = &self.nodes[number];
-        for (seat, _) in node.seats.iter().filter(|(_, options)| options.quorum > 0) {
+        for (seat, options) in node.seats.iter().filter(|(_, options)| options.quorum > 0) {
             let Some((term, left)) = node.leads(self.now, &seat.name) else { continue };
+            if seat.name == AUTO {
+                let mut exceptions = std::mem::take(&mut self.leases.exceptions);
+                exceptions.on_lead(self, number, term, options.lease);
+                self.leases.exceptions = exceptions;
+            }
             let promise =
                 Promise { node: number, term, until: self.now + left.div_f64(node.clock_rate) };
             if let Err(why) = self.leases.note(self.now, &seat.name, promise) {

@@ -7,8 +7,10 @@ use cluster_gossip::LeaderOptions;
 use rand::Rng;
 use rand::seq::IndexedRandom;
 
-use crate::checks::leases::ELECTIONS;
+use crate::checks::auto_quorum::{self, LEASE_MAX};
+use crate::checks::leases::{AUTO, ELECTIONS};
 use crate::faults::adversary::Run;
+use crate::faults::inject::Undo;
 use crate::run::MS;
 use crate::world::{SimNode, World};
 
@@ -41,6 +43,9 @@ impl Run<'_> {
     pub(super) fn campaign(&mut self) {
         let Some(options) = self.workloads.election else { return };
         let world = &mut self.world;
+        let mut exceptions = std::mem::take(&mut world.leases.exceptions);
+        exceptions.review(world);
+        world.leases.exceptions = exceptions;
         let mut count = world.nodes.iter().filter(|node| campaigns(node, WITH_QUORUM)).count();
         for node in world.members() {
             if world.is_paused(node) {
@@ -49,6 +54,10 @@ impl Run<'_> {
             // A banned node refuses to campaign. It tries again at the next poll.
             if !campaigns(&world.nodes[node], WITHOUT_QUORUM) {
                 let _ = world.stand(node, WITHOUT_QUORUM, options.quorum(0));
+            }
+            if is_eligible(&world.nodes[node], options) && !campaigns(&world.nodes[node], AUTO) {
+                let lease = if world.rng.random_bool(0.2) { LEASE_MAX } else { options.lease };
+                let _ = world.stand(node, AUTO, options.auto_quorum().lease(lease));
             }
             if count < 2 * options.quorum - 1
                 && is_eligible(&world.nodes[node], options)
@@ -64,17 +73,42 @@ impl Run<'_> {
         if self.workloads.election.is_none() || !self.world.rng.random_bool(0.3) {
             return None;
         }
-        self.world.leaders(WITH_QUORUM).pop().filter(|node| self.world.nodes[*node].takes_part())
+        let name = [WITH_QUORUM, AUTO][self.draw(2)];
+        self.world.leaders(name).pop().filter(|node| self.world.nodes[*node].takes_part())
     }
 
-    /// A candidate resigns and campaigns again at once, which makes it forget its grants.
+    /// A candidate resigns and campaigns again at once.
     pub(super) fn resign(&mut self) -> bool {
-        let name = [WITH_QUORUM, WITH_QUORUM, WITHOUT_QUORUM][self.draw(3)];
+        let name = ELECTIONS[self.draw(3)];
         let mut candidates = self.world.members();
         candidates.retain(|n| campaigns(&self.world.nodes[*n], name) && !self.world.is_paused(*n));
         let Some(&node) = candidates.choose(&mut self.world.rng) else { return false };
         self.world.resign(node, name);
         self.campaign();
+        true
+    }
+
+    /// Makes the voter set shrink or grow, and splits the network in the middle of that change.
+    pub(super) fn split_voters(&mut self) -> bool {
+        let Some(leader) = self.world.leaders(AUTO).pop() else { return false };
+        let version = |world: &World| auto_quorum::voters(&world.nodes[leader]).map(|v| v.version);
+        for node in self.world.members() {
+            if node != leader && !self.world.is_paused(node) && self.world.rng.random_bool(0.7) {
+                self.world.resign(node, AUTO);
+            }
+        }
+        if self.world.rng.random_bool(0.5) {
+            self.world.run(200 * MS);
+            self.campaign();
+        }
+        for _ in 0..=self.draw(4) {
+            let before = version(&self.world);
+            self.world.run_until(50 * MS, MS / 10, |world| version(world) != before);
+        }
+        let mut side = self.world.members();
+        side.retain(|node| *node == leader || self.world.rng.random_bool(0.3));
+        self.world.partition(&side);
+        self.later(500, 6000, Undo::Join);
         true
     }
 
@@ -87,9 +121,13 @@ impl Run<'_> {
 
     /// Checks that each election has exactly one leader. For a cluster at rest.
     pub(super) fn check_leaders(&self) -> Result<(), String> {
-        for name in self.workloads.election.iter().flat_map(|_| [WITH_QUORUM, WITHOUT_QUORUM]) {
+        for name in self.workloads.election.iter().flat_map(|_| ELECTIONS) {
             let leaders = self.world.leaders(name);
-            if leaders.len() != 1 {
+            let mut candidates = self.world.nodes.iter().filter(|node| campaigns(node, name));
+            let is_blocked = name == AUTO
+                && leaders.is_empty()
+                && candidates.all(|node| auto_quorum::has_lost_majority(&self.world, node));
+            if leaders.len() != 1 && !is_blocked {
                 return Err(format!("leaders: {name:?} has the leaders {leaders:?}"));
             }
         }
@@ -98,8 +136,7 @@ impl Run<'_> {
 
     pub(super) fn resign_all(&mut self) {
         for node in self.world.members() {
-            self.world.resign(node, WITH_QUORUM);
-            self.world.resign(node, WITHOUT_QUORUM);
+            ELECTIONS.iter().for_each(|name| self.world.resign(node, name));
         }
     }
 }

@@ -25,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// What the applications of a run do, besides writing their own entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Workload {
-    /// Members campaign in one election with a quorum, and in one without.
+    /// Members campaign in three elections: with a fixed quorum, an automatic one, and none.
     Leases,
     /// Members write, delete and read shared values.
     Shared,
@@ -150,6 +150,7 @@ impl Run<'_> {
 
     /// Notes that others will treat the running processes with this id as ended.
     pub(super) fn depose(&mut self, id: &str) {
+        self.world.leases.exceptions.raise(self.world.now);
         if let Some((hosts, _)) = &mut self.workloads.roster {
             hosts.depose(&self.world, id);
         }

@@ -20,6 +20,7 @@ impl Run<'_> {
     pub(in crate::faults) fn strike_workloads(&mut self, fault: Fault) -> bool {
         match fault {
             Fault::Resign => return self.resign(),
+            Fault::SplitVoters => return self.split_voters(),
             Fault::CutLink => {
                 let (a, b) = (self.any(), self.any());
                 self.cut(&[(a, b), (b, a)]);
