@@ -5,6 +5,7 @@
 //! stays. A then starts a term above C's, because a database may have seen C's fencing token.
 //! All times are those of the steady clock.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::field::Field;
@@ -13,26 +14,26 @@ use crate::engine::context::Context;
 use crate::store::leaders::{Candidate, leader_of};
 use crate::time::Time;
 
-/// How long the candidate count must be stable to be the size of a side. When a partition heals,
-/// members return within a few round trips of each other, but possibly ahead of their leader.
-const SETTLE_TIME: Duration = Duration::from_secs(1);
+/// How far a leader looks back for the size of its side. When a partition heals, members return
+/// within a few round trips of each other, but possibly ahead of their leader.
+const HEALING_TIME: Duration = Duration::from_secs(1);
 
-/// The number of alive candidates, ignoring the latest burst of changes.
+/// Recent changes of the number of alive candidates, the oldest first.
 #[derive(Debug, Default)]
-struct Side {
-    settled: usize,
-    latest: usize,
-    changed_at: Time,
-}
+struct Side(VecDeque<(Time, usize)>);
 
 impl Side {
     fn note(&mut self, now: Time, count: usize) {
-        if self.changed_at + SETTLE_TIME <= now {
-            self.settled = self.latest;
+        if self.0.back().is_none_or(|(_, last)| *last != count) {
+            self.0.push_back((now, count));
         }
-        if count != self.latest {
-            (self.latest, self.changed_at) = (count, now);
+        while self.0.get(1).is_some_and(|(at, _)| *at + HEALING_TIME <= now) {
+            self.0.pop_front();
         }
+    }
+
+    fn before_healing(&self) -> u32 {
+        self.0.front().map_or(1, |(_, count)| *count as u32)
     }
 }
 
@@ -109,7 +110,7 @@ impl Claim {
     ) -> Time {
         let now = cx.clocks.steady;
         (self.vacant_since, self.contested_since) = (None, None);
-        self.side = Side { settled: field.alive(), latest: field.alive(), changed_at: now };
+        self.side = Side([(now, field.alive())].into());
         self.highest = numbers.next_term(cx, self.highest);
         office.hold(cx, self.highest, now);
         office.renew_at
@@ -130,7 +131,7 @@ impl Claim {
             return None;
         }
         let since = *self.contested_since.get_or_insert_with(|| {
-            office.report_side(cx, self.side.settled as u32);
+            office.report_side(cx, self.side.before_healing());
             now
         });
         let own = office.side();
@@ -140,7 +141,9 @@ impl Claim {
                 Some(0) if now < since + office.options.lease => None,
                 // The rival is of an older release, or does not hear this node.
                 Some(0) | None => is_later.then_some("has a higher term"),
-                Some(side) if side == own => (!is_later).then_some("was elected first"),
+                Some(1) if own == 1 => (!is_later).then_some("was elected first"),
+                // The earlier leader may not have noticed all of its losses yet.
+                Some(side) if side == own => is_later.then_some("has a higher term"),
                 Some(side) => (side > own).then_some("led the larger side of a partition"),
             };
             why.map(|why| format!("member {} {why}", rival.member.label()))
