@@ -1,6 +1,7 @@
 """The providers with the real Proto.Actor, in network namespaces (netns/README.md).
 
-The members are Go programs. ACTORS_MEMBER names the command of another member program.
+The members are Go programs. ACTORS_MEMBER names the command of another member program, and
+ACTORS_RESTARTS sets the number of crashes in quick_restarts.
 """
 
 import concurrent.futures
@@ -28,7 +29,8 @@ def member_program():
 @pytest.fixture(scope="module")
 def acted(request):
     """The selected scenarios, as futures."""
-    if reason := lab.why_not():
+    if reason := lab.why_not(needs_dns=False):
+        assert "ACTORS_MEMBER" not in os.environ, reason
         pytest.skip(reason)
     lab.sweep()
     program = member_program()

@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
@@ -10,34 +9,28 @@ namespace ClusterGossip.ProtoActor.Provider
     /// <summary>Passes rosters to the member list of Proto.Actor.</summary>
     internal sealed class ActorMembers
     {
-        // Time between a removal and the next addition. After a removal, Proto.Actor sets its list
-        // once more on another thread. If that list lacks a newcomer, it blocks the newcomer.
-        private static readonly TimeSpan RemovalPause = TimeSpan.FromMilliseconds(200);
-
         private readonly Cluster cluster;
+        private readonly TopologyGate gate;
         private Dictionary<string, Member> passed = new Dictionary<string, Member>();
-        private Task pause = Task.CompletedTask;
         private ulong version;
 
-        internal ActorMembers(Cluster cluster) => this.cluster = cluster;
+        internal ActorMembers(Cluster cluster, TopologyGate gate) =>
+            (this.cluster, this.gate) = (cluster, gate);
 
         /// <summary>Waits for the next roster, and passes it on.</summary>
-        internal async Task UpdateAsync(Node node)
+        internal async Task UpdateAsync(Node node, CancellationToken cancellationToken)
         {
-            CancellationToken shutdown = cluster.System.Shutdown;
-            Roster roster = await node.NextRosterAsync(version, cancellationToken: shutdown)
+            Roster roster = await node.NextRosterAsync(version, null, cancellationToken)
                 .ConfigureAwait(false);
             Member[] members = MembersOf(roster);
             Member[] kept = members.Where(member => passed.ContainsKey(member.Id)).ToArray();
             if (kept.Length < passed.Count)
             {
-                cluster.MemberList.UpdateClusterTopology(kept);
-                pause = Task.Delay(RemovalPause, shutdown);
+                gate.Shrink(kept);
             }
             if (kept.Length < members.Length)
             {
-                await pause.ConfigureAwait(false);
-                cluster.MemberList.UpdateClusterTopology(members);
+                await gate.GrowAsync(members, cancellationToken).ConfigureAwait(false);
             }
             version = roster.Version;
             passed = members.ToDictionary(member => member.Id);

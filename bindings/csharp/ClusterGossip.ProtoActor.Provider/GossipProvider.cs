@@ -1,10 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Logging;
 using Proto.Cluster;
 using Proto.Diagnostics;
+using Proto.Remote;
 
 namespace ClusterGossip.ProtoActor.Provider
 {
@@ -19,13 +21,19 @@ namespace ClusterGossip.ProtoActor.Provider
         // JSON. Tags are too small for many kinds.
         private const string MemberKey = "protoactor:member";
 
-        // Maximum time for the actors to stop. One may hang in a call across the partition. With
-        // the default roster_timeout, the majority takes over the actors after this time anyway.
-        private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+        // The reason with which Proto.Actor shuts down a member that it has blocked.
+        private const string BlockedReason = "Blocked by MemberList";
 
+        // Time for the actors to stop with a roster_timeout of 0, which would leave them none.
+        private static readonly TimeSpan FallbackStopTimeout = TimeSpan.FromSeconds(5);
+
+        private readonly Exception blocked = GossipException.Create(GossipStatus.Excluded,
+            "Proto.Actor has blocked this member. Restart it");
         private readonly NodeSettings settings;
         private readonly TaskCompletionSource completion =
             new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        private volatile Cluster? startedCluster;
+        private TimeSpan stopTimeout = FallbackStopTimeout;
         private volatile bool stopped;
         private volatile bool stopsCluster;
         private volatile Exception? stopReason;
@@ -51,16 +59,25 @@ namespace ClusterGossip.ProtoActor.Provider
         public Node? Node { get; private set; }
 
         /// <summary>
-        /// Why the admission failed, or why the provider stops the cluster: usually a
-        /// <see cref="GossipException"/> with <see cref="GossipStatus.Excluded"/>. Null while the
-        /// member runs, and if the program or Proto.Actor has ended the cluster.
+        /// Cancels the wait for admission, for which Proto.Actor passes no token. The start then
+        /// throws <see cref="OperationCanceledException"/>. Set it before the start; it has no
+        /// effect on a running member.
         /// </summary>
-        public Exception? StopReason => stopReason;
+        public CancellationToken StartCancellation { get; set; }
 
         /// <summary>
-        /// Ends when a node that the provider has opened ends: after a failed admission, after a
-        /// shutdown, or after the provider has stopped the cluster. It never fails; see
-        /// <see cref="StopReason"/>.
+        /// Why the member was not admitted, or was stopped by the provider or by Proto.Actor's
+        /// block list: usually a <see cref="GossipException"/> with
+        /// <see cref="GossipStatus.Excluded"/>. Null while the member runs, and if the program has
+        /// stopped it. Exit with a failure status if it is set.
+        /// </summary>
+        public Exception? StopReason => stopReason
+            ?? (startedCluster?.System.StoppedReason == BlockedReason ? blocked : null);
+
+        /// <summary>
+        /// Completes when the process may exit: the admission has failed, or the cluster has shut
+        /// down and its actors have stopped. The actors of an excluded member get half of
+        /// <c>roster_timeout</c>. It never fails; see <see cref="StopReason"/>.
         /// </summary>
         public Task Completion => completion.Task;
 
@@ -119,9 +136,9 @@ namespace ClusterGossip.ProtoActor.Provider
             {
                 Add("Error", error.Message);
             }
-            if (stopReason != null)
+            if (StopReason is Exception reason)
             {
-                Add("Stop reason", stopReason.Message);
+                Add("Stop reason", reason.Message);
             }
             return Task.FromResult(entries.ToArray());
         }
@@ -138,43 +155,84 @@ namespace ClusterGossip.ProtoActor.Provider
             settings.RosterKey = MemberKey;
             settings.SetDefault("cluster", cluster.Config.ClusterName);
             Node node = Node = new Node(settings);
+            startedCluster = cluster;
             try
             {
-                if (!isClient)
-                {
-                    node.SetJson(MemberKey, Announcement(cluster.MemberList.Self));
-                }
-                var list = new ActorMembers(cluster);
-                await list.UpdateAsync(node).ConfigureAwait(false);
+                ActorMembers list = await JoinAsync(node, cluster, isClient).ConfigureAwait(false);
                 _ = Task.Run(() => FollowAsync(node, cluster, list))
                     .ContinueWith(_ => completion.TrySetResult(), TaskScheduler.Default);
             }
             catch (Exception error)
             {
-                stopReason = error;
+                bool isCancelled = stopped || error is OperationCanceledException;
+                stopReason ??= isCancelled ? StopReason : error;
                 await ShutdownAsync(true).ConfigureAwait(false);
                 completion.TrySetResult();
-                throw;
+                if (stopReason == error)
+                {
+                    throw;
+                }
+                throw stopReason ?? new OperationCanceledException(
+                    "The member was stopped before it joined the cluster.", error);
             }
         }
 
-        /// <summary>Updates the member list until the node or the actor system ends.</summary>
+        /// <summary>Waits for admission, and sets the first member list.</summary>
+        private async Task<ActorMembers> JoinAsync(Node node, Cluster cluster, bool isClient)
+        {
+            ReadStopTimeout(node);
+            // Peers also block a member that is shutting down on purpose.
+            Action<MemberBlocked> onBlocked = _ =>
+            {
+                if (!cluster.MemberList.Stopping && IsBlocked(cluster))
+                {
+                    stopReason ??= blocked;
+                }
+            };
+            cluster.System.EventStream.Subscribe<MemberBlocked>(onBlocked);
+            var gate = new TopologyGate(cluster, text => Log(LogLevel.Warning, text, null));
+            var list = new ActorMembers(cluster, gate);
+            using var start = CancellationTokenSource.CreateLinkedTokenSource(
+                StartCancellation, cluster.System.Shutdown);
+            start.Token.ThrowIfCancellationRequested();
+            if (!isClient)
+            {
+                node.SetJson(MemberKey, Announcement(cluster.MemberList.Self));
+            }
+            await list.UpdateAsync(node, start.Token).ConfigureAwait(false);
+            if (IsBlocked(cluster))
+            {
+                // Proto.Actor would wait forever for this member to appear in its own list.
+                throw stopReason ??= blocked;
+            }
+            return list;
+        }
+
+        /// <summary>Updates the member list until the stop, then awaits the actors.</summary>
         private async Task FollowAsync(Node node, Cluster cluster, ActorMembers list)
         {
             try
             {
                 while (!stopped)
                 {
-                    await list.UpdateAsync(node).ConfigureAwait(false);
+                    await list.UpdateAsync(node, cluster.System.Shutdown).ConfigureAwait(false);
                 }
             }
             catch (Exception error)
             {
-                if (!stopped && !cluster.MemberList.Stopping
-                    && !cluster.System.Shutdown.IsCancellationRequested)
+                stopsCluster = !stopped && !cluster.MemberList.Stopping
+                    && !cluster.System.Shutdown.IsCancellationRequested;
+                if (stopsCluster)
                 {
-                    await StopClusterAsync(cluster, error).ConfigureAwait(false);
+                    stopReason = error;
+                    Log(LogLevel.Critical, "Stopping the cluster: " + error.Message, error);
                 }
+            }
+            if (stopsCluster || cluster.MemberList.Stopping)
+            {
+                ReadStopTimeout(node);
+                await FinishShutdownAsync(cluster).ConfigureAwait(false);
+                stopsCluster = false;
             }
             // An actor system can end without its cluster. The member would stay in all lists.
             if (!stopped)
@@ -183,26 +241,49 @@ namespace ClusterGossip.ProtoActor.Provider
             }
         }
 
-        private async Task StopClusterAsync(Cluster cluster, Exception reason)
+        /// <summary>
+        /// Waits until the actors have stopped. The wait of an excluded member is limited, because
+        /// an actor may hang in a call across the partition while the majority takes over.
+        /// </summary>
+        private async Task FinishShutdownAsync(Cluster cluster)
         {
-            stopReason = reason;
-            stopsCluster = true;
-            Log(LogLevel.Critical, "Stopping the cluster: " + reason.Message, reason);
+            if (!(stopReason?.Message is string reason))
+            {
+                await cluster.ShutdownCompleted.ConfigureAwait(false);
+                return;
+            }
             try
             {
-                await cluster.ShutdownAsync(reason: reason.Message).WaitAsync(StopTimeout)
-                    .ConfigureAwait(false);
+                Task shutdown = stopsCluster
+                    ? cluster.ShutdownAsync(reason: reason)
+                    : cluster.ShutdownCompleted;
+                await shutdown.WaitAsync(stopTimeout).ConfigureAwait(false);
             }
             catch (Exception error)
             {
-                Log(LogLevel.Error, "The cluster did not shut down cleanly", error);
-                await cluster.System.ShutdownAsync(reason.Message).ConfigureAwait(false);
-            }
-            finally
-            {
-                stopsCluster = false;
+                Log(LogLevel.Error, "The cluster did not shut down cleanly within "
+                    + $"{stopTimeout.TotalMilliseconds:F0} ms (see roster_timeout)", error);
+                await cluster.System.ShutdownAsync(reason).ConfigureAwait(false);
             }
         }
+
+        private void ReadStopTimeout(Node node)
+        {
+            try
+            {
+                const string Name = "roster_timeout";
+                TimeSpan? timeout = new NodeSettings { [Name] = node.Setting(Name) }.RosterTimeout;
+                stopTimeout = timeout > TimeSpan.Zero ? timeout.Value / 2 : FallbackStopTimeout;
+            }
+            catch (Exception error) when (error is GossipException
+                || error is ObjectDisposedException)
+            {
+                // The node is closed, so the value from its start applies.
+            }
+        }
+
+        private static bool IsBlocked(Cluster cluster) =>
+            cluster.Remote.BlockList.BlockedMembers.Contains(cluster.System.Id);
 
         private static Dictionary<string, object> Announcement(Member self) =>
             new Dictionary<string, object>

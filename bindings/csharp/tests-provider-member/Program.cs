@@ -5,7 +5,6 @@ using System;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Linq;
-using System.Text.Json;
 using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip.ProtoActor.Provider;
@@ -52,7 +51,8 @@ namespace ProviderMember
                 object answer = words[0] == "visit"
                     ? await Visit(cluster, int.Parse(words[1], CultureInfo.InvariantCulture))
                     : State(cluster, provider, start);
-                Console.WriteLine(JsonSerializer.Serialize(answer));
+                // Proto.Remote has a JsonSerializer too.
+                Console.WriteLine(System.Text.Json.JsonSerializer.Serialize(answer));
             }
         }
 
@@ -63,10 +63,7 @@ namespace ProviderMember
             stopped = cluster.System.Shutdown.IsCancellationRequested,
             reason = provider.StopReason?.Message ?? "",
             members = cluster.MemberList?.GetMembers().ToArray() ?? Array.Empty<string>(),
-            // A system that has stopped passes no message to its actors, not even Stopped.
-            active = cluster.System.Shutdown.IsCancellationRequested
-                ? Array.Empty<string>()
-                : Active.Values.ToArray(),
+            active = Active.Values.ToArray(),
         };
 
         private static Task Receive(IContext context)

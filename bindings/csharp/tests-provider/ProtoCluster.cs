@@ -1,18 +1,37 @@
-// A test double of the part of Proto.Cluster 1.6 that the provider uses, because the tests run
-// without NuGet. `make test-dotnet` runs an example with the real package.
+// A test double of the part of Proto.Cluster 1.8 that the provider uses, because the tests run
+// without NuGet. It has the shutdown order and the member list race of the real package.
+// `make test-dotnet` runs the provider with the real package.
 
+using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
+using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Proto.Remote;
 
 namespace Proto
 {
     public static class Log
     {
-        public static ILogger CreateLogger(string categoryName) => NullLogger.Instance;
+        internal static ILoggerFactory Factory { get; set; } = NullLoggerFactory.Instance;
+
+        public static ILogger CreateLogger(string categoryName) =>
+            Factory.CreateLogger(categoryName);
+    }
+
+    public sealed class EventStream
+    {
+        private readonly ConcurrentQueue<Delegate> actions = new ConcurrentQueue<Delegate>();
+
+        public void Subscribe<T>(Action<T> action) => actions.Enqueue(action);
+
+        internal void Publish<T>(T message) =>
+            actions.OfType<Action<T>>().ToList().ForEach(action => action(message));
     }
 
     public sealed class ActorSystem
@@ -23,12 +42,49 @@ namespace Proto
 
         public CancellationToken Shutdown => Stopper.Token;
 
-        internal string StoppedReason { get; private set; }
+        public EventStream EventStream { get; } = new EventStream();
+
+        public string StoppedReason { get; private set; } = "";
 
         public Task ShutdownAsync(string reason = "")
         {
+            Stopper.Cancel();
             StoppedReason = reason;
-            return Stopper.CancelAsync();
+            return Task.CompletedTask;
+        }
+    }
+}
+
+namespace Proto.Remote
+{
+    public sealed record MemberBlocked(string MemberId);
+
+    public sealed record Remoting(BlockList BlockList);
+
+    public sealed class BlockList
+    {
+        private readonly EventStream events;
+        private object _lock = new object();
+
+        internal BlockList(EventStream events) => this.events = events;
+
+        public ImmutableHashSet<string> BlockedMembers { get; private set; } =
+            ImmutableHashSet<string>.Empty;
+
+        /// <summary>Acts like a later version whose lock the provider cannot find.</summary>
+        internal void HideLock() => _lock = null;
+
+        /// <summary>A peer's handshake calls this with the peer's whole block list.</summary>
+        internal void Block(IEnumerable<string> ids)
+        {
+            lock (_lock ?? events)
+            {
+                foreach (string id in ids.Except(BlockedMembers))
+                {
+                    BlockedMembers = BlockedMembers.Add(id);
+                    events.Publish(new MemberBlocked(id));
+                }
+            }
         }
     }
 }
@@ -54,25 +110,43 @@ namespace Proto.Cluster
         Task ShutdownAsync(bool graceful);
     }
 
-    public sealed class Cluster
+    public sealed partial class Cluster
     {
-        public ActorSystem System { get; } = new ActorSystem();
+        private readonly TaskCompletionSource completed = new TaskCompletionSource();
 
-        public ClusterConfig Config { get; } = new ClusterConfig();
+        public Cluster(ActorSystem system = null)
+        {
+            System = system ?? new ActorSystem();
+            Remote = new Remoting(new BlockList(System.EventStream));
+            MemberList = new MemberList(this);
+        }
 
-        public MemberList MemberList { get; } = new MemberList();
+        public ActorSystem System { get; }
+
+        public ClusterConfig Config { get; internal set; } = new ClusterConfig();
+
+        public Remoting Remote { get; }
+
+        public MemberList MemberList { get; }
+
+        public Task ShutdownCompleted => completed.Task;
 
         internal IClusterProvider Provider { get; set; }
+
+        internal Func<Task> StopActors { get; set; } = () => Task.CompletedTask;
 
         public async Task ShutdownAsync(bool graceful = true, string reason = "")
         {
             MemberList.Stopping = true;
+            await Task.Yield();
             await Provider.ShutdownAsync(graceful);
+            await StopActors();
             await System.ShutdownAsync(reason);
+            completed.TrySetResult();
         }
     }
 
-    public sealed class ClusterConfig
+    public sealed partial class ClusterConfig
     {
         public string ClusterName { get; internal set; } = "";
     }
@@ -97,8 +171,26 @@ namespace Proto.Cluster
 
     public sealed class MemberList
     {
-        private readonly HashSet<string> blocked = new HashSet<string>();
+        private readonly object _lock = new object();
+        private readonly Cluster cluster;
+        private readonly ConcurrentQueue<(Member[] Read, Stopwatch Age)> refreshes = new();
         private volatile Member[] active = { };
+
+        internal MemberList(Cluster cluster)
+        {
+            this.cluster = cluster;
+            cluster.System.EventStream.Subscribe<MemberBlocked>(_ =>
+            {
+                // Reads outside the lock, so the update undoes any addition in between.
+                refreshes.Enqueue((active, Stopwatch.StartNew()));
+                Task.Run(Refresh);
+            });
+        }
+
+        /// <summary>Time between a refresh's read and its update, to widen the race.</summary>
+        internal TimeSpan RefreshStall { get; set; } = TimeSpan.FromMilliseconds(10);
+
+        internal bool IsRefreshing => !refreshes.IsEmpty;
 
         public Member Self { get; } = new Member { Host = "actors.example", Port = 8090 };
 
@@ -112,11 +204,49 @@ namespace Proto.Cluster
         /// <summary>As in Proto.Actor, a member that was missing once is blocked.</summary>
         public void UpdateClusterTopology(IReadOnlyCollection<Member> members)
         {
+            lock (_lock)
+            {
+                // A busy test machine must not stall a refresh for longer than the test wants.
+                FinishRefreshes();
+                Update(members);
+            }
+        }
+
+        private void Update(IReadOnlyCollection<Member> members)
+        {
+            ImmutableHashSet<string> blocked = cluster.Remote.BlockList.BlockedMembers;
+            if (blocked.Contains(cluster.System.Id))
+            {
+                _ = Stopping ? null : cluster.ShutdownAsync(reason: "Blocked by MemberList");
+                return;
+            }
+            Member[] next = members.Where(member => !blocked.Contains(member.Id)).ToArray();
             var before = active.Select(old => old.Id).ToHashSet();
-            var after = members.Select(now => now.Id).ToHashSet();
+            var after = next.Select(now => now.Id).ToHashSet();
             HasRaced |= before.Except(after).Any() && after.Except(before).Any();
-            blocked.UnionWith(before.Except(after));
-            active = members.Where(member => !blocked.Contains(member.Id)).ToArray();
+            cluster.Remote.BlockList.Block(before.Except(after));
+            active = next;
+        }
+
+        private async Task Refresh()
+        {
+            while (IsRefreshing)
+            {
+                await Task.Delay(RefreshStall);
+                lock (_lock)
+                {
+                    FinishRefreshes();
+                }
+            }
+        }
+
+        private void FinishRefreshes()
+        {
+            while (refreshes.TryPeek(out var refresh) && refresh.Age.Elapsed >= RefreshStall)
+            {
+                Update(refresh.Read);
+                refreshes.TryDequeue(out _);
+            }
         }
     }
 }

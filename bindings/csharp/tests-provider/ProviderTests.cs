@@ -9,7 +9,7 @@ using Proto.Cluster;
 namespace ClusterGossip.Tests
 {
     /// <summary>Tests the cluster provider for Proto.Actor.</summary>
-    public sealed class ProviderTests : Fixture
+    public sealed partial class ProviderTests : HostFixture
     {
         private static readonly string[] Kinds =
             Enumerable.Range(0, 200).Select(number => "a,b|" + number).ToArray();
@@ -155,13 +155,15 @@ namespace ClusterGossip.Tests
             internal readonly Cluster Cluster = new Cluster();
             internal readonly GossipProvider Provider;
 
-            internal Actors(string name, Actors seed)
+            internal Actors(string name, Actors seed, Action<NodeSettings> configure = null)
             {
                 Cluster.Config.ClusterName = name;
                 Cluster.MemberList.Self.Kinds.Add(Kinds);
                 Cluster.MemberList.Self.Port = Interlocked.Increment(ref lastPort);
-                Cluster.Provider = Provider = new GossipProvider(new NodeSettings
-                    { Bind = "127.0.0.1:0", ["seeds"] = seed?.Provider.Node.Address });
+                var settings = new NodeSettings
+                    { Bind = "127.0.0.1:0", ["seeds"] = seed?.Provider.Node.Address };
+                configure?.Invoke(settings);
+                Cluster.Provider = Provider = new GossipProvider(settings);
             }
 
             internal string Id => Cluster.System.Id;
@@ -170,7 +172,7 @@ namespace ClusterGossip.Tests
 
             internal string Stops()
             {
-                Until("the cluster stops", () => Cluster.System.Shutdown.IsCancellationRequested);
+                Until("the cluster stops", () => Cluster.System.StoppedReason != "");
                 Check.Equal(Provider.StopReason.Message, Cluster.System.StoppedReason);
                 return Cluster.System.StoppedReason;
             }

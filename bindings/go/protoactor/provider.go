@@ -33,8 +33,11 @@ type Provider struct {
 	// Behind an opaque pointer, because fmt would print the keys in an unexported field.
 	options atomic.Pointer[clustergossip.Options]
 	node    atomic.Pointer[clustergossip.Node]
+	actors  atomic.Pointer[actors]
 	stopped atomic.Bool
 	reason  atomic.Pointer[error]
+	// Cancels the wait for admission. May be nil.
+	startContext context.Context
 	// Made at its first use, because the zero Provider is valid.
 	done     chan struct{}
 	makeDone sync.Once
@@ -50,6 +53,15 @@ var _ cluster.ClusterProvider = (*Provider)(nil)
 func NewProvider(options clustergossip.Options) *Provider {
 	p := &Provider{}
 	p.options.Store(&options)
+	return p
+}
+
+// NewProviderContext is like [NewProvider], but ctx cancels the wait for admission, for which
+// Proto.Actor passes no context. The start then fails with the context's error, and [Provider.Err]
+// stays nil. The context has no effect on a running member.
+func NewProviderContext(ctx context.Context, options clustergossip.Options) *Provider {
+	p := NewProvider(options)
+	p.startContext = ctx
 	return p
 }
 
@@ -72,8 +84,14 @@ func (p *Provider) StartClient(c *cluster.Cluster) error {
 }
 
 // Shutdown closes the node. If graceful, the node leaves first; otherwise the others see a crash.
+//
+// During Cluster.Shutdown it first stops the actors, which Proto.Actor would do only afterwards.
+// Their state is then saved before another member activates them.
 func (p *Provider) Shutdown(graceful bool) error {
 	p.stopped.Store(true)
+	if actors := p.actors.Load(); graceful && actors != nil && actors.system.IsStopped() {
+		actors.stop()
+	}
 	switch node := p.Node(); {
 	case node == nil:
 		return nil
@@ -85,7 +103,7 @@ func (p *Provider) Shutdown(graceful bool) error {
 }
 
 // Done returns a channel that is closed when a node that the provider has opened ends: after a
-// failed admission, after a shutdown, or after the provider has stopped the cluster and its actors.
+// failed admission, or after the program or the provider has stopped the cluster and its actors.
 // [Provider.Err] then has the reason. It stays open if the node could not be opened.
 func (p *Provider) Done() <-chan struct{} {
 	p.makeDone.Do(func() { p.done = make(chan struct{}) })
@@ -116,10 +134,13 @@ func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 	p.node.Store(node)
 	list := &memberList{cluster: c}
 	if err := p.join(list, isClient); err != nil {
-		p.reason.Store(&err)
+		if ctx := p.startContext; ctx == nil || !errors.Is(err, ctx.Err()) {
+			p.reason.Store(&err)
+		}
 		defer p.end()
 		return errors.Join(err, p.Shutdown(true))
 	}
+	p.actors.Store(newActors(c, node))
 	go p.follow(list)
 	return nil
 }
@@ -134,7 +155,7 @@ func (p *Provider) join(list *memberList, isClient bool) error {
 			return fmt.Errorf("protoactor: cannot announce the member: %w", err)
 		}
 	}
-	return p.update(list)
+	return p.update(cmp.Or(p.startContext, context.Background()), list)
 }
 
 func announce(node *clustergossip.Node, c *cluster.Cluster) error {
@@ -156,12 +177,12 @@ func (p *Provider) follow(list *memberList) {
 	logger := list.cluster.Logger()
 	var err error
 	for err == nil {
-		err = p.update(list)
+		err = p.update(context.Background(), list)
 	}
 	if c := list.cluster; !p.stopped.Load() && !c.ActorSystem.IsStopped() {
 		p.reason.Store(&err)
 		logger.Error("Stopping the cluster", "error", err)
-		stopCluster(c, func() { p.leave(logger) })
+		stopCluster(c, p.actors.Load(), func() { p.leave(logger) })
 	}
 	// Cluster.Shutdown(false) does not call its provider, so the member would stay in all lists.
 	p.leave(logger)
@@ -179,9 +200,12 @@ func (p *Provider) end() {
 }
 
 // update waits for the next roster, and passes it to Proto.Actor.
-func (p *Provider) update(list *memberList) error {
+func (p *Provider) update(parent context.Context, list *memberList) error {
 	for !list.cluster.ActorSystem.IsStopped() {
-		ctx, cancel := context.WithTimeout(context.Background(), stopInterval)
+		if err := parent.Err(); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(parent, stopInterval)
 		roster, err := p.Node().NextRoster(ctx, list.version)
 		cancel()
 		if err == nil {

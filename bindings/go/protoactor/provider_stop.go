@@ -9,7 +9,7 @@ import (
 //
 // It does not use Cluster.Shutdown. That panics for a client, and it leaves first, so the actors
 // would run on while a node that is cut off waits for acknowledgements.
-func stopCluster(c *cluster.Cluster, leave func()) {
+func stopCluster(c *cluster.Cluster, actors *actors, leave func()) {
 	system := c.ActorSystem
 	hasStopped, done := false, make(chan struct{})
 	defer close(done)
@@ -23,9 +23,10 @@ func stopCluster(c *cluster.Cluster, leave func()) {
 		}
 	})
 	if hasStopped = stopSystem(system); hasStopped {
-		c.IdentityLookup.Shutdown()
+		isClean := actors.stopExcluded()
 		leave()
-		c.Remote.Shutdown(true)
+		// A graceful shutdown can take 10 s, during which the remaining actors would keep running.
+		c.Remote.Shutdown(isClean)
 	}
 }
 

@@ -8,7 +8,9 @@ address of the host, and settings as NAME=VALUE. It answers each line with a lin
 """
 
 import collections
+import itertools
 import json
+import os
 import select
 import subprocess
 import time
@@ -17,6 +19,7 @@ from driver import until
 from netns.lab import ANSWER_SECONDS, PORT, Lab
 
 ACTORS = 30
+RESTARTS = int(os.environ.get("ACTORS_RESTARTS", "4"))
 # Shorter than the default, to save time. The smaller side has half of it to stop its actors.
 TIMEOUT_SECONDS = 6
 
@@ -248,6 +251,23 @@ def seed_restarts_during_cut(program):
         return lab
 
 
+def client_meets_second_roster(program):
+    with Lab("actors_stranded", 5) as lab:
+        cluster = Cluster(lab, program, 3)
+        *stays, stops = cluster.members
+        client = cluster.start(4, "client")
+        cluster.serves([*cluster.members, client])
+        cluster.cut([3, 4])
+        cluster.splits(stays, [stops])
+        cluster.kill(stops)
+        founder = cluster.start(3)
+        until("the client is excluded", lambda: client.state()["reason"], 90)
+        assert {each.id for each in stays} <= set(client.state()["members"])
+        cluster.heal()
+        cluster.serves([*stays, founder])
+        return lab
+
+
 def local_rule(program):
     with Lab("actors_local", 3) as lab:
         cluster = Cluster(lab, program, 3, roster_rule="local")
@@ -294,7 +314,7 @@ def survivor_of_two(program):
 def quick_restarts(program):
     with Lab("actors_restart", 3) as lab:
         cluster = Cluster(lab, program, 3)
-        for host in (3, 1, 3, 2):
+        for host in itertools.islice(itertools.cycle((3, 1, 3, 2)), RESTARTS):
             cluster.kill(next(each for each in cluster.alive if each.host == host))
             since = time.monotonic()
             cluster.start(host)
@@ -315,6 +335,7 @@ ALL = [
     clients_on_both_sides,
     newcomers_on_both_sides,
     seed_restarts_during_cut,
+    client_meets_second_roster,
     local_rule,
     strict_rule_with_rejects,
     survivor_of_two,

@@ -43,7 +43,7 @@ def run(*command, text=None):
     return done.stdout
 
 
-def why_not():
+def why_not(needs_dns=True):
     """Returns the reason why this machine cannot run a lab, or an empty text if it can."""
     if os.geteuid() != 0:
         return "network namespaces need root"
@@ -66,7 +66,8 @@ def why_not():
             text=BLOCK.format(port="p1", match="meta l4proto udp"),
         )
         os.close(os.open("/dev/net/tun", os.O_RDWR))
-        run("dnsmasq", "--version")
+        if needs_dns:
+            run("dnsmasq", "--version")
     except (OSError, AssertionError) as error:
         return f"this system lacks what the hosts are made of: {error}".strip().replace("\n", " ")
     finally:
