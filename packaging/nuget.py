@@ -1,12 +1,14 @@
 """Packs the C# packages, with the shared library for each platform inside.
 
-An SDK that tools/setup.sh has installed needs no NuGet: it has the assemblies to compile against,
-and Google.Protobuf is built from Debian's sources.
+If NuGet is unreachable, the SDK that tools/setup.sh has installed has the assemblies to compile
+against, and Google.Protobuf is built from Debian's sources.
 """
 
 from __future__ import annotations
 
+import os
 import shutil
+import subprocess
 
 from notices import LICENSES
 from platforms import DIST, PLATFORMS, ROOT, WORK, run
@@ -31,9 +33,13 @@ def build_all() -> None:
         to.mkdir(parents=True)
         shutil.copy(platform.folder / platform.shared, to)
     properties = [f"-p:NativeLibraries={runtimes}", f"-p:Notices={LICENSES[-1]}"]
-    projects = sorted((ROOT / "bindings" / "csharp").glob("*/*.csproj"))
-    if (ROOT / "build" / "dotnet" / "sdk").is_dir():
-        print(f"skip  {PROVIDER}: Proto.Cluster is a package of NuGet")
+    projects = sorted((ROOT / "bindings" / "csharp").glob("ClusterGossip*/*.csproj"))
+    has_own_sdk = (ROOT / "build" / "dotnet" / "sdk").is_dir()
+    probe = ROOT / "tools" / "nuget-reachable.sh"
+    is_offline = has_own_sdk and subprocess.call(probe, env={**os.environ, **ENVIRONMENT}) != 0
+    properties.append(f"-p:ClusterGossipOffline={str(is_offline).lower()}")
+    if is_offline:
+        print(f"skip  {PROVIDER}: it needs Proto.Cluster, and NuGet is unreachable")
         projects = [project for project in projects if project.stem != PROVIDER]
         run("packaging/google-protobuf.sh", LOCAL, **ENVIRONMENT)
         properties.append(f"-p:RestoreSources={LOCAL}")

@@ -5,8 +5,7 @@
 # - runs the tests on each installed runtime, and the provider under partitions;
 # - uses the package in an empty project: plain, as one trimmed file, ahead of time.
 #
-# What needs packages of NuGet is skipped where the SDK has to do without it. The last line has the
-# counts.
+# What needs packages of NuGet is skipped if NuGet is unreachable. The last line has the counts.
 set -uo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 here=$root/bindings/csharp
@@ -34,7 +33,9 @@ skip() {
 rm -rf "$work"
 mkdir -p "$work/source" "$work/app"
 offline=
-[[ ! -d $root/build/dotnet/sdk ]] || offline=yes
+[[ ! -d $root/build/dotnet/sdk ]] || "$root/tools/nuget-reachable.sh" || offline=true
+export ClusterGossipOffline=${offline:-false}
+pytest=("$root/build/venv/bin/python" -m pytest -q -p no:cacheprovider)
 projects=(ClusterGossip ClusterGossip.{Extensions.Hosting,Protobuf,ProtoActor})
 pack=(--output "$work/source" -clp:NoSummary)
 if [[ $offline ]]; then
@@ -47,31 +48,58 @@ else
     projects+=(ClusterGossip.ProtoActor.Provider)
     check "the provider with real actors" \
         timeout 600 "$root/tools/dotnet.sh" run --project "$root/examples/dotnet/Actors"
-    python=$root/build/venv/bin/python
-    why_not=$(cd "$root/tests/hosts" && "$python" -c 'from netns import lab; print(lab.why_not())')
-    if [[ $why_not ]]; then
-        skip "the provider under partitions" "$why_not"
+    check "the member for partitions builds" \
+        dotnet build "$here/tests-provider-member" --output "$work/member" -clp:NoSummary
+    if ((EUID != 0)); then
+        skip "the provider under partitions" "network namespaces need root"
     else
-        check "the member for partitions builds" \
-            dotnet build "$here/tests-provider-member" --output "$work/member" -clp:NoSummary
         check "the provider under partitions" \
             env ACTORS_MEMBER="'$root/tools/dotnet.sh' '$work/member/Member.dll'" \
-            "$python" -m pytest -q -p no:cacheprovider "$root/tests/hosts/test_actors.py"
+            "${pytest[@]}" "$root/tests/hosts/test_actors.py"
     fi
 fi
 for project in "${projects[@]}"; do
     check "pack $project" dotnet pack "$here/$project" "${pack[@]}"
 done
+check "the Proto.Actor programs of the guide" \
+    "${pytest[@]}" "$root/tests/hosts/test_actors_guide.py" -k csharp
+
+has_only_package_dependencies() {
+    local name=ClusterGossip.Extensions.Hosting nuspec
+    python3 -m zipfile -e "$work/source/$name".*.nupkg "$work/hosting" &&
+        nuspec=$(cat "$work/hosting/$name.nuspec") &&
+        [[ $nuspec == *'<dependency id="Microsoft.Extensions.Hosting.Abstractions"'* &&
+            $nuspec != *Microsoft.AspNetCore* ]]
+}
+check "the hosting package does not need ASP.NET Core" has_only_package_dependencies
+
+installs_as_documented() {
+    local commands
+    commands=$(awk '/^```$/ && on { exit } on; /^```sh name=nuget/ { on = 1 }' \
+        "$root/docs/install.md")
+    mkdir "$work/install"
+    if [[ $offline ]]; then
+        # The worker template needs NuGet. A web project has the dependencies in its framework.
+        commands=${commands/new worker/new web}
+        echo '<configuration><packageSources><clear /></packageSources></configuration>' \
+            >"$work/install/nuget.config"
+    fi
+    (cd "$work/install" && export -f dotnet && root=$root D=$work/source bash -ec "$commands") &&
+        compgen -G "$work/install/shop/bin/Debug/*/ClusterGossip.Extensions.Hosting.dll"
+}
+check "the install commands work in a new project" installs_as_documented
 
 for example in Leader Service Worker; do
     check "the example $example builds" dotnet build "$root/examples/dotnet/$example" -clp:NoSummary
 done
 
-"$here/build.sh" tests
-while read -r _ version _; do
+check "the tests build" "$here/build.sh" tests
+mapfile -t versions < <(dotnet --list-runtimes | awk '$1 == "Microsoft.NETCore.App" { print $2 }')
+check "a runtime is installed" test "${#versions[@]}" -gt 0
+for version in "${versions[@]}"; do
     check "tests on .NET $version" \
         dotnet exec --fx-version "$version" "$root/build/csharp/ClusterGossip.Tests.exe" "$@"
-done < <(dotnet --list-runtimes | grep '^Microsoft.NETCore.App ')
+done
 
 # An empty project, as a user makes it.
 cat >"$work/app/app.csproj" <<'XML'
@@ -103,7 +131,10 @@ CS
 # Alone, or beside the sources that NuGet has anyway.
 sources=-p:RestoreSources=$work/source
 [[ $offline ]] || sources=-p:RestoreAdditionalProjectSources=$work/source
-works() { [[ $(env -u CLUSTER_GOSSIP_LIBRARY "$@" | tail -n 1) == works ]]; }
+works() {
+    local output
+    output=$(env -u CLUSTER_GOSSIP_LIBRARY "$@" | tail -n 1) && [[ $output == works ]]
+}
 check "an empty project builds" \
     dotnet build "$work/app" --output "$work/plain" "$sources" -clp:NoSummary
 check "an empty project runs" works "$root/tools/dotnet.sh" "$work/plain/app.dll"
@@ -123,7 +154,7 @@ old_names() {
 </Project>
 XML
     dotnet build "$work/$1" --output "$work/$1/out" "$sources" -clp:NoSummary &&
-        [[ $(dotnet "$work/$1/out/shop.dll") == "till has 3 orders" ]]
+        dotnet "$work/$1/out/shop.dll" | grep -x "till has 3 orders"
 }
 check "old names with the package" old_names old-package \
     '<ItemGroup><PackageReference Include="ClusterGossip" Version="*" /></ItemGroup>'
@@ -141,13 +172,17 @@ documents_only_public() {
 }
 check "the package documents only public items" documents_only_public
 
+# warns PLATFORM yes|no: the build must succeed in both cases.
 warns() {
-    dotnet build "$work/app" -r "$1" --self-contained false -p:UseAppHost=false \
-        --output "$work/$1" "$sources" | grep -q 'GOSSIP001: .* no native library for'
+    local output found=no
+    output=$(dotnet build "$work/app" -r "$1" --self-contained false -p:UseAppHost=false \
+        --output "$work/$1" "$sources") || { echo "$output" && return 1; }
+    [[ $output != *'GOSSIP001: '*' no native library for'* ]] || found=yes
+    [[ $found == "$2" ]]
 }
-check "a platform without a library is a warning" warns freebsd-x64
+check "a platform without a library is a warning" warns freebsd-x64 yes
 check "a platform with a library is none" \
-    eval "! warns linux-$(uname -m | sed 's/x86_64/x64/;s/aarch64/arm64/')"
+    warns "linux-$(uname -m | sed 's/x86_64/x64/;s/aarch64/arm64/')" no
 
 # The file is copied by the project, so that no build for .NET Framework is needed here.
 copies() {
