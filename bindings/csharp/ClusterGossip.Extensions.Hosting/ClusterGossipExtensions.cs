@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics.CodeAnalysis;
 using System.Linq;
 using ClusterGossip;
 using ClusterGossip.Extensions.Hosting;
@@ -39,8 +40,15 @@ namespace Microsoft.Extensions.DependencyInjection
                 services.Configure(key, configure);
             }
             services.AddOptions();
-            if (!services.Any(
-                each => each.ServiceType == typeof(NodeService) && key.Equals(each.ServiceKey)))
+            if (services.Any(each => each.ServiceType == typeof(IHostApplicationLifetime))
+                && !services.Any(each => each.ServiceType == typeof(StopTracker)))
+            {
+                services.AddSingleton(provider =>
+                    new StopTracker(provider.GetRequiredService<IHostApplicationLifetime>()));
+                services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(
+                    provider => provider.GetRequiredService<StopTracker>()));
+            }
+            if (!HasNode(services, key))
             {
                 services.AddKeyedSingleton(key, (provider, _) => new NodeService(key, provider));
                 services.AddSingleton<IHostedService>(
@@ -62,6 +70,9 @@ namespace Microsoft.Extensions.DependencyInjection
                 services.TryAddKeyedSingleton<IChangeSource>(key, (provider, _) =>
                     Changes(provider.GetRequiredKeyedService<INode>(key)));
             }
+            AddInterface<ILeaderElection>(services, name);
+            AddInterface<IKeyOwners>(services, name);
+            AddInterface<ISharedValues>(services, name);
             return services;
         }
 
@@ -111,6 +122,89 @@ namespace Microsoft.Extensions.DependencyInjection
                     new[] { tag }));
             }
             return builder;
+        }
+
+        /// <summary>
+        /// Adds the shared values under a prefix as a configuration source, which overrides the
+        /// sources added so far. It loads when the node starts, and reloads at every change.
+        /// </summary>
+        /// <param name="builder">The application's builder.</param>
+        /// <param name="prefix">
+        /// Selects the values, and is removed from their keys. With <c>config:</c>, the value
+        /// <c>config:Shop:Limit</c> sets <c>Shop:Limit</c>. Empty selects all shared values.
+        /// </param>
+        /// <param name="name">Name of the node, if the program has several.</param>
+        /// <returns>The builder.</returns>
+        /// <exception cref="InvalidOperationException">The node has not been added.</exception>
+        public static IHostApplicationBuilder AddClusterGossipConfiguration(
+            this IHostApplicationBuilder builder, string prefix, string? name = null)
+        {
+            ArgumentNullException.ThrowIfNull(builder);
+            ArgumentNullException.ThrowIfNull(prefix);
+            SharedConfiguration source = new SharedConfiguration(prefix);
+            builder.Services.AddKeyedSingleton(KeyOfAddedNode(builder.Services, name), source);
+            builder.Configuration.Add(source);
+            return builder;
+        }
+
+        /// <summary>Adds a hosted service that runs only while this node is the leader.</summary>
+        /// <remarks>
+        /// Each term has its own scope, with a new instance of the service and the term's
+        /// <see cref="ILeadership"/>. The lease is released only after the service has stopped.
+        /// </remarks>
+        /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>
+        /// <param name="services">The services.</param>
+        /// <param name="election">The name of the election. Give each service its own.</param>
+        /// <param name="configure">Sets the quorum, lease or watchdog. May be null.</param>
+        /// <param name="name">Name of the node, if the program has several.</param>
+        /// <returns>The services.</returns>
+        /// <exception cref="InvalidOperationException">The node has not been added.</exception>
+        public static IServiceCollection AddLeaderService<
+            [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+            this IServiceCollection services, string election,
+            Action<LeaderJobOptions>? configure = null, string? name = null)
+            where T : class, IHostedService
+        {
+            ArgumentNullException.ThrowIfNull(services);
+            ArgumentException.ThrowIfNullOrEmpty(election);
+            string key = KeyOfAddedNode(services, name);
+            LeaderJobOptions options = new LeaderJobOptions();
+            configure?.Invoke(options);
+            services.TryAddScoped<T>();
+            services.TryAddScoped(_ => new LeaderService.CurrentTerm());
+            services.TryAddScoped(provider =>
+                provider.GetRequiredService<LeaderService.CurrentTerm>().Lead
+                    ?? throw new InvalidOperationException(
+                        "ILeadership is available only to a service added by AddLeaderService."));
+            return services.AddSingleton<IHostedService>(
+                provider => new LeaderService(provider, key, typeof(T), election, options));
+        }
+
+        private static bool HasNode(IServiceCollection services, string key) => services.Any(
+            each => each.ServiceType == typeof(NodeService) && key.Equals(each.ServiceKey));
+
+        private static string KeyOfAddedNode(IServiceCollection services, string? name)
+        {
+            string key = name ?? Options.Options.DefaultName;
+            return HasNode(services, key) ? key : throw new InvalidOperationException(
+                $"There is no {(name == null ? "default node" : $"node named '{name}'")}."
+                + " Call AddClusterGossip first.");
+        }
+
+        private static void AddInterface<T>(IServiceCollection services, string? name)
+            where T : class
+        {
+            T Implement(IServiceProvider provider) => provider
+                .GetRequiredKeyedService<NodeService>(name ?? Options.Options.DefaultName)
+                .Implement<T>();
+            if (name == null)
+            {
+                services.TryAddSingleton<T>(Implement);
+            }
+            else
+            {
+                services.TryAddKeyedSingleton<T>(name, (provider, _) => Implement(provider));
+            }
         }
 
         /// <summary>A test with a fake node must not get the real one, which would join.</summary>

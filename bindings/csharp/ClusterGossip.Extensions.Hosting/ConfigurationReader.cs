@@ -17,6 +17,8 @@ namespace ClusterGossip.Extensions.Hosting
                 ["SYNCTIMEOUT"] = (options, given) => options.SyncTimeout = Duration(given),
                 ["ENABLED"] = (options, given) => options.Enabled = Switch(given),
                 ["LEAVEEARLY"] = (options, given) => options.LeaveEarly = Switch(given),
+                ["WARMUP"] = (options, given) => options.WarmUp = Switch(given),
+                ["ISOLATED"] = (options, given) => options.Isolated = Switch(given),
                 ["DRAIN"] = (options, given) => options.Drain = Switch(given),
             };
 

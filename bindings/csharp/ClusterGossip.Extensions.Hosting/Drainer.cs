@@ -30,7 +30,7 @@ namespace ClusterGossip.Extensions.Hosting
             }
             // The others may stop or crash at this moment. An event alone would come too late
             // for a request under way, and would not know the tags for which the program asks.
-            node.OwnersLacking += (_, tag) => Guarded(() => End(IsOwnTag(tag)));
+            node.OwnersLacking += (_, tag) => Guarded(() => End(HasTag(node, tag)));
             // Members that stay ask for owners too, also if this program does not.
             node.OwnersChanged += (_, change) =>
                 Guarded(() => End(former != null && !CanOthersOwn()));
@@ -64,7 +64,7 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
-        private bool IsOwnTag(string? tag) =>
+        internal static bool HasTag(Node node, string? tag) =>
             tag == null || node.Self.Tags.Any(each => each.Key + "=" + each.Value == tag);
 
         private void Guarded(Action step)

@@ -5,11 +5,34 @@ namespace ClusterGossip.Extensions.Hosting
     /// <summary>How the host starts and stops its nodes.</summary>
     public sealed class GossipHostOptions
     {
+        // The bootstrap timer starts only after the seeds are resolved. A DNS lookup takes up to
+        // 10 s with the default resolver settings, and the nodes then still have to sync.
+        private static readonly TimeSpan BootstrapMargin = TimeSpan.FromSeconds(15);
+
+        private TimeSpan? syncTimeout;
+
         /// <summary>
         /// Time for which the start of the host waits until a node knows the state of its cluster.
-        /// The host starts afterwards in any case. Zero does not wait. Default: 10 s.
+        /// The host starts afterwards in any case. Zero does not wait. Unless it is set, the host
+        /// waits 15 s longer than the node's <c>bootstrap_timeout</c>: 25 s by default.
         /// </summary>
-        public TimeSpan SyncTimeout { get; set; } = TimeSpan.FromSeconds(10);
+        public TimeSpan SyncTimeout
+        {
+            get => SyncTimeoutFor(TimeSpan.FromSeconds(10));
+            set => syncTimeout = value;
+        }
+
+        /// <summary>
+        /// Whether the node has the weight 0 until the application has started, so that no member
+        /// forwards requests to it before its server listens. Default: false.
+        /// </summary>
+        public bool WarmUp { get; set; }
+
+        /// <summary>
+        /// Whether the node forms a private single-node cluster on the loopback interface, for
+        /// tests. It ignores the configured cluster, seeds, keys and files. Default: false.
+        /// </summary>
+        public bool Isolated { get; set; }
 
         /// <summary>
         /// Whether the node may open. If false, the host starts without it, and a request for the
@@ -29,5 +52,8 @@ namespace ClusterGossip.Extensions.Hosting
         /// move to other members, as long as those can own them. Default: true.
         /// </summary>
         public bool Drain { get; set; } = true;
+
+        internal TimeSpan SyncTimeoutFor(TimeSpan bootstrapTimeout) =>
+            syncTimeout ?? bootstrapTimeout + BootstrapMargin;
     }
 }

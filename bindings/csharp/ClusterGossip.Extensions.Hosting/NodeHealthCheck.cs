@@ -44,8 +44,15 @@ namespace ClusterGossip.Extensions.Hosting
                 takesPart = false;
                 text = "The node has not synced with its cluster yet.";
             }
-            if (takesPart && synced && services.GetService<IHostApplicationLifetime>()
-                ?.ApplicationStopping.IsCancellationRequested == true)
+            var lifetime = services.GetService<IHostApplicationLifetime>();
+            if (takesPart && synced && lifetime?.ApplicationStarted.IsCancellationRequested == false
+                && services.GetKeyedService<NodeService>(name)?.WarmsUp == true)
+            {
+                takesPart = false;
+                text = "The host is starting.";
+            }
+            if (takesPart && synced
+                && lifetime?.ApplicationStopping.IsCancellationRequested == true)
             {
                 takesPart = false;
                 text = "The host is stopping.";

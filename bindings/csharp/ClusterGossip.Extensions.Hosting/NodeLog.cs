@@ -51,6 +51,10 @@ namespace ClusterGossip.Extensions.Hosting
             LogLevel.Information, new EventId(10, nameof(NotDraining)),
             "{Node}: The node is not draining: {Reason}");
 
+        private static readonly Action<ILogger, string, string, Exception?> Skipped =
+            LoggerMessage.Define<string, string>(LogLevel.Information,
+                new EventId(11, nameof(NotStarted)), "{Feature} is not started: {Reason}");
+
         private readonly ConcurrentDictionary<(string, ChangeKind, int), Action<string>> writers =
             new ConcurrentDictionary<(string, ChangeKind, int), Action<string>>();
         private readonly ILoggerFactory loggers;
@@ -92,6 +96,9 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal void NotOpened(string name, string reason) =>
             Unopened(logger, name.Length == 0 ? Category : name, reason, null);
+
+        internal void NotStarted(string feature, string reason) =>
+            Skipped(logger, feature, reason, null);
 
         internal void StopTimedOut() => TimedOut(logger, Node, null);
 

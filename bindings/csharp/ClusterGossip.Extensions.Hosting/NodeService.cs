@@ -1,5 +1,7 @@
 using System;
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using System.Linq;
 using System.Reflection;
 using System.Threading;
 using System.Threading.Tasks;
@@ -24,6 +26,11 @@ namespace ClusterGossip.Extensions.Hosting
         /// <summary>Longer than Kestrel's start, and shorter than a supervisor waits.</summary>
         private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(8);
 
+        /// <summary>The settings that an isolated node keeps, besides the max_* limits.</summary>
+        private static readonly string[] IsolatedSettings =
+            { "id", "name", "tags", "zone", "weight", "log_level", "roster_key" };
+
+        private readonly ConcurrentBag<IDisposable> sources = new ConcurrentBag<IDisposable>();
         private readonly string name;
         private readonly IServiceProvider services;
         private readonly GossipHostOptions options;
@@ -43,9 +50,17 @@ namespace ClusterGossip.Extensions.Hosting
             log = new NodeLog(services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
             node = new Lazy<Node>(Open);
             lifetime = services.GetService<IHostApplicationLifetime>();
+            StopTracker? stops = services.GetService<StopTracker>();
             // Only this comes after each step of each service, whatever their order. The host does
             // not await it, so it has to block.
-            lifetime?.ApplicationStopped.Register(() => CloseAsync().GetAwaiter().GetResult());
+            lifetime?.ApplicationStopped.Register(() =>
+            {
+                if (node.IsValueCreated)
+                {
+                    stops?.WaitForLastStop(shutdownTimeout);
+                }
+                CloseAsync().GetAwaiter().GetResult();
+            });
         }
 
         /// <summary>The node. Opened on first use, at the latest when the host starts.</summary>
@@ -53,10 +68,50 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal bool IsEnabled => options.Enabled;
 
+        internal bool WarmsUp => options.WarmUp && lifetime != null;
+
         /// <summary>The service <see cref="INode"/> of a name, which may be a fake.</summary>
         internal static INode? Find(IServiceProvider services, string name) =>
-            (name.Length == 0 ? services.GetService<INode>() : null)
-                ?? services.GetKeyedService<INode>(name);
+            Find<INode>(services, name);
+
+        /// <summary>
+        /// The default implementation of an interface of the node. A test that fakes
+        /// <see cref="INode"/> must not get a node that joins the configured cluster.
+        /// </summary>
+        internal T Implement<T>()
+            where T : class
+        {
+            INode? found;
+            try
+            {
+                found = Find(services, name);
+            }
+            catch (InvalidOperationException) when (!IsEnabled)
+            {
+                throw new NodeUnavailableException("GossipHostOptions.Enabled is false. Set it to"
+                    + $" true, or register a fake {typeof(T).Name}.");
+            }
+            // A wrapper of the real node has opened it.
+            bool mayUseNode = node.IsValueCreated || (IsEnabled && options.Isolated);
+            return found as T ?? (mayUseNode ? Node as T : null)
+                ?? throw new NodeUnavailableException($"{found?.GetType().Name} replaces INode;"
+                    + $" register an {typeof(T).Name} too, or set GossipHostOptions.Isolated.");
+        }
+
+        /// <summary>The service that a host feature needs; null if it must not run.</summary>
+        internal T? FindFor<T>(string feature)
+            where T : class
+        {
+            try
+            {
+                return IsBuild ? null : Find<T>(services, name);
+            }
+            catch (NodeUnavailableException error)
+            {
+                log.NotStarted(feature, error.Message);
+                return null;
+            }
+        }
 
         public async Task StartAsync(CancellationToken cancellationToken)
         {
@@ -80,6 +135,13 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 signal.Unregister();
             }
+            foreach (var source in services.GetKeyedServices<SharedConfiguration>(name))
+            {
+                if (FindFor<ISharedValues>("The configuration source") is ISharedValues values)
+                {
+                    sources.Add(source.Follow(values, log));
+                }
+            }
         }
 
         public Task StopAsync(CancellationToken cancellationToken)
@@ -90,6 +152,10 @@ namespace ClusterGossip.Extensions.Hosting
 
         public void Dispose()
         {
+            while (sources.TryTake(out IDisposable? source))
+            {
+                source.Dispose();
+            }
             follower?.Dispose();
             if (node.IsValueCreated && !isClosing)
             {
@@ -97,6 +163,26 @@ namespace ClusterGossip.Extensions.Hosting
                 Node.Dispose();
             }
             meter?.Dispose();
+        }
+
+        private static T? Find<T>(IServiceProvider services, string name)
+            where T : class =>
+            (name.Length == 0 ? services.GetService<T>() : null)
+                ?? services.GetKeyedService<T>(name);
+
+        private static NodeSettings Isolate(NodeSettings given)
+        {
+            NodeSettings settings =
+                new NodeSettings { Cluster = "isolated-" + Guid.NewGuid(), Bind = "127.0.0.1:0" };
+            foreach (string setting in GossipLibrary.Settings.Select(each => each.Name))
+            {
+                if (IsolatedSettings.Contains(setting)
+                    || setting.StartsWith("max_", StringComparison.Ordinal))
+                {
+                    settings[setting] = given[setting];
+                }
+            }
+            return settings;
         }
 
         private static async Task LeaveAsync(Node node)
@@ -127,8 +213,10 @@ namespace ClusterGossip.Extensions.Hosting
             }
             try
             {
-                await opened.WaitSyncedAsync(options.SyncTimeout, cancellationToken)
-                    .ConfigureAwait(false);
+                const string Bootstrap = "bootstrap_timeout";
+                var effective = new NodeSettings { [Bootstrap] = opened.Setting(Bootstrap) };
+                TimeSpan timeout = options.SyncTimeoutFor(effective.BootstrapTimeout!.Value);
+                await opened.WaitSyncedAsync(timeout, cancellationToken).ConfigureAwait(false);
             }
             catch (GossipException error)
             {
@@ -199,16 +287,26 @@ namespace ClusterGossip.Extensions.Hosting
             }
             NodeSettings given =
                 services.GetRequiredService<IOptionsMonitor<NodeSettings>>().Get(name);
-            NodeSettings settings = new NodeSettings(given) { Log = null };
+            NodeSettings settings =
+                options.Isolated ? Isolate(given) : new NodeSettings(given) { Log = null };
             // The host handles the signals. The node would close under the requests.
             settings.LeaveOnTermination &= lifetime == null;
             settings.SetDefault("log_level", log.LowestEnabled());
+            string? weight = WarmsUp ? settings.Resolve(Drainer.Weight) : null;
+            if (weight != null)
+            {
+                settings.Weight = 0;
+            }
             Node opened = new Node(settings);
             try
             {
                 log.Attach(opened, name, given.Log);
                 meter = new NodeMeter(opened, name, services.GetService<IMeterFactory>());
-                follower = new SettingsFollower(services, name, opened, given, log);
+                WarmUp? warmUp = weight == null ? null : new WarmUp(opened, weight, lifetime!);
+                // A reload must not give an isolated node the configured seeds.
+                follower = options.Isolated
+                    ? null
+                    : new SettingsFollower(services, name, (opened, warmUp), given, log);
             }
             catch
             {
@@ -223,7 +321,7 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 lifetime?.ApplicationStopping.Register(() =>
                 {
-                    follower.Hold(Drainer.Weight);
+                    follower?.Hold(Drainer.Weight);
                     new Drainer(opened, log).Begin();
                 });
             }

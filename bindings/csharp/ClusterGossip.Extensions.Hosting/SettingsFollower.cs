@@ -37,10 +37,12 @@ namespace ClusterGossip.Extensions.Hosting
         /// <summary>A setting that follows no change any more.</summary>
         private string? held;
 
-        internal SettingsFollower(
-            IServiceProvider services, string name, Node node, NodeSettings given, NodeLog log)
+        private readonly WarmUp? warmUp;
+
+        internal SettingsFollower(IServiceProvider services, string name,
+            (Node Node, WarmUp? WarmUp) target, NodeSettings given, NodeLog log)
         {
-            (this.name, this.node, this.log) = (name, node, log);
+            (this.name, (node, warmUp), this.log) = (name, target, log);
             factory = services.GetRequiredService<IOptionsFactory<NodeSettings>>();
             sections = services.GetServices<IConfigureOptions<GossipHostOptions>>()
                 .OfType<NodeSection>().Where(section => section.Name == name).ToArray();
@@ -98,6 +100,8 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 (nameof(options.Enabled), options.Enabled),
                 (nameof(options.LeaveEarly), options.LeaveEarly),
+                (nameof(options.WarmUp), options.WarmUp),
+                (nameof(options.Isolated), options.Isolated),
                 (nameof(options.Drain), options.Drain),
                 (nameof(options.SyncTimeout), options.SyncTimeout),
                 (nameof(settings.SettingsFile), settings.SettingsFile),
@@ -159,7 +163,11 @@ namespace ClusterGossip.Extensions.Hosting
             }
             try
             {
-                node.Reconfigure(setting, text ?? known!.Default);
+                string value = text ?? known!.Default;
+                if (setting != Drainer.Weight || warmUp?.TryDefer(value) != true)
+                {
+                    node.Reconfigure(setting, value);
+                }
             }
             catch (GossipException error)
             {

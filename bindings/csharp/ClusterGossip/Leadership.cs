@@ -9,7 +9,7 @@ namespace ClusterGossip
     /// One term in which a node leads, from <see cref="Node.RunAsLeaderAsync"/> or
     /// <see cref="Node.LeadAsync"/>.
     /// </summary>
-    public sealed class Leadership : IDisposable
+    public sealed class Leadership : ILeadership, IDisposable
     {
         // Never disposed of, because work may use the token after the term.
         private readonly CancellationTokenSource source = new CancellationTokenSource();

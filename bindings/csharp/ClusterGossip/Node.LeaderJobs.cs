@@ -6,7 +6,7 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <content>Jobs that run whenever this node leads.</content>
-    public sealed partial class Node
+    public sealed partial class Node : ILeaderElection
     {
         /// <summary>Runs a function whenever this node leads an election.</summary>
         /// <remarks>
@@ -66,6 +66,16 @@ namespace ClusterGossip
             await lead.RunAsync(work).ConfigureAwait(false);
             return true;
         }
+
+        Task ILeaderElection.RunAsLeaderAsync(string name,
+            Func<ILeadership, CancellationToken, Task> work, LeaderJobOptions? options,
+            CancellationToken cancellationToken) =>
+            RunAsLeaderAsync(name, work, options, cancellationToken);
+
+        Task<bool> ILeaderElection.RunIfElectedAsync(string name,
+            Func<ILeadership, CancellationToken, Task> work, LeaderJobOptions? options,
+            TimeSpan? timeout, CancellationToken cancellationToken) =>
+            RunIfElectedAsync(name, work, options, timeout, cancellationToken);
 
         private Watch WatchJob(string name, LeaderJobOptions? options, uint flags)
         {

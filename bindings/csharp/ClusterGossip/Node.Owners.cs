@@ -5,7 +5,7 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <content>The members that a key belongs to.</content>
-    public sealed partial class Node
+    public sealed partial class Node : IKeyOwners
     {
         /// <summary>Reports that the owners of some keys may have changed.</summary>
         public event EventHandler<Change>? OwnersChanged

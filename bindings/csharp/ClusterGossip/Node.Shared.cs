@@ -8,7 +8,7 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <content>Values that belong to the cluster. Calls fail until the node is synced.</content>
-    public sealed partial class Node
+    public sealed partial class Node : ISharedValues
     {
         /// <summary>
         /// Writes a value that stays when this node is gone. Any member may replace it, and the
@@ -103,6 +103,13 @@ namespace ClusterGossip
         /// <summary>Reads the shared values whose keys begin with a prefix, in order.</summary>
         public IReadOnlyList<Entry> SharedEntries(string prefix = "") =>
             Read(null, prefix, Constants.GetShared | Constants.GetPrefix);
+
+        /// <summary>
+        /// Calls a handler for each shared value under a prefix, and then whenever such a value is
+        /// added, changed or removed. <see cref="Change.View"/> says which.
+        /// </summary>
+        public Subscription SubscribeShared(string prefix, Action<Change> handler) =>
+            Subscribe(new ChangeFilter { Prefix = prefix, Shared = true, View = true }, handler);
 
         /// <summary>Like <see cref="ViewPrefix"/>, for shared values, by their keys.</summary>
         public GossipView<string, Entry> ViewShared(string prefix = "",

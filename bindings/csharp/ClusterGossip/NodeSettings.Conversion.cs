@@ -18,13 +18,13 @@ namespace ClusterGossip
         /// <summary>The value as the library shows it: one form for each type.</summary>
         // Not inlined, so that Mono looks for the functions only after the library is loaded.
         [MethodImpl(MethodImplOptions.NoInlining)]
-        private static unsafe string Canonical(string name, object value)
+        private static unsafe string Canonical(string name, NodeSettings settings)
         {
             ulong config;
             Errors.Check(Native.gossip_config_new(&config));
             try
             {
-                Write(config, new[] { new KeyValuePair<string, object?>(name, value) });
+                settings.WriteTo(config);
                 IntPtr text;
                 fixed (byte* n = Utf8.Terminated("a setting's name", name))
                 {
@@ -86,7 +86,7 @@ namespace ClusterGossip
                 return (T)value!;
             }
             GossipLibrary.Load();
-            string text = Canonical(name, value);
+            string text = Canonical(name, new NodeSettings { [name] = value });
             // The library never shows a secret again.
             value = IsSecret(name)
                 ? Items(ToText(name, value), AroundKeys)

@@ -33,6 +33,19 @@ namespace ClusterGossip
         public void SetDefault(string name, object? value) =>
             defaults[name] = defaults.TryGetValue(name, out object? first) ? first : value;
 
+        /// <summary>
+        /// Reads a setting from all sources, without opening a node: the defaults, the file, the
+        /// variables and this object.
+        /// </summary>
+        /// <param name="name">The setting's name.</param>
+        /// <returns>The value, in the form of <see cref="Node.Setting"/>.</returns>
+        /// <exception cref="GossipException">The name or a source is invalid.</exception>
+        public string Resolve(string name)
+        {
+            GossipLibrary.Load();
+            return Canonical(name ?? throw new ArgumentNullException(nameof(name)), this);
+        }
+
         /// <summary>Lays all sources over each other, in a configuration of the library.</summary>
         internal unsafe void WriteTo(ulong config)
         {

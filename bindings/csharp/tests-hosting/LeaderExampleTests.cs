@@ -34,6 +34,23 @@ namespace ClusterGossip.Tests
             await InTime(Task.WhenAll(hosts.Select(host => host.StopAsync())));
         }
 
+        public async Task HostReportsAgainAfterABan()
+        {
+            Slow();
+            Node reader = Open();
+            using IHost host = await Started(reader.Address);
+            long Reports() => reader.GetShared("report")?.As<long>() ?? 0;
+            Until("it reports", () => Reports() > 0);
+            reader.Ban(NodeOf(host).Id);
+            Until("it is banned", () => NodeOf(host).State == NodeState.Banned);
+            // Long enough for the work and the next campaign to meet the ban.
+            await Task.Delay(2000);
+            long before = Reports();
+            reader.Unban(NodeOf(host).Id);
+            Until("it reports again", () => Reports() > before + 4);
+            await InTime(host.StopAsync());
+        }
+
         private async Task<IHost> Started(string seed)
         {
             IHost host = Leader.Build(

@@ -2,6 +2,7 @@
 // and then its node leaves.
 
 using ClusterGossip;
+using ClusterGossip.Extensions.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -13,6 +14,7 @@ namespace Examples
         {
             WebApplicationBuilder builder = WebApplication.CreateBuilder(arguments);
             builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
+            builder.Services.Configure<GossipHostOptions>(options => options.WarmUp = true);
             builder.Services.AddHealthChecks().AddClusterGossip();
 
             WebApplication app = builder.Build();

@@ -1,0 +1,27 @@
+using System;
+using System.Collections.Generic;
+
+namespace ClusterGossip
+{
+    /// <summary>Shared values of a <see cref="Node"/>, for code whose tests use a fake.</summary>
+    public interface ISharedValues
+    {
+        /// <inheritdoc cref="Node.Share{T}"/>
+        ulong Share<T>(string key, T value, TimeSpan? ttl = null, bool ifChanged = false);
+
+        /// <inheritdoc cref="Node.ShareDefault{T}"/>
+        ulong? ShareDefault<T>(string key, T value);
+
+        /// <inheritdoc cref="Node.Unshare"/>
+        ulong Unshare(string key);
+
+        /// <inheritdoc cref="Node.GetShared"/>
+        Entry? GetShared(string key);
+
+        /// <inheritdoc cref="Node.SharedEntries"/>
+        IReadOnlyList<Entry> SharedEntries(string prefix = "");
+
+        /// <inheritdoc cref="Node.SubscribeShared"/>
+        Subscription SubscribeShared(string prefix, Action<Change> handler);
+    }
+}

@@ -1,0 +1,106 @@
+using System;
+using System.Linq;
+using System.Net;
+using System.Net.Sockets;
+using System.Threading;
+using System.Threading.Tasks;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+
+namespace ClusterGossip.Tests
+{
+    /// <summary>Tests what other services see of the node while they start and stop.</summary>
+    public sealed class StartupTests : HostFixture
+    {
+        public async Task WarmUpOwnsNoKeysUntilTheHostHasStarted()
+        {
+            Node other = Open();
+            Hook hook = new();
+            using IHost host = Build($"'Seeds': '{other.Address}', 'WarmUp': true", builder =>
+                builder.Services.AddSingleton<IHostedService>(hook)
+                    .AddClusterGossip(settings => settings.SettingsFile = Saved("weight = 3")));
+            var health = host.Services.GetRequiredService<HealthCheckService>();
+            hook.Start = async () =>
+            {
+                await other.WaitForMembersAsync(2, Patience);
+                Check.True(!NodeOf(host).Owns("key", 2), "it owns nothing");
+                Check.Equal(other.Id, other.Owners("key", 2).Single().Id);
+                Check.Equal(HealthStatus.Unhealthy, (await health.CheckHealthAsync()).Status);
+            };
+            await host.StartAsync();
+            Check.Equal("3", NodeOf(host).Setting("weight"));
+            Check.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
+            Until("it owns keys", () => other.Owners("key", 2).Count == 2);
+        }
+
+        public async Task WeightReloadedDuringWarmUpAppliesAfterIt()
+        {
+            using IHost host = Build("'WarmUp': true");
+            Node node = NodeOf(host);
+            Reload(host, "'WarmUp': true, 'Weight': 5");
+            Reload(host, "'WarmUp': true, 'Weight': 500");
+            AwaitLine("ChangeRefused", "500");
+            Check.Equal("0", node.Setting("weight"));
+            await host.StartAsync();
+            Check.Equal("5", node.Setting("weight"));
+        }
+
+        public async Task FirstMemberCanLookUpOwnersDuringWarmUp()
+        {
+            using IHost host = Build("'WarmUp': true");
+            await NodeOf(host).WaitSyncedAsync(Patience);
+            Check.True(NodeOf(host).Owns("key"), "it owns the key");
+        }
+
+        public async Task DefaultWaitOutlastsTheBootstrap()
+        {
+            Slow();
+            // A seed that neither answers nor refuses connections.
+            using TcpListener silent = new(IPAddress.Loopback, 0);
+            silent.Start();
+            using UdpClient deaf = new((IPEndPoint)silent.LocalEndpoint);
+            Node placeholder = Open();
+            string own = placeholder.Address;
+            placeholder.Dispose();
+            using IHost host = Build(
+                $"'Seeds': '{own},{silent.LocalEndpoint}', 'BootstrapTimeout': '27s'",
+                builder => builder.Services.AddClusterGossip(settings => settings.Bind = own));
+            await host.StartAsync();
+            Check.Equal(null, NodeOf(host).GetShared("flag"));
+        }
+
+        public Task NodeOutlastsASlowFirstStop() => StopTwice(slowCall: 1);
+
+        public Task NodeOutlastsASlowSecondStop() => StopTwice(slowCall: 2);
+
+        /// <summary>Stops a host that is inside Run, as WebApplicationFactory does.</summary>
+        private async Task StopTwice(int slowCall)
+        {
+            Hook hook = new();
+            using IHost host = Build("", app => app.Services.AddSingleton<IHostedService>(hook));
+            Node node = NodeOf(host);
+            int calls = 0;
+            hook.Stop = async () =>
+            {
+                await Task.Delay(Interlocked.Increment(ref calls) == slowCall ? 500 : 0);
+                node.Set("last", true);
+            };
+            await host.StartAsync();
+            await InTime(Task.WhenAll(host.WaitForShutdownAsync(), host.StopAsync()));
+            Check.Equal(2, calls);
+            Check.True(node.IsDisposed, "the node is closed");
+        }
+
+        private sealed class Hook : IHostedService
+        {
+            internal Func<Task> Start { get; set; } = () => Task.CompletedTask;
+
+            internal Func<Task> Stop { get; set; } = () => Task.CompletedTask;
+
+            public Task StartAsync(CancellationToken cancellationToken) => Start();
+
+            public Task StopAsync(CancellationToken cancellationToken) => Stop();
+        }
+    }
+}
