@@ -41,6 +41,13 @@ while not os.path.exists("finish"):
 note("finished", "yes")
 """
 WORK = f"{sys.executable} -S worker.py"
+# Like npm, it forwards SIGTERM only to its shell, and then waits for the end of the output.
+RUNNER = f"""
+import signal, subprocess
+signal.signal(signal.SIGTERM, lambda *_: shell.terminate())
+shell = subprocess.Popen("{WORK}; true", shell=True, stdout=subprocess.PIPE)
+shell.communicate()
+"""
 WRAPPERS = {
     "exec": f"exec {WORK}",
     "shell": f"{WORK}; true",
@@ -48,6 +55,8 @@ WRAPPERS = {
     "setsid": f"setsid {WORK}; true",
     "double fork": f"(setsid env -i {WORK} &); exec sleep 300",
     "flock": f"exec flock lock {WORK}",
+    "deaf parent": f"trap '' TERM; exec flock lock {WORK}",
+    "script runner": f"exec {sys.executable} -c '{RUNNER}'",
 }
 # These wrappers send signals of their own.
 SIGNALING = {"timeout": f"timeout 300 {WORK}; true"}
@@ -414,3 +423,23 @@ def test_detached_lead_outlives_its_terminal(site: Site, line: str) -> None:
     time.sleep(1)
     assert site.read("signals") == ("" if "nohup" in line else "SIGHUP\n")
     assert not is_gone(site.worker())
+
+
+# Without its own /proc, lead falls back to process groups, as it does on macOS.
+@pytest.mark.parametrize("proc", ["--mount-proc", ""])
+def test_lead_stops_gracefully_as_pid_1(site: Site, proc: str) -> None:
+    site.cli = f"unshare --map-root-user --pid --kill-child {proc} {site.cli}"
+    container = site.lead(WRAPPERS["shell"])
+    site.worker()
+    os.kill(family(container.pid)[1], signal.SIGTERM)
+    site.expect("signals", "SIGTERM")
+    time.sleep(1.5)
+    site.touch("finish")
+    assert container.wait(LIMIT_SECONDS) == 128 + signal.SIGTERM
+    assert (site.read("signals"), site.read("finished")) == ("SIGTERM\n", "yes\n")
+
+
+def test_program_inherits_descriptors_but_none_of_lead(site: Site) -> None:
+    site.cli = f"sh -c 'exec \"$@\" 7>seven' sh {site.cli}"
+    assert site.lead("exec >&7; ls /proc/$$/fd; true").wait(LIMIT_SECONDS) == 0
+    assert site.read("seven").split() == ["0", "1", "2", "7"]

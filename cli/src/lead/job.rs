@@ -58,7 +58,7 @@ pub struct StopPolicy {
     /// Send SIGKILL if a graceful stop takes longer than this. By default there is no limit.
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub(super) stop_timeout: Option<Duration>,
-    /// Which processes get SIGTERM first. The others get it if they outlive the program.
+    /// Which processes get SIGTERM first. The others get it if they outlive their parent.
     #[arg(long, value_name = "MODE", default_value = "auto")]
     pub(super) stop_mode: StopMode,
     /// The program daemonizes: if it exits with 0, stay leader until its descendants have exited.
@@ -69,7 +69,7 @@ pub struct StopPolicy {
 /// The first recipients of SIGTERM in a graceful stop.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize, ValueEnum)]
 pub enum StopMode {
-    /// The program and, if it is a shell, the commands that it is running.
+    /// The program and, if it is a shell or ignores the signal, its children.
     #[default]
     Auto,
     /// Only the program.

@@ -14,6 +14,10 @@ use crate::lead::job::StopMode;
 const SHELLS: [&str; 12] =
     ["sh", "ash", "bash", "busybox", "csh", "dash", "fish", "ksh", "ksh93", "mksh", "tcsh", "zsh"];
 
+fn may_forward(process: &Process, signal: Signal) -> bool {
+    !process.ignores(signal) && !SHELLS.contains(&process.name().as_str())
+}
+
 /// The processes that a signal from another sender has reached.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Reach {
@@ -65,7 +69,7 @@ impl Shutdown {
             if !is_selected || self.asked.contains_key(&process.identity()) {
                 continue;
             }
-            if mode == StopMode::Auto && SHELLS.contains(&process.name().as_str()) {
+            if mode == StopMode::Auto && !may_forward(&process, signal) {
                 parents.insert(process.pid);
             }
             process.signal(signal);
@@ -74,6 +78,10 @@ impl Shutdown {
                 self.asked.insert(process.identity(), !process.ignores(signal));
             }
         }
+    }
+
+    pub fn has_asked(&self, pid: Pid) -> bool {
+        self.asked.keys().any(|(asked, _)| *asked == pid)
     }
 
     /// Whether waiting is pointless, because all of the guard's children ignore SIGTERM.

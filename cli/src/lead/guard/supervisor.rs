@@ -290,8 +290,8 @@ impl<'a> Supervisor<'a> {
     }
 
     fn ask_orphans(&mut self) {
-        // A program that is still running has had its signal, even if it ignores that signal.
-        if self.exit.is_some() {
+        // A program that has ignored SIGINT is not stopping, so it must not get SIGTERM.
+        if self.running_program().is_none_or(|program| self.shutdown.has_asked(program)) {
             self.ask(Signal::TERM, StopMode::Auto);
         }
     }
