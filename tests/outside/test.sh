@@ -18,8 +18,8 @@ formatted() {
 {
     check formatted tests/outside benches/jobs benches/servers/go
     check bindings/go/repo-go vet -C tests/outside ./...
-    # The labs mostly wait, so all run at once, whatever the number of processors.
-    bindings/go/repo-go test -C tests/outside -count=1 -v -parallel 4 "$@" . ||
+    # The labs mostly wait, so several run at once, whatever the number of processors.
+    bindings/go/repo-go test -C tests/outside -count=1 -v -parallel 4 -timeout 30m "$@" . ||
         echo "--- FAIL: go test"
 } 2>&1 | tee "$log"
 

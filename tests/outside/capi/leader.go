@@ -5,6 +5,9 @@ import "C"
 
 import "time"
 
+// QuorumAuto converts to GOSSIP_QUORUM_AUTO, the largest size_t.
+const QuorumAuto = -1
+
 // Candidacy is the watch of a node that stands as a candidate.
 type Candidacy struct{ handle C.gossip_watch }
 

@@ -73,9 +73,19 @@ func Cluster(size int, settings func(index int) []string) []Node {
 	}
 	for _, n := range nodes {
 		check(C.gossip_wait_for_members(n.handle, C.size_t(size), patienceMs))
-		check(C.gossip_wait_synced(n.handle, patienceMs))
+		n.WaitSynced()
 	}
 	return nodes
+}
+
+// WaitSynced waits until the node has the cluster's state.
+func (n Node) WaitSynced() { check(C.gossip_wait_synced(n.handle, patienceMs)) }
+
+// Leave leaves the cluster. It tolerates a timeout, because the node may be partitioned.
+func (n Node) Leave() {
+	if status := C.gossip_leave(n.handle, patienceMs); status != C.GOSSIP_ERR_TIMEOUT {
+		check(status)
+	}
 }
 
 // Close ends the nodes without leaving, as a crash does.

@@ -35,6 +35,10 @@ type Role struct {
 	Library             string
 	Host, Hosts, Quorum int
 	Lease               time.Duration
+	// Spare is the number of hosts, counted from the last, on which New starts no candidate.
+	Spare int
+	// HasRandomID gives each process a new member ID, as in a Kubernetes Deployment.
+	HasRandomID bool
 }
 
 // OwnRole returns the role of this process, if a lab has started it.
@@ -51,19 +55,22 @@ func OwnRole() (role Role, isCandidate bool) {
 type Report struct {
 	Term                    uint64
 	Called, Returned, Until time.Duration
+	// IsReady marks a different kind of report: the process was connected and synced at Returned.
+	IsReady bool
 }
 
 // Send writes the report without a buffer, so that a kill loses none.
 func (r Report) Send() { must(0, json.NewEncoder(os.Stdout).Encode(r)) }
 
-// Resignations has an element for each request of the lab to resign.
+// Resignations has an element for each request of the lab to resign. It is closed when the lab
+// requests a clean exit.
 func Resignations() <-chan struct{} {
 	requests := make(chan struct{})
 	go func() {
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 			requests <- struct{}{}
 		}
-		os.Exit(0)
+		close(requests)
 	}()
 	return requests
 }
@@ -74,30 +81,42 @@ func Stand(role Role) {
 	for host := 1; host < role.Hosts; host++ {
 		seeds += "," + Address(host)
 	}
-	node := capi.Open("bind="+Address(role.Host), fmt.Sprint("id=host-", role.Host), seeds)
+	settings := []string{"bind=" + Address(role.Host), seeds}
+	if !role.HasRandomID {
+		settings = append(settings, fmt.Sprint("id=host-", role.Host))
+	}
+	node := capi.Open(settings...)
+	go func() {
+		node.WaitSynced()
+		Report{IsReady: true, Returned: Now()}.Send()
+	}()
 	resignations := Resignations()
 	for {
 		candidacy := node.Stand("job", role.Quorum, role.Lease)
-		reportUntil(candidacy, resignations)
+		stays := reportUntil(candidacy, resignations)
 		Report{Until: Now()}.Send()
 		candidacy.Resign()
+		if !stays {
+			node.Leave()
+			os.Exit(0)
+		}
 		// Standing again at once would hide whether another candidate takes over.
 		time.Sleep(10 * Poll)
 	}
 }
 
-func reportUntil(candidacy capi.Candidacy, resignations <-chan struct{}) {
+func reportUntil(candidacy capi.Candidacy, resignations <-chan struct{}) (stays bool) {
 	for {
 		called, pause := Now(), Poll
 		if term, left := candidacy.Leads(); term != 0 {
-			Report{term, called, Now(), called + left}.Send()
+			Report{Term: term, Called: called, Returned: Now(), Until: called + left}.Send()
 		} else {
 			candidacy.Wait(10 * Poll)
 			pause = 0
 		}
 		select {
-		case <-resignations:
-			return
+		case _, stays = <-resignations:
+			return stays
 		case <-time.After(pause):
 		}
 	}

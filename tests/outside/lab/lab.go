@@ -28,14 +28,17 @@ type Lab struct {
 
 type process struct {
 	command *exec.Cmd
-	input   io.Writer
+	input   io.WriteCloser
 	isRead  chan struct{}
+	// readyAt is valid once isReady is closed.
+	isReady chan struct{}
+	readyAt time.Duration
 }
 
 // New starts this program on each host. There it must act on OwnRole.
 func New(role Role) *Lab {
 	l := &Lab{role: role, hosts: newHosts(role.Hosts), processes: make([]*process, role.Hosts)}
-	l.Start(l.Others()...)
+	l.Start(l.Others()[:role.Hosts-role.Spare]...)
 	return l
 }
 
@@ -54,23 +57,23 @@ func (l *Lab) Start(hosts ...int) {
 	for _, host := range hosts {
 		role := l.role
 		role.Host = host
-		words := l.hosts[host].within(must(os.Executable()))
-		command := exec.Command(words[0], words[1:]...)
+		command := l.Command(host, must(os.Executable()))
 		command.Env = append(os.Environ(), roleVariable+"="+string(must(json.Marshal(role))))
 		command.Stderr = os.Stderr
-		p := &process{command, must(command.StdinPipe()), make(chan struct{})}
+		p := &process{command: command, input: must(command.StdinPipe()),
+			isRead: make(chan struct{}), isReady: make(chan struct{})}
 		output := must(command.StdoutPipe())
 		must(0, command.Start())
 		l.processes[host] = p
 		l.lives++
 		go func(life int) {
 			defer close(p.isRead)
-			l.record(host, life, json.NewDecoder(output))
+			l.record(p, host, life, json.NewDecoder(output))
 		}(l.lives)
 	}
 }
 
-func (l *Lab) record(host, life int, reports *json.Decoder) {
+func (l *Lab) record(p *process, host, life int, reports *json.Decoder) {
 	for {
 		var report Report
 		err := reports.Decode(&report)
@@ -78,6 +81,11 @@ func (l *Lab) record(host, life int, reports *json.Decoder) {
 			return
 		}
 		must(0, err)
+		if report.IsReady {
+			p.readyAt = report.Returned
+			close(p.isReady)
+			continue
+		}
 		l.mutex.Lock()
 		l.history.Add(host, life, report)
 		l.mutex.Unlock()
@@ -102,6 +110,46 @@ func (l *Lab) Kill(hosts ...int) {
 		}
 		l.processes[host] = nil
 	}
+}
+
+// Stop makes the candidates of these hosts exit cleanly, all at once, and waits for them.
+func (l *Lab) Stop(hosts ...int) {
+	l.Ready(hosts...)
+	for _, host := range hosts {
+		must(0, l.processes[host].input.Close())
+	}
+	for _, host := range hosts {
+		<-l.processes[host].isRead
+		must(0, l.processes[host].command.Wait())
+		l.processes[host] = nil
+	}
+}
+
+// Ready waits until the candidates of these hosts are ready, and returns when the last one was.
+func (l *Lab) Ready(hosts ...int) (last time.Duration) {
+	for _, host := range hosts {
+		select {
+		case <-l.processes[host].isReady:
+			last = max(last, l.processes[host].readyAt)
+		case <-time.After(patience):
+			panic(fmt.Sprintf("the candidate of host %d is not ready after %v", host, patience))
+		}
+	}
+	return last
+}
+
+// Running lists the hosts that have a candidate.
+func (l *Lab) Running() []int {
+	return slices.DeleteFunc(l.Others(), func(host int) bool { return l.processes[host] == nil })
+}
+
+// Idle lists the hosts that have no candidate.
+func (l *Lab) Idle() []int { return l.Others(l.Running()...) }
+
+// Command prepares another program, such as a server, to run on a host.
+func (l *Lab) Command(host int, words ...string) *exec.Cmd {
+	words = l.hosts[host].within(words...)
+	return exec.Command(words[0], words[1:]...)
 }
 
 // Resign lets the candidate of a host resign soon.

@@ -49,9 +49,10 @@ func run(input string, words ...string) {
 }
 
 // Address is the address at which the candidate of a host listens.
-func Address(host int) string { return ip(host) + ":4711" }
+func Address(host int) string { return IP(host) + ":4711" }
 
-func ip(host int) string { return fmt.Sprint("10.0.0.", host+1) }
+// IP is the address of a host.
+func IP(host int) string { return fmt.Sprint("10.0.0.", host+1) }
 
 // host is a network namespace. An idle process keeps it, so that it outlives its candidates.
 type host struct {
@@ -78,7 +79,7 @@ func newHosts(count int) []host {
 		}
 		cable := "link add p%d up master %s type veth peer name eth0 netns %[1]d"
 		run(fmt.Sprintf(cable, pid, bridge), "ip", "-batch", "-")
-		run("link set eth0 addrgenmode none\naddress add "+ip(i)+"/24 dev eth0\n"+
+		run("link set eth0 addrgenmode none\naddress add "+IP(i)+"/24 dev eth0\n"+
 			"link set eth0 up\nlink set lo up", hosts[i].within("ip", "-batch", "-")...)
 	}
 	return hosts
@@ -98,7 +99,7 @@ func (l *Lab) table() string {
 func (l *Lab) rules(from, to []int) (rules string) {
 	var receivers []string
 	for _, receiver := range to {
-		receivers = append(receivers, ip(receiver))
+		receivers = append(receivers, IP(receiver))
 	}
 	for _, sender := range from {
 		rules += fmt.Sprintf("%s { chain p%d { type filter hook ingress device p%[2]d priority 0; "+
