@@ -1,7 +1,7 @@
-// Measures owners, leaders and shared values beside ckit, hashicorp/raft and dskit, and prints a
-// Markdown table. docs/internals/benchmarks.md has the method.
+// Measures owners, leaders and shared values beside ckit, hashicorp/raft, etcd and dskit, and
+// prints a Markdown table. docs/internals/benchmarks.md has the method.
 //
-//	jobs [--json FILE] [owners] [leader] [shared]
+//	jobs [--json FILE] [--etcd PROGRAM] [owners] [leader] [election] [shared]
 package main
 
 import (
@@ -60,14 +60,17 @@ var parts = map[string]struct {
 	library string
 	measure func() []row
 }{
-	"owners": {"ckit", measureOwners},
-	"leader": {"raft", measureLeader},
-	"shared": {"dskit", measureShared},
+	"owners":   {"ckit", measureOwners},
+	"leader":   {"raft", measureLeader},
+	"election": {"etcd", measureElection},
+	"shared":   {"dskit", measureShared},
 }
 
 func main() {
 	if role, isCandidate := lab.OwnRole(); isCandidate && role.Library == "raft" {
 		vote(role)
+	} else if isCandidate && role.Library == "etcd" {
+		campaign(role)
 	} else if isCandidate {
 		lab.Stand(role)
 	}
@@ -75,11 +78,12 @@ func main() {
 	flag.Parse()
 	names := flag.Args()
 	if len(names) == 0 {
-		names = []string{"owners", "leader", "shared"}
+		names = []string{"owners", "leader", "election", "shared"}
 	}
 	for _, name := range names {
 		if _, isKnown := parts[name]; !isKnown {
-			fmt.Fprintf(os.Stderr, "there are no rows %q: name owners, leader or shared\n", name)
+			fmt.Fprintf(os.Stderr, "there are no rows %q: name owners, leader, election or shared\n",
+				name)
 			os.Exit(2)
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"os"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,7 +27,10 @@ func vote(role lab.Role) {
 	resignations := lab.Resignations()
 	for {
 		select {
-		case <-resignations:
+		case _, stays := <-resignations:
+			if !stays {
+				os.Exit(0)
+			}
 			lab.Report{Until: lab.Now()}.Send()
 			// It also fails if this voter has lost the lead already, which is as good.
 			_ = node.LeadershipTransfer().Error()
