@@ -93,7 +93,8 @@ bench-costs: library ## Measures calls beside unrelated state of two sizes (LIBR
 bench-discovery: library ## Measures how soon 20 processes meet without a running seed, beside Serf.
 	benches/discovery/run.py --json build/bench/discovery.json
 
-bench-jobs: library ## Measures owners, leaders and shared values beside ckit, raft and dskit (ROWS=leader: only these rows).
+bench-jobs: library ## Measures owners, leaders and shared values beside ckit, raft, etcd and dskit (ROWS=leader: only these rows).
+	@tools/setup.sh bench
 	bindings/go/repo-go build -C benches/jobs -o $(CURDIR)/build/bench/jobs .
 	build/bench/jobs --json build/bench/jobs.json $(ROWS)
 

@@ -37,7 +37,8 @@ test-all        | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.s
 test-all        | libclang-dev          | ls -d /usr/lib/clang/*/include
 test-all        | nodejs npm            | command -v node && command -v npm
 test bench      | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
-test-all        | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
+test-all bench  | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
+test            | procps                | command -v pgrep
 test-all        | chromium              | command -v chromium
 test-all        | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v dnsmasq
 test-all        | bubblewrap            | command -v bwrap
@@ -279,6 +280,8 @@ esac
 if is_for test-all; then
     conda_tools build/compose "docker-compose 5.*"
 fi
+
+! is_for bench || conda_tools build/etcd "etcd 3.4.*"
 
 # The servers of benches/servers. If nats-server needs a newer Go, `go install` fetches that too.
 if is_for bench test-all; then

@@ -113,6 +113,7 @@ def suites(everything: bool) -> list[Step]:
         python("agent-page", "tests/hosts/test_agent_page.py", "setup build build-rust"),
         python("testing-page", "tests/hosts/test_testing_page.py", "setup build build-go"),
         python("recipes", "tests/hosts/test_recipe_schemas.py", "setup"),
+        python("lead", "tests/hosts/test_lead.py", "setup build"),
         python("servers", "tests/hosts/test_servers.py", "setup build"),
         python("flags-service", "tests/hosts/test_flags_service.py", "setup build"),
         python("bench-servers", "tests/hosts/test_bench_servers.py", "setup build build-csharp"),
