@@ -109,6 +109,7 @@ def suites(everything: bool) -> list[Step]:
         Step("c-asan", "tests/c/run.sh asan", "build-asan", closing_line),
         python("netns", "-rfEsP tests/hosts/test_netns.py", "build-hosts build-rust", "labs"),
         python("actors", "-rfEsP tests/hosts/test_actors.py", "setup build build-go", "labs"),
+        python("actors-guide", "tests/hosts/test_actors_guide.py", "build build-go build-csharp"),
         Step("outside", "tests/outside/test.sh", "setup build", closing_line, holds="labs"),
         python("agent-page", "tests/hosts/test_agent_page.py", "setup build build-rust"),
         python("testing-page", "tests/hosts/test_testing_page.py", "setup build build-go"),
