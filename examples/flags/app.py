@@ -1,4 +1,4 @@
-"""A price service with feature flags and a cache. Each worker process is a cluster member."""
+"""A price service with feature flags, a cache and a scheduled job. Each worker is a member."""
 
 # mypy: disable-error-code="import-not-found, untyped-decorator"
 
@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Annotated
 
 import database
+import reports
 from cache import Cache
 from cluster_gossip import GossipError, Node
 from fastapi import Body, Depends, FastAPI, HTTPException, Path, Request
@@ -37,19 +38,21 @@ class Worker:
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
     await database.create_tables()
-    # The block ends after the worker's last request. The node then saves the flags and leaves.
+    # The block ends after the worker's last request. The node then stops the scheduled job, saves
+    # the flags and leaves.
     async with Node.from_env(shared_file=SHARED_FILE) as node:
         node.log_to()
         for name, enabled in DEFAULT_FLAGS.items():
             node.share_default(f"flags/{name}", enabled)
         prices = Cache(node, "invalidate/prices", database.load_price, CACHE_TTL)
         listener = asyncio.create_task(prices.listen())
+        scheduler = asyncio.create_task(reports.run(node))
         # Until startup ends, requests go to the other workers or queue in the listen backlog.
         # The wait is bounded because uvicorn does not act on SIGTERM in the meantime.
         with suppress(TimeoutError):
             await node.wait_synced_async(STARTUP_TIMEOUT)
         yield {"worker": Worker(node, prices)}
-    await listener
+    await asyncio.gather(listener, scheduler)
 
 
 async def synced_worker(request: Request) -> Worker:
@@ -75,6 +78,14 @@ async def unconfirmed(request: Request, error: GossipError) -> JSONResponse:
 @app.get("/ready")
 async def ready(worker: Synced) -> dict[str, str | int]:
     return {"worker": worker.node.id, "members": len(worker.node.members())}
+
+
+@app.get("/report")
+async def latest_report(worker: Synced) -> dict[str, object]:
+    report = await database.load_report()
+    if report is None:
+        raise HTTPException(404, "no report has been written yet")
+    return report
 
 
 @app.get("/flags")

@@ -21,6 +21,8 @@ async def _query(sql: str, *parameters: object) -> Any:
 
 async def create_tables() -> None:
     await _query("CREATE TABLE IF NOT EXISTS prices (product TEXT PRIMARY KEY, cents INTEGER)")
+    await _query("CREATE TABLE IF NOT EXISTS reports (taken_at, worker, term, average_cents)")
+    await _query("CREATE INDEX IF NOT EXISTS reports_by_term ON reports (term)")
 
 
 async def load_price(product: str) -> int | None:
@@ -30,3 +32,17 @@ async def load_price(product: str) -> int | None:
 
 async def store_price(product: str, cents: int) -> None:
     await _query("REPLACE INTO prices VALUES (?, ?)", product, cents)
+
+
+async def store_report(taken_at: float, worker: str, term: int) -> bool:
+    """Returns False if a newer leader has already written: the term is the fencing token."""
+    sql = """
+        INSERT INTO reports SELECT ?, ?, ?, (SELECT avg(cents) FROM prices)
+        WHERE NOT EXISTS (SELECT 1 FROM reports WHERE term > ?) RETURNING 1
+    """
+    return await _query(sql, taken_at, worker, term, term) is not None
+
+
+async def load_report() -> dict[str, Any] | None:
+    row = await _query("SELECT * FROM reports ORDER BY rowid DESC LIMIT 1")
+    return dict(zip(("taken_at", "worker", "term", "average_cents"), row)) if row else None

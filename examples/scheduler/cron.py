@@ -1,6 +1,13 @@
-"""A job of APScheduler that runs once in a cluster. Start this program on three hosts.
+"""An APScheduler job that runs on only one of any number of processes.
 
-CLUSTER_GOSSIP_CLUSTER=shop CLUSTER_GOSSIP_SEEDS=web1,web2,web3 python cron.py
+On one host, run this in several terminals:
+
+    CLUSTER_GOSSIP_CLUSTER=shop CLUSTER_GOSSIP_BIND=127.0.0.1:4711-4720 python cron.py
+
+On the hosts web1, web2 and web3:
+
+    export CLUSTER_GOSSIP_CLUSTER=shop CLUSTER_GOSSIP_SEEDS=web1,web2,web3
+    CLUSTER_GOSSIP_BIND=:4711 python cron.py
 """
 
 import signal
@@ -9,9 +16,6 @@ import time
 
 from apscheduler.schedulers.background import BackgroundScheduler  # type: ignore[import-not-found]
 from cluster_gossip import Lead, Node
-
-# More than half of the most copies that run at once, also during a roll-out.
-QUORUM = 2
 
 
 def report(node: Node, lead: Lead) -> None:
@@ -41,9 +45,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     with Node.from_env() as node:
         node.log_to()
-        while True:
-            with node.leading("cron", quorum=QUORUM) as lead:
-                schedule(node, lead)
+        node.run_as_leader("cron", lambda lead: schedule(node, lead))
 
 
 if __name__ == "__main__":

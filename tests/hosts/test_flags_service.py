@@ -11,11 +11,13 @@ import http.client
 import json
 import os
 import random
+import re
 import signal
 import socket
 import sqlite3
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -62,6 +64,7 @@ class Replica:
             "DATABASE": str(service.database),
             # Expiry must not hide a lost invalidation.
             "CACHE_TTL": "86400",
+            "REPORT_INTERVAL": "0.2",
             "PYTHONDONTWRITEBYTECODE": "1",
             **service.variables,
         }
@@ -184,9 +187,33 @@ class Service:
             lambda: {body["members"] for body in self.ask_all("/ready")} == {count},
         )
 
+    def until_job_runs(self) -> None:
+        """A worker that is serving writes a new report."""
+        since, replicas = time.time(), list(self.serving.values())
+        workers = {worker for replica in replicas for worker in replica.workers}
+
+        def has_run() -> bool:
+            report = replicas[0].call("GET", "/report")[1]
+            return bool(report) and report["taken_at"] > since and report["worker"] in workers
+
+        until("the scheduled job runs", has_run)
+
+    def check_job_history(self, log: str) -> None:
+        with contextlib.closing(sqlite3.connect(self.database)) as connection:
+            runs = connection.execute(
+                "SELECT term, worker FROM reports ORDER BY taken_at"
+            ).fetchall()
+        print(f"{len(runs)} reports in {len(set(runs))} terms")
+        assert runs == sorted(runs), "terms never decrease"
+        assert len(dict(runs)) == len(set(runs)), "each term has one worker"
+        # Fencing keeps a second leader out of the table. Only a write in flight may need it.
+        fenced = re.findall(r"fenced off the report of term (\d+)", log)
+        assert len(fenced) == len(set(fenced)), "a former leader kept working"
+
     def check(self) -> None:
         """Every worker converges on the acknowledged writes. This also fills every cache."""
         self.until_one_cluster()
+        self.until_job_runs()
         self.until_all("/flags", self.flags)
         for product, cents in self.prices.items():
             price = cents * 9 // 10 if self.flags["sale"] else cents
@@ -280,6 +307,15 @@ def test_scaling_reload_and_restart_lose_nothing(service: Service, capfd) -> Non
         pass
     with load.during("3 replicas"):
         service.start(1, 2)
+    with load.during("crash of the leader's replica"):
+        leader = service.serving[0].call("GET", "/report")[1]["worker"]
+        (number,) = (n for n, replica in service.serving.items() if leader in replica.workers)
+        service.crash(number)
+    with load.during("rollout"):
+        service.start(number)
+        for other in {0, 1, 2} - {number}:
+            service.stop(other)
+            service.start(other)
     with load.during("8 replicas"):
         service.start(3, 4, 5, 6, 7)
     with load.during("2 replicas"):
@@ -298,6 +334,7 @@ def test_scaling_reload_and_restart_lose_nothing(service: Service, capfd) -> Non
     output, errors = capfd.readouterr()
     print(output, errors)
     assert "Traceback" not in errors
+    service.check_job_history(errors)
 
 
 def test_lost_invalidations_clear_the_cache(service: Service) -> None:

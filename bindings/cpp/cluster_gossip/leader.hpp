@@ -63,6 +63,7 @@ struct tenure {
         changes.reset();
         if (stop) stop();
         // Freeing the watch wakes the guard, which does not exist in a forked child.
+        // NOLINTNEXTLINE(bugprone-unused-return-value): the parent's thread cannot be joined
         if (gossip_watch_free(end) == GOSSIP_ERR_FORKED) static_cast<void>(guard.release());
         if (guard) guard->get_id() == std::this_thread::get_id() ? guard->detach() : guard->join();
         gossip_term_done(seat->get(), term);

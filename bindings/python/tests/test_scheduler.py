@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import os
+import re
+import socket
 import subprocess
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from cluster_gossip import Node
-from conftest import PACKAGE, PATIENCE, ROOT, until
+from conftest import PACKAGE, PATIENCE, ROOT, cluster_name, until
 
-COMMAND = [ROOT / "build/venv-servers/bin/python", "-B", ROOT / "examples/scheduler/cron.py"]
+EXAMPLE = ROOT / "examples/scheduler/cron.py"
+#: The indented blocks of the example's docstring: for one host, and for three.
+COMMANDS = re.findall(r"(?m)(?:^    .+\n)+", EXAMPLE.read_text().split('"""')[1])
 
 
 class Run(NamedTuple):
@@ -21,12 +24,34 @@ class Run(NamedTuple):
     member: str
 
 
-def start(stack: ExitStack, seed: Node, name: str, log: Path) -> subprocess.Popen[bytes]:
-    settings = {"CLUSTER": seed.setting("cluster"), "BIND": "127.0.0.1:0", "SEEDS": seed.address}
-    variables = {f"CLUSTER_GOSSIP_{key}": value for key, value in {**settings, "ID": name}.items()}
-    environment = {**os.environ, **variables, "PYTHONPATH": str(PACKAGE)}
+def free_ports(count: int) -> range:
+    """Consecutive ports that nothing uses, because a node contacts all ports of its range."""
+    while True:
+        with suppress(OSError, OverflowError), ExitStack() as stack:
+            first = 0
+            for offset in range(count):
+                for kind in socket.SOCK_DGRAM, socket.SOCK_STREAM:
+                    probe = stack.enter_context(socket.socket(type=kind))
+                    probe.bind(("127.0.0.1", first + offset))
+                    first = first or probe.getsockname()[1]
+            return range(first, first + count)
+
+
+def on_loopback(command: str) -> str:
+    """Gives a command its own cluster and ports, and each host a loopback address."""
+    ports = free_ports(10)
+    words = {"4711": str(ports[0]), "4720": str(ports[-1]), "shop": cluster_name()}
+    words.update({"web": "127.0.0.", "=:": "=127.0.0.$HOST:", "python": "exec python -B"})
+    return re.sub("|".join(words), lambda match: words[match[0]], command)
+
+
+def start(stack: ExitStack, command: str, host: str, log: Path) -> subprocess.Popen[bytes]:
+    path = f"{ROOT}/build/venv-servers/bin:{os.environ['PATH']}"
+    variables = {"HOST": host, "CLUSTER_GOSSIP_ID": host, "PATH": path, "PYTHONPATH": str(PACKAGE)}
+    environment, shell = {**os.environ, **variables}, ["/bin/bash", "-c", command]
     with log.open("ab") as out:
-        process = stack.enter_context(subprocess.Popen(COMMAND, env=environment, stdout=out))
+        process = subprocess.Popen(shell, cwd=EXAMPLE.parent, env=environment, stdout=out)
+    stack.enter_context(process)
     stack.callback(process.kill)
     return process
 
@@ -37,10 +62,11 @@ def runs(log: Path) -> list[Run]:
 
 
 @pytest.mark.slow
-def test_job_runs_on_one_member_and_survives_its_crash(node: Node, tmp_path: Path) -> None:
-    log = tmp_path / "runs"
+@pytest.mark.parametrize("written", COMMANDS, ids=["one host", "three hosts"])
+def test_job_runs_on_one_member_and_survives_its_crash(written: str, tmp_path: Path) -> None:
+    log, command = tmp_path / "runs", on_loopback(written)
     with ExitStack() as stack:
-        processes = {name: start(stack, node, name, log) for name in "abc"}
+        processes = {name: start(stack, command, name, log) for name in "123"}
         until("the job has run three times", lambda: len(runs(log)) >= 3)
         crashed = processes.pop(runs(log)[-1].member)
         crashed.kill()
