@@ -190,4 +190,7 @@ type Options struct {
 	// Addresses of members to which this node sends nothing, to simulate a network partition in
 	// tests. Default: none. Allowed: IP addresses with ports.
 	TestCut []string `gossip:"test_cut"`
+	// How long a voter in an election with an automatic quorum can be dead before this node assumes
+	// that it has terminated. Default: 0ms. Allowed: 0ms..24h.
+	VoterTimeout time.Duration `gossip:"voter_timeout"`
 }

@@ -308,6 +308,11 @@ public:
     result<void> try_test_cut(const std::vector<std::string> &value) {
         return put("test_cut", setting_text(value));
     }
+    /// How long a voter in an election with an automatic quorum can be dead before this node
+    /// assumes that it has terminated. Default: 0ms. Allowed: 0ms..24h.
+    result<void> try_voter_timeout(std::chrono::milliseconds value) {
+        return put("voter_timeout", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -416,6 +421,7 @@ public:
     C &max_shared_size(std::uint64_t value) { return checked(try_max_shared_size(value)); }
     C &shared_file(std::string_view value) { return checked(try_shared_file(value)); }
     C &test_cut(const std::vector<std::string> &value) { return checked(try_test_cut(value)); }
+    C &voter_timeout(std::chrono::milliseconds value) { return checked(try_voter_timeout(value)); }
 #endif
 
 private:

@@ -670,5 +670,15 @@ namespace ClusterGossip
             get => Typed<IEnumerable<string>?>("test_cut");
             set => this["test_cut"] = value;
         }
+
+        /// <summary>
+        /// How long a voter in an election with an automatic quorum can be dead before this node
+        /// assumes that it has terminated. Default: 0ms. Allowed: 0ms..24h.
+        /// </summary>
+        public TimeSpan? VoterTimeout
+        {
+            get => Typed<TimeSpan?>("voter_timeout");
+            set => this["voter_timeout"] = value;
+        }
     }
 }

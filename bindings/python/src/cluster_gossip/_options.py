@@ -194,6 +194,9 @@ class Settings(TypedDict, total=False):
     #: Addresses of members to which this node sends nothing, to simulate a network partition in
     #: tests. Default: none. Allowed: IP addresses with ports.
     test_cut: Optional[Union[Sequence[str], str]]
+    #: How long a voter in an election with an automatic quorum can be dead before this node assumes
+    #: that it has terminated. Default: 0ms. Allowed: 0ms..24h.
+    voter_timeout: Optional[Union[timedelta, float, str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -248,3 +251,4 @@ class LiveSettings(TypedDict, total=False):
     owners_min: int
     max_shared_size: Union[int, str]
     test_cut: Union[Sequence[str], str]
+    voter_timeout: Union[timedelta, float, str]
