@@ -1,6 +1,6 @@
-//! Prints what each node logs, and each change of its shared values, if `SIM_LOG` names a log level.
+//! Prints what each node logs, and each change of its shared values, if `SIM_LOG` is set.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use cluster_gossip::config::Config;
@@ -14,11 +14,14 @@ use super::{World, seconds};
 use crate::checks::durability::{Versions, versions};
 
 /// The level in `SIM_LOG`.
-pub(super) static LEVEL: LazyLock<Option<Level>> = LazyLock::new(|| {
-    let mut config = Config::new();
-    config.set("log_level", &std::env::var("SIM_LOG").ok()?).expect("SIM_LOG must be a log level");
-    config.settings().ok()?.log_level
-});
+pub(super) fn level() -> Option<Level> {
+    static LEVEL: OnceLock<Option<Level>> = OnceLock::new();
+    *LEVEL.get_or_init(|| {
+        let (mut config, level) = (Config::new(), std::env::var("SIM_LOG").ok()?);
+        config.set("log_level", &level).expect("SIM_LOG must be a log level");
+        config.settings().ok()?.log_level
+    })
+}
 
 /// An ID that no checker's subscription has.
 const SUBSCRIPTION: u64 = 1 << 30;
@@ -33,7 +36,7 @@ pub(super) struct Log {
 impl Log {
     /// `None` unless `SIM_LOG` is set.
     pub(super) fn new(store: &Store, now: Time) -> Option<Log> {
-        LEVEL.map(|_| {
+        level().map(|_| {
             let (queue, filter) = (Queue::new(0), Filter { kinds: kind::LOG, ..Filter::default() });
             store.subscribe(now, filter, &queue, SUBSCRIPTION, 0).expect("the hub is open");
             Log { queue, is_synced: false, versions: Versions::new() }
@@ -44,7 +47,7 @@ impl Log {
 impl World {
     /// Prints a line about the whole run.
     pub(crate) fn log(&self, text: std::fmt::Arguments<'_>) {
-        if LEVEL.is_some() {
+        if level().is_some() {
             println!("{:.4} {text}", self.seconds());
         }
     }

@@ -292,7 +292,7 @@ impl World {
         if self.regions.are_zones {
             settings.zone = format!("r{}", self.regions.of(number));
         }
-        settings.log_level = log::LEVEL.or(settings.log_level);
+        settings.log_level = log::level().or(settings.log_level);
         self.log(format_args!("{}#{number}: starts with seeds {:?}", start.id, settings.seeds));
         let settings = Arc::new(settings);
         let identity = Identity {

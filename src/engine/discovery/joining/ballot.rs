@@ -3,7 +3,7 @@
 //! Each member reports the result of its own search to one *coordinator*: the oldest member with
 //! restored values, or else the oldest member. It needs a recent vote from every present member,
 //! because members know different things. For example, A and B are each other's seeds, and only B
-//! has met the paused member C. B votes `Expecting`, so A waits until C answers or is declared dead.
+//! has met the paused member C. B votes `Expecting`, so A waits until C answers or is dead.
 //!
 //! The coordinator lets the member with the newest shared values bootstrap, and the others then
 //! sync from that member. So no application reads a value from an outdated file.

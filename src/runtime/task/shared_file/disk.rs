@@ -67,9 +67,10 @@ impl Disk {
 
     /// The pending files, in a stable order.
     pub(super) fn pending(&self) -> Vec<Disk> {
-        let prefix = self.sibling(PENDING).into_os_string().into_encoded_bytes();
+        let prefix = self.sibling(PENDING);
+        let prefix = prefix.file_name().unwrap_or_default().as_encoded_bytes();
         let is_pending = |path: &PathBuf| {
-            let id = path.as_os_str().as_encoded_bytes().strip_prefix(&prefix[..]);
+            let id = path.file_name().and_then(|name| name.as_encoded_bytes().strip_prefix(prefix));
             id.is_some_and(|id| id.iter().all(u8::is_ascii_hexdigit))
         };
         // Saves report an unreadable directory when they sync it.
