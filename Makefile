@@ -4,7 +4,7 @@
 .PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test \
 	bench-apart bench-costs bench-discovery bench-jobs bench-servers plots \
-	sim-large soak sim-soak sim-small sim-workloads sim-coverage mutants
+	sim-large soak sim-soak sim-small sim-workloads sim-elections sim-coverage mutants model-check
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -136,6 +136,14 @@ sim-workloads: ## Adversarial runs with elections, shared values, the roster and
 	$(WORKLOADS) --members 8 --seed 0 --seeds $$(($(SEEDS) - $(SEEDS) / 4))
 	$(WORKLOADS) --members 8 --seed 1000000 --seeds $$(($(SEEDS) / 4)) --small
 
+sim-elections: SEEDS = 10000
+sim-elections: ## Short adversarial runs with the faults that matter most to leader election (SEEDS=10000).
+	$(SIMULATE) --scenario adversary --workloads leases --members 5 --time 10 --faults 12 --seeds $(SEEDS) \
+		--only SplitVoters,Resign,Partition,CutLink,Kill,Restart,Leave,Pause,Loss,Delay,Reordering,Rollout,ScaleUp,ScaleDown
+
+model-check: ## Checks the election's state machine exhaustively, and that the check finds its mutants.
+	@tests/model/run.sh
+
 plots: ## Draws the simulated curves of docs/internals/benchmarks.md anew, and prints their figures.
 	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg
 	$(SIMULATE) --scenario load --members 50 --work 100 --svg docs/images/load.svg
@@ -189,5 +197,5 @@ dist-test: ## Installs in each way of docs/install.md, and runs programs that sh
 	@python3 packaging/test.py $(WAYS)
 
 clean: ## Removes everything that was built.
-	rm -rf target build dist tests/bindgen/target fuzz/target
+	rm -rf target build dist tests/bindgen/target tests/model/target fuzz/target
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

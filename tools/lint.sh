@@ -22,6 +22,7 @@ check() {
 }
 
 check rustfmt cargo fmt --all --check
+check "rustfmt of the model" cargo fmt --check --manifest-path tests/model/Cargo.toml
 check clippy cargo clippy --workspace --locked --all-targets \
     ${TEST_ALL:+--features gossip-generate/proto} -- -D warnings
 if [[ ${TEST_ALL:-} ]]; then
@@ -30,6 +31,8 @@ if [[ ${TEST_ALL:-} ]]; then
     # With this path set, nothing builds libFuzzer. It need not exist, because clippy links nothing.
     CUSTOM_LIBFUZZER_PATH=/none/libfuzzer.a check "fuzz targets" \
         cargo clippy --locked --manifest-path fuzz/Cargo.toml --target-dir target -- -D warnings
+    check "election model" cargo clippy --locked --manifest-path tests/model/Cargo.toml \
+        --target-dir build/model/target -- -D warnings
     # Private items too: most of the documentation is for people who work on the library.
     RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" check rustdoc \
         cargo doc --workspace --locked --no-deps --document-private-items

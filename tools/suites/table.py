@@ -121,6 +121,7 @@ def suites(everything: bool) -> list[Step]:
         python("generic-ffi", "tests/hosts/test_generic_ffi.py"),
         Step("install", "tests/hosts/install.sh", "build-hosts build-rust", closing_line),
         Step("bindgen", BINDGEN, "build build-bindgen", cargo),
+        Step("model", "tests/model/run.sh", "setup", closing_line, computes=True),
         Step("fuzz", "tools/fuzz.sh 300", "build-fuzz", closing_line, computes=True),
     ]
     return gate + rest if everything else gate

@@ -1,0 +1,323 @@
+//! A small cluster of the real state machines, whose inputs can occur in any order.
+//!
+//! Every message can be lost, which includes all partitions. Requests can be duplicated, and a
+//! bounded number of messages can be held back and delivered at any later time.
+//!
+//! The guarantee's exceptions are assumptions of the model: only a process that has exited counts
+//! as terminated, and a node that wins without a voter majority knows all participants.
+
+use std::time::Duration;
+
+use stateright::{Model, Property};
+
+use crate::granter::Request;
+use crate::machine::{Machine, Quorum, Response, State, usable};
+use crate::model::{LifeId, Voters, VotersVersion};
+use crate::quorum::Evidence;
+use crate::time::Time;
+use crate::wire::frame::LeaseVerdict;
+
+/// How often each kind of action may still occur.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Budget {
+    pub campaigns: u8,
+    pub renewals: u8,
+    pub changes: u8,
+    pub releases: u8,
+    pub exits: u8,
+    pub delays: u8,
+    pub ticks: u8,
+}
+
+pub struct Scenario {
+    pub nodes: usize,
+    /// The first nodes campaign; the others only vote.
+    pub candidates: usize,
+    /// The first nodes are the initial voters. With 0, the election must be bootstrapped.
+    pub voters: usize,
+    /// The voter sets that a leader can change to, if it is their first member.
+    pub targets: &'static [&'static [u64]],
+    /// Each node's lease, in seconds.
+    pub leases: [u64; 4],
+    /// Seconds by which the clock advances.
+    pub tick: u64,
+    pub budget: Budget,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Message {
+    Request(Request, Voters),
+    Answer { round: u64, verdict: LeaseVerdict, highest: u64 },
+    Voters(Voters),
+    Release(u64, Voters),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Node {
+    machine: Machine,
+    /// The last round that it has released.
+    released: Option<u64>,
+    /// When it exited. Its work may outlive it until the lease ends.
+    exited: Option<Time>,
+    /// Until when its application relies on a lease.
+    works_until: Time,
+    has_had_voters: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Cluster {
+    now: Time,
+    nodes: Vec<Node>,
+    /// Delayed messages, with their senders and receivers.
+    delayed: Vec<(usize, usize, Message)>,
+    last_leader: Option<usize>,
+    has_failed_over: bool,
+    budget: Budget,
+}
+
+/// What happens to a message and its answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    Delivered,
+    AnswerLost,
+    AnswerDelayed,
+    Delayed,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Action {
+    Campaign(usize),
+    Renew(usize),
+    Reconfigure(usize, &'static [u64]),
+    Release(usize),
+    Exit(usize),
+    /// The first node sends the second its open request, or else its last release.
+    Send(usize, usize, Fate),
+    DeliverDelayed(usize),
+    Tick,
+}
+
+fn life(node: usize) -> LifeId {
+    LifeId(node as u64)
+}
+
+fn spend(budget: &mut u8) -> Option<()> {
+    budget.checked_sub(1).map(|left| *budget = left)
+}
+
+impl Node {
+    fn outgoing(&self) -> Option<Message> {
+        let voters = self.machine.voters().clone();
+        match self.machine.round().filter(|round| !self.machine.is_stale(&round.request)) {
+            Some(round) => Some(Message::Request(round.request, voters)),
+            None => self.released.map(|round| Message::Release(round, voters)),
+        }
+    }
+
+    /// Handles a message as `voter.rs` does, and returns the answer.
+    fn receive(&mut self, now: Time, from: usize, message: Message) -> Option<Message> {
+        let machine = self.exited.is_none().then_some(&mut self.machine)?;
+        match message {
+            Message::Request(request, voters) => {
+                machine.adopt(&voters);
+                let response = machine.on_request(now, request);
+                // Answering a queued request later is the same as receiving a delayed one.
+                machine.granter.take_due(Time::NEVER);
+                return Some(match response? {
+                    Response::StaleVoters => Message::Voters(machine.voters().clone()),
+                    Response::Verdict(verdict) => {
+                        let highest = machine.granter.highest();
+                        Message::Answer { round: request.round, verdict, highest }
+                    }
+                });
+            }
+            Message::Answer { round, verdict, highest } => {
+                machine.on_answer(life(from), round, verdict, highest);
+            }
+            Message::Voters(voters) => _ = machine.adopt(&voters),
+            Message::Release(round, voters) => {
+                machine.adopt(&voters);
+                machine.granter.on_release(now, life(from), round);
+            }
+        }
+        None
+    }
+}
+
+impl Cluster {
+    fn send(&mut self, from: usize, to: usize, message: Message, fate: Fate) -> Option<()> {
+        if fate == Fate::Delayed {
+            self.delayed.push((from, to, message));
+            return spend(&mut self.budget.delays);
+        }
+        match (self.nodes[to].receive(self.now, from, message), fate) {
+            (Some(answer), Fate::Delivered) => self.send(to, from, answer, fate),
+            (Some(answer), Fate::AnswerDelayed) => self.send(to, from, answer, Fate::Delayed),
+            _ => Some(()),
+        }
+    }
+}
+
+impl Scenario {
+    fn lease(&self, node: usize) -> Duration {
+        Duration::from_secs(self.leases[node])
+    }
+
+    /// The weakest evidence that the assumptions allow.
+    fn evidence(&self, cluster: &Cluster, at: usize) -> Evidence {
+        let node = &cluster.nodes[at];
+        // A node that has had voters gets no exception for bootstrapping while it is isolated.
+        let is_isolated = node.has_had_voters && node.machine.voters().is_empty();
+        let mut evidence = Evidence { may_bootstrap: true, ..Evidence::default() };
+        for (n, other) in cluster.nodes.iter().enumerate() {
+            // A process that exits as a follower retires, and nobody waits for it.
+            let may_hold_lease = other.exited.is_none_or(|exited| {
+                *other.machine.state() != State::Follower && cluster.now < exited + self.lease(n)
+            });
+            evidence.terminated.extend(other.exited.map(|_| life(n)));
+            evidence.participants.extend((may_hold_lease && !is_isolated).then_some(life(n)));
+        }
+        evidence
+    }
+
+    /// Does what the engine does after each input: counts the round, and lets leases run out.
+    fn settle(&self, cluster: &mut Cluster, at: usize) {
+        let now = cluster.now;
+        if cluster.nodes[at].machine.round().is_some() {
+            let evidence = self.evidence(cluster, at);
+            while cluster.nodes[at].machine.count(now, Quorum::Auto(&evidence)).is_some() {}
+        }
+        let node = &mut cluster.nodes[at];
+        node.machine.expire(now);
+        node.has_had_voters |= !node.machine.voters().is_empty();
+        match *node.machine.state() {
+            State::Leading { won, since, .. } => {
+                node.works_until = since + usable(won.lease);
+                cluster.has_failed_over |= cluster.last_leader.replace(at).is_some_and(|n| n != at);
+            }
+            State::Deposed { until } if until <= now => _ = node.machine.release(now),
+            State::Requesting(ref round) if round.sent + round.request.lease <= now => {
+                node.machine.release(now);
+            }
+            _ => {}
+        }
+    }
+
+    fn apply(&self, cluster: &mut Cluster, action: Action) -> Option<()> {
+        let Cluster { now, nodes, budget, .. } = cluster;
+        match action {
+            Action::Campaign(n) => {
+                let machine = &mut nodes[n].machine;
+                machine.campaign(*now, machine.granter.highest() + 1, self.lease(n), true);
+                machine.round().and(spend(&mut budget.campaigns))
+            }
+            Action::Renew(n) => {
+                nodes[n].machine.renew(*now);
+                spend(&mut budget.renewals)
+            }
+            Action::Reconfigure(n, set) => {
+                nodes[n].machine.reconfigure(*now, set.iter().copied().map(LifeId).collect());
+                spend(&mut budget.changes)
+            }
+            Action::Release(n) => {
+                nodes[n].works_until = Time::default();
+                nodes[n].released = Some(nodes[n].machine.release(*now)?);
+                spend(&mut budget.releases)
+            }
+            Action::Exit(n) => {
+                nodes[n].exited = Some(*now);
+                spend(&mut budget.exits)
+            }
+            Action::Send(from, to, fate) => {
+                let message = nodes[from].outgoing()?;
+                cluster.send(from, to, message, fate)
+            }
+            Action::DeliverDelayed(index) => {
+                let (from, to, message) = cluster.delayed.remove(index);
+                cluster.send(from, to, message, Fate::Delivered)
+            }
+            Action::Tick => {
+                *now += Duration::from_secs(self.tick);
+                spend(&mut budget.ticks)
+            }
+        }
+    }
+}
+
+impl Model for Scenario {
+    type State = Cluster;
+    type Action = Action;
+
+    fn init_states(&self) -> Vec<Cluster> {
+        let voters = Voters {
+            version: VotersVersion { term: 1, ..VotersVersion::default() },
+            current: (0..self.voters).map(life).collect(),
+            next: Vec::new(),
+        };
+        let node = |n| {
+            let mut machine = Machine::new(life(n), 0);
+            let has_had_voters = n < self.voters && machine.adopt(&voters);
+            let works_until = Time::default();
+            Node { machine, released: None, exited: None, works_until, has_had_voters }
+        };
+        vec![Cluster {
+            now: Time::default(),
+            nodes: (0..self.nodes).map(node).collect(),
+            delayed: Vec::new(),
+            last_leader: None,
+            has_failed_over: false,
+            budget: self.budget,
+        }]
+    }
+
+    fn actions(&self, cluster: &Cluster, actions: &mut Vec<Action>) {
+        let budget = cluster.budget;
+        let fates = [Fate::Delivered, Fate::AnswerLost, Fate::AnswerDelayed, Fate::Delayed];
+        let fates = if budget.delays > 0 { &fates[..] } else { &fates[..2] };
+        let mut offer = |left: u8, action| actions.extend((left > 0).then_some(action));
+        offer(budget.ticks, Action::Tick);
+        (0..cluster.delayed.len()).for_each(|index| offer(1, Action::DeliverDelayed(index)));
+        for (n, node) in cluster.nodes.iter().enumerate().filter(|(_, n)| n.exited.is_none()) {
+            offer(budget.exits, Action::Exit(n));
+            offer(budget.releases, Action::Release(n));
+            if matches!(node.machine.state(), State::Leading { .. }) {
+                offer(budget.renewals, Action::Renew(n));
+                let own = self.targets.iter().filter(|set| set[0] == n as u64);
+                own.for_each(|set| offer(budget.changes, Action::Reconfigure(n, set)));
+            } else if n < self.candidates {
+                offer(budget.campaigns, Action::Campaign(n));
+            }
+            let sends = node.machine.round().is_some() || node.released.is_some();
+            for to in (0..self.nodes).filter(|to| sends && *to != n) {
+                fates.iter().for_each(|fate| offer(1, Action::Send(n, to, *fate)));
+            }
+        }
+    }
+
+    fn next_state(&self, last: &Cluster, action: Action) -> Option<Cluster> {
+        let mut cluster = last.clone();
+        self.apply(&mut cluster, action)?;
+        // An input that the machine ignores would only waste budget.
+        if (cluster.now, &cluster.nodes, &cluster.delayed) == (last.now, &last.nodes, &last.delayed)
+        {
+            return None;
+        }
+        for n in 0..self.nodes {
+            if cluster.nodes[n].exited.is_none() {
+                self.settle(&mut cluster, n);
+            }
+        }
+        Some(cluster)
+    }
+
+    fn properties(&self) -> Vec<Property<Self>> {
+        vec![
+            Property::always("at most one leader", |_, cluster: &Cluster| {
+                cluster.nodes.iter().filter(|node| cluster.now < node.works_until).count() <= 1
+            }),
+            Property::sometimes("the leader changes", |_, cluster: &Cluster| {
+                cluster.has_failed_over
+            }),
+        ]
+    }
+}

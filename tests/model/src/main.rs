@@ -1,0 +1,116 @@
+//! Checks the election's state machine exhaustively with Stateright. Arguments name the scenarios
+//! to run; the default is all of them. Exits with status 1 if two leases can overlap.
+
+// The included files contain items that only the engine uses.
+#![allow(dead_code)]
+
+mod cluster;
+#[path = "../../../src/engine/coordination/leases/granter.rs"]
+mod granter;
+#[path = "../../../src/engine/coordination/leases/machine.rs"]
+mod machine;
+#[path = "../../../src/engine/coordination/leases/quorum.rs"]
+mod quorum;
+#[path = "../../../src/time.rs"]
+mod time;
+#[path = "../../../src/model/voters.rs"]
+mod voters;
+
+/// The plain types that the included files import from the rest of the library.
+mod model {
+    pub use crate::voters::{Voters, VotersVersion};
+
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub struct LifeId(pub u64);
+}
+
+mod wire {
+    pub mod frame {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum LeaseVerdict {
+            Granted,
+            Starting,
+            Outdated,
+        }
+    }
+}
+
+use std::process::ExitCode;
+
+use cluster::{Budget, Scenario};
+use stateright::{Checker, Expectation, HasDiscoveries, Model};
+
+/// Each scenario spends its states on another part of the protocol.
+fn scenarios() -> Vec<(&'static str, Scenario)> {
+    let none = Budget::default();
+    let three = |budget| Scenario {
+        nodes: 3,
+        candidates: 2,
+        voters: 3,
+        targets: &[&[0], &[1]],
+        leases: [2, 2, 2, 2],
+        tick: 2,
+        budget,
+    };
+    let base = Budget { campaigns: 2, changes: 1, ticks: 1, renewals: 1, ..none };
+    let any_set: &[&[u64]] = &[&[0], &[0, 1], &[0, 2], &[0, 1, 2], &[1], &[1, 0], &[1, 2], &[2]];
+    vec![
+        ("resign", three(Budget { campaigns: 3, releases: 1, ..none })),
+        ("shrink", Scenario { tick: 1, ..three(Budget { ticks: 2, ..base }) }),
+        (
+            "delay",
+            Scenario {
+                leases: [2, 1, 1, 1],
+                tick: 1,
+                ..three(Budget { delays: 1, releases: 1, renewals: 0, ..base })
+            },
+        ),
+        (
+            "bootstrap",
+            Scenario {
+                voters: 0,
+                candidates: 3,
+                targets: any_set,
+                ..three(Budget { exits: 1, ..base })
+            },
+        ),
+        (
+            "scale-down",
+            Scenario {
+                candidates: 3,
+                targets: any_set,
+                ..three(Budget { exits: 2, renewals: 0, ..base })
+            },
+        ),
+        (
+            "replace",
+            Scenario {
+                nodes: 4,
+                targets: &[&[0, 3], &[0, 2, 3], &[1, 3]],
+                ..three(Budget { changes: 2, renewals: 0, ..base })
+            },
+        ),
+        ("interrupted-changes", three(Budget { campaigns: 4, changes: 2, ticks: 3, ..none })),
+    ]
+}
+
+fn main() -> ExitCode {
+    let names: Vec<String> = std::env::args().skip(1).collect();
+    let mut chosen = scenarios();
+    chosen.retain(|(name, _)| names.is_empty() || names.iter().any(|wanted| wanted == name));
+    assert!(chosen.len() >= names.len(), "{names:?} contains an unknown scenario");
+    for (name, scenario) in chosen {
+        let checker =
+            scenario.checker().finish_when(HasDiscoveries::AnyFailures).spawn_dfs().join();
+        let properties = checker.model().properties();
+        for property in properties.iter().filter(|p| p.expectation == Expectation::Always) {
+            if let Some(path) = checker.discovery(property.name) {
+                println!("{name}: violates {:?}: {:?}", property.name, path.into_actions());
+                return ExitCode::FAILURE;
+            }
+        }
+        checker.assert_properties();
+        println!("{name}: {} states", checker.unique_state_count());
+    }
+    ExitCode::SUCCESS
+}
