@@ -19,7 +19,7 @@ from driver import LIMIT_SECONDS, ROOT, until
 
 # isort: split
 # The driver has put the binding on the path.
-from cluster_gossip import GossipError, Node, NotReadyError
+from cluster_gossip import Node, NotReadyError
 
 PAGES = ("state", "shared", "pubsub", "owners", "leader", "agreement", "redis-etcd")
 TEXT = "".join((ROOT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in PAGES)
@@ -143,7 +143,18 @@ def test_another_member_cleans_up_when_the_leader_goes(open_node: Open) -> None:
         term, first = max(terms().items())
         first.close()
         until("another does", lambda: any(t > term and n is not first for t, n in terms().items()))
-    assert all(isinstance(loop.exception(), GossipError) for loop in loops)
+    assert [loop.result() for loop in loops] == [None] * 3
+
+
+@pytest.mark.slow
+def test_relay_reports_progress_and_backup_runs_once(open_node: Open) -> None:
+    [node] = cluster_of(open_node, "a")
+    relay, backup = run("watchdog", node), run("try-acquire", node)
+    with ThreadPoolExecutor(1) as pool, contextlib.closing(node):
+        loop = pool.submit(relay["relay_forever"])
+        assert backup["back_up_unless_busy"]()
+        until("two batches are relayed", lambda: len(relay["lines"]) >= 2)
+    assert (loop.result(), len(backup["lines"])) == (None, 1)
 
 
 def test_flag_outlives_its_writer(open_node: Open) -> None:
