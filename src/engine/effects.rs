@@ -22,6 +22,8 @@ pub(super) enum Effect {
     StatusChanged(LifeId),
     /// A member has returned that counted as dead.
     Returned,
+    /// A voter that an election needs has terminated. The seeds may lead to its replacement.
+    VoterTerminated,
     /// A member has failed a regular probe of this node, or has refused its connection.
     Unreachable(LifeId),
     /// The set of present members has changed.

@@ -353,6 +353,9 @@ impl Engine {
                     key_proofs::on_changed(cx, life);
                     self.readiness.on_member_changed(cx, life);
                 }
+                Effect::VoterTerminated => {
+                    self.joining.seeds.retry_within(cx, std::time::Duration::ZERO)
+                }
                 Effect::Returned => self.detector.on_returned(cx),
                 Effect::Unreachable(life) => self.on_unreachable_member(life),
                 Effect::RingChanged => {

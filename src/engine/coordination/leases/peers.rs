@@ -240,6 +240,13 @@ impl Peers {
         }
     }
 
+    /// When the leases of all terminated voters have expired.
+    pub(super) fn terminated_until(&self, voters: &Voters) -> Time {
+        let peers = voters.iter().filter_map(|life| self.all.get(&life));
+        let ends = peers.filter(|peer| peer.is_terminated()).filter_map(Peer::lease_end);
+        ends.max().unwrap_or_default()
+    }
+
     /// When the lease of the next departed participant expires.
     pub(super) fn next_lease_end(&self, now: Time) -> Option<Time> {
         self.all.values().filter_map(Peer::lease_end).filter(|end| now < *end).min()

@@ -14,6 +14,7 @@ use super::quorum::{Evidence, has_majorities};
 use super::selection::Plan;
 use super::voter::Voter;
 use crate::engine::context::Context;
+use crate::engine::effects::Effect;
 use crate::model::{LeaderOptions, MemberStatus};
 use crate::store::leaders::{Candidate, leader_of};
 use crate::time::Time;
@@ -37,6 +38,8 @@ pub(super) struct Vote {
     /// The last round that was sent, and when to retransmit it.
     retransmit: (u64, Time),
     query_at: Time,
+    /// Until when this node searches for the replacements of terminated voters.
+    search_until: Time,
 }
 
 /// The number of grants that a round needs with a fixed quorum.
@@ -206,6 +209,13 @@ impl Vote {
             return None;
         }
         self.electable_since = None;
+        // While A is partitioned, a rollout replaces B and C with D and E. After the repair, A finds
+        // that B and C have exited, and would lead alone one lease later. It must meet D by then.
+        let until = voter.peers.terminated_until(voters);
+        let is_news = std::mem::replace(&mut self.search_until, until) != until;
+        if now < until && (is_news || self.query_at <= now) {
+            cx.effects.push(Effect::VoterTerminated);
+        }
         if self.query_at <= now {
             self.query_at = now + round_time(options.lease);
             let holders = voter.peers.iter().filter(|(_, peer)| peer.is_alive() && peer.has_voters);
