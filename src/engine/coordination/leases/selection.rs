@@ -57,6 +57,8 @@ pub(super) enum Plan {
 #[derive(Debug, Default)]
 pub(super) struct Selection {
     progress: BTreeMap<LifeId, Progress>,
+    /// The last term that this node has led, and its start. Nobody owed it an answer before then.
+    term_start: (u64, Time),
 }
 
 impl Selection {
@@ -71,6 +73,19 @@ impl Selection {
         self.progress.retain(|life, _| peers.is_present(*life));
     }
 
+    /// Drops voters that have missed two renewals, if enough others remain. Suppose that A is
+    /// partitioned, and a rollout adds D to A, B and C. If A stayed until it is declared dead, and
+    /// leader B left before then, C and D would have no majority.
+    fn drop_silent(&self, others: &mut Vec<LifeId>, now: Time, interval: Duration) {
+        let is_heard = |life: &LifeId| {
+            let answered_at = self.progress.get(life).and_then(|of| of.answered_at);
+            now < answered_at.unwrap_or_default().max(self.term_start.1) + interval * 3
+        };
+        if 1 + others.iter().filter(|life| is_heard(life)).count() >= VOTERS_MIN {
+            others.retain(is_heard);
+        }
+    }
+
     /// Plans the leader's next step. `interval` is the time between two renewals.
     ///
     /// A member becomes a voter only after it has answered, and a change begins only if a majority
@@ -83,11 +98,15 @@ impl Selection {
         interval: Duration,
     ) -> Plan {
         let now = cx.clocks.steady;
+        if self.term_start.0 != voters.version.term {
+            self.term_start = (voters.version.term, now);
+        }
         let is_recent = |of: &Progress| of.answered_at.is_some_and(|at| now < at + interval);
         let responds = |life| life == cx.me() || self.progress.get(&life).is_some_and(is_recent);
         let preferred = preferred(cx, peers, voters);
         let mut set = preferred.clone();
         set.retain(|life| voters.contains(*life) || responds(*life));
+        self.drop_silent(&mut set, now, interval);
         set.sort_unstable();
         set.insert(0, cx.me());
         if set != voters.current && is_majority(&set, responds) {
