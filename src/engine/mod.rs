@@ -376,7 +376,9 @@ impl Engine {
                 // Peers that sync from this node must first learn of values that it has to publish.
                 Effect::Synced => self.carrier.on_ring_changed(cx),
                 Effect::FirstPeer => self.on_first_peer(),
-                Effect::Equal(peer) => self.readiness.on_equal(cx, &mut self.joining, peer),
+                Effect::Equal(peer) => {
+                    self.readiness.on_equal(cx, &mut self.joining, &mut self.sync, peer)
+                }
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),
                 Effect::NeedsConfirmation(record, sender, source) => {
                     self.joining.challenge(cx, &record, sender, source)

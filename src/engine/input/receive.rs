@@ -320,7 +320,9 @@ impl Engine {
                 let is_enough = is_small && cx.pace.expects_batches(cx.now);
                 let owners = if is_enough { &mut touched.rumored } else { &mut touched.lives };
                 owners.push(segment.head.owner);
-                self.sync.on_segment(cx, life, &segment);
+                if self.sync.on_segment(cx, life, &segment) {
+                    self.sync.holes.on_segment(cx, life, &segment);
+                }
             }
             Frame::Part(part) => {
                 touched.lives.push(part.segment.head.owner);
@@ -447,7 +449,12 @@ impl Engine {
             self.sync.on_statement(&mut self.cx, sender, statement);
         }
         if let Some(coverage) = self.sync.take_coverage() {
-            self.readiness.on_coverage(&mut self.cx, &self.joining, sender.0, &coverage);
+            self.readiness.on_coverage(
+                &mut self.cx,
+                (&self.joining, &mut self.sync),
+                sender.0,
+                &coverage,
+            );
         }
         if self.flush.is_some() {
             self.advance_leaving();

@@ -240,6 +240,7 @@ impl Sync {
             return;
         }
         if relation == Relation::Member && !cx.store.is_synced() {
+            self.holes.on_rows(sender, &statement.rows);
             self.coverage = Coverage::of(cx, sender, &statement, is_explained);
         }
         let is_comparison = statement.digest.is_some() || statement.range.is_some();
@@ -429,6 +430,7 @@ impl Sync {
             follow::agree_on_all(cx);
             follow::on_caught_up(cx);
         } else if !cx.store.is_synced() {
+            self.holes.on_equal(peer);
             cx.effects.push(Effect::Equal(peer));
         }
         cx.effects.push(Effect::Stated(peer));

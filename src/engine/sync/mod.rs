@@ -14,6 +14,7 @@ mod content;
 mod exchange;
 mod gaps;
 mod hash_budget;
+mod holes;
 mod offers;
 mod own_content;
 pub(in crate::engine) mod own_numbers;
@@ -39,6 +40,7 @@ use catch_up::Coverage;
 use content::Contents;
 use exchange::Exchange;
 use gaps::Gaps;
+use holes::Holes;
 use offers::Offers;
 use refused::Refusals;
 use requests::Requests;
@@ -55,6 +57,7 @@ pub(in crate::engine) struct Sync {
     contents: Contents,
     refusals: Refusals,
     offers: Offers,
+    pub holes: Holes,
     /// What the last statement has shown to this unsynced node.
     coverage: Option<Coverage>,
 }
@@ -81,6 +84,7 @@ impl Sync {
             contents: Contents::new(cx),
             refusals: Refusals::default(),
             offers: Offers::default(),
+            holes: Holes::default(),
             coverage: None,
         }
     }

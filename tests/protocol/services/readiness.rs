@@ -335,3 +335,17 @@ fn members_that_start_together_share_their_announcements() {
         assert!(grouped + 100 * 99 < single, "seed {seed}: {grouped} and {single}");
     }
 }
+
+/// The writer no longer has the old value, and the other member does not have the new value yet.
+#[test]
+fn value_that_is_being_overwritten_is_never_missing_at_a_synced_node() {
+    for seed in seeds(8) {
+        let mut world = with_value(seed, b"old");
+        let other = start_with(&mut world, &["10.0.0.0:4000"]);
+        world.run(10 * SECOND);
+        world.net.bandwidth = 100e3;
+        write(&mut world, 0, "flag", Some((&noise(0, 1_000_000), None))).unwrap();
+        let new = world.start("new", &[0, other], |_| ());
+        until_synced_with_value(&mut world, &[new], 30 * SECOND);
+    }
+}

@@ -39,11 +39,17 @@ pub(crate) struct Readiness {
 
 impl Readiness {
     /// Handles equality with a peer: this node is synced, or turns to a peer that is.
-    pub(crate) fn on_equal(&mut self, cx: &mut Context, joining: &mut Joining, peer: LifeId) {
+    pub(crate) fn on_equal(
+        &mut self,
+        cx: &mut Context,
+        joining: &mut Joining,
+        sync: &mut Sync,
+        peer: LifeId,
+    ) {
         let cutoff = legacy_cutoff(cx, joining);
         let is_source = cx.members.get(peer).is_some_and(|m| is_source(cx, m, cutoff));
         joining.seeds.turns.has_compared = !is_source;
-        if is_source && !cx.store.may_lack_shared(cx.now) {
+        if is_source && !cx.store.may_lack_shared(cx.now) && sync.holes.settle(cx) {
             update::become_synced(cx);
         } else {
             cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
@@ -54,7 +60,7 @@ impl Readiness {
     pub(crate) fn on_coverage(
         &mut self,
         cx: &mut Context,
-        joining: &Joining,
+        (joining, sync): (&Joining, &mut Sync),
         peer: LifeId,
         coverage: &Coverage,
     ) {
@@ -63,7 +69,7 @@ impl Readiness {
         }
         if cx.store.may_lack_shared(cx.now) {
             self.catch_up = CatchUp::default();
-        } else if self.catch_up.add(coverage) {
+        } else if self.catch_up.add(coverage) && sync.holes.settle(cx) {
             update::become_synced(cx);
         }
     }

@@ -1,0 +1,91 @@
+//! Keeps a joining node from becoming synced between the two halves of an overwrite.
+//!
+//! A transfer skips the sequence numbers of overwritten entries. For example, A overwrites its
+//! entry 5 with the large entry 9. C joins, and receives the numbers up to 8 from A, without 5. B
+//! has not received 9 either, so C and B have equal digests, but only B has a value for the key.
+//! C must therefore also reach the last number that its supplier A held.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::model::LifeId;
+use crate::time::Time;
+use crate::wire::frame::{DigestRow, Purpose};
+use crate::wire::segment::Segment;
+
+/// Maximum wait for a supplier's row, because the link to it may have failed. Other members have
+/// the supplier's entries long before.
+const ROW_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Skipped numbers in the entries of one member.
+#[derive(Debug)]
+struct Hole {
+    supplier: LifeId,
+    received: Time,
+    /// The last number that the supplier has stated since then.
+    goal: Option<u64>,
+}
+
+impl Hole {
+    fn is_filled(&self, cx: &Context, owner: LifeId) -> bool {
+        let held = cx.members.get(owner).map(|member| member.log.held().watermark);
+        self.goal.is_some() && self.goal <= held
+    }
+
+    fn is_awaited(&self, cx: &Context, owner: LifeId) -> bool {
+        [owner, self.supplier].iter().all(|life| cx.members.ring.contains(*life))
+            && (self.goal.is_some() || cx.now < self.received + ROW_TIMEOUT)
+            && !self.is_filled(cx, owner)
+    }
+}
+
+/// The holes of an unsynced node, by the member that wrote the entries.
+#[derive(Debug, Default)]
+pub(crate) struct Holes(BTreeMap<LifeId, Hole>);
+
+impl Holes {
+    /// Notes a transferred segment that has been applied. Once a hole is filled, each key of that
+    /// member has a value, and later holes only delay updates.
+    pub(crate) fn on_segment(&mut self, cx: &Context, supplier: LifeId, segment: &Segment<'_>) {
+        let head = &segment.head;
+        if !cx.store.is_synced()
+            && (segment.entries().count() as u64) < head.to - head.from
+            && !self.0.get(&head.owner).is_some_and(|hole| hole.is_filled(cx, head.owner))
+        {
+            self.0.insert(head.owner, Hole { supplier, received: cx.now, goal: None });
+        }
+    }
+
+    /// Notes what a member states that it holds.
+    pub(super) fn on_rows(&mut self, sender: LifeId, rows: &[DigestRow]) {
+        for row in rows {
+            if let Some(hole) = self.0.get_mut(&row.nonce).filter(|hole| hole.supplier == sender) {
+                hole.goal = Some(hole.goal.unwrap_or(u64::MAX).min(row.held.end()));
+            }
+        }
+    }
+
+    /// Notes that this node holds everything that a peer holds.
+    pub(super) fn on_equal(&mut self, peer: LifeId) {
+        let supplied = self.0.values_mut().filter(|hole| hole.supplier == peer);
+        supplied.for_each(|hole| hole.goal = Some(0));
+    }
+
+    /// Returns whether no hole is left, and otherwise queries the suppliers.
+    pub(crate) fn settle(&mut self, cx: &mut Context) -> bool {
+        let mut open: BTreeMap<LifeId, Vec<LifeId>> = BTreeMap::new();
+        for (owner, hole) in self.0.iter().filter(|(owner, hole)| hole.is_awaited(cx, **owner)) {
+            open.entry(hole.supplier).or_default().push(*owner);
+        }
+        for (supplier, owners) in &open {
+            if let Some(to) = cx.members.target(*supplier) {
+                cx.send_rows(to, Purpose::Query, cx.members.digest_rows(owners));
+            }
+        }
+        if open.is_empty() {
+            self.0.clear();
+        }
+        open.is_empty()
+    }
+}
