@@ -147,13 +147,15 @@ fn hung_leader_is_replaced_and_still_votes() {
 #[test]
 fn job_leads_again_after_a_ban_and_may_start_during_one() {
     let [a, b] = cluster();
-    let job = a.leader_job("job", unvoted()).unwrap();
+    // A node waits for a third of its lease after a ban.
+    let options = unvoted().lease(Duration::from_secs(4));
+    let job = a.leader_job("job", options).unwrap();
     let lead = term(&job);
     b.ban(a.id()).unwrap();
     assert!(lead.wait_end(WAIT));
     until("it is banned", || a.state() == NodeState::Banned);
     assert_eq!(job.next_term(NOW).unwrap_err().kind(), ErrorKind::Timeout);
-    let late = a.leader_job("late", unvoted()).unwrap();
+    let late = a.leader_job("late", options).unwrap();
     assert_eq!(a.leader_job("once", unvoted().once()).unwrap_err().kind(), ErrorKind::Banned);
     b.unban(a.id()).unwrap();
     assert!(term(&job).term() > lead.term() && term(&late).is_held());

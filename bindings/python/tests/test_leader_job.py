@@ -116,7 +116,8 @@ def test_async_job_survives_a_ban_and_cleans_up_under_its_lease(pair: list[Node]
                 held_in_cleanup.append(lead.is_held)
                 steps.put_nowait(None)
 
-        job = asyncio.create_task(node.run_as_leader_async("job", work, **STEADY))
+        # A node waits for a third of its lease after a ban.
+        job = asyncio.create_task(node.run_as_leader_async("job", work, quorum=0, lease=4))
         for action in (lambda: other.ban(node.id), lambda: other.unban(node.id), job.cancel):
             await asyncio.wait_for(steps.get(), PATIENCE)
             action()
