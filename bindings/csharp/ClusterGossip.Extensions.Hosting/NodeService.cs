@@ -35,6 +35,7 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly IServiceProvider services;
         private readonly GossipHostOptions options;
         private readonly IHostApplicationLifetime? lifetime;
+        private readonly StopTracker? stops;
         private readonly NodeLog log;
         private readonly Lazy<Node> node;
         private NodeMeter? meter;
@@ -50,17 +51,10 @@ namespace ClusterGossip.Extensions.Hosting
             log = new NodeLog(services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
             node = new Lazy<Node>(Open);
             lifetime = services.GetService<IHostApplicationLifetime>();
-            StopTracker? stops = services.GetService<StopTracker>();
+            stops = services.GetService<StopTracker>();
             // Only this comes after each step of each service, whatever their order. The host does
             // not await it, so it has to block.
-            lifetime?.ApplicationStopped.Register(() =>
-            {
-                if (node.IsValueCreated)
-                {
-                    stops?.WaitForLastStop(shutdownTimeout);
-                }
-                CloseAsync().GetAwaiter().GetResult();
-            });
+            lifetime?.ApplicationStopped.Register(() => CloseAsync().GetAwaiter().GetResult());
         }
 
         /// <summary>The node. Opened on first use, at the latest when the host starts.</summary>
@@ -312,6 +306,10 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 opened.Dispose();
                 throw;
+            }
+            if (stops != null)
+            {
+                stops.HasOpenNode = true;
             }
             if (options.LeaveEarly)
             {

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace ClusterGossip.Extensions.Hosting
 {
-    /// <summary>Counts the running calls of <see cref="IHost.StopAsync"/>.</summary>
+    /// <summary>Makes concurrent calls of <see cref="IHost.StopAsync"/> finish together.</summary>
     /// <remarks>
     /// If code such as WebApplicationFactory stops a host that is inside <c>Run</c>, <c>Run</c>
     /// stops the host a second time. ApplicationStopped fires when the faster call ends, while the
@@ -19,12 +19,16 @@ namespace ClusterGossip.Extensions.Hosting
         // Time for the thread pool to begin the call from Run. Nothing shows whether Run is in use.
         private static readonly TimeSpan SecondStopGrace = TimeSpan.FromMilliseconds(250);
 
-        private readonly object changing = new object();
+        private readonly TaskCompletionSource stopFromRun =
+            new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource allStopped =
+            new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly IHostApplicationLifetime lifetime;
-        private bool expectsSecondStop;
         private int running;
 
         internal StopTracker(IHostApplicationLifetime lifetime) => this.lifetime = lifetime;
+
+        internal bool HasOpenNode { get; set; }
 
         public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -34,38 +38,29 @@ namespace ClusterGossip.Extensions.Hosting
 
         public Task StoppingAsync(CancellationToken cancellationToken)
         {
-            lock (changing)
+            Interlocked.Increment(ref running);
+            // Run calls StopAsync only after ApplicationStopping has fired.
+            if (lifetime.ApplicationStopping.IsCancellationRequested)
             {
-                running++;
-                // Run calls StopAsync only after ApplicationStopping has fired.
-                expectsSecondStop = !lifetime.ApplicationStopping.IsCancellationRequested;
+                stopFromRun.TrySetResult();
             }
             return Task.CompletedTask;
         }
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public Task StoppedAsync(CancellationToken cancellationToken)
+        public async Task StoppedAsync(CancellationToken cancellationToken)
         {
-            lock (changing)
+            // Blocking here would take a pool thread from the very call that this one waits for.
+            TimeSpan grace = HasOpenNode ? SecondStopGrace : TimeSpan.Zero;
+            await stopFromRun.Task.WaitAsync(grace, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (Interlocked.Decrement(ref running) <= 0)
             {
-                running--;
-                Monitor.PulseAll(changing);
+                allStopped.TrySetResult();
             }
-            return Task.CompletedTask;
-        }
-
-        /// <summary>Blocks until no call runs, or until the shutdown timeout expires.</summary>
-        internal void WaitForLastStop(CancellationToken timeout)
-        {
-            lock (changing)
-            {
-                while ((expectsSecondStop || running > 0) && !timeout.IsCancellationRequested)
-                {
-                    expectsSecondStop = false;
-                    Monitor.Wait(changing, SecondStopGrace);
-                }
-            }
+            await allStopped.Task.WaitAsync(cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

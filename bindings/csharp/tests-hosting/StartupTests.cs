@@ -74,6 +74,23 @@ namespace ClusterGossip.Tests
 
         public Task NodeOutlastsASlowSecondStop() => StopTwice(slowCall: 2);
 
+        public async Task WaitingForTheOtherStopBlocksNoThread()
+        {
+            TaskCompletionSource release = new();
+            Hook hook = new() { Stop = () => release.Task };
+            using IHost host = Build("", app => app.Services.AddSingleton<IHostedService>(hook));
+            Node node = NodeOf(host);
+            await host.StartAsync();
+            Task slow = host.StopAsync();
+            hook.Stop = () => Task.CompletedTask;
+            Task fast = host.StopAsync();
+            Check.True(!fast.IsCompleted, "the second call waits asynchronously");
+            node.Set("last", true);
+            release.SetResult();
+            await InTime(Task.WhenAll(slow, fast));
+            Check.True(node.IsDisposed, "the node is closed");
+        }
+
         /// <summary>Stops a host that is inside Run, as WebApplicationFactory does.</summary>
         private async Task StopTwice(int slowCall)
         {
