@@ -41,6 +41,8 @@ pub struct Scenario {
     pub leases: [u64; 4],
     /// Seconds by which the clock advances.
     pub tick: u64,
+    /// Terms follow the clock, so that no campaign is spent on learning the highest term.
+    pub has_wall_clock: bool,
     pub budget: Budget,
 }
 
@@ -208,7 +210,13 @@ impl Scenario {
         match action {
             Action::Campaign(n) => {
                 let machine = &mut nodes[n].machine;
-                machine.campaign(*now, machine.granter.highest() + 1, self.lease(n), true);
+                let clock = if self.has_wall_clock { now.as_micros() } else { 0 };
+                machine.campaign(
+                    *now,
+                    clock.max(machine.granter.highest() + 1),
+                    self.lease(n),
+                    true,
+                );
                 machine.round().and(spend(&mut budget.campaigns))
             }
             Action::Renew(n) => {

@@ -50,6 +50,7 @@ fn scenarios() -> Vec<(&'static str, Scenario)> {
         targets: &[&[0], &[1]],
         leases: [2, 2, 2, 2],
         tick: 2,
+        has_wall_clock: false,
         budget,
     };
     let base = Budget { campaigns: 2, changes: 1, ticks: 1, renewals: 1, ..none };
@@ -90,7 +91,13 @@ fn scenarios() -> Vec<(&'static str, Scenario)> {
                 ..three(Budget { changes: 2, renewals: 0, ..base })
             },
         ),
-        ("interrupted-changes", three(Budget { campaigns: 4, changes: 2, ticks: 3, ..none })),
+        (
+            "interrupted-changes",
+            Scenario {
+                has_wall_clock: true,
+                ..three(Budget { campaigns: 5, changes: 2, ticks: 3, ..none })
+            },
+        ),
     ]
 }
 
