@@ -42,8 +42,8 @@ fn rare_frames() -> Coverage {
     for node in [owner, strict] {
         world.stand(node, "job", LeaderOptions::new().quorum(2)).unwrap();
         world.stand(node, "task", LeaderOptions::new().auto_quorum()).unwrap();
+        world.run(5 * SECOND);
     }
-    world.run(5 * SECOND);
 
     let stranger = Forger::stranger();
     let head = Head { cluster: ANY_CLUSTER, sender: stranger.life, target: LifeId::NONE };

@@ -168,7 +168,17 @@ fn voters_frame() -> impl Strategy<Value = Frame<'static>> {
             _ => {
                 let steps = [VotersStep::Query, VotersStep::Reply, VotersStep::Retire];
                 let (name, step) = ("cron".to_owned(), steps[term as usize % 3]);
-                Frame::Voters(Box::new(VotersUpdate { name, step, voters, terminated: !term }))
+                let id = crate::model::MemberId::new("a").unwrap();
+                let address = ([127, 0, 0, 1], 1).into();
+                let identities = vec![VoterIdentity { life: LifeId(term), id, address }];
+                Frame::Voters(Box::new(VotersUpdate {
+                    name,
+                    step,
+                    voters,
+                    terminated: !term,
+                    expired: term,
+                    identities,
+                }))
             }
         }
     })
@@ -177,7 +187,14 @@ fn voters_frame() -> impl Strategy<Value = Frame<'static>> {
 #[test]
 fn duplicate_voter_is_malformed() {
     let voters = Voters { current: vec![LifeId(1), LifeId(2), LifeId(1)], ..Voters::default() };
-    let update = VotersUpdate { name: "a".into(), step: VotersStep::Query, voters, terminated: 0 };
+    let update = VotersUpdate {
+        name: "a".into(),
+        step: VotersStep::Query,
+        voters,
+        terminated: 0,
+        expired: 0,
+        identities: Vec::new(),
+    };
     assert!(Frame::decode(kind::VOTERS, &Frame::Voters(Box::new(update)).encode()).is_err());
 }
 

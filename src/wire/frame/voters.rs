@@ -1,7 +1,9 @@
 //! The frames of elections with an automatic quorum, which carry a voter configuration.
 
+use std::net::SocketAddr;
+
 use super::{COUNTER_LIMIT, Decoded, Lease, Malformed, Put, Reader};
-use crate::model::{LifeId, VOTERS_MAX, Voters, VotersVersion};
+use crate::model::{LifeId, MemberId, VOTERS_MAX, Voters, VotersVersion};
 
 /// Body of `VOTED_LEASE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,8 +34,36 @@ pub struct VotersUpdate {
     pub step: VotersStep,
     /// The sender's configuration.
     pub voters: Voters,
-    /// One bit per voter, in the order of [`Voters::iter`]: it has terminated and holds no lease.
+    /// One bit per voter, in the order of [`Voters::iter`]: it has terminated.
     pub terminated: u64,
+    /// The same for the terminated voters whose leases have ended too.
+    pub expired: u64,
+    /// Who some of the other voters are.
+    pub identities: Vec<VoterIdentity>,
+}
+
+/// What a node needs to probe a voter, or to recognize its ban or its replacement.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VoterIdentity {
+    /// Its instance.
+    pub life: LifeId,
+    /// Its member ID.
+    pub id: MemberId,
+    /// Its advertised address.
+    pub address: SocketAddr,
+}
+
+impl VoterIdentity {
+    /// Encoded size without the ID's bytes, with an IPv6 address.
+    pub const OVERHEAD: usize = 8 + 1 + 19;
+
+    fn read(r: &mut Reader<'_>) -> Decoded<VoterIdentity> {
+        Ok(VoterIdentity {
+            life: r.life()?,
+            id: MemberId::new(r.text()?).ok_or(Malformed)?,
+            address: r.address()?,
+        })
+    }
 }
 
 /// A duplicate would count one grant twice.
@@ -90,6 +120,10 @@ impl VotersUpdate {
             step: *steps.get(usize::from(r.u8()?)).ok_or(Malformed)?,
             voters: read_voters(r)?,
             terminated: r.varint()?,
+            expired: r.varint()?,
+            identities: (0..r.count(2 * VOTERS_MAX)?)
+                .map(|_| VoterIdentity::read(r))
+                .collect::<Decoded<_>>()?,
         })
     }
 
@@ -98,5 +132,12 @@ impl VotersUpdate {
         out.push(self.step as u8);
         put_voters(&self.voters, out);
         out.put_varint(self.terminated);
+        out.put_varint(self.expired);
+        out.put_varint(self.identities.len() as u64);
+        for VoterIdentity { life, id, address } in &self.identities {
+            out.extend(life.to_le_bytes());
+            out.put_text(id.as_str());
+            out.put_address(*address);
+        }
     }
 }

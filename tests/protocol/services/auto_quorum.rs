@@ -148,7 +148,66 @@ fn hung_leader_of_two_is_replaced_once_it_is_killed() {
     world.run(60 * SECOND);
     assert!(world.leaders(NAME).is_empty());
     world.kill(leader);
-    assert!(succession(0, &mut world, leader) <= 2 * SECOND);
+    let search = world.nodes[leader].settings.join_retry_max;
+    assert!(succession(0, &mut world, leader) <= search + SECOND);
+}
+
+#[test]
+fn successors_take_over_from_a_crashed_leader_that_they_never_met() {
+    for seed in seeds(6) {
+        let (mut world, leader) = elected(seed, 3, auto(15 * SECOND));
+        world.kill(leader);
+        world.run(SECOND * (seed % 3 * 2) as u32);
+        for old in others(&world, leader) {
+            newcomer(&mut world, auto(15 * SECOND));
+            world.run(2 * SECOND);
+            if seed % 2 == 0 { world.leave(old) } else { world.kill(old) }
+        }
+        succession(seed, &mut world, leader);
+    }
+}
+
+#[test]
+fn successor_accepts_the_ban_of_voters_that_it_never_met() {
+    let (mut world, leader) = elected(0, 3, auto(SECOND));
+    let lost = [leader, (leader + 1) % 3];
+    lost.iter().for_each(|node| world.lose_host(*node));
+    world.run(60 * SECOND);
+    let successor = newcomer(&mut world, auto(SECOND));
+    world.run(SECOND);
+    world.leave((leader + 2) % 3);
+    world.resign(successor, NAME);
+    world.run(60 * SECOND);
+    assert_eq!(world.nodes[successor].metric("elections_without_leader"), 1);
+    world.stand(successor, NAME, auto(SECOND)).unwrap();
+    for id in lost.map(|node| world.nodes[node].id.clone()) {
+        world.call(successor, |engine, now| engine.ban(now, &id)).unwrap();
+    }
+    succession(0, &mut world, leader);
+}
+
+#[test]
+fn isolated_voter_finds_the_successors_of_a_rollout_before_it_leads() {
+    for seed in seeds(4) {
+        let (mut world, leader) = elected(seed, 2, auto(SECOND));
+        let bystander = world.start("seed", &[0], |_| ());
+        let isolated = world.start("isolated", &[bystander], |_| ());
+        world.stand(isolated, NAME, auto(SECOND)).unwrap();
+        world.run(2 * SECOND);
+        world.partition(&[isolated]);
+        for old in [leader, 1 - leader] {
+            let new = world.start(&format!("new{old}"), &[bystander], |_| ());
+            world.stand(new, NAME, auto(SECOND)).unwrap();
+            world.run(2 * SECOND);
+            world.leave(old);
+            assert!(succession(seed, &mut world, old) <= 200 * MS, "seed {seed}");
+        }
+        world.run(120 * SECOND);
+        let next = the_leader(seed, &world);
+        world.heal();
+        world.run(60 * SECOND);
+        assert_eq!(the_leader(seed, &world), next, "seed {seed}");
+    }
 }
 
 #[test]

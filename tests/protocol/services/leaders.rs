@@ -204,6 +204,13 @@ fn calls_that_are_shorter_than_a_lease_elect_a_leader() {
 }
 
 #[test]
+fn lone_node_without_a_quorum_leads_at_once() {
+    let mut world = at_rest(0, Network::default(), 1);
+    world.stand(0, NAME, options(0)).unwrap();
+    assert_eq!(the_leader(0, &world), 0);
+}
+
+#[test]
 fn short_jobs_hand_over_at_once_in_growing_terms() {
     for quorum in [0, 2, LeaderOptions::QUORUM_AUTO] {
         let mut world = at_rest(0, Network::default(), 3);

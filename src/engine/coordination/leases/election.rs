@@ -75,7 +75,9 @@ impl Election {
     /// Whether this node campaigns, or did a moment ago, and knows no leader.
     pub(super) fn is_vacant(&self, now: Time) -> bool {
         let is_recent = self.former.is_some_and(|f| now < f.ended_at + f.options.lease);
-        self.vacant_since.is_some() && (self.is_entered || is_recent)
+        // An hourly job that has failed for lack of voters must still raise the alert.
+        let misses_voters = self.voter.peers.unreachable(self.voter.machine.voters()).count() > 0;
+        self.vacant_since.is_some() && (self.is_entered || is_recent || misses_voters)
     }
 
     /// Whether this node takes part in a `LEASE` round. A fixed quorum relies on equal options.
@@ -171,7 +173,7 @@ impl Election {
             self.voter.machine.granter.abstain_until(office.created_at + options.lease);
         }
         // Candidates that start together see each other before one of them claims.
-        if resumed.is_none() || options.quorum == 0 {
+        if (resumed.is_none() || options.quorum == 0) && cx.members.peer_count() > 0 {
             office.quiet_until = office.quiet_until.max(now + TURN);
         }
         let gap = resumed.map(|former| now.since(former.ended_at));

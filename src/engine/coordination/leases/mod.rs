@@ -265,7 +265,7 @@ impl Leases {
     /// Handles the result of a TCP probe.
     pub(crate) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
         if reached == Reached::Refused && cx.settings.tcp_probes {
-            self.all.values_mut().for_each(|one| one.voter.peers.on_refused(cx.clocks.steady, to));
+            self.all.values_mut().for_each(|one| one.voter.peers.on_refused(cx, to));
         }
     }
 

@@ -7,14 +7,19 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use rand::seq::SliceRandom;
+
 use super::field::Field;
 use super::quorum::Evidence;
 use crate::engine::context::Context;
 use crate::engine::discovery::leave::is_cut_off;
 use crate::engine::link::outbox::Target;
-use crate::engine::membership::removal::latest_life;
-use crate::model::{Contact, LifeId, MemberStatus, Voters};
+use crate::model::{LifeId, MemberStatus, Voters};
 use crate::time::Time;
+use crate::wire::frame::{VoterIdentity, VotersStep, VotersUpdate};
+
+/// Bytes of identities in a frame. The longest ID fits, and the frame still fits one datagram.
+const IDENTITIES_SIZE_MAX: usize = 300;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Liveness {
@@ -31,8 +36,8 @@ enum Liveness {
 /// A current or former candidate, or a voter.
 #[derive(Debug)]
 pub(super) struct Peer {
-    /// `None` for a voter that departed before this node joined.
-    pub contact: Option<triomphe::Arc<Contact>>,
+    /// `None` for a voter that departed before this node joined, until another member names it.
+    pub identity: Option<VoterIdentity>,
     pub is_candidate: bool,
     /// It has published that it holds a configuration.
     pub has_voters: bool,
@@ -74,10 +79,11 @@ impl Peer {
     fn refresh(&mut self, cx: &Context, life: LifeId) {
         let (now, claim) = (cx.clocks.steady, cx.members.claim(life));
         if let Some(claim) = claim {
-            self.contact = Some(claim.contact.clone());
+            self.identity =
+                Some(VoterIdentity { life, id: claim.life.id.clone(), address: claim.address });
         }
         let is_banned =
-            self.contact.as_ref().is_some_and(|c| cx.members.banned.contains(c.life.id.as_str()));
+            self.identity.as_ref().is_some_and(|of| cx.members.banned.contains(of.id.as_str()));
         let timeout = cx.settings.voter_timeout;
         self.liveness = match (self.liveness, claim.filter(|_| !is_banned).map(|c| c.status)) {
             (Liveness::Retired, _) => Liveness::Retired,
@@ -125,7 +131,7 @@ impl Peers {
 
     fn track(&mut self, life: LifeId) -> &mut Peer {
         self.all.entry(life).or_insert(Peer {
-            contact: None,
+            identity: None,
             is_candidate: false,
             has_voters: false,
             liveness: Liveness::Suspect,
@@ -172,21 +178,59 @@ impl Peers {
         self.track(life).liveness = Liveness::Retired;
     }
 
-    /// The field `terminated` of `VOTERS`.
-    pub(super) fn terminated_bits(&self, now: Time, voters: &Voters) -> u64 {
-        let is_gone = |life: &LifeId| {
-            self.all.get(life).is_some_and(|peer| peer.is_terminated() && !peer.may_hold_lease(now))
-        };
-        voters.iter().enumerate().filter(|(_, life)| is_gone(life)).map(|(at, _)| 1 << at).sum()
+    /// Builds a `VOTERS` frame, with what this node knows about the voters.
+    pub(super) fn report(
+        &self,
+        cx: &mut Context,
+        name: &str,
+        step: VotersStep,
+        voters: &Voters,
+    ) -> VotersUpdate {
+        let (mut terminated, mut expired, mut others) = (0, 0, Vec::new());
+        for (at, life) in voters.iter().enumerate() {
+            match self.all.get(&life) {
+                Some(peer) if peer.is_terminated() => {
+                    terminated |= 1 << at;
+                    expired |= u64::from(!peer.may_hold_lease(cx.clocks.steady)) << at;
+                }
+                peer => others.extend(peer),
+            }
+        }
+        // Repeated queries then collect the identities that do not fit one frame.
+        others.shuffle(&mut cx.rng);
+        others.sort_by_key(|peer| peer.is_alive());
+        let mut size = 0;
+        let identities = (others.iter().filter_map(|peer| peer.identity.clone()))
+            .take_while(|identity| {
+                size += VoterIdentity::OVERHEAD + identity.id.as_str().len();
+                size <= IDENTITIES_SIZE_MAX
+            })
+            .collect();
+        let (name, voters) = (name.to_owned(), voters.clone());
+        VotersUpdate { name, step, voters, terminated, expired, identities }
     }
 
-    /// Learns from another member which voters have terminated. A node that joined later has no
-    /// other way to find out.
-    pub(super) fn merge_terminated(&mut self, now: Time, voters: &Voters, bits: u64) {
-        for (_, life) in voters.iter().enumerate().filter(|(at, _)| bits >> at & 1 == 1) {
-            if let Some(peer) = self.all.get_mut(&life).filter(|peer| peer.lease_end().is_some()) {
-                peer.liveness = Liveness::Terminated(now);
+    /// Learns about departed voters from another member. Suppose that A crashes, and a rollout
+    /// replaces B and C before either is elected. Their successors have never met A, and would wait
+    /// for it for ever.
+    pub(super) fn merge(&mut self, now: Time, update: &VotersUpdate) {
+        for identity in &update.identities {
+            if let Some(peer) = self.all.get_mut(&identity.life) {
+                peer.identity.get_or_insert_with(|| identity.clone());
             }
+        }
+        for (at, life) in update.voters.iter().enumerate() {
+            let Some(peer) = self.all.get_mut(&life) else { continue };
+            let has = |bits: u64| bits >> at & 1 == 1;
+            peer.liveness = match peer.liveness {
+                Liveness::Unreachable(_) | Liveness::Terminated(_) if has(update.expired) => {
+                    Liveness::Terminated(now)
+                }
+                Liveness::Unreachable(_) if has(update.terminated) => {
+                    Liveness::Terminated(now + peer.lease)
+                }
+                unchanged => unchanged,
+            };
         }
     }
 
@@ -203,28 +247,30 @@ impl Peers {
     /// Checks whether unreachable voters have exited. The failure detector loses interest in a dead
     /// member, so it would miss a hung process that its supervisor kills later.
     pub(super) fn probe(&mut self, cx: &mut Context, voters: &Voters) {
-        let contacts = self.unreachable(voters).filter_map(|(_, peer)| peer.contact.clone());
-        for contact in contacts.collect::<Vec<_>>() {
-            let Contact { life, address, .. } = &*contact;
-            let is_replaced = latest_life(cx, life.id.as_str()).is_some_and(|l| l != life.nonce)
-                || cx.members.iter().any(|(_, member)| {
-                    member.claim.status == MemberStatus::Alive && member.claim.address == *address
-                });
+        let known = self.unreachable(voters).filter_map(|(_, peer)| peer.identity.clone());
+        for VoterIdentity { life, id, address } in known.collect::<Vec<_>>() {
+            let is_replaced = cx.members.iter().any(|(other, member)| {
+                let claim = &member.claim;
+                other != life
+                    && claim.status == MemberStatus::Alive
+                    && (claim.address == address || claim.life.id == id)
+            });
             if is_replaced {
-                self.on_refused(cx.clocks.steady, *address);
+                self.on_refused(cx, address);
             } else if cx.settings.tcp_probes {
-                let to = Target { address: *address, nonce: life.nonce };
-                cx.connect(to, cx.settings.probe_timeout);
+                cx.connect(Target { address, nonce: life }, cx.settings.probe_timeout);
             }
         }
     }
 
-    /// Notes that the process that had an address is gone.
-    pub(super) fn on_refused(&mut self, now: Time, address: SocketAddr) {
+    /// Notes that the process that had an address is gone. It exited while it was unreachable, so
+    /// it may have successors that this node must first find through its seeds.
+    pub(super) fn on_refused(&mut self, cx: &Context, address: SocketAddr) {
         for peer in self.all.values_mut() {
-            let was_there = peer.contact.as_ref().is_some_and(|contact| contact.address == address);
+            let was_there = peer.identity.as_ref().is_some_and(|known| known.address == address);
             if was_there && matches!(peer.liveness, Liveness::Unreachable(_)) {
-                peer.liveness = Liveness::Terminated(now + peer.lease);
+                let wait = peer.lease.max(cx.settings.join_retry_max);
+                peer.liveness = Liveness::Terminated(cx.clocks.steady + wait);
             }
         }
     }

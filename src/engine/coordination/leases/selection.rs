@@ -18,7 +18,7 @@ fn preferred(cx: &Context, peers: &Peers, voters: &Voters) -> Vec<LifeId> {
     let mut eligible: Vec<_> = peers
         .iter()
         .filter(|(life, peer)| peer.participates() && (peer.is_alive() || voters.contains(*life)))
-        .filter_map(|(_, peer)| Some((!peer.is_candidate, peer.contact.as_ref()?)))
+        .filter_map(|(life, peer)| Some((!peer.is_candidate, &cx.members.claim(life)?.contact)))
         .collect();
     eligible.sort_by_key(|(is_former, contact)| (*is_former, contact.life.rank()));
     let candidates = 1 + eligible.iter().filter(|(is_former, _)| !is_former).count();

@@ -283,8 +283,8 @@ impl Vote {
     fn explain_auto(&self, cx: &Context, voter: &Voter) -> String {
         let voters = voter.machine.voters();
         let unreachable: Vec<String> = (voter.peers.unreachable(voters))
-            .map(|(life, peer)| match &peer.contact {
-                Some(contact) => format!("{:?} at {}", contact.life.id.as_str(), contact.address),
+            .map(|(life, peer)| match &peer.identity {
+                Some(known) => format!("{:?} at {}", known.id.as_str(), known.address),
                 None => format!("instance {life:?}"),
             })
             .collect();

@@ -126,25 +126,26 @@ impl Voter {
     /// Sends this node's configuration.
     pub(super) fn send_voters(&self, cx: &mut Context, to: Vec<LifeId>, step: VotersStep) {
         if !to.is_empty() {
-            let voters = self.machine.voters().clone();
-            let terminated = self.peers.terminated_bits(cx.clocks.steady, &voters);
-            let update = VotersUpdate { name: self.field.name.clone(), step, voters, terminated };
+            let update = self.peers.report(cx, &self.field.name, step, self.machine.voters());
             send(cx, to, &Frame::Voters(Box::new(update)));
         }
     }
 
-    fn adopt(&mut self, cx: &Context, voters: &Voters) {
+    fn adopt(&mut self, cx: &mut Context, from: LifeId, voters: &Voters) {
         if self.machine.adopt(voters) {
             self.log(cx, || format!("adopting {voters:?}"));
             self.peers.refresh(cx, &self.field, voters);
+            if self.peers.unreachable(voters).any(|(_, peer)| peer.identity.is_none()) {
+                self.send_voters(cx, vec![from], VotersStep::Query);
+            }
         }
     }
 
     /// Handles `VOTERS`.
     pub(super) fn on_voters(&mut self, cx: &mut Context, from: LifeId, update: &VotersUpdate) {
         let now = cx.clocks.steady;
-        self.adopt(cx, &update.voters);
-        self.peers.merge_terminated(now, &update.voters, update.terminated);
+        self.adopt(cx, from, &update.voters);
+        self.peers.merge(now, update);
         match update.step {
             VotersStep::Query => self.send_voters(cx, vec![from], VotersStep::Reply),
             VotersStep::Reply => self.selection.on_answer(now, from, update.voters.version),
@@ -166,7 +167,7 @@ impl Voter {
         let &Lease { step, round, term, lease_ms, .. } = frame;
         let lease = Duration::from_millis(lease_ms);
         self.peers.note_lease(lease);
-        voters.into_iter().for_each(|voters| self.adopt(cx, voters));
+        voters.into_iter().for_each(|voters| self.adopt(cx, from, voters));
         if step == LeaseStep::Release {
             self.log(cx, || format!("{} releases round {round}", label(cx, from)));
             self.last_release = Some((from, round));
