@@ -209,8 +209,8 @@ impl Vote {
             return None;
         }
         self.electable_since = None;
-        // While A is partitioned, a rollout replaces B and C with D and E. After the repair, A finds
-        // that B and C have exited, and would lead alone one lease later. It must meet D by then.
+        // While A is partitioned, a rollout replaces B and C with D and E. After the repair, A
+        // finds that B and C have exited, and would soon lead alone. It must meet D by then.
         let until = voter.peers.terminated_until(voters);
         let is_news = std::mem::replace(&mut self.search_until, until) != until;
         if now < until && (is_news || self.query_at <= now) {
