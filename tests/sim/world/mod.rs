@@ -483,6 +483,9 @@ impl World {
             }
             4 => from = ATTACKER,
             5 => from = self.nodes[self.rng.random_range(0..self.nodes.len())].address,
+            // A joining node cannot tell a reflection from hairpin NAT, and bootstraps. The threat
+            // model in docs/securing.md states that, so the durability checks do not cover it.
+            _ if self.durability.is_some() && !self.nodes[sender].store.is_synced() => {}
             _ => (to, from) = (from, to),
         }
         let at = self.now + ATTACKED_AFTER.mul_f64(self.rng.random::<f64>().powi(4));

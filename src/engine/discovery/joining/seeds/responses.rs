@@ -23,11 +23,8 @@ impl Seeds {
         let advertised = cx.members.local().claim.address;
         let mut is_new = false;
         for seed in &mut self.list {
-            // Anybody on the path can reflect a packet. If that made a remote seed count as this
-            // node, the node would bootstrap an empty cluster at once.
-            if from == advertised || from.ip().is_loopback() {
-                seed.add_own_address(from);
-            }
+            // A cloud VM whose seed is its own public address learns that only this way.
+            seed.add_own_address(from);
             match to {
                 Some(to) if to == advertised => seed.add_own_address(to),
                 Some(to) => is_new |= seed.add_balancer(to),
