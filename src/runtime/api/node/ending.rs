@@ -32,7 +32,7 @@ impl Node {
     /// # Errors
     /// Those of [`Node::leave`].
     pub async fn leave_async(&self) -> Result<()> {
-        if self.store()?.stop_jobs() {
+        if self.store().is_ok_and(|store| store.stop_jobs()) {
             let node = self.clone();
             // If the thread cannot start, the node leaves below and its leases run out.
             let _ = Job::start(move || Ok(node.leave_after_jobs(None).is_ok())).ended().await;
