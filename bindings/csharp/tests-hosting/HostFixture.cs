@@ -20,15 +20,6 @@ namespace ClusterGossip.Tests
 
         internal static Node NodeOf(IHost host) => host.Services.GetRequiredService<Node>();
 
-        /// <summary>Skips the calling test outside of `make test-all`.</summary>
-        internal static void Slow()
-        {
-            if (string.IsNullOrEmpty(Environment.GetEnvironmentVariable("TEST_ALL")))
-            {
-                throw new SkipException("slow; set TEST_ALL=1");
-            }
-        }
-
         /// <summary>Replaces the file in one step. The texts have ' for quotes.</summary>
         internal void Save(string gossip, string levels = "")
         {

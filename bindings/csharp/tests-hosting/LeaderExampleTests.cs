@@ -34,9 +34,9 @@ namespace ClusterGossip.Tests
             await InTime(Task.WhenAll(hosts.Select(host => host.StopAsync())));
         }
 
+        [Slow]
         public async Task HostReportsAgainAfterABan()
         {
-            Slow();
             Node reader = Open();
             using IHost host = await Started(reader.Address);
             long Reports() => reader.GetShared("report")?.As<long>() ?? 0;

@@ -53,9 +53,9 @@ namespace ClusterGossip.Tests
             Check.True(NodeOf(host).Owns("key"), "it owns the key");
         }
 
+        [Slow]
         public async Task DefaultWaitOutlastsTheBootstrap()
         {
-            Slow();
             // A seed that neither answers nor refuses connections.
             using TcpListener silent = new(IPAddress.Loopback, 0);
             silent.Start();

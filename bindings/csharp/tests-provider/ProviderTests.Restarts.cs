@@ -31,8 +31,10 @@ namespace ClusterGossip.Tests
             Check.Equal(1, Logged.Count(line => line.Text.Contains("_lock")));
         }
 
+        [Slow]
         public Task QuickRestartsStopNoHealthyMember() => Restart(200, graceful: false);
 
+        [Slow]
         public Task RollingRestartsStopNoHealthyMember() => Restart(20 * 3, graceful: true);
 
         private static Subscription CaptureLog(IHost host)
@@ -74,7 +76,6 @@ namespace ClusterGossip.Tests
         [SuppressMessage("Performance", "CA1822", Justification = "Uses the fixture.")]
         private async Task Restart(int count, bool graceful)
         {
-            Slow();
             int seed = Random.Shared.Next();
             Console.WriteLine($"seed {seed}");
             Random random = new(seed);

@@ -11,6 +11,12 @@ using System.Threading.Tasks;
 
 namespace ClusterGossip.Tests
 {
+    /// <summary>Marks a test that runs only if TEST_ALL is set.</summary>
+    [AttributeUsage(AttributeTargets.Method)]
+    internal sealed class SlowAttribute : Attribute
+    {
+    }
+
     /// <summary>
     /// Runs all public methods without parameters of all classes whose names end with Tests, each
     /// on a new object. The last line is "N passed, N failed, N skipped". Arguments are parts of
@@ -69,6 +75,8 @@ namespace ClusterGossip.Tests
                 from method in type.GetMethods(
                     BindingFlags.Public | BindingFlags.Instance | BindingFlags.DeclaredOnly)
                 where method.GetParameters().Length == 0 && method.Name != "Dispose"
+                where !method.IsDefined(typeof(SlowAttribute))
+                    || !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("TEST_ALL"))
                 select method;
         }
 
