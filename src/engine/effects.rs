@@ -24,6 +24,8 @@ pub(super) enum Effect {
     Returned,
     /// A voter that an election needs has terminated. The seeds may lead to its replacement.
     VoterTerminated,
+    /// A voter has not answered a failed election round.
+    VoterSilent(LifeId),
     /// A member has failed a regular probe of this node, or has refused its connection.
     Unreachable(LifeId),
     /// The set of present members has changed.

@@ -168,6 +168,19 @@ fn successors_take_over_from_a_crashed_leader_that_they_never_met() {
 }
 
 #[test]
+fn failed_round_finds_crashed_voters_without_regular_probes() {
+    let (mut world, leader) = elected(0, 2, auto(SECOND));
+    let survivor = world.start("survivor", &[0], |settings| {
+        settings.probe_interval = 3600 * SECOND;
+        settings.probe_random_interval = 3600 * SECOND;
+    });
+    world.stand(survivor, NAME, auto(SECOND)).unwrap();
+    world.run(10 * SECOND);
+    (0..2).for_each(|node| world.kill(node));
+    assert!(succession(0, &mut world, leader) <= 4 * SECOND);
+}
+
+#[test]
 fn successor_accepts_the_ban_of_voters_that_it_never_met() {
     let (mut world, leader) = elected(0, 3, auto(SECOND));
     let lost = [leader, (leader + 1) % 3];

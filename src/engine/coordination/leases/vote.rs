@@ -87,8 +87,13 @@ impl Vote {
         let now = cx.clocks.steady;
         let interval = round_time(office.options.lease);
         self.count(cx, voter, office);
-        if matches!(voter.machine.state(), State::Requesting(round) if round.sent + interval <= now)
+        if let State::Requesting(round) = voter.machine.state()
+            && round.sent + interval <= now
         {
+            // A crashed voter can stay listed for long if the member that should probe it joined
+            // after the crash, and has never met it.
+            let silent = voter.machine.voters().iter().filter(|life| !round.granted.contains(life));
+            silent.for_each(|life| cx.effects.push(Effect::VoterSilent(life)));
             voter.release(cx);
             office.quiet_until = now + interval.mul_f64(cx.rng.random());
         }
