@@ -151,6 +151,16 @@ fn truncated_files_are_reported_and_kept(name: &str, step: usize) {
 }
 
 #[test]
+fn truncated_pending_file_is_reported_and_kept() {
+    let (path, config) = prepare("pending");
+    let pending = format!("{path}.pending.ab");
+    fs::write(&pending, &golden()[..40]).unwrap();
+    let warnings = close(Node::open(&config).unwrap());
+    assert!(matches!(&warnings[..], [w] if w.contains("pending.ab")), "{warnings:?}");
+    assert_eq!(fs::read(pending).unwrap(), golden()[..40]);
+}
+
+#[test]
 fn truncated_file_is_reported_and_kept() {
     truncated_files_are_reported_and_kept("cut", 97);
 }

@@ -77,6 +77,7 @@ impl SharedFile {
         let loaded = Mutex::new(disk.revision());
         let (baseline, is_closing) = Default::default();
         let file = SharedFile { disk, baseline, loaded, unique, is_closing };
+        file.check_pending(store)?;
         let (_, pending) = file.read_pending(&settings);
         let found = file.read(&settings)?;
         if let Found::Content(content) = &found {
@@ -144,6 +145,26 @@ impl SharedFile {
             }
         };
         Err(self.error(Status::BadSetting, &why))
+    }
+
+    /// Applies the limits to the pending files, and warns of those that cannot be loaded.
+    fn check_pending(&self, store: &Store) -> Result<()> {
+        for file in self.disk.pending() {
+            match file.read() {
+                // Another worker has merged it.
+                Ok(None) => {}
+                Ok(Some(Ok(content))) => self.check_limits(&content, &store.settings())?,
+                Ok(Some(Err(_))) | Err(_) => {
+                    let text = format!(
+                        "shared_file: {:?} is corrupt or unreadable, so the last writes of a \
+                         stopped node may be missing; restore or delete that file",
+                        file.path
+                    );
+                    store.warn("shared_file", Level::Warn, Status::BadSetting, TARGET, &text);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The valid pending files of this cluster, and their records. Without the lock, read them
