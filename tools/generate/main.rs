@@ -28,6 +28,7 @@
 //! `tools/lines.py` and `tests/repo/exports.py` look for them.
 
 mod api;
+mod calls;
 mod cpp;
 mod csharp;
 mod enums;

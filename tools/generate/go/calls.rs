@@ -5,33 +5,21 @@
 //! `native.go` have what both call.
 
 use super::{beginning, exported, local};
-use crate::api::{Api, Function, Type};
+use crate::api::{Api, Function};
+use crate::calls::{self, Object, Parameter, Role};
 use crate::{NOTICE, list, wrap};
 
-/// Texts for which the binding passes NULL, by function. Go passes them as `*string`.
-const OPTIONAL: [(&str, &str); 11] = [
-    ("gossip_get", "member"),
-    ("gossip_filter_check", "member key"),
-    ("gossip_subscribe_queue", "member key"),
-    ("gossip_subscribe_queue_with", "member key"),
-    ("gossip_watch_consensus", "key field tag"),
-    ("gossip_watch_key", "key field"),
-    ("gossip_watch_node", "name"),
-    ("gossip_owners", "tag"),
-    ("gossip_owns", "tag"),
-    ("gossip_owners_check", "tag"),
-    ("gossip_owners_queue", "tag"),
-];
-
-/// Objects that a function may return: name, type in Go, and the accessor of its bytes, if any.
-/// `takeNAME` of `results.go` converts each. Events are missing, because `shim_take` takes them.
-const OBJECTS: [(&str, &str, Option<&str>); 5] = [
-    ("bytes", "[]byte", Some("data")),
-    ("entries", "entryList", Some("packed")),
-    ("members", "[]Member", Some("packed")),
-    ("topology", "*Topology", Some("packed")),
-    ("table", "[]row", None),
-];
+/// The Go type of a result. `takeNAME` of `results.go` converts each, and `shim_take` takes events.
+fn object_type(object: Object) -> Option<&'static str> {
+    match object {
+        Object::Bytes => Some("[]byte"),
+        Object::Entries => Some("entryList"),
+        Object::Events => None,
+        Object::Members => Some("[]Member"),
+        Object::Table => Some("[]row"),
+        Object::Topology => Some("*Topology"),
+    }
+}
 
 /// What the parameters of a function add to its Go function and to its shim.
 #[derive(Default)]
@@ -42,8 +30,8 @@ struct Call {
     variables: String,
     /// Its results without the error: type and expression.
     results: Vec<(String, String)>,
-    /// The object that it returns, as a row of [`OBJECTS`].
-    object: Option<(&'static str, &'static str, Option<&'static str>)>,
+    /// The object that it returns, and its type in Go.
+    object: Option<(Object, &'static str)>,
     /// What it passes to the shim, with the declaration of each in C.
     passed: Vec<(String, String)>,
     /// Statements of the shim before the call of the library, and after it.
@@ -55,47 +43,42 @@ struct Call {
 
 /// The functions that Go can call.
 fn calls(api: &Api) -> impl Iterator<Item = (&Function, Call)> {
-    api.functions.iter().filter(|f| f.returns_status).filter_map(|f| Some((f, Call::of(f)?)))
+    calls::all(api).into_iter().filter_map(|call| Some((call.function, Call::of(&call)?)))
 }
 
 impl Call {
-    /// `None` for a function with a callback, or with a result that is not in [`OBJECTS`].
-    fn of(function: &Function) -> Option<Call> {
+    /// `None` for a function that takes a callback or returns events.
+    fn of(described: &calls::Call) -> Option<Call> {
         let mut call = Call::default();
-        let has = |name: &str| function.parameters.iter().any(|each| each.0 == name);
-        // The length of a text or buffer is handled with that.
-        let is_length = |name: &str| name.strip_suffix("_len").is_some_and(has);
-        for (name, ty) in function.parameters.iter().filter(|each| !is_length(&each.0)) {
+        for parameter @ &Parameter { name, role } in &described.parameters {
             let go = local(name);
-            match *ty {
-                Type::Number(number) => {
+            match role {
+                Role::Number(number) => {
                     let (in_go, in_c) = number_types(number);
                     call.input(name, in_go, format!("C.{in_c}({go})"), &format!("{in_c} "));
                 }
-                Type::Id(id) => {
+                Role::Id(id) => {
                     call.input(name, &format!("{id}ID"), go + ".c()", &format!("gossip_{id} "));
                 }
-                Type::Object(object) => {
+                Role::Borrowed(object) => {
                     let in_c = format!("const gossip_{object} *");
                     call.input(name, &format!("*C.gossip_{object}"), go, &in_c);
                 }
-                Type::NumberOut(number) => {
+                Role::NumberOut(number) => {
                     let (in_go, in_c) = number_types(number);
                     call.output(name, in_go, &go, in_c);
                 }
-                Type::IdOut(id) => {
+                Role::IdOut(id) => {
                     call.output(name, &format!("{id}ID"), &(go + ".id"), &format!("gossip_{id}"));
                 }
-                Type::Text | Type::Bytes => {
-                    call.text(function, name, *ty, has(&format!("{name}_len")));
-                }
-                Type::Buffer => call.errbuf(),
-                Type::ObjectOut(object) => {
-                    call.object = Some(OBJECTS.into_iter().find(|row| row.0 == object)?);
-                    call.before += &format!("    gossip_{object} *object = NULL;\n");
+                Role::Text { .. } | Role::Bytes { .. } => call.text(parameter),
+                Role::ErrorBuffer => call.errbuf(),
+                Role::ObjectOut(object) => {
+                    call.object = Some((object, object_type(object)?));
+                    call.before += &format!("    gossip_{} *object = NULL;\n", object.name());
                     call.arguments.push("&object".into());
                 }
-                Type::Callback | Type::Void => return None,
+                Role::Callback => return None,
             }
         }
         Some(call)
@@ -115,24 +98,23 @@ impl Call {
     }
 
     /// Go passes each text with its length. The shim adds a NUL where the library takes no length.
-    fn text(&mut self, function: &Function, name: &str, ty: Type, has_length: bool) {
-        let go = local(name);
-        let names = OPTIONAL.iter().find(|row| row.0 == function.name).map_or("", |row| row.1);
-        let (in_go, chars, len) = match ty {
-            Type::Bytes => ("[]byte", "byteChars", "len"),
-            _ if names.split(' ').any(|n| n == name) => ("*string", "optionalChars", "optionalLen"),
+    fn text(&mut self, parameter: &Parameter) {
+        let (name, go) = (parameter.name, local(parameter.name));
+        let (in_go, chars, len) = match parameter.role {
+            Role::Bytes { .. } => ("[]byte", "byteChars", "len"),
+            Role::Text { optional: true, .. } => ("*string", "optionalChars", "optionalLen"),
             _ => ("string", "chars", "len"),
         };
         self.parameters.push(format!("{go} {in_go}"));
         self.passed.push((format!("{chars}({go})"), format!("const char *{name}")));
         self.passed.push((format!("C.size_t({len}({go}))"), format!("size_t {name}_len")));
-        if has_length {
+        if !matches!(parameter.role, Role::Text { sized: false, .. }) {
             return self.arguments.extend([name.into(), format!("{name}_len")]);
         }
-        let what = name.replace("member", "member's id").replace("type_url", "type URL");
+        let what = parameter.label();
         self.before += &format!(
             "    shim_text {name}_copy;\n    \
-             shim_text_init(&{name}_copy, {name}, {name}_len, \"the {what}\", &result);\n"
+             shim_text_init(&{name}_copy, {name}, {name}_len, \"{what}\", &result);\n"
         );
         self.arguments.push(format!("{name}_copy.text"));
         self.after += &format!("    shim_text_free(&{name}_copy);\n");
@@ -173,12 +155,10 @@ pub fn shims(api: &Api) -> String {
 }
 
 fn shim(function: &Function, mut call: Call) -> String {
-    if let Some((object, _, bytes)) = call.object {
+    if let Some((object, _)) = call.object {
         call.after += "    result.object = object;\n";
-        if let Some(bytes) = bytes {
-            call.after += &format!(
-                "    if (object) result.data = gossip_{object}_{bytes}(object, &result.len);\n"
-            );
+        if let Some(data) = object.data_function() {
+            call.after += &format!("    if (object) result.data = {data}(object, &result.len);\n");
         }
     }
     let declared: Vec<_> = call.passed.into_iter().map(|(_, declaration)| declaration).collect();
@@ -216,8 +196,9 @@ pub fn functions(api: &Api) -> String {
 
 fn go_function(function: &Function, call: Call) -> String {
     let (mut types, mut values): (Vec<_>, Vec<_>) = call.results.into_iter().unzip();
-    types.extend(call.object.map(|(_, in_go, _)| in_go.to_string()));
-    let take = call.object.map_or("failure".into(), |row| format!("take{}", exported(row.0)));
+    types.extend(call.object.map(|(_, in_go)| in_go.to_string()));
+    let take =
+        call.object.map_or("failure".into(), |row| format!("take{}", exported(row.0.name())));
     // Go returns the two results of a call only if they stand alone.
     let is_apart = call.object.is_some() && !values.is_empty();
     let taking =
