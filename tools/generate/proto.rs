@@ -20,7 +20,7 @@ pub(crate) fn files() -> Vec<(&'static str, String)> {
     let descriptors = protox::compile(sources, [folder]).expect("proto/*.proto compile");
     let mut config = prost_build::Config::new();
     // Sorted maps, so that equal states have equal encodings.
-    config.btree_map(["."]).extern_path(".google.protobuf.Any", "crate::wire::proto::Any");
+    config.btree_map(["."]);
     let files = descriptors
         .file
         .into_iter()

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use prost::{Message, Name};
+use prost_types::Any;
 
 use crate::error::{Error, Result, Status, shown};
 use crate::runtime::api::entry::Entry;
@@ -23,7 +24,27 @@ impl Value {
     }
 }
 
+/// Stores the type URL and the bytes unchanged. Needs the feature `messages`.
+impl From<Any> for Value {
+    fn from(any: Any) -> Value {
+        Value::Message { type_url: any.type_url, bytes: any.value }
+    }
+}
+
+/// Encodes the value as it is stored and sent. Needs the feature `messages`.
+impl From<Value> for Any {
+    fn from(value: Value) -> Any {
+        value.encoded(|type_url, bytes| Any { type_url: type_url.into(), value: bytes.into() })
+    }
+}
+
 impl Entry {
+    /// The value as a `google.protobuf.Any`, exactly as it was written. Plain bytes have an empty
+    /// type URL. Needs the feature `messages`.
+    pub fn to_any(&self) -> Any {
+        Any { type_url: self.type_url().into(), value: self.bytes().into() }
+    }
+
     /// Decodes the value as a message. Plain values are messages too: a text is a
     /// `google.protobuf.StringValue`. Needs the feature `messages`.
     ///

@@ -159,6 +159,7 @@ mod tests {
     use std::time::Duration;
 
     use prost::Message;
+    use prost_types::Any;
 
     use super::*;
     use crate::config::settings::Settings;
@@ -167,7 +168,6 @@ mod tests {
     use crate::store::Waker;
     use crate::store::events::hub::Filter;
     use crate::store::events::queue::Queue;
-    use crate::wire::proto::Any;
     use crate::wire::proto::gossip::GossipDeltaValue;
 
     struct NoWaker;

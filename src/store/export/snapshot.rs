@@ -1,13 +1,13 @@
 //! The whole state at once, as Proto.Actor's `GossipState`.
 
 use prost::Message;
+use prost_types::Any;
 
 use crate::collections::allocation;
 use crate::error::Result;
 use crate::store::Store;
 use crate::store::entries::journals::{self, Appended, Journals};
 use crate::time::Time;
-use crate::wire::proto::Any;
 use crate::wire::proto::gossip::gossip_delta_value::GossipDeltaEntry;
 use crate::wire::proto::gossip::gossip_state::GossipMemberState;
 use crate::wire::proto::gossip::{GossipDeltaValue, GossipKeyValue, GossipState};

@@ -33,7 +33,7 @@ pub struct GossipKeyValue {
     #[prost(int64, tag = "2")]
     pub sequence_number: i64,
     #[prost(message, optional, tag = "4")]
-    pub value: ::core::option::Option<crate::wire::proto::Any>,
+    pub value: ::core::option::Option<::prost_types::Any>,
     #[prost(int64, tag = "5")]
     pub local_timestamp_unix_milliseconds: i64,
 }

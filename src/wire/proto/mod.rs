@@ -18,13 +18,3 @@ pub mod cluster_gossip {
 
 /// Type URL of [`cluster::MemberHeartbeat`].
 pub const HEARTBEAT_TYPE: &str = "type.googleapis.com/cluster.MemberHeartbeat";
-
-/// `google.protobuf.Any`. Declared here because `prost-types` would be a dependency for this
-/// message alone.
-#[derive(Clone, PartialEq, Eq, Hash, prost::Message)]
-pub struct Any {
-    #[prost(string, tag = "1")]
-    pub type_url: String,
-    #[prost(bytes = "vec", tag = "2")]
-    pub value: Vec<u8>,
-}
