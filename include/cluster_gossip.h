@@ -243,6 +243,12 @@ const char *gossip_status_text(gossip_status status);
 // 1 if the same call may succeed later without a change by the caller, otherwise 0.
 int32_t gossip_status_can_retry(gossip_status status);
 
+// The error message of this thread's last failed call, whether or not that function has an errbuf.
+//
+// Pass the status that the call returned. For any other status, the result is gossip_status_text.
+// Never NULL, and valid until another call fails on this thread or the thread ends.
+const char *gossip_last_error(gossip_status status);
+
 
 /* ---- library: version, and the table of settings ---- */
 
@@ -438,6 +444,25 @@ gossip_status gossip_reconfigure(gossip_node node,
                                  const char *value,
                                  char *errbuf,
                                  size_t errbuf_len);
+
+// Changes several settings of an open node, in whichever order makes them valid.
+//
+// `settings` holds alternating names and values, each ended by a NUL, settings_len bytes in all.
+// If some settings are refused, the others still change, and the error is that of the first
+// refused setting, as in gossip_reconfigure.
+gossip_status gossip_reconfigure_many(gossip_node node,
+                                      const char *settings,
+                                      size_t settings_len,
+                                      char *errbuf,
+                                      size_t errbuf_len);
+
+// Resets a setting of an open node to its default, which may depend on the node's profile.
+//
+// The errors are those of gossip_reconfigure.
+gossip_status gossip_setting_reset(gossip_node node,
+                                   const char *name,
+                                   char *errbuf,
+                                   size_t errbuf_len);
 
 // Reads the value in force of a setting of an open node; "(secret)" for a secret. Free *out with
 // gossip_bytes_free.
@@ -655,6 +680,9 @@ gossip_status gossip_statistics_read(const void *heartbeat,
 // Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no member
 // and no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
 #define GOSSIP_GET_SHARED 0x4u
+// Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
+// returning a partial result.
+#define GOSSIP_GET_SYNCED 0x8u
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
 #define GOSSIP_SET_IF_CHANGED 0x1u
@@ -1572,7 +1600,7 @@ gossip_status gossip_watch_node(gossip_node node,
 //   Plain values except JSON have field 1. Fields agree only if they are equal under every schema;
 //   see docs/agreement.md. "?" if your program computes the part; see gossip_watch_asked.
 // - members_min: there is no agreement between fewer members.
-// - tag: only members with this tag count, as "role=web"; NULL for all.
+// - tag: only members with this tag count, as "role=web"; NULL or "" for all.
 //
 // Free the watch with gossip_watch_free. GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY.
 gossip_status gossip_watch_consensus(gossip_node node,
@@ -1708,11 +1736,11 @@ gossip_status gossip_wait_held(gossip_node node,
 //
 // - key: any bytes; with GOSSIP_NUL as length, a text that ends at its NUL.
 // - count: the number of owners, at least 1. There are fewer if there are fewer members.
-// - tag: only members with this tag own keys, as "role=web"; NULL for all.
+// - tag: only members with this tag own keys, as "role=web"; NULL or "" for all.
 // - flags: 0 or GOSSIP_OWNERS_ZONES.
 //
 // Free *out with gossip_members_free. GOSSIP_ERR_NOT_READY (the node is not synced, or knows fewer
-// owners than owners_min), GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_ID_TAKEN; gossip_owners_check
+// owners than owners_min), GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_ID_TAKEN; gossip_last_error
 // has the details.
 gossip_status gossip_owners(gossip_node node,
                             const void *key,

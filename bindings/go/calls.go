@@ -30,6 +30,10 @@ package clustergossip
 // #cgo nocallback shim_open_text
 // #cgo noescape shim_reconfigure
 // #cgo nocallback shim_reconfigure
+// #cgo noescape shim_reconfigure_many
+// #cgo nocallback shim_reconfigure_many
+// #cgo noescape shim_setting_reset
+// #cgo nocallback shim_setting_reset
 // #cgo noescape shim_setting_get
 // #cgo nocallback shim_setting_get
 // #cgo noescape shim_state
@@ -332,6 +336,18 @@ func gossip_open_text(settings string) (nodeID, error) {
 func gossip_reconfigure(node nodeID, name string, value string) error {
 	result := C.shim_reconfigure(node.c(), chars(name), C.size_t(len(name)), chars(value),
 		C.size_t(len(value)))
+	return failure(&result)
+}
+
+// Changes several settings of an open node, in whichever order makes them valid.
+func gossip_reconfigure_many(node nodeID, settings string) error {
+	result := C.shim_reconfigure_many(node.c(), chars(settings), C.size_t(len(settings)))
+	return failure(&result)
+}
+
+// Resets a setting of an open node to its default, which may depend on the node's profile.
+func gossip_setting_reset(node nodeID, name string) error {
+	result := C.shim_setting_reset(node.c(), chars(name), C.size_t(len(name)))
 	return failure(&result)
 }
 

@@ -70,6 +70,10 @@ const getPrefix = C.GOSSIP_GET_PREFIX
 // no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
 const getShared = C.GOSSIP_GET_SHARED
 
+// Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
+// returning a partial result.
+const getSynced = C.GOSSIP_GET_SYNCED
+
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
 const setIfChanged = C.GOSSIP_SET_IF_CHANGED

@@ -167,6 +167,33 @@ static inline shim_result shim_reconfigure(gossip_node node, const char *name, s
     return result;
 }
 
+static inline shim_result shim_reconfigure_many(gossip_node node, const char *settings,
+    size_t settings_len)
+{
+    shim_result result = {0};
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_reconfigure_many(node, settings, settings_len, errbuf,
+            sizeof errbuf);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
+static inline shim_result shim_setting_reset(gossip_node node, const char *name, size_t name_len)
+{
+    shim_result result = {0};
+    shim_text name_copy;
+    shim_text_init(&name_copy, name, name_len, "the name", &result);
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_setting_reset(node, name_copy.text, errbuf, sizeof errbuf);
+    shim_text_free(&name_copy);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
 static inline shim_result shim_setting_get(gossip_node node, const char *name, size_t name_len)
 {
     shim_result result = {0};

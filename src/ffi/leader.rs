@@ -21,7 +21,6 @@ pub const GOSSIP_LEADER_ENDED: i32 = 2;
 pub(super) fn election(quorum: usize, lease_ms: i32) -> Result<LeaderOptions> {
     let options = LeaderOptions::new().quorum(quorum);
     match u64::try_from(lease_ms) {
-        Ok(0) => Ok(options),
         Ok(ms) => Ok(options.lease(Duration::from_millis(ms))),
         Err(_) => Err(invalid(format!("the lease is {lease_ms} ms; choose 500 to 60000"))),
     }

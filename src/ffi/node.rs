@@ -12,7 +12,9 @@ use crate::config::{Config, VALUE_LEN_MAX};
 use crate::error::{Result, node_closed};
 use crate::ffi::support::guard::{guard, guard_bytes, guard_err};
 use crate::ffi::support::handle;
-use crate::ffi::support::input::{SETTINGS_MAX, SHORT_TEXT_MAX, invalid, out, text, timeout};
+use crate::ffi::support::input::{
+    SETTINGS_MAX, SHORT_TEXT_MAX, invalid, out, sized_text, text, timeout,
+};
 use crate::ffi::support::json;
 use crate::ffi::support::row::Row;
 use crate::runtime::api::node::Node;
@@ -179,6 +181,54 @@ pub unsafe extern "C" fn gossip_reconfigure(
                 text("name", name, SHORT_TEXT_MAX)?,
                 text("value", value, VALUE_LEN_MAX)?,
             )
+        })
+    }
+}
+
+/// Changes several settings of an open node, in whichever order makes them valid.
+///
+/// `settings` holds alternating names and values, each ended by a NUL, settings_len bytes in all.
+/// If some settings are refused, the others still change, and the error is that of the first
+/// refused setting, as in gossip_reconfigure.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_reconfigure_many(
+    node: gossip_node,
+    settings: *const c_char,
+    settings_len: usize,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes settings_len bytes, and an errbuf with room for errbuf_len bytes,
+    // or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let node = handle::get::<NodeObject>(node.id)?;
+            let block = sized_text("settings", settings, settings_len, SETTINGS_MAX)?;
+            let strings: Vec<&str> = block.split('\0').collect();
+            let (pairs, [""]) = strings.as_chunks::<2>() else {
+                return Err(invalid("settings must be name and value pairs, each ended by a NUL"));
+            };
+            node.node.reconfigure_many(pairs.iter().map(|&[name, value]| (name, value)))
+        })
+    }
+}
+
+/// Resets a setting of an open node to its default, which may depend on the node's profile.
+///
+/// The errors are those of gossip_reconfigure.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_setting_reset(
+    node: gossip_node,
+    name: *const c_char,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a NUL-terminated name, and an errbuf with room for errbuf_len
+    // bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let node = handle::get::<NodeObject>(node.id)?;
+            node.node.reset_setting(text("name", name, SHORT_TEXT_MAX)?)
         })
     }
 }

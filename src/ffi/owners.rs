@@ -11,9 +11,7 @@ use super::types::{
 use crate::error::Result;
 use crate::ffi::support::guard::{guard, guard_err, guard_quick};
 use crate::ffi::support::handle;
-use crate::ffi::support::input::{
-    SETTINGS_MAX, SHORT_TEXT_MAX, bytes, flags, optional_text, out, text,
-};
+use crate::ffi::support::input::{SETTINGS_MAX, bytes, flags, out, tag, text};
 use crate::runtime::host::clock;
 use crate::store::events::hub::Filter;
 use crate::store::members::owners::Choice;
@@ -21,13 +19,6 @@ use crate::store::members::owners::Choice;
 /// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further
 /// owner while another one has fewer, and a member left.
 pub const GOSSIP_OWNERS_ZONES: u32 = 1u32;
-
-/// # Safety
-/// `tag` is NULL or ends with a NUL.
-unsafe fn tag<'a>(tag: *const c_char) -> Result<Option<&'a str>> {
-    // SAFETY: as promised by the caller.
-    unsafe { optional_text("the tag", tag, 2 * SHORT_TEXT_MAX + 1) }
-}
 
 /// # Safety
 /// As for [`tag`].
@@ -54,11 +45,11 @@ unsafe fn key<'a>(key: *const c_void, len: usize) -> Result<&'a [u8]> {
 ///
 /// - key: any bytes; with GOSSIP_NUL as length, a text that ends at its NUL.
 /// - count: the number of owners, at least 1. There are fewer if there are fewer members.
-/// - tag: only members with this tag own keys, as "role=web"; NULL for all.
+/// - tag: only members with this tag own keys, as "role=web"; NULL or "" for all.
 /// - flags: 0 or GOSSIP_OWNERS_ZONES.
 ///
 /// Free *out with gossip_members_free. GOSSIP_ERR_NOT_READY (the node is not synced, or knows fewer
-/// owners than owners_min), GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_ID_TAKEN; gossip_owners_check
+/// owners than owners_min), GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_ID_TAKEN; gossip_last_error
 /// has the details.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_owners(

@@ -29,6 +29,9 @@ pub const GOSSIP_GET_PREFIX: u32 = 2u32;
 /// Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no member
 /// and no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
 pub const GOSSIP_GET_SHARED: u32 = 4u32;
+/// Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
+/// returning a partial result.
+pub const GOSSIP_GET_SYNCED: u32 = 8u32;
 /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 /// and value, and neither has a time to live.
 pub const GOSSIP_SET_IF_CHANGED: u32 = 1u32;
@@ -374,14 +377,18 @@ pub unsafe extern "C" fn gossip_get(
         unsafe {
             let place = self::out(out)?;
             let node = handle::get::<NodeObject>(node.id)?;
-            let flags =
-                self::flags(flags, GOSSIP_GET_DEPARTED | GOSSIP_GET_PREFIX | GOSSIP_GET_SHARED)?;
+            let known =
+                GOSSIP_GET_DEPARTED | GOSSIP_GET_PREFIX | GOSSIP_GET_SHARED | GOSSIP_GET_SYNCED;
+            let flags = self::flags(flags, known)?;
             let prefix = flags & GOSSIP_GET_PREFIX != 0;
             let member = self::member(member)?;
             let key = self::key(key, key_len, prefix)?;
             let departed = flags & GOSSIP_GET_DEPARTED != 0;
             let (store, now) = (node.node.current_store(departed)?, clock::now());
             let shared = flags & GOSSIP_GET_SHARED != 0;
+            let check_synced =
+                || if flags & GOSSIP_GET_SYNCED == 0 { Ok(()) } else { store.check_synced() };
+            check_synced()?;
             let found = match member {
                 _ if shared && (departed || member.is_some()) => {
                     return Err(invalid("shared values do not belong to a member"));
@@ -391,6 +398,8 @@ pub unsafe extern "C" fn gossip_get(
                 _ if prefix => EntryViews::Many(store.get_prefix(now, member, key, departed)),
                 _ => EntryViews::Many(store.get(now, member, key, departed)),
             };
+            // An observer may have lost its server during the read.
+            check_synced()?;
             place.put(gossip_entries::new(found));
             Ok(())
         }

@@ -5,6 +5,7 @@ use std::ffi::c_char;
 use super::types::gossip_status;
 use crate::error::Status;
 use crate::ffi::support::guard::guard_or;
+use crate::ffi::support::last_error;
 use crate::ffi::support::text::of_table;
 
 /// The call succeeded.
@@ -102,4 +103,13 @@ pub extern "C" fn gossip_status_text(status: gossip_status) -> *const c_char {
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_status_can_retry(status: gossip_status) -> i32 {
     guard_or(0, || Status::from_code(status).is_some_and(Status::can_retry).into())
+}
+
+/// The error message of this thread's last failed call, whether or not that function has an errbuf.
+///
+/// Pass the status that the call returned. For any other status, the result is gossip_status_text.
+/// Never NULL, and valid until another call fails on this thread or the thread ends.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_last_error(status: gossip_status) -> *const c_char {
+    guard_or(None, || last_error::message(status)).unwrap_or_else(|| gossip_status_text(status))
 }

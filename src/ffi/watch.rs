@@ -14,7 +14,7 @@ use crate::error::{Result, Status};
 use crate::ffi::support::guard::{guard, guard_err};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{
-    self, SHORT_TEXT_MAX, bytes, invalid, key, optional_text, out, timeout,
+    self, SHORT_TEXT_MAX, bytes, invalid, key, optional_text, out, tag, timeout,
 };
 use crate::model::Holders;
 use crate::model::event::kind;
@@ -56,7 +56,7 @@ unsafe fn key_part(key: *const c_char, key_len: usize, field: *const c_char) -> 
         (self::key(key, key_len, false)?, optional_text("the field", field, SHORT_TEXT_MAX)?)
     };
     let part = match field {
-        None => Part::Whole,
+        None | Some("") => Part::Whole,
         Some(COMPUTED) => Part::Host,
         Some(path) => watch::field(path)?,
     };
@@ -135,7 +135,7 @@ pub unsafe extern "C" fn gossip_watch_node(
 ///   Plain values except JSON have field 1. Fields agree only if they are equal under every schema;
 ///   see docs/agreement.md. "?" if your program computes the part; see gossip_watch_asked.
 /// - members_min: there is no agreement between fewer members.
-/// - tag: only members with this tag count, as "role=web"; NULL for all.
+/// - tag: only members with this tag count, as "role=web"; NULL or "" for all.
 ///
 /// Free the watch with gossip_watch_free. GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY.
 #[unsafe(no_mangle)]
@@ -156,7 +156,7 @@ pub unsafe extern "C" fn gossip_watch_consensus(
         guard_err(errbuf, errbuf_len, || {
             let place = self::out(out)?;
             let key = if key.is_null() { None } else { Some(key_part(key, key_len, field)?) };
-            let tag = optional_text("the tag", tag, 2 * SHORT_TEXT_MAX)?.map(|tag| {
+            let tag = self::tag(tag)?.map(|tag| {
                 let pair = tag.split_once('=').map(|(name, value)| (name.into(), value.into()));
                 pair.ok_or_else(|| invalid("the tag has no \"=\"; write it as \"role=web\""))
             });

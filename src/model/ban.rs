@@ -55,7 +55,7 @@ impl BanOptions {
         self
     }
 
-    /// Ends the ban after this time, also if its author is gone by then. Must not be zero.
+    /// Ends the ban after this time, also if its author is gone by then. Zero means no limit.
     pub fn duration(mut self, duration: Duration) -> BanOptions {
         self.duration = Some(duration);
         self

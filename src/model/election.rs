@@ -61,10 +61,19 @@ impl LeaderOptions {
         u32::try_from(self.quorum).unwrap_or(u32::MAX)
     }
 
-    /// Time after which a silent leader is replaced: 500 ms to 60 s, in whole milliseconds.
+    /// Time after which a silent leader is replaced: 500 ms to 60 s, rounded up to milliseconds.
+    /// Zero selects the default.
     pub fn lease(mut self, lease: Duration) -> LeaderOptions {
         self.lease = lease;
         self
+    }
+
+    /// Applies the rounding and the default of [`LeaderOptions::lease()`].
+    pub(crate) fn normalized(self) -> LeaderOptions {
+        self.lease(match self.lease.as_nanos().div_ceil(1_000_000) {
+            0 => LeaderOptions::default().lease,
+            ms => Duration::from_millis(ms.try_into().unwrap_or(u64::MAX)),
+        })
     }
 }
 

@@ -54,7 +54,7 @@ impl JobOptions {
     }
 
     /// Ends the term if the work reports no progress for this long. The lease then runs out, and
-    /// the node does not campaign again until the work has returned.
+    /// the node does not campaign again until the work has returned. Zero disables the watchdog.
     pub fn watchdog(mut self, timeout: Duration) -> JobOptions {
         self.watchdog = Some(timeout);
         self

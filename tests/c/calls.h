@@ -41,6 +41,8 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
 /* Functions that end the node come last. */
 #define NODE_CALLS(X)                                                                              \
     X(gossip_reconfigure, return gossip_reconfigure(it, "tags", "a=b", NULL, 0))                   \
+    X(gossip_reconfigure_many, return gossip_reconfigure_many(it, "tags\0a=b", 9, NULL, 0))        \
+    X(gossip_setting_reset, return gossip_setting_reset(it, "tags", NULL, 0))                      \
     X(gossip_setting_get,                                                                          \
       OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_setting_get(it, "cluster", &out)))       \
     X(gossip_state, OUT_NUMBER(int32_t, gossip_state(it, &out)))                                   \

@@ -9,6 +9,7 @@
     X(gossip_status_name) \
     X(gossip_status_text) \
     X(gossip_status_can_retry) \
+    X(gossip_last_error) \
     X(gossip_abi_version) \
     X(gossip_version) \
     X(gossip_setting_count) \
@@ -31,6 +32,8 @@
     X(gossip_open) \
     X(gossip_open_text) \
     X(gossip_reconfigure) \
+    X(gossip_reconfigure_many) \
+    X(gossip_setting_reset) \
     X(gossip_setting_get) \
     X(gossip_state) \
     X(gossip_is_synced) \

@@ -5,6 +5,8 @@ use std::ffi::c_char;
 
 use crate::error::{Error, Result, Status};
 use crate::ffi::support::input::out;
+use crate::ffi::support::last_error;
+use crate::ffi::support::text::put_message;
 use crate::ffi::types::{GOSSIP_ERRBUF, gossip_bytes, gossip_status};
 use crate::runtime::host::{panics, signals};
 
@@ -49,7 +51,7 @@ pub(crate) unsafe fn guard_err_quick(
         Ok(()) => Status::Ok.code(),
         Err(e) => {
             // SAFETY: as promised by the caller.
-            unsafe { put_message(errbuf, len, e.message()) };
+            unsafe { put_message(errbuf, len.min(GOSSIP_ERRBUF), e.message()) };
             e.status().code()
         }
     }
@@ -77,35 +79,10 @@ pub(crate) fn guard_or<T>(neutral: T, call: impl FnOnce() -> T) -> T {
 fn caught(call: impl FnOnce() -> Result<()>) -> Result<()> {
     // No call uses state that a panic left half changed: shared state is behind locks that are
     // released, or in a table of ids, which runs no foreign code while it changes.
-    panics::caught(call).unwrap_or_else(|text| {
+    let result = panics::caught(call).unwrap_or_else(|text| {
         Err(Error::new(Status::Panic, format!("{} ({text})", Status::Panic.text())))
-    })
-}
-
-/// Writes a message to the buffer: cut at a character, always with a NUL.
-///
-/// # Safety
-/// `errbuf` is NULL or has room for `len` bytes.
-unsafe fn put_message(errbuf: *mut c_char, len: usize, message: &str) {
-    if errbuf.is_null() || len == 0 {
-        return;
-    }
-    let mut end = message.len().min(len.min(GOSSIP_ERRBUF) - 1);
-    while !message.is_char_boundary(end) {
-        end -= 1;
-    }
-    // SAFETY: the buffer has `len` bytes; text and NUL take at most `len`. It does not overlap a
-    // string of the library.
-    unsafe {
-        std::ptr::copy_nonoverlapping(message.as_ptr().cast::<c_char>(), errbuf, end);
-        *errbuf.add(end) = 0;
-        // A NUL in a message would hide the rest of it.
-        for i in 0..end {
-            if *errbuf.add(i) == 0 {
-                *errbuf.add(i) = b'?' as c_char;
-            }
-        }
-    }
+    });
+    result.inspect_err(last_error::record)
 }
 
 #[cfg(test)]

@@ -159,6 +159,16 @@ pub(crate) unsafe fn member<'a>(id: *const c_char) -> Result<Option<&'a str>> {
     }
 }
 
+/// A tag that selects members. NULL and "" select all members, and become `None`.
+///
+/// # Safety
+/// As [`text()`].
+pub(crate) unsafe fn tag<'a>(tag: *const c_char) -> Result<Option<&'a str>> {
+    // SAFETY: as promised by the caller.
+    let tag = unsafe { optional_text("the tag", tag, 2 * SHORT_TEXT_MAX + 1) }?;
+    Ok(tag.filter(|tag| !tag.is_empty()))
+}
+
 /// A timeout in milliseconds; `None` waits for ever.
 pub(crate) fn timeout(ms: i32) -> Result<Option<Duration>> {
     match ms {

@@ -8,5 +8,6 @@ pub(in crate::ffi) mod guard;
 pub(in crate::ffi) mod handle;
 pub(in crate::ffi) mod input;
 pub(in crate::ffi) mod json;
+pub(in crate::ffi) mod last_error;
 pub(in crate::ffi) mod row;
 pub(in crate::ffi) mod text;

@@ -82,3 +82,29 @@ pub(crate) unsafe fn put_len(len: *mut usize, value: usize) {
 pub(crate) fn of_table(text: Option<&'static CStr>) -> *const c_char {
     text.map_or(std::ptr::null(), CStr::as_ptr)
 }
+
+/// Writes a message to the buffer: cut at a character, always with a NUL.
+///
+/// # Safety
+/// `errbuf` is NULL or has room for `len` bytes.
+pub(super) unsafe fn put_message(errbuf: *mut c_char, len: usize, message: &str) {
+    if errbuf.is_null() || len == 0 {
+        return;
+    }
+    let mut end = message.len().min(len - 1);
+    while !message.is_char_boundary(end) {
+        end -= 1;
+    }
+    // SAFETY: the buffer has `len` bytes; text and NUL take at most `len`. It does not overlap a
+    // string of the library.
+    unsafe {
+        std::ptr::copy_nonoverlapping(message.as_ptr().cast::<c_char>(), errbuf, end);
+        *errbuf.add(end) = 0;
+        // A NUL in a message would hide the rest of it.
+        for i in 0..end {
+            if *errbuf.add(i) == 0 {
+                *errbuf.add(i) = b'?' as c_char;
+            }
+        }
+    }
+}

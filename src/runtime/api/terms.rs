@@ -14,11 +14,9 @@ use crate::store::leaders::Seat;
 
 impl Node {
     /// Starts to campaign for a job.
-    pub(crate) fn watch_job(&self, id: u64, name: &str, options: JobOptions) -> Result<Watch> {
-        if options.watchdog.is_some_and(|timeout| timeout.is_zero()) {
-            let text = "the watchdog timeout is 0; choose a positive timeout, or no watchdog";
-            return Err(Error::new(Status::InvalidArgument, text));
-        }
+    pub(crate) fn watch_job(&self, id: u64, name: &str, mut options: JobOptions) -> Result<Watch> {
+        options.watchdog.take_if(|timeout| timeout.is_zero());
+        options.election = options.election.normalized();
         self.watch_seat(Seat::for_job(id, name, options), options.election)
     }
 

@@ -129,7 +129,7 @@ impl Node {
         name: &str,
         options: LeaderOptions,
     ) -> Result<Watch> {
-        self.watch_seat(Seat::new(id, name), options)
+        self.watch_seat(Seat::new(id, name), options.normalized())
     }
 
     pub(super) fn watch_seat(&self, seat: Seat, options: LeaderOptions) -> Result<Watch> {

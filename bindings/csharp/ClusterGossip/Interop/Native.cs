@@ -101,6 +101,12 @@ namespace ClusterGossip.Interop
         internal const uint GetShared = 0x4;
 
         /// <summary>
+        /// Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
+        /// returning a partial result.
+        /// </summary>
+        internal const uint GetSynced = 0x8;
+
+        /// <summary>
         /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has
         /// this type and value, and neither has a time to live.
         /// </summary>
@@ -244,6 +250,13 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_status_can_retry(int status);
 
+        /// <summary>
+        /// The error message of this thread's last failed call, whether or not that function has an
+        /// errbuf.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern byte* gossip_last_error(int status);
+
         /// <summary>Interface version of the loaded library.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern uint gossip_abi_version();
@@ -356,6 +369,20 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_reconfigure(
             ulong node, byte* name, byte* value, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Changes several settings of an open node, in whichever order makes them valid.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_reconfigure_many(
+            ulong node, byte* settings, UIntPtr settingsLen, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Resets a setting of an open node to its default, which may depend on the node's profile.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_setting_reset(
+            ulong node, byte* name, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>
         /// Reads the value in force of a setting of an open node; "(secret)" for a secret.

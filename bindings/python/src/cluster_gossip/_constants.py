@@ -114,6 +114,9 @@ GET_PREFIX = 0x2
 #: Flag of gossip_get: read the shared values, ordered by key; see gossip_share. Takes no member and
 #: no GOSSIP_GET_DEPARTED. GOSSIP_ERR_NOT_READY until the node is synced.
 GET_SHARED = 0x4
+#: Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
+#: returning a partial result.
+GET_SYNCED = 0x8
 #: Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 #: and value, and neither has a time to live.
 SET_IF_CHANGED = 0x1

@@ -30,6 +30,9 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_status_text": (c_char_p, (c_int32,)),
     # 1 if the same call may succeed later without a change by the caller, otherwise 0.
     "gossip_status_can_retry": (c_int32, (c_int32,)),
+    # The error message of this thread's last failed call, whether or not that function has an
+    # errbuf.
+    "gossip_last_error": (c_char_p, (c_int32,)),
     # Interface version of the loaded library.
     "gossip_abi_version": (c_uint32, ()),
     # Version of the loaded library, as "1.2.3".
@@ -76,6 +79,10 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_open_text": (c_int32, (c_char_p, POINTER(c_uint64), c_void_p, c_size_t)),
     # Changes a setting of an open node.
     "gossip_reconfigure": (c_int32, (c_uint64, c_char_p, c_char_p, c_void_p, c_size_t)),
+    # Changes several settings of an open node, in whichever order makes them valid.
+    "gossip_reconfigure_many": (c_int32, (c_uint64, c_char_p, c_size_t, c_void_p, c_size_t)),
+    # Resets a setting of an open node to its default, which may depend on the node's profile.
+    "gossip_setting_reset": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
     # Reads the value in force of a setting of an open node; "(secret)" for a secret.
     "gossip_setting_get": (c_int32, (c_uint64, c_char_p, POINTER(c_void_p))),
     # Reads the node's state: GOSSIP_STATE_*.

@@ -82,7 +82,8 @@ impl Node {
     ///
     /// # Errors
     /// Those of [`Node::ban`]. `InvalidArgument`: an option is out of range.
-    pub fn ban_with(&self, member: &str, options: BanOptions) -> Result<()> {
+    pub fn ban_with(&self, member: &str, mut options: BanOptions) -> Result<()> {
+        options.duration.take_if(|duration| duration.is_zero());
         self.open_shared()?.with_engine(|engine, now| engine.ban_with(now, member, options))?
     }
 

@@ -35,10 +35,14 @@ impl SetOptions {
         SetOptions::default()
     }
 
-    /// Readers stop seeing the entry after this time, and it is deleted.
+    /// Readers stop seeing the entry after this time, and it is deleted. Zero means no expiry.
     pub fn ttl(mut self, ttl: Duration) -> SetOptions {
         self.ttl = Some(ttl);
         self
+    }
+
+    pub(super) fn effective_ttl(&self) -> Option<Duration> {
+        self.ttl.filter(|ttl| !ttl.is_zero())
     }
 
     /// Does nothing if the entry has this value already and neither has a time to live.
@@ -86,8 +90,12 @@ impl Node {
         options: SetOptions,
     ) -> Result<u64> {
         check_encoded(type_url, value)?;
-        let request =
-            SetRequest { type_url, value, ttl: options.ttl, if_changed: options.if_changed };
+        let request = SetRequest {
+            type_url,
+            value,
+            ttl: options.effective_ttl(),
+            if_changed: options.if_changed,
+        };
         self.store()?.set(clock::now(), key, request)
     }
 

@@ -20,6 +20,40 @@ impl Node {
         shared.reconfigure(|settings| config::apply_live(settings, name, value))
     }
 
+    /// Changes several settings, in whichever order makes them valid. For example, raising
+    /// `probe_timeout` may require raising `probe_interval` first.
+    ///
+    /// # Errors
+    /// That of the first setting that [`Node::reconfigure`] refuses. The others still change.
+    pub fn reconfigure_many<'a>(
+        &self,
+        settings: impl IntoIterator<Item = (&'a str, &'a str)>,
+    ) -> Result<()> {
+        let mut pending: Vec<_> = settings.into_iter().collect();
+        // seal_force goes first, because it decides whether a key change is refused.
+        pending.sort_by_key(|(name, _)| *name != "seal_force");
+        loop {
+            let (count, mut errors) = (pending.len(), Vec::new());
+            pending.retain(|(name, value)| {
+                self.reconfigure(name, value).map_err(|error| errors.push(error)).is_err()
+            });
+            if pending.len() == count {
+                return errors.into_iter().next().map_or(Ok(()), Err);
+            }
+        }
+    }
+
+    /// Resets a setting of the open node to its default, which may depend on the node's profile.
+    ///
+    /// # Errors
+    /// Those of [`Node::reconfigure`].
+    pub fn reset_setting(&self, name: &str) -> Result<()> {
+        self.open_shared()?.reconfigure(|settings| {
+            let default = config::find(name)?.default_with(settings.profile);
+            config::apply_live(settings, name, default)
+        })
+    }
+
     /// What each seed has answered so far, for people. The command explains a timeout with it.
     #[doc(hidden)]
     pub fn seed_results(&self) -> Result<Vec<String>> {

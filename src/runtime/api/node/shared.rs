@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Node, SetOptions};
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, Status};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::clock;
@@ -55,8 +55,12 @@ impl Node {
         options: SetOptions,
     ) -> Result<u64> {
         check_encoded(type_url, value)?;
-        let request =
-            SetRequest { type_url, value, ttl: options.ttl, if_changed: options.if_changed };
+        let request = SetRequest {
+            type_url,
+            value,
+            ttl: options.effective_ttl(),
+            if_changed: options.if_changed,
+        };
         self.store()?.share(clock::now(), clock::wall_us(), key, request)
     }
 
@@ -95,7 +99,8 @@ impl Node {
         options: SetOptions,
     ) -> Result<Option<u64>> {
         check_encoded(type_url, value)?;
-        let request = SetRequest { type_url, value, ttl: options.ttl, if_changed: false };
+        let request =
+            SetRequest { type_url, value, ttl: options.effective_ttl(), if_changed: false };
         self.store()?.share_default(clock::now(), key, request)
     }
 
@@ -134,6 +139,27 @@ impl Node {
     /// `NotReady`: the node is not synced. `InvalidKey`, `ReservedKey`. Those of [`Node::get`].
     pub fn get_shared(&self, key: &str) -> Result<Option<Entry>> {
         Ok(self.current_store(false)?.get_shared(clock::now(), key, false)?.pop().map(Entry::new))
+    }
+
+    /// Reads a shared value, such as a feature flag. Returns `default` if the key has no value, the
+    /// value does not convert to `T`, or the node is not synced yet.
+    ///
+    /// ```
+    /// # use cluster_gossip::{Config, Node};
+    /// # let node = Node::open(&Config::new().bind("127.0.0.1:0"))?;
+    /// assert_eq!(node.shared_value("limits/rate", 10)?, 10);
+    /// node.share("limits/rate", 20)?;
+    /// assert_eq!(node.shared_value("limits/rate", 10)?, 20);
+    /// # Ok::<(), cluster_gossip::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Those of [`Node::get_shared`] except `NotReady`.
+    pub fn shared_value<T: TryFrom<Value>>(&self, key: &str, default: T) -> Result<T> {
+        match self.get_shared(key) {
+            Err(error) if error.status() == Status::NotReady => Ok(default),
+            entry => Ok(entry?.and_then(|entry| entry.value()?.try_into().ok()).unwrap_or(default)),
+        }
     }
 
     /// The shared values whose keys begin with `prefix`, ordered by key.
