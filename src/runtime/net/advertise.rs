@@ -22,13 +22,14 @@ use tokio::time::sleep;
 
 use crate::collections::hash::HashSet;
 use crate::config::address::{Host, HostPort};
+use crate::config::nearby::lan_port;
 use crate::config::ports::Ports;
 use crate::config::settings::Settings;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::{Family, plain};
 use crate::runtime::host::fork::FdGuard;
 use crate::runtime::host::interfaces::{self, HostAddress};
-use crate::runtime::net::choose::{Choice, Quality, choose};
+use crate::runtime::net::choose::{Choice, Quality, choose, is_link_local, is_on_loopback};
 use crate::runtime::net::inbox::Input;
 use crate::runtime::net::resolve::{literal, reachable};
 use crate::runtime::net::socket::AddressMap;
@@ -54,6 +55,8 @@ pub(crate) struct AddressPolicy {
     map: AddressMap,
     /// The warning that a host name in `bind` has led to loopback, if it has.
     bound_to_loopback: Option<String>,
+    /// Whether a seed is `lan+PORT`.
+    uses_beacons: bool,
     /// Number of checks in a row that have found a fault of the settings.
     faults: u32,
 }
@@ -111,6 +114,7 @@ impl AddressPolicy {
         } else {
             AddressPolicy::with(local, Source::Fixed, map)
         };
+        policy.uses_beacons = uses_beacons(settings);
         policy.bound_to_loopback = bound_to_loopback(settings, local, &own);
         if settings.advertise.is_empty() {
             return Ok(policy);
@@ -144,7 +148,14 @@ impl AddressPolicy {
     }
 
     fn with(address: SocketAddr, source: Source, map: AddressMap) -> AddressPolicy {
-        AddressPolicy { address, source, map, bound_to_loopback: None, faults: 0 }
+        AddressPolicy {
+            address,
+            source,
+            map,
+            bound_to_loopback: None,
+            uses_beacons: false,
+            faults: 0,
+        }
     }
 
     /// The policy for sockets that are bound to every address.
@@ -328,7 +339,7 @@ impl AddressPolicy {
         }
         let host = interfaces::addresses();
         if self.map.link() == 0 {
-            self.map.set_link(first_link(&host));
+            self.map.set_link(first_link(&host, self.uses_beacons));
         }
         // Members on this host do not show at which address others reach it.
         let is_elsewhere =
@@ -452,7 +463,11 @@ fn unmatched(family: Family, own: &[HostAddress]) -> String {
 /// Number of the interface for link-local addresses: from the settings, otherwise the first.
 fn link(settings: &Settings, local: SocketAddr, host: &[HostAddress]) -> u32 {
     let named = || settings.seeds.iter().chain([&settings.advertise]).find_map(|t| named_link(t));
-    scope(local).or_else(named).unwrap_or_else(|| first_link(host))
+    scope(local).or_else(named).unwrap_or_else(|| first_link(host, uses_beacons(settings)))
+}
+
+fn uses_beacons(settings: &Settings) -> bool {
+    settings.seeds.iter().any(|seed| lan_port(seed).is_some())
 }
 
 /// Number of the interface in a text such as `fe80::1%eth0`.
@@ -468,12 +483,19 @@ fn scope(address: SocketAddr) -> Option<u32> {
 }
 
 /// The first interface with a link-local IPv6 address; 0 if there is none.
-fn first_link(host: &[HostAddress]) -> u32 {
+///
+/// macOS has such addresses on `lo0`, and on internal interfaces that precede the real network. A
+/// node that `uses_beacons` must reply where beacons are sent: on a link with a routable address.
+fn first_link(host: &[HostAddress], uses_beacons: bool) -> u32 {
     let is_link = |a: &&HostAddress| match a.ip {
-        IpAddr::V6(ip) => a.is_up && ip.is_unicast_link_local(),
+        IpAddr::V6(ip) => a.is_up && ip.is_unicast_link_local() && !is_on_loopback(a, host),
         IpAddr::V4(_) => false,
     };
-    host.iter().filter(is_link).map(|a| a.index).min().unwrap_or(0)
+    let carries_beacons = |a: &HostAddress| {
+        !a.is_point_to_point && host.iter().any(|b| b.index == a.index && !is_link_local(b.ip))
+    };
+    let rank = |a: &&HostAddress| (uses_beacons && !carries_beacons(a), a.index);
+    host.iter().filter(is_link).min_by_key(rank).map_or(0, |a| a.index)
 }
 
 /// The source address of the route to `to`, unless other members could not use it.
@@ -523,6 +545,19 @@ mod tests {
         settings.advertise = advertise.into();
         settings.seeds = seeds.split(',').filter(|s| !s.is_empty()).map(str::to_owned).collect();
         AddressPolicy::new(&settings, local.parse().unwrap(), AddressMap::new(family))
+    }
+
+    #[test]
+    fn link_local_replies_skip_the_internal_interfaces_of_macos() {
+        let mut host = local::tests::host(&[
+            "lo0 127.0.0.1",
+            "lo0 fe80::1",
+            "anpi0 fe80::4",
+            "en0 192.168.1.5",
+            "en0 fe80::5",
+        ]);
+        host.iter_mut().zip([1, 1, 4, 9, 9]).for_each(|(address, index)| address.index = index);
+        assert_eq!([first_link(&host, true), first_link(&host, false)], [9, 4]);
     }
 
     fn address(advertise: &str, seeds: &str, local: &str, family: Family) -> String {

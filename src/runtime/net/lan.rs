@@ -33,8 +33,8 @@ const GROUP_V6: Ipv6Addr = Ipv6Addr::new(0xff15, 0, 0, 0, 0, 0, 0, 0x4711);
 /// Interval at which the interfaces are checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Maximum number of interfaces. Linux lets a socket join 20 groups.
-const LINKS_MAX: usize = 16;
+/// Maximum number of interfaces per listener. Linux lets a socket join 20 groups.
+const LINKS_PER_SOCKET: usize = 16;
 
 /// Maximum size of a beacon in bytes, with room for further frames.
 const BEACON_MAX: usize = 512;
@@ -86,7 +86,6 @@ fn links(host: &[HostAddress], local: IpAddr, family: Family) -> Vec<Link> {
         }
     }
     links.retain(|link| link.is_sending || link.v4.is_some());
-    links.truncate(LINKS_MAX);
     links
 }
 
@@ -192,8 +191,9 @@ impl Lan {
             let groups = [SocketAddr::from((GROUP_V4, port)), SocketAddr::from((GROUP_V6, port))];
             let before = self.listeners.len();
             let mut error = None;
-            for group in groups {
-                match listen(group, &self.links) {
+            let batches = self.links.chunks(LINKS_PER_SOCKET);
+            for (group, links) in batches.flat_map(|links| groups.map(|group| (group, links))) {
+                match listen(group, links) {
                     Ok(listener) => self.listeners.extend(listener),
                     Err(e) => error = error.or(Some(e)),
                 }
@@ -218,26 +218,35 @@ impl Lan {
     fn send(&mut self, beacon: &[u8]) {
         let mut failure = "no network interface of this node is up".to_owned();
         let mut is_sent = false;
-        for link in self.links.iter().filter(|link| link.is_sending) {
-            for &port in &self.ports {
+        let mut record = |link: &Link, result: io::Result<()>| match result {
+            Ok(()) => {
+                self.stats.udp_sent_packets.one();
+                self.stats.udp_sent_bytes.add(beacon.len());
+                is_sent = true;
+            }
+            Err(e) => {
+                self.stats.udp_send_errors.one();
+                failure = format!("{}: {e}", link.name);
+            }
+        };
+        for &port in &self.ports {
+            let mut unselectable = None;
+            for link in self.links.iter().filter(|link| link.is_sending) {
                 let v6 = || self.udp.multicast_v6(beacon, GROUP_V6, port, link.index);
                 let result = match link.v4 {
-                    Some(ip) => self.udp.multicast_v4(beacon, GROUP_V4, port, ip),
+                    Some(ip) => (self.udp.select_multicast_v4(ip))
+                        .inspect_err(|_| unselectable = Some(link))
+                        .and_then(|()| self.udp.multicast_v4(beacon, GROUP_V4, port)),
                     None => v6(),
                 };
-                // Some systems send no IPv4 multicast from a socket for both versions.
                 let has_both = link.v4.is_some() && link.has_v6;
-                match result.or_else(|e| if has_both { v6().map_err(|_| e) } else { Err(e) }) {
-                    Ok(()) => {
-                        self.stats.udp_sent_packets.one();
-                        self.stats.udp_sent_bytes.add(beacon.len());
-                        is_sent = true;
-                    }
-                    Err(e) => {
-                        self.stats.udp_send_errors.one();
-                        failure = format!("{}: {e}", link.name);
-                    }
-                }
+                let retry = |e| if has_both { v6().map_err(|_| e) } else { Err(e) };
+                record(link, result.or_else(retry));
+            }
+            // On macOS, a dual-stack socket cannot select an IPv4 interface. Members without IPv6
+            // can still be reached on the interface that the routing table selects.
+            if let Some(link) = unselectable.filter(|_| self.udp.ip().is_unspecified()) {
+                record(link, self.udp.multicast_v4(beacon, GROUP_V4, port));
             }
         }
         self.send_fault =

@@ -106,16 +106,14 @@ impl Udp {
         self.repeating(|| self.socket.send_to(bytes, to))
     }
 
-    /// Sends a datagram to a group, on the interface that has the address `link`.
-    pub(crate) fn multicast_v4(
-        &self,
-        bytes: &[u8],
-        group: Ipv4Addr,
-        port: u16,
-        link: Ipv4Addr,
-    ) -> io::Result<()> {
+    /// Selects the interface with the address `link` for IPv4 multicast.
+    pub(crate) fn select_multicast_v4(&self, link: Ipv4Addr) -> io::Result<()> {
+        socket2::SockRef::from(&self.socket).set_multicast_if_v4(&link)
+    }
+
+    /// Sends a datagram to a group, on the selected interface.
+    pub(crate) fn multicast_v4(&self, bytes: &[u8], group: Ipv4Addr, port: u16) -> io::Result<()> {
         let to = self.addresses.map((group, port).into()).ok_or(io::ErrorKind::Unsupported)?;
-        socket2::SockRef::from(&self.socket).set_multicast_if_v4(&link)?;
         self.send(bytes, to).map(drop)
     }
 

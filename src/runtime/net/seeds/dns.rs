@@ -7,21 +7,26 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
-use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, Question, TYPE, header_buffer};
+use simple_dns::rdata::OPT;
+use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, Question, RCODE, TYPE, header_buffer};
 use socket2::{Domain, Socket, Type};
 
 use crate::runtime::host::{clock, fork};
+
+/// The UDP response size in bytes that EDNS advertises. Without EDNS, Consul returns 3 records.
+const EDNS_SIZE: u16 = 4096;
 
 /// A question for the SRV records of a name.
 pub(super) struct Query<'a> {
     id: u16,
     name: &'a Name<'a>,
+    has_edns: bool,
     bytes: Vec<u8>,
 }
 
 impl<'a> Query<'a> {
     /// A question with a random id.
-    pub(super) fn new(name: &'a Name<'a>) -> io::Result<Query<'a>> {
+    pub(super) fn new(name: &'a Name<'a>, has_edns: bool) -> io::Result<Query<'a>> {
         let id = clock::random_u64().map_err(io::Error::other)? as u16;
         let mut packet = Packet::new_query(id);
         packet.set_flags(PacketFlag::RECURSION_DESIRED);
@@ -31,7 +36,9 @@ impl<'a> Query<'a> {
             CLASS::IN.into(),
             false,
         ));
-        Ok(Query { id, name, bytes: packet.build_bytes_vec().map_err(io::Error::other)? })
+        *packet.opt_mut() =
+            has_edns.then(|| OPT { opt_codes: Vec::new(), udp_packet_size: EDNS_SIZE, version: 0 });
+        Ok(Query { id, name, has_edns, bytes: packet.build_bytes_vec().map_err(io::Error::other)? })
     }
 
     /// The answer of `server`, which `Packet::parse` reads. `timeout` is for each protocol.
@@ -41,11 +48,21 @@ impl<'a> Query<'a> {
         timeout: Duration,
         is_tcp_only: bool,
     ) -> io::Result<Vec<u8>> {
-        if is_tcp_only {
-            return self.over_tcp(server, timeout);
+        let answer = match is_tcp_only {
+            true => self.over_tcp(server, timeout)?,
+            false => self.over_udp_or_tcp(server, timeout)?,
+        };
+        // These are the responses of a server that does not know EDNS (RFC 6891, section 7).
+        let code = header_buffer::rcode(&answer);
+        if self.has_edns && matches!(code, Ok(RCODE::FormatError | RCODE::NotImplemented)) {
+            return Query::new(self.name, false)?.send(server, timeout, is_tcp_only);
         }
+        Ok(answer)
+    }
+
+    fn over_udp_or_tcp(&self, server: SocketAddr, timeout: Duration) -> io::Result<Vec<u8>> {
         let answer = self.over_udp(server, timeout)?;
-        if !self.is_cut(&answer) {
+        if !self.is_cut(&answer) && !may_be_trimmed(&answer) {
             return Ok(answer);
         }
         self.over_tcp(server, timeout).or_else(|e| {
@@ -99,9 +116,7 @@ impl<'a> Query<'a> {
         let is_asked = match &packet.questions[..] {
             [one] => is_same(&one.qname, self.name) && one.qtype == QTYPE::TYPE(TYPE::SRV),
             // Some servers refuse without repeating the question.
-            [] => {
-                !matches!(packet.rcode(), simple_dns::RCODE::NoError | simple_dns::RCODE::NameError)
-            }
+            [] => !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError),
             _ => false,
         };
         packet.id() == self.id && packet.has_flags(PacketFlag::RESPONSE) && is_asked
@@ -113,6 +128,13 @@ impl<'a> Query<'a> {
         header_buffer::id(bytes).is_ok_and(|id| id == self.id)
             && header_buffer::has_flags(bytes, flags).unwrap_or(false)
     }
+}
+
+/// Whether a response is large enough that records may be missing. By default, Consul drops the
+/// records that do not fit before name compression, and does not set the truncation flag.
+fn may_be_trimmed(answer: &[u8]) -> bool {
+    let uncompressed = Packet::parse(answer).and_then(|packet| packet.build_bytes_vec());
+    uncompressed.is_ok_and(|bytes| bytes.len() > usize::from(EDNS_SIZE / 2))
 }
 
 /// Whether two names are equal. Name servers may change the case of letters.

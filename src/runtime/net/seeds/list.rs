@@ -2,7 +2,9 @@
 
 use std::net::IpAddr;
 
-use crate::config::address::HostPort;
+use crate::config::address::{Host, HostPort};
+use crate::config::ports::Ports;
+use crate::error::shown;
 
 /// The hosts of a seed, before their names are looked up.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,6 +32,22 @@ impl List {
     /// A list of one host.
     pub(super) fn of(host: HostPort) -> List {
         List { hosts: vec![Listed { host, ips: Vec::new() }], faults: Faults::default() }
+    }
+
+    /// Adds the target of an SRV record, given without its final dot.
+    pub(super) fn add_srv_target(&mut self, target: &str, port: u16, ips: Vec<IpAddr>) {
+        let host = match HostPort::parse(target).map(|parsed| parsed.host) {
+            // With the last dot no search domain is tried.
+            Ok(Host::Name(name)) => Host::Name(name + "."),
+            Ok(host @ Host::Ip(_)) => host,
+            _ => {
+                let target = shown(&format!("{target}."));
+                return self.faults.add(format!("the target {target} is not a valid host"));
+            }
+        };
+        // A service of Kubernetes that names no port has records with port 0.
+        let ports = (port > 0).then_some(Ports::one(port));
+        self.hosts.push(Listed { host: HostPort { host, ports }, ips });
     }
 }
 

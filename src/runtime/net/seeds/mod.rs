@@ -6,11 +6,19 @@
 
 #![allow(clippy::disallowed_methods, reason = "waits for look-ups, and repeats warnings")]
 
+#[cfg(not(windows))]
 mod dns;
 mod file;
 mod list;
 mod names;
+#[cfg(not(windows))]
 mod srv;
+#[cfg(windows)]
+#[allow(unsafe_code)] // DnsQuery
+mod srv_windows;
+
+#[cfg(windows)]
+use srv_windows as srv;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -130,6 +130,10 @@ impl Connection {
             loop {
                 let new = || if to.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
                 let (guard, socket) = fork::guarded(new)?;
+                if to.ip() != to.ip().to_canonical() {
+                    // By default, Windows does not connect to an IPv4-mapped address.
+                    socket2::SockRef::from(&socket).set_only_v6(false)?;
+                }
                 prepare(&socket);
                 match socket.connect(to).await {
                     // The system has given up before the limit.

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use crate::runtime::host::clock;
 use crate::runtime::host::file_lock::{FileLock, private_file};
-use crate::runtime::task::state_file::disk::{behind_links, read};
+use crate::runtime::task::state_file::disk::{behind_links, copy_owner, read, sync_directory};
 use crate::wire::shared_file::{self, Content, Unreadable};
 
 /// Maximum wait for the lock. Its holder may be a stopped process.
@@ -139,11 +139,7 @@ impl Disk {
     /// service out. Best effort: it needs privileges, and some file systems have no owners.
     fn copy_access(&self, file: &File) {
         let Ok(data) = fs::metadata(&self.path) else { return };
-        #[cfg(unix)]
-        {
-            use std::os::unix::fs::{MetadataExt, fchown};
-            let _ = fchown(file, Some(data.uid()), Some(data.gid()));
-        }
+        copy_owner(&data, file);
         if !data.permissions().readonly() {
             let _ = file.set_permissions(data.permissions());
         }
@@ -170,12 +166,7 @@ impl Disk {
 
     /// Makes a rename survive a power failure, where the file system supports that.
     pub(super) fn sync_directory(&self) -> io::Result<()> {
-        let Some(directory) = self.path.parent().filter(|_| cfg!(unix)) else { return Ok(()) };
-        let unsupported = [io::ErrorKind::InvalidInput, io::ErrorKind::Unsupported];
-        match File::open(directory).and_then(|directory| directory.sync_all()) {
-            Err(error) if unsupported.contains(&error.kind()) => Ok(()),
-            result => result,
-        }
+        sync_directory(&self.path)
     }
 
     /// Renames a corrupt file, and returns its new path. Never replaces an earlier one.

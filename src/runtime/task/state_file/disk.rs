@@ -37,6 +37,7 @@ pub(super) fn replace(path: &Path, bytes: &[u8], unique: u64) -> io::Result<()> 
         Err(e) => return Err(e),
     };
     if let Ok(former) = fs::metadata(&path) {
+        copy_owner(&former, &file);
         // Best effort: some file systems have no permissions.
         let _ = file.set_permissions(former.permissions());
     }
@@ -48,6 +49,27 @@ pub(super) fn replace(path: &Path, bytes: &[u8], unique: u64) -> io::Result<()> 
     }
     match result {
         Err(e) if e.kind() == io::ErrorKind::ResourceBusy => in_place(),
+        // Best effort, because a directory may be writable without being readable.
+        result => result.inspect(|()| _ = std::path::absolute(&path).map(|p| sync_directory(&p))),
+    }
+}
+
+/// Keeps a run as root from taking over a service's file. Best effort, because it needs privileges.
+#[cfg_attr(not(unix), allow(unused_variables))]
+pub(crate) fn copy_owner(former: &fs::Metadata, file: &File) {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::{MetadataExt, fchown};
+        let _ = fchown(file, Some(former.uid()), Some(former.gid()));
+    }
+}
+
+/// Makes a rename to the absolute `path` survive a power failure, if the file system supports that.
+pub(crate) fn sync_directory(path: &Path) -> io::Result<()> {
+    let Some(directory) = path.parent().filter(|_| cfg!(unix)) else { return Ok(()) };
+    let unsupported = [io::ErrorKind::InvalidInput, io::ErrorKind::Unsupported];
+    match File::open(directory).and_then(|directory| directory.sync_all()) {
+        Err(error) if unsupported.contains(&error.kind()) => Ok(()),
         result => result,
     }
 }
@@ -66,4 +88,24 @@ pub(crate) fn behind_links(path: &Path) -> PathBuf {
         path.push(target);
     }
     path
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::os::unix::fs::{MetadataExt, chown};
+
+    use super::*;
+
+    #[test]
+    fn replace_keeps_the_owner() {
+        let path = std::env::temp_dir().join(format!("gossip-owner-{}", std::process::id()));
+        fs::write(&path, "old").unwrap();
+        // Only root can give the file away, and only root could take it over.
+        let _ = chown(&path, Some(1234), Some(5678));
+        let owner = || fs::metadata(&path).map(|file| (file.uid(), file.gid())).unwrap();
+        let before = owner();
+        replace(&path, b"new", std::process::id().into()).unwrap();
+        assert_eq!((owner(), fs::read(&path).unwrap()), (before, b"new".into()));
+        fs::remove_file(path).unwrap();
+    }
 }

@@ -6,15 +6,13 @@ use std::time::Duration;
 
 use resolv_conf::ScopedIp;
 use simple_dns::rdata::{RData, SRV};
-use simple_dns::{Name, Packet, PacketFlag, RCODE};
+use simple_dns::{Name, Packet, PacketFlag, RCODE, header_buffer};
 
-use crate::config::address::{Host, HostPort};
-use crate::config::ports::Ports;
-use crate::error::shown;
+use crate::config::address::Host;
 use crate::runtime::host::blocking::Outcome;
 use crate::runtime::net::resolve::address_of;
 use crate::runtime::net::seeds::dns::{Query, is_same};
-use crate::runtime::net::seeds::list::{List, Listed};
+use crate::runtime::net::seeds::list::List;
 
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 const DNS_PORT: u16 = 53;
@@ -34,11 +32,21 @@ struct Resolver {
     config: resolv_conf::Config,
 }
 
+/// Why it is unknown whether a name has records.
+struct Failure {
+    why: String,
+    /// Whether all servers have answered SERVFAIL.
+    is_server_failure: bool,
+}
+
+impl From<String> for Failure {
+    fn from(why: String) -> Failure {
+        Failure { why, is_server_failure: false }
+    }
+}
+
 /// The targets of the SRV records of `name`. The error is a clause.
 pub(super) fn look_up(name: &str) -> Outcome<List> {
-    if cfg!(windows) {
-        return Err("SRV records are not supported on Windows; use dns+ or file+".into());
-    }
     let text = match std::fs::read(RESOLV_CONF) {
         Ok(text) => text,
         // Then the name server is on this host.
@@ -77,25 +85,35 @@ impl Resolver {
         names
     }
 
-    /// The targets of the first full name that has records. A failure does not end the search,
-    /// because the server of one domain may be down while that of the next works.
+    /// The targets of the first full name that has records.
+    ///
+    /// As in glibc, a search domain that fails with anything but SERVFAIL ends the search list, and
+    /// only the bare name is still tried. Otherwise, with `search staging.corp corp`, one timeout
+    /// would make a staging node join production.
     fn search(&mut self, name: &str) -> Outcome<List> {
         Name::new(name).map_err(|_| "a label in the name is longer than 63 bytes")?;
-        let mut failure = None;
+        let (mut failure, mut skips_domains) = (None, false);
         for full in self.full_names(name) {
+            let has_domain = full.len() > name.len();
+            if has_domain && skips_domains {
+                continue;
+            }
             // With a domain, the name may be too long to exist.
             let Ok(full) = Name::new(&full) else { continue };
             match self.targets(full.into_owned()) {
                 Ok(Some(list)) => return Ok(list),
                 Ok(None) => {}
-                Err(why) => failure = failure.or(Some(why)),
+                Err(Failure { why, is_server_failure }) => {
+                    skips_domains |= has_domain && !is_server_failure;
+                    failure.get_or_insert(why);
+                }
             }
         }
         Err(failure.unwrap_or_else(|| "the name has no SRV records".into()))
     }
 
     /// The targets of a full name; `None` if it has no records.
-    fn targets(&mut self, mut name: Name<'static>) -> Outcome<Option<List>> {
+    fn targets(&mut self, mut name: Name<'static>) -> Result<Option<List>, Failure> {
         let mut aliases = 0;
         loop {
             let answer = self.answer(&name)?;
@@ -104,7 +122,7 @@ impl Resolver {
             while let Some(next) = alias(&packet, &name) {
                 (name, aliases) = (next, aliases + 1);
                 if aliases > ALIASES_MAX {
-                    return Err("its aliases (CNAME) lead to no records".into());
+                    return Err("its aliases (CNAME) lead to no records".to_owned().into());
                 }
             }
             let of_name = packet.answers.iter().filter(|record| is_same(&record.name, &name));
@@ -122,15 +140,18 @@ impl Resolver {
     }
 
     /// The answer of the first server that knows whether the name has records.
-    fn answer(&mut self, name: &Name<'_>) -> Outcome<Vec<u8>> {
+    fn answer(&mut self, name: &Name<'_>) -> Result<Vec<u8>, Failure> {
         let timeout = Duration::from_secs(self.config.timeout.clamp(1, TIMEOUT_MAX).into());
         let attempts = self.config.attempts.clamp(1, ATTEMPTS_MAX);
-        let mut failures = Vec::new();
-        for _ in 0..attempts {
+        let (mut failures, mut is_server_failure) = (Vec::new(), true);
+        for attempt in 0..attempts {
             failures.clear();
             for (i, &server) in self.servers.iter().enumerate() {
-                let query = Query::new(name).map_err(|e| e.to_string())?;
+                // Some firewalls drop EDNS queries or fragmented responses, so retries omit EDNS.
+                let query = Query::new(name, attempt == 0).map_err(|e| e.to_string())?;
                 let answer = query.send(server, timeout, self.config.use_vc);
+                let code = answer.as_ref().ok().and_then(|bytes| header_buffer::rcode(bytes).ok());
+                is_server_failure &= code == Some(RCODE::ServerFailure);
                 match answer.and_then(conclusive) {
                     Ok(answer) => {
                         self.servers[..=i].rotate_right(1);
@@ -143,15 +164,21 @@ impl Resolver {
         if failures.is_empty() {
             return Err(format!(
                 "no name server in {RESOLV_CONF} is reachable through an interface of this host"
-            ));
+            )
+            .into());
         }
-        Err(format!("for {name}, {}", failures.join(", ")))
+        Err(Failure { why: format!("for {name}, {}", failures.join(", ")), is_server_failure })
     }
 }
 
 /// Fails if an answer does not show whether the name has records.
 fn conclusive(answer: Vec<u8>) -> io::Result<Vec<u8>> {
-    match Packet::parse(&answer).map_err(io::Error::other)?.rcode() {
+    let packet = Packet::parse(&answer).map_err(io::Error::other)?;
+    let is_referral = packet.answers.is_empty()
+        && !packet.has_flags(PacketFlag::AUTHORITATIVE_ANSWER)
+        && !packet.has_flags(PacketFlag::RECURSION_AVAILABLE);
+    match packet.rcode() {
+        RCODE::NoError if is_referral => Err(io::Error::other("it does not offer recursion")),
         RCODE::NoError | RCODE::NameError => Ok(answer),
         code => Err(io::Error::other(format!("it returned {code:?}"))),
     }
@@ -172,19 +199,6 @@ fn list(packet: &Packet<'_>, records: Vec<&SRV<'_>>) -> List {
         list.faults.add("some records do not fit in a datagram, and TCP to port 53 failed".into());
     }
     for record in records {
-        let target = record.target.to_string();
-        let host = match HostPort::parse(&target).map(|parsed| parsed.host) {
-            // With the last dot no search domain is tried.
-            Ok(Host::Name(name)) => Host::Name(name + "."),
-            Ok(host @ Host::Ip(_)) => host,
-            _ => {
-                list.faults.add(format!(
-                    "the target {} is not a valid host",
-                    shown(&format!("{target}."))
-                ));
-                continue;
-            }
-        };
         let of_target =
             packet.additional_records.iter().filter(|r| is_same(&r.name, &record.target));
         let ips = of_target.filter_map(|record| match &record.rdata {
@@ -192,9 +206,7 @@ fn list(packet: &Packet<'_>, records: Vec<&SRV<'_>>) -> List {
             RData::AAAA(a) => Some(IpAddr::V6(a.address.into())),
             _ => None,
         });
-        // A service of Kubernetes that names no port has records with port 0.
-        let ports = (record.port > 0).then_some(Ports::one(record.port));
-        list.hosts.push(Listed { host: HostPort { host, ports }, ips: ips.collect() });
+        list.add_srv_target(&record.target.to_string(), record.port, ips.collect());
     }
     list
 }

@@ -7,6 +7,8 @@ use simple_dns::rdata::CNAME;
 use simple_dns::{CLASS, PacketFlag, ResourceRecord};
 
 use super::*;
+use crate::config::address::HostPort;
+use crate::runtime::net::seeds::list::Listed;
 
 fn name(text: &str) -> Name<'static> {
     Name::new(text).unwrap().into_owned()
@@ -138,4 +140,56 @@ fn silent_server_is_passed_and_comes_last_then() {
     (resolver.config.timeout, resolver.config.attempts) = (1, ATTEMPTS_MAX);
     assert!(resolver.search("few.shop.test").is_ok());
     assert_eq!(resolver.servers, [servers[1], servers[0]]);
+}
+
+/// Starts a UDP server. `edit` gets each usual reply and whether the query had EDNS, and returns
+/// whether to send the reply.
+fn scripted(edit: fn(&mut Packet<'_>, bool) -> bool) -> SocketAddr {
+    let udp = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let address = udp.local_addr().unwrap();
+    std::thread::spawn(move || {
+        let mut query = [0; 512];
+        while let Ok((size, from)) = udp.recv_from(&mut query) {
+            let mut packet = reply(&query[..size]);
+            if edit(&mut packet, Packet::parse(&query[..size]).unwrap().opt().is_some()) {
+                udp.send_to(&packet.build_bytes_vec_compressed().unwrap(), from).unwrap();
+            }
+        }
+    });
+    address
+}
+
+#[test]
+fn edns_is_used_unless_the_server_rejects_it() {
+    let modern = scripted(|packet, has_edns| {
+        packet.answers.truncate(if has_edns { 40 } else { 3 });
+        true
+    });
+    let old = scripted(|packet, has_edns| {
+        packet.answers.truncate(5);
+        *packet.rcode_mut() = if has_edns { RCODE::FormatError } else { RCODE::NoError };
+        true
+    });
+    for (server, count) in [(modern, 40), (old, 5)] {
+        let mut resolver = resolver(&[server]);
+        resolver.config.attempts = 1;
+        assert_eq!(resolver.search("many.test.").unwrap().hosts.len(), count);
+    }
+}
+
+#[test]
+fn timeout_does_not_fall_through_to_the_next_search_domain() {
+    let server = scripted(|packet, _| packet.questions[0].qname != name("few.broken.test"));
+    let mut resolver = resolver(&[server]);
+    (resolver.config.timeout, resolver.config.attempts) = (1, 1);
+    assert!(resolver.search("few").unwrap_err().contains("no answer"));
+}
+
+#[test]
+fn server_without_recursion_is_skipped() {
+    let referring = scripted(|packet, _| {
+        packet.answers.clear();
+        true
+    });
+    assert!(resolver(&[referring, server(true)]).search("few.shop.test.").is_ok());
 }
