@@ -369,6 +369,25 @@ gossip_status gossip_config_free(gossip_config config);
 gossip_status gossip_key_new(gossip_bytes **out);
 
 
+/* ---- configuration from an application's TOML, YAML, JSON or .env file ---- */
+
+// Loads a section of a TOML, YAML or JSON file, or the CLUSTER_GOSSIP_ variables of a .env file,
+// into the configuration. ${NAME} in a string is an environment variable, and durations need a
+// unit. A failure changes nothing.
+//
+// section is a dotted path such as "tool.gossip"; NULL or "" selects the top level. format is
+// "toml", "yaml", "json" or "dotenv"; with NULL or "", the file name selects it.
+//
+// As gossip_config_read_file. GOSSIP_ERR_BAD_SETTING if the format is unknown or the section is
+// missing.
+gossip_status gossip_config_load(gossip_config config,
+                                 const char *path,
+                                 const char *section,
+                                 const char *format,
+                                 char *errbuf,
+                                 size_t errbuf_len);
+
+
 /* ---- node: open, look, leave, close ---- */
 
 // The node is open and has not reached another member yet.

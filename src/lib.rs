@@ -127,6 +127,7 @@ mod wire;
 #[doc(hidden)]
 pub mod wire;
 
+pub use config::document::ConfigFormat;
 pub use config::reload::Reloaded;
 pub use config::{Config, Profile, RosterRule};
 pub use engine::Accusation;

@@ -24,6 +24,8 @@ package clustergossip
 // #cgo nocallback shim_config_free
 // #cgo noescape shim_key_new
 // #cgo nocallback shim_key_new
+// #cgo noescape shim_config_load
+// #cgo nocallback shim_config_load
 // #cgo noescape shim_open
 // #cgo nocallback shim_open
 // #cgo noescape shim_open_text
@@ -316,6 +318,14 @@ func gossip_config_free(config configID) error {
 func gossip_key_new() ([]byte, error) {
 	result := C.shim_key_new()
 	return takeBytes(&result)
+}
+
+// Loads a section of a TOML, YAML or JSON file, or the CLUSTER_GOSSIP_ variables of a .env file,
+// into the configuration.
+func gossip_config_load(config configID, path string, section string, format string) error {
+	result := C.shim_config_load(config.c(), chars(path), C.size_t(len(path)), chars(section),
+		C.size_t(len(section)), chars(format), C.size_t(len(format)))
+	return failure(&result)
 }
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.

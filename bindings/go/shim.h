@@ -122,6 +122,28 @@ static inline shim_result shim_key_new(void)
     return result;
 }
 
+static inline shim_result shim_config_load(gossip_config config, const char *path, size_t path_len,
+    const char *section, size_t section_len, const char *format, size_t format_len)
+{
+    shim_result result = {0};
+    shim_text path_copy;
+    shim_text_init(&path_copy, path, path_len, "the path", &result);
+    shim_text section_copy;
+    shim_text_init(&section_copy, section, section_len, "the section", &result);
+    shim_text format_copy;
+    shim_text_init(&format_copy, format, format_len, "the format", &result);
+    char errbuf[GOSSIP_ERRBUF];
+    errbuf[0] = 0;
+    if (result.status == GOSSIP_OK)
+        result.status = gossip_config_load(config, path_copy.text, section_copy.text,
+            format_copy.text, errbuf, sizeof errbuf);
+    shim_text_free(&path_copy);
+    shim_text_free(&section_copy);
+    shim_text_free(&format_copy);
+    shim_keep_message(&result, errbuf);
+    return result;
+}
+
 static inline shim_result shim_open(gossip_config config, gossip_node *out)
 {
     shim_result result = {0};

@@ -7,6 +7,7 @@
 
 pub mod address;
 mod declare;
+pub(crate) mod document;
 mod dump;
 mod form;
 mod list;

@@ -11,7 +11,7 @@ use crate::config::ports::Ports;
 use crate::config::seed::SeedSource;
 use crate::error::shown;
 use crate::model::{NAME_MAX, TAGS_MAX, Tags};
-use crate::seal::key::{KeyRing, has_key};
+use crate::seal::key::KeyRing;
 
 /// A parsed value. The error is the end of a sentence that begins with the setting's name and the
 /// value.
@@ -70,9 +70,29 @@ pub(super) fn duration(text: &str) -> Option<Duration> {
     scaled(text, &units).map(Duration::from_millis).or_else(|| {
         // In lower case, because `M` would be a month.
         let text = text.to_ascii_lowercase().replace("milliseconds", "ms");
-        let time = humantime::parse_duration(&text).ok().filter(|_| !has_split_number(&text))?;
+        let time = sum_of_terms(&text).filter(|_| !has_split_number(&text))?;
         time.subsec_nanos().is_multiple_of(1_000_000).then_some(time)
     })
+}
+
+/// Parses `1m30s` one term at a time, because `humantime` can panic when its own sum overflows.
+fn sum_of_terms(mut text: &str) -> Option<Duration> {
+    let mut sum = Duration::ZERO;
+    loop {
+        let unit = text.find(char::is_alphabetic)?;
+        let rest = text[unit..].trim_start_matches(|c: char| !c.is_ascii_digit());
+        sum = sum.checked_add(humantime::parse_duration(&text[..text.len() - rest.len()]).ok()?)?;
+        if rest.is_empty() {
+            return Some(sum);
+        }
+        text = rest;
+    }
+}
+
+/// The trimmed text, if it is a number other than zero without a unit.
+pub(super) fn unitless(text: &str) -> Option<&str> {
+    let text = text.trim();
+    scaled(text, &[("", 1000)]).is_some_and(|number| number > 0).then_some(text)
 }
 
 /// The shortest text that [`duration`] reads as `d`.
@@ -86,12 +106,14 @@ pub(super) fn show_duration(d: Duration) -> String {
     format!("{ms}ms")
 }
 
-/// Reads a size, rounded to bytes: "1400", "64KiB", "1.2GiB", "512Mi", "10MB", "1G".
+/// Reads a size, rounded to bytes: "1400", "64KiB", "1.2GiB", "512Mi", "10MB", "1G", "129e6".
 pub(super) fn size(text: &str) -> Option<u64> {
     let number = text.trim_end_matches(['b', 'B', ' ']);
     // "1.400" may mean 1400, so it must not be rounded to 1.
     if number.ends_with(|c: char| c.is_ascii_digit() || c == '.') {
-        return scaled(&number.replace('_', ""), &[("", 1)]);
+        let (digits, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
+        let factor = 10u64.checked_pow(exponent.parse().ok()?)?;
+        return scaled(&digits.replace('_', ""), &[("", factor)]);
     }
     parse_size::parse_size(text).ok().filter(|_| !has_split_number(text))
 }
@@ -144,18 +166,10 @@ pub(super) fn roster_key(text: &str) -> Parsed<String> {
     name(text, crate::model::keys::KEY_MAX)
 }
 
-/// Checks the path of the file with the keys.
-pub(super) fn keys_file(text: &str) -> Parsed<String> {
+/// Checks a file path. Only a whole key is rejected, because many paths are valid base64 too.
+pub(super) fn path(text: &str) -> Parsed<String> {
     if keys(text).is_ok_and(|keys| !keys.is_empty()) {
         return Err("is an encryption key, not a file path; use the keys setting".into());
-    }
-    name(text, PATH_MAX)
-}
-
-/// Checks a path that warnings may show.
-pub(super) fn path(text: &str) -> Parsed<String> {
-    if has_key(text) {
-        return Err("contains an encryption key".into());
     }
     name(text, PATH_MAX)
 }
@@ -371,6 +385,8 @@ mod tests {
             "1m30",
             "1,5s",
             "1e3",
+            "18446744073709551615s 1000ms",
+            "18446744073709551615.5s 0.5s",
             "99999999999999999999h",
         ] {
             assert_eq!(duration(text), None, "{text}");
@@ -406,6 +422,9 @@ mod tests {
             ("1.25KiB", 1280),
             ("1.2GiB", 1_288_490_189),
             ("512Mi", 512 << 20),
+            ("1e9", 1_000_000_000),
+            ("129e6", 129_000_000),
+            ("1.5E+3", 1500),
             ("1G", 1_000_000_000),
         ] {
             assert_eq!(size(text), Some(bytes), "{text}");

@@ -68,7 +68,7 @@ settings! {
         /// Lines that start with # are ignored. The node rereads the file every 2 s. A change that
         /// would disconnect another member is postponed until that member has the new keys too,
         /// unless seal_force is on.
-        48 keys_file: String = "", Text(parse::keys_file) in "path of a file", Fixed;
+        48 keys_file: String = "", Text(parse::path) in "path of a file", Fixed;
 
         /// Encryption mode. With require, all packets are encrypted and authenticated, and
         /// plaintext packets are dropped. With accept, the node encrypts traffic to members that

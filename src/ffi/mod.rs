@@ -22,6 +22,7 @@
 pub mod bytes;
 pub mod cluster;
 pub mod config;
+pub mod config_load;
 pub mod entries;
 pub mod events;
 pub mod journal;

@@ -29,6 +29,7 @@
     X(gossip_config_get) \
     X(gossip_config_free) \
     X(gossip_key_new) \
+    X(gossip_config_load) \
     X(gossip_open) \
     X(gossip_open_text) \
     X(gossip_reconfigure) \

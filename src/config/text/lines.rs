@@ -9,12 +9,20 @@ use crate::config::table::{Setting, Type};
 use crate::error::{Error, Result};
 use crate::seal::key::Key;
 
+/// The remedy for a text in another format.
+pub(super) const LOAD_HINT: &str =
+    "use load (--load in the CLI) for TOML, YAML, JSON or .env files";
+
 /// A setting in a text.
-pub(super) struct Line {
+pub(super) struct Line<'a> {
     /// Number of its first line, from 1.
     pub number: usize,
     /// Number of the line that begins its section; 0 before the first one.
     pub section: usize,
+    /// Name of the enclosing section, for warnings; empty at the top level.
+    pub heading: &'a str,
+    /// Whether it is written as `name: value`.
+    pub has_colon: bool,
     pub row: &'static Setting,
     /// The value with its quotes, without comments.
     pub value: Zeroizing<String>,
@@ -62,17 +70,29 @@ fn heading(line: &str) -> Option<&str> {
 }
 
 /// The settings of a text. An error comes with the number of its line.
-pub(super) fn read(text: &str) -> std::result::Result<Vec<Line>, (usize, Error)> {
+pub(super) fn read(text: &str) -> std::result::Result<Vec<Line<'_>>, (usize, Error)> {
     let all: Vec<Content> = contents(text).collect();
     let (mut lines, mut section, mut rest) = (Vec::new(), (0, ""), all.as_slice());
+    // Unlike a `[section]`, a YAML section has only the lines that are indented further.
+    let mut indent_min = 0;
     while let Some((first, others)) = rest.split_first() {
         rest = others;
         match read_one(*first, &mut rest).map_err(|error| (first.number, error))? {
-            Found::Section(name) => section = (first.number, name),
+            Found::Section(name) => {
+                section = (first.number, name);
+                indent_min = if heading(first.text).is_some() { 0 } else { first.indent + 1 };
+            }
             Found::Nothing => {}
             Found::Value(row, value) => {
                 check_section(section.1, row).map_err(|error| (first.number, error))?;
-                lines.push(Line { number: first.number, section: section.0, row, value });
+                let heading = match heading(first.text) {
+                    Some(table) if table.contains('.') => table,
+                    _ if first.indent < indent_min => "",
+                    _ => section.1,
+                };
+                let has_colon = split(first.text).is_some_and(|parts| parts.1 == ':');
+                let (number, section) = (first.number, section.0);
+                lines.push(Line { number, section, heading, has_colon, row, value });
             }
         }
     }
@@ -112,7 +132,9 @@ fn read_one<'a>(first: Content<'a>, rest: &mut &[Content]) -> Result<Found<'a>> 
         });
     }
     if first.text.starts_with('{') {
-        return Err(bad("settings cannot be JSON; write one name = value per line"));
+        return Err(bad(format!(
+            "settings cannot be JSON; write one name = value per line, or {LOAD_HINT}"
+        )));
     }
     let Some((name, separator, value)) = split(first.text) else {
         return Err(bad(format!("{} is not of the form name=value", shown_name(first.text))));

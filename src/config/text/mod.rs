@@ -6,9 +6,11 @@
 
 mod keys;
 mod lines;
-mod names;
+mod lint;
+mod literal;
+pub(super) mod names;
 mod tags;
-mod value;
+pub(super) mod value;
 
 use std::collections::BTreeMap;
 
@@ -68,6 +70,35 @@ impl Config {
 
     /// Reads a text. That of a file comes with the file's name, and may refer to variables.
     pub(crate) fn read_lines(&mut self, text: &str, file: Option<(&str, Variables)>) -> Result<()> {
+        let Err(error) = self.read_strictly(text, file) else { return Ok(()) };
+        let Some(config) = self.with_literal(text, file.map(|file| file.1)) else {
+            return Err(error);
+        };
+        *self = config;
+        self.warnings.push(format!(
+            "{}. Until this is fixed, the values on all lines are taken literally, including \
+             quotes, comments and variables",
+            error.message()
+        ));
+        Ok(())
+    }
+
+    /// These settings with those of a text in the [`literal`] syntax, if it is valid as such.
+    fn with_literal(&self, text: &str, variables: Option<Variables>) -> Option<Config> {
+        let mut config = self.clone();
+        for (row, value) in literal::read(text)? {
+            if self.skipped.contains(&row.name()) {
+                continue;
+            }
+            if literal::has_missing_variable(value, variables) {
+                return None;
+            }
+            config.set(row.name(), value).ok()?;
+        }
+        Some(config)
+    }
+
+    fn read_strictly(&mut self, text: &str, file: Option<(&str, Variables)>) -> Result<()> {
         let place = |line: usize| match file {
             Some((name, _)) => format!("{name}: line {line}"),
             None => format!("line {line}"),
@@ -79,9 +110,12 @@ impl Config {
             // A template or a download that has failed leaves such a file.
             config.warnings.push(format!("{name} has no settings"));
         }
+        let has_our_section = lines.iter().any(lint::is_in_our_section);
         for line in lines.iter().filter(|line| !self.skipped.contains(&line.row.name())) {
             let warnings = config.read_line(line, &mut earlier, file.map(|file| file.1));
-            let warnings = warnings.map_err(|error| error.within(place(line.number)))?;
+            let mut warnings = warnings.map_err(|error| error.within(place(line.number)))?;
+            warnings.extend(lint::foreign_section(line, has_our_section));
+            warnings.extend(lint::foreign_syntax(line));
             config.note(&place(line.number), warnings);
         }
         *self = config;
@@ -98,6 +132,8 @@ impl Config {
         let name = line.row.name();
         let mut warnings = Vec::new();
         let mut value = value::read(line.row, &line.value, variables, &mut warnings)?;
+        let is_handwritten = variables.is_some() || line.has_colon;
+        warnings.extend(lint::missing_unit(line.row, &value, is_handwritten));
         let first = earlier.get(name).filter(|first| first.value != value);
         if let Some(first) = first.filter(|first| first.section != line.section) {
             return Err(bad(format!(
@@ -149,6 +185,7 @@ impl Config {
             let mut warnings = Vec::new();
             lines::of_variable(row, text)
                 .and_then(|text| value::read(row, &text, Some(variables), &mut warnings))
+                .inspect(|value| warnings.extend(lint::missing_unit(row, value, false)))
                 .and_then(|value| config.set(row.name(), &value))
                 .map_err(|error| error.within(name))?;
             config.note(name, warnings);

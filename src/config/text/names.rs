@@ -10,18 +10,18 @@ pub(crate) const PREFIX: &str = "CLUSTER_GOSSIP_";
 /// Names with the prefix that tell bindings and builds where the library, the command or cargo is.
 const NO_SETTINGS: [&str; 5] = ["LIBRARY", "COMMAND", "CARGO", "WHEEL_PLATFORM", "SBOM"];
 
-pub(super) fn bad(why: impl Into<String>) -> Error {
+pub(crate) fn bad(why: impl Into<String>) -> Error {
     Error::new(Status::BadSetting, why)
 }
 
 /// The name without [`PREFIX`], in any case.
-pub(super) fn without_prefix(name: &str) -> Option<&str> {
+pub(crate) fn without_prefix(name: &str) -> Option<&str> {
     let (begin, rest) = name.split_at_checked(PREFIX.len())?;
     begin.eq_ignore_ascii_case(PREFIX).then_some(rest)
 }
 
 /// The setting that a name stands for: `log_level`, `log-level`, `logLevel` or its variable.
-pub(super) fn setting(name: &str) -> Option<&'static Setting> {
+pub(crate) fn setting(name: &str) -> Option<&'static Setting> {
     fn letters(name: &str) -> impl Iterator<Item = u8> {
         name.bytes().filter(|b| !b"_-".contains(b)).map(|b| b.to_ascii_lowercase())
     }
@@ -30,7 +30,7 @@ pub(super) fn setting(name: &str) -> Option<&'static Setting> {
 }
 
 /// The setting of a name in a text or of a variable; `None` for a variable with another purpose.
-pub(super) fn named(name: &str) -> Result<Option<&'static Setting>> {
+pub(crate) fn named(name: &str) -> Result<Option<&'static Setting>> {
     match (setting(name), without_prefix(name)) {
         (Some(row), _) => Ok(Some(row)),
         (None, Some(rest)) if NO_SETTINGS.contains(&rest) => Ok(None),
@@ -51,7 +51,7 @@ pub(super) fn check_tag(name: &str) -> std::result::Result<(), String> {
 }
 
 /// Whether Kubernetes makes such a variable for a Service whose name begins with `cluster-gossip`.
-pub(super) fn is_service_link(name: &str, value: &str) -> bool {
+pub(crate) fn is_service_link(name: &str, value: &str) -> bool {
     let numbered = |rest: &str| rest.starts_with(|c: char| c.is_ascii_digit());
     name.ends_with("_SERVICE_HOST")
         || name.contains("_SERVICE_PORT")

@@ -157,7 +157,7 @@ fn ambiguous_lines_are_refused_with_their_cause() {
         ("tags=a=b,\n  id=7", "could be a tag or the setting"),
         ("tags=a=b \\\nseal=require", "could be a tag or the setting"),
         ("tags=a=b seal=require", "could be a tag or the setting"),
-        (&format!("tags=a=b,k={KEY}"), "an encryption key"),
+        (&format!("tags=a=b,keys={KEY}"), "an encryption key"),
         ("cluster=\"shop", "unmatched quote"),
         ("cluster=shop\"", "unmatched quote"),
         ("cluster=\"shop\" x", "unmatched quote"),
@@ -172,7 +172,7 @@ fn ambiguous_lines_are_refused_with_their_cause() {
         ("{\"cluster\": \"shop\"}", "cannot be JSON"),
         ("CLUSTER_GOSSIP_SEED=a:1", "did you mean seeds"),
     ] {
-        let error = file(&format!("# one\r{text}")).expect_err(text);
+        let error = file(&format!("; one\r{text}")).expect_err(text);
         assert!(error.message().starts_with("f: line 2: "), "{error}");
         assert!(error.message().contains(cause), "{text}: {error}");
     }
@@ -281,4 +281,76 @@ fn no_error_shows_a_key() {
         }
     }
     assert!(errors > 1000, "{errors}");
+}
+
+/// The text must give this value, and one warning that contains `cause`.
+#[track_caller]
+fn warns(text: &str, name: &str, value: &str, cause: &str) {
+    let config = file(text).unwrap_or_else(|e| panic!("{text:?}: {e}"));
+    assert_eq!(config.get(name).unwrap(), value, "{text:?}");
+    assert!(matches!(config.warnings(), [one] if one.contains(cause)), "{:?}", config.warnings());
+}
+
+#[test]
+fn texts_of_the_first_releases_keep_their_values_with_a_warning() {
+    for line in [
+        "name=US$NONE",
+        "name=%PATH%",
+        "name='til 5",
+        "name==a",
+        "name=a;",
+        "name=a id=7",
+        "id=web-$host",
+        "id=%H",
+        "id=#7",
+        "cluster=shop# live",
+        "tags=a=$(b)",
+        "tags=a=b ; c",
+    ] {
+        let (name, value) = line.split_once('=').unwrap();
+        warns(line, name, value, "taken literally");
+        assert_eq!(Config::from_text(line).unwrap().get(name).unwrap(), value);
+    }
+    warns("cluster=\"shop\"\nname='til", "cluster", "\"shop\"", "f: line 2: name");
+    let with_keys = format!("name=a keys={KEY}");
+    for text in ["name='til\nid=${NONE}", "id: %H", "state_file=$(a)", "seeds=a:1 ; b", &with_keys]
+    {
+        file(text).expect_err(text);
+    }
+}
+
+#[test]
+fn tags_keep_urls_and_namespaces_whole() {
+    for tags in ["db=jdbc:sqlserver://h:1;user=a;id=b;", "db=jdbc:h2:mem:a;MODE=b,role=web"] {
+        warns(&format!("tags={tags}"), "tags", tags, "inside a URL");
+    }
+    warns("tags=a=http://h; b=c", "tags", "a=http://h,b=c", "starts another tag");
+    means("tags", "app:role=web", &["tags=app:role=web", "[tags]\napp:role = web"]);
+    means("tags", "a=YQ==,b=http://h/c=d,e=f=g", &["tags=a:YQ==,b:http://h/c=d,e: f=g"]);
+}
+
+#[test]
+fn values_that_resemble_a_key_are_accepted() {
+    let path = "/Users/alice/Library/Caches/shop/gossiplogs";
+    assert!(crate::seal::key::has_key(path));
+    for name in ["state_file", "shared_file", "keys_file"] {
+        assert_eq!(file(&format!("{name}={path}")).unwrap().get(name).unwrap(), path);
+    }
+    warns(&format!("tags: sha256={KEY}"), "tags", &format!("sha256={KEY}"), "base64");
+}
+
+#[test]
+fn misread_toml_and_yaml_keep_their_values_with_a_warning() {
+    warns("bootstrap_timeout: 30", "bootstrap_timeout", "30ms", "read as milliseconds");
+    warns("[app]\nid = \"api\"\n[gossip]\nname = \"a\"", "id", "api", "line 2: id applies");
+    warns("gossip:\n  id: a\nname: api", "name", "api", "line 3: name applies");
+    warns("[server]\nbind = \":80\"", "bind", ":80", "not in a gossip section");
+    warns("cluster: &name shop", "cluster", "&name shop", "YAML anchor");
+    warns("tags:\n  role: *role", "tags", "role=*role", "YAML anchor");
+    warns(r#"zone: "Z\xFCrich""#, "zone", r"Z\xFCrich", "escape sequence");
+    means("bootstrap_timeout", "0", &["bootstrap_timeout: 0"]);
+    assert_eq!(
+        Config::from_text("leave_timeout=5\nprobe_timeout=400").unwrap().warnings().len(),
+        1
+    );
 }

@@ -50,8 +50,7 @@ fn unwrapped(
     if let Some(c) = value.chars().find(|c| INVISIBLE.contains(c)) {
         return Err(format!("contains the invisible character U+{:04X}; remove it", u32::from(c)));
     }
-    let is_identity = ["cluster", "cluster_alias", "id"].contains(&row.name());
-    if is_identity && quoted(text).is_none() && may_have_comment(text) {
+    if is_identity(row) && quoted(text).is_none() && may_have_comment(text) {
         return Err(
             "may contain a comment; start a comment with a # between spaces, or put the value in \
              quotes"
@@ -63,7 +62,7 @@ fn unwrapped(
     while !rest.is_empty() {
         let (open, literal) = if is_list { up_to_literal(rest) } else { (rest, "") };
         rest = &rest[open.len() + literal.len()..];
-        if is_template(open) || is_identity && has_loose_placeholder(open) {
+        if has_placeholder(row, open) {
             let why = "contains a placeholder that was not expanded; write ${NAME} for a variable, \
                        or put the value in single quotes to keep it literally";
             // Routes and rules in tags have such forms.
@@ -76,6 +75,15 @@ fn unwrapped(
         whole.push_str(literal);
     }
     Ok(whole)
+}
+
+fn is_identity(row: &Setting) -> bool {
+    ["cluster", "cluster_alias", "id"].contains(&row.name())
+}
+
+/// Whether a shell or template engine should probably have replaced a part of the text.
+pub(crate) fn has_placeholder(row: &Setting, text: &str) -> bool {
+    is_template(text) || is_identity(row) && has_loose_placeholder(text)
 }
 
 /// The part of a list before its first item or value in single quotes, and that with its quotes.
@@ -159,7 +167,7 @@ fn name_length(text: &str) -> usize {
 }
 
 /// Replaces `${NAME}`, `${NAME:-default}` and `$NAME`.
-fn filled(mut text: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
+pub(crate) fn filled(mut text: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
     let mut value = Zeroizing::new(String::with_capacity(text.len()));
     while let Some((before, rest)) = text.split_once('$') {
         value.push_str(before);
@@ -185,7 +193,8 @@ fn filled(mut text: &str, variables: Option<Variables>) -> Parsed<Zeroizing<Stri
     Ok(value)
 }
 
-fn variable(reference: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
+/// The value of `NAME` or `NAME:-default`.
+pub(crate) fn variable(reference: &str, variables: Option<Variables>) -> Parsed<Zeroizing<String>> {
     let (name, default) = match reference.split_once(":-") {
         Some((name, default)) => (name, Some(default)),
         None => (reference, None),

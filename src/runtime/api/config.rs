@@ -5,6 +5,7 @@ use std::path::Path;
 use zeroize::Zeroizing;
 
 use crate::config::Config;
+use crate::config::document::{ConfigFormat, Document};
 use crate::config::text::PREFIX;
 use crate::error::{Error, Result, Status, shown};
 use crate::runtime::host::name::host_name;
@@ -53,11 +54,46 @@ impl Config {
     /// cannot be read.
     pub fn read_file(&mut self, path: impl AsRef<Path>) -> Result<()> {
         let name = shown_path(path.as_ref());
-        let text = text_file::read(path.as_ref()).map_err(|e| {
-            let text = format!("cannot read the settings file {name}: {e}");
-            Error::new(Status::BadSetting, text).caused_by(e)
+        self.read_lines(&read_text(path.as_ref())?, Some((&name, &variable)))
+    }
+
+    /// Loads a section of an application's TOML, YAML or JSON file, or the `CLUSTER_GOSSIP_*`
+    /// variables of its `.env` file. The file name selects the format.
+    ///
+    /// `section` is a dotted path, or empty for the top level. `${NAME}` in a string is an
+    /// environment variable, and durations need a unit. A failure changes nothing.
+    ///
+    /// ```no_run
+    /// let mut config = cluster_gossip::Config::new();
+    /// config.load("app.yaml", "services.gossip")?;
+    /// # Ok::<(), cluster_gossip::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// As [`Config::read_file`]. `BadSetting` if the format is unknown or the section is missing.
+    pub fn load(&mut self, path: impl AsRef<Path>, section: &str) -> Result<()> {
+        let format = ConfigFormat::of_path(path.as_ref()).ok_or_else(|| {
+            let text = format!(
+                "cannot tell the format of {} from its name; specify toml, yaml, json or dotenv",
+                shown_path(path.as_ref())
+            );
+            Error::new(Status::BadSetting, text)
         })?;
-        self.read_lines(&text, Some((&name, &variable)))
+        self.load_as(path, section, format)
+    }
+
+    /// Like [`Config::load`], with an explicit format.
+    ///
+    /// # Errors
+    /// As [`Config::load`].
+    pub fn load_as(
+        &mut self,
+        path: impl AsRef<Path>,
+        section: &str,
+        format: ConfigFormat,
+    ) -> Result<()> {
+        let (name, text) = (&shown_path(path.as_ref()), &read_text(path.as_ref())?);
+        self.read_document(&Document { name, text, format, section }, &variable)
     }
 
     /// Lays the environment variables over these settings: `CLUSTER_GOSSIP_SEEDS` for `seeds`, and
@@ -103,6 +139,13 @@ impl Config {
         let given = |name: &str| all.iter().find(|(n, _)| *n == name).map(|(_, v)| v.to_string());
         self.read_pairs(&all, &|name| given(name).or_else(|| variable(name)))
     }
+}
+
+fn read_text(path: &Path) -> Result<Zeroizing<String>> {
+    text_file::read(path).map_err(|e| {
+        let text = format!("cannot read the settings file {}: {e}", shown_path(path));
+        Error::new(Status::BadSetting, text).caused_by(e)
+    })
 }
 
 /// A path for a message. It may be the settings themselves, given by mistake, with their keys.

@@ -351,6 +351,14 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_key_new(IntPtr* @out);
 
         /// <summary>
+        /// Loads a section of a TOML, YAML or JSON file, or the CLUSTER_GOSSIP_ variables of a .env
+        /// file, into the configuration.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_config_load(
+            ulong config, byte* path, byte* section, byte* format, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
         /// Opens a node: binds its sockets and starts to join the cluster, without waiting for a
         /// peer.
         /// </summary>

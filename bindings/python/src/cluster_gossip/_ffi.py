@@ -73,6 +73,9 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_config_free": (c_int32, (c_uint64,)),
     # Makes a random key for the setting keys, as text.
     "gossip_key_new": (c_int32, (POINTER(c_void_p),)),
+    # Loads a section of a TOML, YAML or JSON file, or the CLUSTER_GOSSIP_ variables of a .env file,
+    # into the configuration.
+    "gossip_config_load": (c_int32, (c_uint64, c_char_p, c_char_p, c_char_p, c_void_p, c_size_t)),
     # Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
     "gossip_open": (c_int32, (c_uint64, POINTER(c_uint64), c_void_p, c_size_t)),
     # Opens a node like gossip_open, with settings from a text that ends at its NUL.
