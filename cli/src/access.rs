@@ -102,7 +102,6 @@ pub fn saving_member(access: &Access) -> Outcome<Node> {
 /// founds the cluster only after `bootstrap_timeout`.
 ///
 /// With `keeps_trying`, a network that is not ready is reported to `on_retry` instead of failing.
-#[cfg(unix)]
 pub fn resident(
     access: &Access,
     guest: Guest,
@@ -146,7 +145,6 @@ pub fn resident(
 }
 
 /// Whether binding may succeed once the network is up, unlike a port that is taken or privileged.
-#[cfg(unix)]
 fn is_address_missing(error: &cluster_gossip::Error) -> bool {
     let is_permanent = ["in use", "denied"].iter().any(|text| error.message().contains(text));
     error.kind() == ErrorKind::Bind && !is_permanent

@@ -12,7 +12,7 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use crate::access::{member, witness};
 use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
-use crate::options::{Kind, Options, duration};
+use crate::options::{Kind, Options, duration, positive_duration};
 use crate::output::{Output, ban_text};
 use crate::text::escape;
 
@@ -54,7 +54,7 @@ pub struct NewBan {
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
     /// Lift the ban after this duration, such as 90s or 1h.
-    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
+    #[arg(long = "for", value_name = "TIME", value_parser = positive_duration)]
     pub time: Option<Duration>,
 }
 

@@ -22,7 +22,6 @@ pub enum Failure {
     /// `check` has found a problem, and has printed it.
     Unhealthy,
     /// The program of `lead` has ended with this status.
-    #[cfg_attr(not(unix), allow(dead_code))]
     Program(u8),
     /// The reader of the output has ended, for example `head`.
     Closed,

@@ -22,7 +22,6 @@ pub struct Guest {
     /// runs there, so its silence is no problem.
     pub spare: Option<String>,
     /// The service's `bind`, if it has a port and no option overrides it.
-    #[cfg_attr(not(unix), allow(dead_code))]
     pub unused_bind: Option<String>,
 }
 

@@ -31,6 +31,15 @@ pub struct Access {
     /// Settings file, with one NAME=VALUE per line.
     #[arg(long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
+    /// Load settings from an application's TOML, YAML, JSON or .env file.
+    #[arg(long, value_name = "FILE", global = true)]
+    pub load: Option<PathBuf>,
+    /// Section of the --load file, such as gossip or tool.gossip. The default is the top level.
+    #[arg(long, value_name = "NAME", global = true)]
+    pub section: Option<String>,
+    /// Format of the --load file: toml, yaml, json or dotenv. The default follows the file name.
+    #[arg(long, value_name = "FORMAT", global = true)]
+    pub format: Option<String>,
     /// Override a node setting. Can be repeated; see `cluster-gossip settings`.
     #[arg(short = 'o', long = "setting", value_name = "NAME=VALUE", global = true)]
     pub settings: Vec<String>,
@@ -52,6 +61,11 @@ pub fn duration(text: &str) -> Result<Duration, String> {
     time.ok_or_else(|| {
         "expected a duration such as 500ms, 5s or 1h30m, or a number of seconds".into()
     })
+}
+
+/// Like [`duration`], but rejects zero.
+pub fn positive_duration(text: &str) -> Result<Duration, String> {
+    Some(duration(text)?).filter(|time| !time.is_zero()).ok_or("must be greater than 0".into())
 }
 
 /// Type of a value.

@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::access::{member, saving_member, witness};
 use crate::change::value;
 use crate::failure::{Failure, Outcome};
-use crate::options::{Kind, Options, duration};
+use crate::options::{Kind, Options, positive_duration};
 use crate::output::Output;
 use crate::text::escape;
 
@@ -38,7 +38,8 @@ pub struct NewValue {
     #[arg(short = 't', long = "type", value_enum, default_value = "text")]
     kind: Kind,
     /// Time to live (TTL) of the value, such as 90s or 1h.
-    #[arg(long = "for", visible_alias = "ttl", value_name = "TIME", value_parser = duration)]
+    #[arg(long = "for", visible_alias = "ttl", value_name = "TIME")]
+    #[arg(value_parser = positive_duration)]
     time: Option<Duration>,
     /// Write a default, which changes nothing if the key has a value or was deleted.
     #[arg(long, conflicts_with = "time")]

@@ -14,6 +14,13 @@ fn read_file(access: &Access, mut config: Config) -> Outcome<Config> {
     if let Some(path) = &access.config {
         config.read_file(path)?;
     }
+    let section = access.section.as_deref().unwrap_or_default();
+    match (&access.load, &access.format) {
+        (Some(path), Some(format)) => config.load_as(path, section, format.parse()?)?,
+        (Some(path), None) => config.load(path, section)?,
+        (None, None) if access.section.is_none() => {}
+        (None, _) => return Err(Failure::Usage("--section and --format need --load FILE".into())),
+    }
     Ok(config)
 }
 
@@ -37,6 +44,7 @@ pub fn read_leniently(access: &Access, skipped: &'static [&'static str]) -> Outc
             Err(error) if error.kind() == ErrorKind::UnknownSetting => {
                 doubts.push(format!("ignored: {}", error.message()));
             }
+            Err(_) if read_as_line(&mut config, &name, &value) => {}
             _ => variables.push((name, value)),
         }
     }
@@ -44,6 +52,13 @@ pub fn read_leniently(access: &Access, skipped: &'static [&'static str]) -> Outc
     doubts.extend_from_slice(config.warnings());
     DOUBTS.call_once(|| doubts.iter().for_each(|text| note(text)));
     Ok(config)
+}
+
+/// The first releases took variables literally. A settings text still does that, with a warning,
+/// for a value that is invalid today. Returns whether the variable was accepted.
+fn read_as_line(config: &mut Config, variable: &str, value: &str) -> bool {
+    let name = variable.strip_prefix("CLUSTER_GOSSIP_").filter(|_| !value.contains(['\n', '\r']));
+    name.is_some_and(|name| config.read_text(&format!("{}={value}", name.to_lowercase())).is_ok())
 }
 
 /// Lays the options over `config`.

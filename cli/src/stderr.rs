@@ -13,7 +13,6 @@ static QUEUE: OnceLock<SyncSender<String>> = OnceLock::new();
 static UNWRITTEN: AtomicUsize = AtomicUsize::new(0);
 
 /// Makes all later writes non-blocking. Lines are dropped while the queue is full.
-#[cfg(unix)]
 pub fn write_in_background() {
     /// Bounds the memory that a stalled reader can cost.
     const LINES_MAX: usize = 1024;
@@ -22,7 +21,10 @@ pub fn write_in_background() {
         let (sender, lines) = std::sync::mpsc::sync_channel::<String>(LINES_MAX);
         std::thread::spawn(move || {
             for line in lines {
+                #[cfg(unix)]
                 crate::terminal::without_sigttou(|| write_now(&line));
+                #[cfg(windows)]
+                write_now(&line);
                 UNWRITTEN.fetch_sub(1, Ordering::SeqCst);
             }
         });

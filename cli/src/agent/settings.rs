@@ -103,9 +103,8 @@ impl Settings<'_> {
 
     fn read_again(&self, node: &Node, notes: &Notes) -> Outcome<Reloaded> {
         // A pipe would block, or seem empty and reset all settings.
-        if let Some(path) = &self.access.config
-            && path.metadata().is_ok_and(|file| !file.is_file())
-        {
+        let mut paths = self.access.config.iter().chain(&self.access.load);
+        if let Some(path) = paths.find(|path| path.metadata().is_ok_and(|file| !file.is_file())) {
             let text = format!("{} is not a regular file, so it is read only once", path.display());
             return Err(Failure::Usage(text));
         }

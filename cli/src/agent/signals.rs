@@ -41,7 +41,12 @@ impl Signals {
     }
 
     fn register(&self) -> io::Result<()> {
-        for signal in [SIGTERM, SIGINT] {
+        for signal in [
+            SIGTERM,
+            SIGINT,
+            #[cfg(windows)]
+            signal_hook::consts::SIGBREAK,
+        ] {
             flag::register_conditional_shutdown(signal, 0, self.ends_at_once.clone())?;
             flag::register(signal, self.stop.clone())?;
         }

@@ -5,11 +5,10 @@ use std::time::{Duration, Instant};
 
 use cluster_gossip::{ErrorKind, Lead, LeaderJob, LeaderOptions, Member, Node, NodeState};
 
-use super::guard::{self, POLL_INTERVAL};
 use super::job::Job;
 use super::log::Log;
-use super::program::{self, Cause};
-use super::schedule;
+use super::program;
+use super::schedule::{self, Cause, POLL_INTERVAL};
 use super::signals::Signals;
 use crate::access::resident;
 use crate::directory::Directory;
@@ -23,7 +22,7 @@ const WAIT_INTERVAL: Duration = Duration::from_millis(200);
 /// Campaigns until the program exits by itself, or a stop signal arrives.
 pub fn run(options: &Options, job: &Job) -> Outcome {
     let access = &options.access;
-    guard::check_program(&job.program[0])?;
+    program::check(&job.program[0])?;
     schedule::check(job)?;
     let mut signals = Signals::catch()
         .map_err(|e| Failure::Other(format!("cannot install signal handlers: {e}")))?;
@@ -166,7 +165,8 @@ impl Campaign<'_> {
     /// Does the periodic work while no program runs. Returns false if `lead` must exit.
     fn tick(&mut self) -> bool {
         self.log.add_warnings();
-        guard::reap_children();
+        #[cfg(unix)]
+        super::guard::reap_children();
         !self.signals.should_stop()
     }
 }

@@ -2,29 +2,27 @@
 
 use std::ffi::OsString;
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use rustix::process::Pid;
-
-use super::guard::{self, Deadlines, Guard, Order, Report, Spec, Streams};
-use super::job::{HealthCheck, StopPolicy};
+use super::job::HealthCheck;
 use super::log::Log;
+use super::probe::Probe;
 
 pub struct Health<'a> {
     options: &'a HealthCheck,
     command: &'a OsString,
     term: u64,
-    program: Pid,
+    program: i32,
     /// When the program started; `None` once a check has passed.
     starting_since: Option<Instant>,
     idle_since: Instant,
-    running: Option<Guard>,
+    running: Option<Probe>,
     failures: u32,
 }
 
 impl<'a> Health<'a> {
     /// Returns `None` if there is no health command.
-    pub fn new(options: &'a HealthCheck, term: u64, program: Pid) -> Option<Health<'a>> {
+    pub fn new(options: &'a HealthCheck, term: u64, program: i32) -> Option<Health<'a>> {
         Some(Health {
             options,
             command: options.health_cmd.as_ref()?,
@@ -56,35 +54,19 @@ impl<'a> Health<'a> {
 
     /// Returns whether a check has just passed, or why it has failed.
     fn advance(&mut self) -> io::Result<bool> {
-        let Some(guard) = &mut self.running else {
+        let timeout = self.options.health_timeout;
+        let Some(probe) = &mut self.running else {
             if self.idle_since.elapsed() >= self.options.health_interval {
-                self.running = Some(self.start()?);
+                self.running = Some(Probe::start(self.command, self.term, self.program, timeout)?);
             }
             return Ok(false);
         };
-        while let Some(report) = guard.receive()? {
-            let failure = match report {
-                Report::Finished(0) => return Ok(true),
-                Report::Finished(status) => format!("exit status {status}"),
-                Report::Expired => format!("timed out after {:?}", self.options.health_timeout),
-                _ => continue,
-            };
-            return Err(io::Error::other(failure));
+        match probe.status() {
+            Ok(Some(status @ 1..)) => Err(io::Error::other(format!("exit status {status}"))),
+            Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                Err(io::Error::other(format!("timed out after {timeout:?}")))
+            }
+            result => result.map(|status| status.is_some()),
         }
-        Ok(false)
-    }
-
-    fn start(&self) -> io::Result<Guard> {
-        let deadline = guard::now().saturating_add(self.options.health_timeout);
-        let spec = Spec {
-            command: vec!["/bin/sh".into(), "-c".into(), self.command.clone()],
-            term: self.term,
-            checked_pid: Some(self.program.as_raw_pid()),
-            policy: StopPolicy { stop_timeout: Some(Duration::ZERO), ..StopPolicy::default() },
-            deadlines: Deadlines { terminate: deadline, kill: deadline },
-        };
-        let guard = Guard::start(spec, Streams::None)?;
-        guard.send(&Order::Resume);
-        Ok(guard)
     }
 }

@@ -7,11 +7,10 @@ use clap::{Args, ValueEnum, value_parser};
 use cluster_gossip::LeaderOptions;
 use serde::{Deserialize, Serialize};
 
-use crate::options::duration;
+use crate::options::{duration, positive_duration};
 
 /// The options of `lead`.
 #[derive(Args, Debug)]
-#[cfg_attr(not(unix), allow(dead_code))]
 pub struct Job {
     /// Name of the election. All of its candidates must use the same quorum.
     pub(super) name: String,
@@ -25,7 +24,7 @@ pub struct Job {
     ///
     /// With a quorum, an unresponsive leader is replaced after this time. Without a quorum, it is
     /// replaced when it is declared dead. Leases may differ between candidates only with `auto`.
-    #[arg(long, value_name = "TIME", default_value = "3s", value_parser = duration)]
+    #[arg(long, value_name = "TIME", default_value = "3s", value_parser = positive_duration)]
     pub(super) lease: Duration,
     /// Time between SIGTERM and SIGKILL when the lease is running out; at most 40% of the lease.
     ///
@@ -80,7 +79,6 @@ pub enum StopMode {
 
 /// The health check of the program.
 #[derive(Args, Debug)]
-#[cfg_attr(not(unix), allow(dead_code))]
 pub struct HealthCheck {
     /// Shell command that checks the running program. If it keeps failing, `lead` stops the
     /// program, resigns, and campaigns again.
@@ -110,8 +108,4 @@ fn quorum(text: &str) -> Result<usize, &'static str> {
     }
     let number = text.parse().ok().filter(|number| *number != LeaderOptions::QUORUM_AUTO);
     number.ok_or("expected `auto`, or a whole number: a majority of the candidates, or 0")
-}
-
-fn positive_duration(text: &str) -> Result<Duration, String> {
-    Some(duration(text)?).filter(|time| !time.is_zero()).ok_or("must be greater than 0".into())
 }

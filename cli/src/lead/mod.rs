@@ -8,41 +8,29 @@
 //! ```
 //!
 //! Each run of the health command has a guard of its own.
+//!
+//! On Windows, a job object takes the place of process groups and signals; see `windows`.
 
-#[cfg(unix)]
 mod candidate;
 #[cfg(unix)]
 mod foreground;
 #[cfg(unix)]
 mod guard;
-#[cfg(unix)]
 mod health;
 mod job;
-#[cfg(unix)]
 mod log;
 #[cfg(unix)]
-mod program;
+mod probe;
 #[cfg(unix)]
+mod program;
 mod schedule;
 #[cfg(unix)]
 mod signals;
+#[cfg(windows)]
+mod windows;
 
-#[cfg(not(unix))]
-use crate::failure::Outcome;
-#[cfg(unix)]
 pub use candidate::run;
-#[cfg(unix)]
 pub use guard::run_helper;
 pub use job::Job;
-
-#[cfg(not(unix))]
-pub fn run_helper() -> Option<Outcome> {
-    None
-}
-
-#[cfg(not(unix))]
-pub fn run(_: &crate::options::Options, _: &Job) -> Outcome {
-    let text = "lead requires Unix signals and process groups. Use the library's leader election \
-                instead.";
-    Err(crate::failure::Failure::Usage(text.into()))
-}
+#[cfg(windows)]
+use windows::{guard, probe, program, signals};

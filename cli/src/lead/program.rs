@@ -6,21 +6,13 @@ use cluster_gossip::Lead;
 use rustix::process::{Pid, Signal};
 
 use super::foreground::Foreground;
+pub use super::guard::check_program as check;
 use super::guard::{self, Guard, Order, Report, Spec, Streams};
 use super::health::Health;
 use super::job::Job;
 use super::log::Log;
-use super::schedule::Schedule;
+use super::schedule::{Cause, Schedule};
 use super::signals::{STOPPING, Signals};
-
-/// Why a run ended.
-#[derive(Clone, Copy, PartialEq)]
-pub enum Cause {
-    Exited,
-    Signaled,
-    LeaseLost,
-    Unhealthy,
-}
 
 struct Run<'a> {
     job: &'a Job,
@@ -68,7 +60,7 @@ impl Run<'_> {
             Report::Started(pid) => {
                 let pid = Pid::from_raw(pid)?;
                 self.foreground.offer(pid);
-                self.health = Health::new(&self.job.health, self.term, pid);
+                self.health = Health::new(&self.job.health, self.term, pid.as_raw_pid());
                 self.guard.send(&Order::Resume);
             }
             Report::Suspended(signal) if self.foreground.has_terminal() => {

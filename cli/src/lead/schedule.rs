@@ -7,12 +7,35 @@
 
 use std::time::Duration;
 
-use super::guard::{Deadlines, POLL_INTERVAL};
+use serde::{Deserialize, Serialize};
+
 use super::job::Job;
 use crate::failure::{Failure, Outcome};
 
 /// Poll interval while a renewal is due. A pause before the guard learns of a renewal wastes it.
 const RENEWAL_POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Longest sleep between two readings of the clock. Timers do not count a host's suspension.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Default time between SIGTERM and SIGKILL for processes that the program leaves behind.
+pub const LEFTOVER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// When all processes get SIGTERM and SIGKILL, on the guard's clock.
+#[derive(Clone, Copy, Deserialize, Serialize)]
+pub struct Deadlines {
+    pub terminate: Duration,
+    pub kill: Duration,
+}
+
+/// Why a run ended.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Cause {
+    Exited,
+    Signaled,
+    LeaseLost,
+    Unhealthy,
+}
 
 /// Rejects a grace period that leaves too little time for a normal renewal.
 pub fn check(job: &Job) -> Outcome {

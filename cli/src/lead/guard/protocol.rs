@@ -19,9 +19,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::lead::job::StopPolicy;
-
-/// Longest sleep between two readings of the clock. Timers do not count a host's suspension.
-pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
+pub use crate::lead::schedule::{Deadlines, POLL_INTERVAL};
 
 /// A clock that keeps running while the host is suspended, as leases do.
 #[cfg(target_os = "linux")]
@@ -32,13 +30,6 @@ const CLOCK: ClockId = ClockId::Monotonic;
 /// Reads a clock that both processes share, so that a delayed message cannot extend a lease.
 pub fn now() -> Duration {
     Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default()
-}
-
-/// When all processes get SIGTERM and SIGKILL, on the clock of [`now`].
-#[derive(Clone, Copy, Deserialize, Serialize)]
-pub struct Deadlines {
-    pub terminate: Duration,
-    pub kill: Duration,
 }
 
 /// What to run. It is not passed in arguments, so that killing by name does not match the guard.

@@ -16,6 +16,7 @@ use super::shutdown::{Reach, Shutdown};
 use super::tree::{self, Tree};
 use crate::failure::{Failure, Outcome};
 use crate::lead::job::{StopMode, StopPolicy};
+use crate::lead::schedule::LEFTOVER_TIMEOUT;
 use crate::lead::signals::{self, STOPPING};
 
 /// The only argument of a guard process.
@@ -27,9 +28,6 @@ const SETTLE_TIME: Duration = Duration::from_millis(100);
 
 /// A stop request within this time of a signal to the whole group is the same request.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
-
-/// Default time between SIGTERM and SIGKILL for processes that the program leaves behind.
-const LEFTOVER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs the guard. Returns `None` if `lead` has not started this process.
 pub fn run() -> Option<Outcome> {
