@@ -39,7 +39,7 @@ pub(super) enum Effect {
     /// This member has become synced.
     Synced,
     /// This node is not synced, and has been equal to this peer.
-    Equal(LifeId),
+    Equal(Equality),
     /// An accusation counts only if the member does not answer a probe.
     NeedsProof(Box<Record>),
     /// A record that this member has sent counts only if its life confirms it.
@@ -133,4 +133,11 @@ impl Effects {
         }
         self.queue.pop_front()
     }
+}
+
+/// A peer has had the state that this node had at a position of its change log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Equality {
+    pub peer: LifeId,
+    pub position: u64,
 }

@@ -332,6 +332,7 @@ impl Engine {
                 cx.store.review_seats(cx.now, cx.clocks.steady);
             }
             self.carrier.on_news(cx, news);
+            self.readiness.on_news(cx, news);
             self.roster.iter().for_each(|roster| roster.on_news(cx, news));
             if news.has(News::JOURNAL_QUESTIONS) {
                 self.latest.on_questions(cx, &mut self.sync);
@@ -377,8 +378,8 @@ impl Engine {
                 // Peers that sync from this node must first learn of values that it has to publish.
                 Effect::Synced => self.carrier.on_ring_changed(cx),
                 Effect::FirstPeer => self.on_first_peer(),
-                Effect::Equal(peer) => {
-                    self.readiness.on_equal(cx, &mut self.joining, &mut self.sync, peer)
+                Effect::Equal(equality) => {
+                    self.readiness.on_equal(cx, &mut self.joining, &mut self.sync, equality)
                 }
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),
                 Effect::NeedsConfirmation(record, sender, source) => {

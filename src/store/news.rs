@@ -25,6 +25,8 @@ impl News {
     pub(crate) const ROSTER: News = News(16);
     /// A reader of a journal needs to know whether an instance of a member is the latest.
     pub(crate) const JOURNAL_QUESTIONS: News = News(32);
+    /// A successor's mark has changed; see [`crate::store::shared::mark`].
+    pub(crate) const MARKS: News = News(64);
 
     pub(crate) fn has(self, kind: News) -> bool {
         self.0 & kind.0 != 0
@@ -38,8 +40,9 @@ enum Keys {
 }
 
 /// The reserved keys that services follow.
-const KEYS: [(Keys, News); 6] = [
+const KEYS: [(Keys, News); 7] = [
     (Keys::Prefix(SHARED_PREFIX), News::SHARED),
+    (Keys::Exact(key::SHARES), News::MARKS),
     (Keys::Prefix(LEAD_PREFIX), News::CANDIDATES),
     (Keys::Prefix(VOTER_PREFIX), News::CANDIDATES),
     (Keys::Exact(key::BANNED), News::BANS),

@@ -10,6 +10,7 @@
 
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
+use crate::model::keys::key;
 use crate::model::{LifeId, claim_rank};
 use crate::wire::frame::{DigestRow, Statement};
 
@@ -43,7 +44,7 @@ impl Coverage {
             return None;
         }
         let span = statement.range.or(statement.digest.filter(|_| is_explained).map(|_| ALL))?;
-        let behind = rows.iter().filter(|row| is_behind(cx, row));
+        let behind = rows.iter().filter(|row| is_behind(cx, row) || predates_mark(cx, row));
         let mut behind: Vec<LifeId> = behind.map(|row| row.nonce).collect();
         if statement.range.is_some() {
             let listed: HashSet<LifeId> = rows.iter().map(|row| row.nonce).collect();
@@ -63,6 +64,13 @@ fn is_behind(cx: &Context, row: &DigestRow) -> bool {
         }
         None => row.status.is_present(),
     }
+}
+
+/// Whether the peer lacked the member's current mark. The statement may then have been sent during
+/// a handoff that has ended since, and would not show the republished values.
+fn predates_mark(cx: &Context, row: &DigestRow) -> bool {
+    row.status.is_present()
+        && cx.store.entry(key::SHARES, row.nonce).is_some_and(|mark| !row.held.has(mark.seq()))
 }
 
 /// The progress of a joining node.

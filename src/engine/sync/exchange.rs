@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
-use crate::engine::effects::Effect;
+use crate::engine::effects::{Effect, Equality};
 use crate::engine::link::outbox::Target;
 use crate::engine::members::peer::Request;
 use crate::engine::members::role::Relation;
@@ -431,7 +431,7 @@ impl Sync {
             follow::on_caught_up(cx);
         } else if !cx.store.is_synced() {
             self.holes.on_equal(peer);
-            cx.effects.push(Effect::Equal(peer));
+            cx.effects.push(Effect::Equal(Equality { peer, position }));
         }
         cx.effects.push(Effect::Stated(peer));
     }

@@ -133,6 +133,26 @@ fn newer_file_replaces_outdated_values_without_waiting_for_a_turn() {
 }
 
 #[test]
+fn keys_that_only_one_file_has_spread_without_waiting_for_a_turn() {
+    for seed in seeds(2) {
+        let mut world = forgetful_world(seed);
+        let [few, many] = [&["x"][..], &["a", "b", "c", "d"]].map(|keys| {
+            let node = start(&mut world, Disk::new());
+            world.run(SECOND);
+            keys.iter().for_each(|key| share(&mut world, node, key, "1"));
+            let disk = world.disk(node);
+            world.kill(node);
+            disk
+        });
+        (0..4).for_each(|_| _ = start(&mut world, few.clone()));
+        world.run(10 * SECOND);
+        start(&mut world, many);
+        world.run(500 * MS);
+        assert_all_read(&format!("seed {seed}"), &world, "a=1 b=1 c=1 d=1 x=1");
+    }
+}
+
+#[test]
 fn newcomer_without_a_file_is_synced_only_with_the_restored_values() {
     for seed in seeds(4) {
         let mut world = at_rest(seed, Network::default(), 1);

@@ -323,8 +323,11 @@ impl Carrier {
         let best = copies.iter().max_by_key(standing);
         let carried = best.and_then(|best| carried_rank(best, now));
         if carried < Some(rank(&winner)) {
-            // No successor would take its turn, and members serve the outdated value meanwhile.
-            let is_outdated = carried.is_some_and(|(stamp, ..)| stamp < winner.seq());
+            // No successor would take its turn, and members serve outdated state meanwhile.
+            let is_outdated = match carried {
+                Some((stamp, ..)) => stamp < winner.seq(),
+                None => self.is_reviewing && !winner.head().deleted,
+            };
             if is_outdated && cx.store.has_restored_shared() && !is_published(cx, &winner) {
                 return carry(cx, key, "this node's file has a newer version");
             }

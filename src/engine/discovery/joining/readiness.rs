@@ -3,12 +3,18 @@
 //! Equality alone is not enough, because two new nodes that have met only each other are equal
 //! too. So each member states its [`JoinStage`] in its record. The digest covers the record's
 //! incarnation, so equality with a peer also proves that the stage known here is current.
+//!
+//! An answer proves equality with the state at the time of the request, so the conditions must have
+//! held since then. For example, C asks B while B reports a pending handoff. The rumor that ends the
+//! handoff overtakes B's answer. That answer says nothing about the republished values.
 
 use std::time::Duration;
 
+use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::ballot::Ballot;
 use crate::engine::discovery::joining::join::Joining;
+use crate::engine::effects::Equality;
 use crate::engine::members::member::{ESTABLISHED_AFTER, Member};
 use crate::engine::membership::update;
 use crate::engine::sync::Sync;
@@ -16,6 +22,7 @@ use crate::engine::sync::catch_up::{CatchUp, Coverage};
 use crate::engine::timers::Timer;
 use crate::model::keys::key;
 use crate::model::{JoinStage, LifeId, MemberStatus};
+use crate::store::news::News;
 use crate::time::Time;
 use crate::wire::frame::BootstrapVote;
 
@@ -27,6 +34,9 @@ const COHORT: Duration = Duration::from_secs(1);
 /// because the application waits for both.
 const INTERVAL: Duration = Duration::from_millis(50);
 
+/// A position that no comparison reaches.
+const PENDING: u64 = u64::MAX;
+
 /// The progress of an unsynced member.
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
@@ -35,6 +45,10 @@ pub(crate) struct Readiness {
     /// The vote on bootstrapping, while all present members are unsynced.
     ballot: Option<Ballot>,
     catch_up: CatchUp,
+    /// The change log position of each peer's latest claim, which includes its stage.
+    claims: HashMap<LifeId, u64>,
+    /// The change log position since which no handoff is pending, or [`PENDING`].
+    handoff_end: u64,
 }
 
 impl Readiness {
@@ -44,16 +58,33 @@ impl Readiness {
         cx: &mut Context,
         joining: &mut Joining,
         sync: &mut Sync,
-        peer: LifeId,
+        Equality { peer, position }: Equality,
     ) {
         let cutoff = legacy_cutoff(cx, joining);
         let is_source = cx.members.get(peer).is_some_and(|m| is_source(cx, m, cutoff));
         joining.seeds.turns.has_compared = !is_source;
-        if is_source && !cx.store.may_lack_shared(cx.now) && sync.holes.settle(cx) {
+        self.track_handoff(cx);
+        let is_current = self.claims.get(&peer).is_none_or(|changed| *changed <= position);
+        if is_source && is_current && self.handoff_end <= position && sync.holes.settle(cx) {
             update::become_synced(cx);
         } else {
             cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
         }
+    }
+
+    /// Follows the successors' marks, which also disappear when their members depart.
+    pub(crate) fn on_news(&mut self, cx: &Context, news: News) {
+        let may_have_ended = self.handoff_end == PENDING && news.has(News::VIEW);
+        if (news.has(News::MARKS) || may_have_ended) && !cx.store.is_synced() {
+            self.track_handoff(cx);
+        }
+    }
+
+    fn track_handoff(&mut self, cx: &Context) {
+        self.handoff_end = match cx.store.may_lack_shared(cx.now) {
+            true => PENDING,
+            false => self.handoff_end.min(cx.members.changes.head()),
+        };
     }
 
     /// Handles a comparison that has found differences.
@@ -81,8 +112,14 @@ impl Readiness {
             self.catch_up = CatchUp::default();
         }
         if cx.store.is_synced() {
-            self.ballot = None;
-        } else if cx.members.synced_peers() == 0 {
+            (self.ballot, self.claims) = Default::default();
+            return;
+        }
+        match cx.members.get(life).filter(|member| member.is_present()) {
+            Some(member) => self.claims.insert(life, member.position()),
+            None => self.claims.remove(&life),
+        };
+        if cx.members.synced_peers() == 0 {
             cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
         } else if self.ballot.is_some() {
             cx.timers.hasten(Timer::Readiness, cx.now);
