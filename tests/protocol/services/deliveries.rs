@@ -109,6 +109,23 @@ fn late_acknowledgement_proves_nothing_after_a_suspension() {
     }
 }
 
+#[test]
+fn acknowledgment_expires_when_its_sender_may_have_removed_the_entry() {
+    for seed in seeds(2) {
+        let mut world = World::new(seed, Network::default());
+        world.base.departed_grace = SECOND;
+        cluster(&mut world, 3);
+        converge(&mut world, seed, 60 * SECOND);
+        world.pause(2, 2 * SECOND);
+        let pending = wait_held(&mut world, 0, "config").expect("it runs");
+        world.run(100 * MS);
+        world.pause(1, 4 * SECOND);
+        world.run(3 * SECOND);
+        assert!(pending.outcome.get().is_none(), "seed {seed}");
+        proven(&mut world, seed, &pending);
+    }
+}
+
 /// A broken member tells another one numbers that the owner has never issued.
 #[test]
 fn false_numbers_prove_no_delivery() {

@@ -351,8 +351,7 @@ impl Delivery {
     /// Ends the delivery if enough members hold the entry, or never will. Returns whether it has
     /// ended.
     fn review(&mut self, cx: &Context) -> bool {
-        // A member that was held dead may have removed the entries of this node meanwhile.
-        self.proven.retain(|life| cx.members.get(*life).is_some_and(Member::is_present));
+        self.proven.retain(|life| proof::still_counts(cx, *life));
         let Some(outcome) = self.decide(cx) else { return false };
         let (code, text) = match &outcome {
             None => (Status::Ok.code(), String::new()),

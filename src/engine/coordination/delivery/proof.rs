@@ -93,6 +93,16 @@ pub(super) fn held_by(cx: &Context, peer: LifeId) -> Option<Held> {
     peer.recent().committed.get(me).or_else(offset).filter(|held| is_issued(cx, held.watermark))
 }
 
+/// Whether a peer's earlier acknowledgment is still valid. For example, B acknowledges a write of
+/// A, and a partition follows. B may declare A dead and remove its entries after `departed_grace`,
+/// while A only suspects B.
+pub(super) fn still_counts(cx: &Context, peer: LifeId) -> bool {
+    // With a very short grace period, the answers to one round of queries must still add up.
+    let valid = cx.settings.departed_grace.max(cx.settings.probe_interval);
+    let member = cx.members.get(peer).filter(|member| member.is_present());
+    member.is_some_and(|member| cx.now < member.peer.contact().heard + valid)
+}
+
 /// Handles `READABLE_QUERY`.
 pub(crate) fn answer(cx: &mut Context, owner: LifeId, from: u64) {
     if let Some(member) = cx.members.get(owner) {
