@@ -119,6 +119,23 @@ fn synced_newcomer_has_the_versions_that_wait_for_an_heir() {
     }
 }
 
+/// The rumor that ends a handoff can overtake both the values and the answer to a comparison.
+#[test]
+fn comparison_from_before_the_end_of_a_handoff_makes_nobody_synced() {
+    for seed in seeds(200) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        (0..4).for_each(|n| share(&mut world, 2, &format!("k{n}"), &"v".repeat(600)));
+        world.run(100 * MS);
+        world.kill(1);
+        world.leave(2);
+        world.run(100 * MS);
+        (world.net.reorder, world.net.reorder_by, world.net.loss) = (0.5, 50 * MS, 0.2);
+        let node = world.start("newcomer", &[0], |_| ());
+        let is_synced = world.run_until(30 * SECOND, MS, |w| w.nodes[node].store.is_synced());
+        assert!(is_synced && read(&world, node) == read(&world, 0), "seed {seed}");
+    }
+}
+
 /// The newcomer may hold the suspect dead, and would then never get its entries.
 #[test]
 fn suspect_carrier_is_replaced_only_when_a_member_comes() {
