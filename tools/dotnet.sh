@@ -22,4 +22,10 @@ export DOTNET_ROOT=${dotnet%/*} DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 if [[ $dotnet == "$installed"/* ]]; then
     export ClusterGossipOffline=${ClusterGossipOffline:-true}
 fi
+# The compiler and the formatter exit before recompiling their hot methods pays off, and spinning
+# threads take CPU time from parallel builds.
+if [[ ${1:-} == format || ${2:-} == */csc.dll ]]; then
+    export DOTNET_TieredCompilation=0 DOTNET_gcServer=0 DOTNET_GCgen0size=4000000
+    export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+fi
 exec "$dotnet" "$@"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Static checks of the sources, each counted as one test. Warnings are errors.
+# `lint.sh rust` and `lint.sh others` each run one half, so that the halves can run in parallel.
 #
 # TEST_ALL=1, which `make lint` sets, adds the code that only slow tests and benchmarks build (the
 # fuzz targets, the protobuf generator and two Go modules), and two more passes over the library.
@@ -21,6 +22,17 @@ check() {
     fi
 }
 
+finish() {
+    printf '%d passed, %d failed, 0 skipped\n' "$passed" "$failed"
+    exit $((failed > 0))
+}
+
+if [[ ${1:-} != rust ]]; then
+    check "width of text" tools/width.py
+    check "other languages" tools/linters.py
+fi
+[[ ${1:-} != others ]] || finish
+
 check rustfmt cargo fmt --all --check
 check "rustfmt of the model" cargo fmt --check --manifest-path tests/model/Cargo.toml
 check clippy cargo clippy --workspace --locked --all-targets \
@@ -41,8 +53,4 @@ for manifest in Cargo.toml fuzz/Cargo.toml benches/cluster/Cargo.toml tests/bind
     check "unused dependencies" build/venv/bin/cargo-shear --locked "$(dirname "$manifest")"
 done
 check "licenses and sources" tools/deny.sh --offline
-check "width of text" tools/width.py
-check "other languages" tools/linters.py
-
-printf '%d passed, %d failed, 0 skipped\n' "$passed" "$failed"
-((failed == 0))
+finish

@@ -3,11 +3,13 @@
 
 Without names it checks each file of the repository that tools/unlinted.txt does not list. mypy
 checks source alone, the others check tests too. Go modules that the gate does not build are checked
-only with TEST_ALL=1, or by the names of their files.
+only with TEST_ALL=1, or by the names of their files. Without names and TEST_ALL, a linter that has
+passed does not run again until one of its inputs changes.
 """
 
 from __future__ import annotations
 
+import hashlib
 import itertools
 import json
 import os
@@ -23,6 +25,13 @@ ROOT = Path(__file__).resolve().parent.parent
 UNLINTED = Path("tools/unlinted.txt")
 # staticcheck has to download and compile their dependencies.
 SLOW_MODULES = ("tests/outside/", "benches/jobs/", "benches/servers/go/")
+# Programs of the releases never change, so `make test` does not lint them again.
+FROZEN = "tests/compat/releases/"
+# Besides the sources of its language, these files can change a linter's result.
+CONFIGURATION = re.compile(
+    r"^tools/[^/]+$|\.(toml|mod|conf|ini|json|props|targets|editorconfig|clang-tidy)$"
+)
+STAMPS = Path("build/lint-stamps")
 TOOLS = ROOT / "build/venv/bin"
 # For `dotnet format`, which needs a project. Most C# programs here are built without one.
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
@@ -95,8 +104,11 @@ def staticcheck(files: list[Path]) -> bool:
 def clang_tidy(files: list[Path]) -> bool:
     flags = ("-D_GNU_SOURCE", "-Iinclude", "-Ibindings/cpp", "-Wno-pragma-once-outside-header")
     c, cpp = ("-xc", "-std=c11"), ("-xc++", "-std=c++17")
+    # Following every path through the standard library takes over a minute for one C++ test.
+    depth = "mode=deep" if os.environ.get("TEST_ALL") else "mode=shallow,max-nodes=10000"
+    analyzer = ("-Xclang", "-analyzer-config", "-Xclang", depth)
     results = [
-        run(TOOLS / "clang-tidy", "--quiet", file, "--", *language, *flags)
+        run(TOOLS / "clang-tidy", "--quiet", file, "--", *language, *flags, *analyzer)
         for file in files
         for language in [c if file.suffix in (".c", ".h") else cpp]
     ]
@@ -104,7 +116,9 @@ def clang_tidy(files: list[Path]) -> bool:
 
 
 def dotnet_format(files: list[Path]) -> bool:
-    """Checks white space, style and the rules of the analyzers."""
+    """Checks whitespace and the analyzers' rules. The style rules are only suggestions."""
+    spacing = ("whitespace", "--folder", "--verify-no-changes", "--include", *map(str, files))
+    is_formatted = run("tools/dotnet.sh", "format", *spacing)
     # The analyzers need the types that the files use: those of the binding and of their neighbours.
     sources = {*Path("bindings/csharp/ClusterGossip").rglob("*.cs")}
     sources.update(neighbour for file in files for neighbour in file.parent.glob("*.cs"))
@@ -118,7 +132,7 @@ def dotnet_format(files: list[Path]) -> bool:
         # With a higher severity, it skips most analyzers that only the project makes warnings.
         options = ("--verify-no-changes", "--severity", "hidden", "--include", *map(str, files))
         done = subprocess.run(
-            ("tools/dotnet.sh", "format", project, *options),
+            ("tools/dotnet.sh", "format", "analyzers", project, *options),
             env={**os.environ, "DOTNET_CLI_UI_LANGUAGE": "en"},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -129,7 +143,7 @@ def dotnet_format(files: list[Path]) -> bool:
     has_run = done.returncode in (0, 2)
     findings = re.findall(r"^.*: (?:warning|error) \w+: .*\n", done.stdout, re.MULTILINE)
     print("".join(findings) if has_run else done.stdout, end="")
-    return has_run and not findings
+    return is_formatted and has_run and not findings
 
 
 LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [
@@ -169,17 +183,33 @@ def is_left_out(module: str) -> bool:
     return is_too_new
 
 
+def all_files() -> list[Path]:
+    listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    names = subprocess.check_output(listing, text=True).split("\0")
+    return sorted(file for file in map(Path, names) if file.is_file())
+
+
+def fingerprint(kinds: tuple[str, ...]) -> str:
+    """Covers all files of a language, because a change can cause a finding in another file."""
+    digest = hashlib.sha256()
+    for file in all_files():
+        if kind(file) in kinds or CONFIGURATION.search(str(file)):
+            digest.update(bytes(file) + b"\0" + file.read_bytes())
+    return digest.hexdigest()
+
+
 def files_of_repository() -> Iterator[Path]:
     lines = UNLINTED.read_text(encoding="utf-8").splitlines()
     unlinted = {line for line in lines if not line.startswith("#")}
     if gone := sorted(name for name in unlinted if not Path(name).exists()):
         sys.exit(f"{UNLINTED} lists {', '.join(gone)}: correct or remove the line")
     left_out = tuple(filter(is_left_out, SLOW_MODULES))
-    listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
-    for name in subprocess.check_output(listing, text=True).split("\0"):
+    for name in map(str, all_files()):
+        if name.startswith(FROZEN) and not os.environ.get("TEST_ALL"):
+            continue
         if name.startswith(left_out) and name.endswith(".go"):
             continue
-        if name not in unlinted and Path(name).is_file():
+        if name not in unlinted:
             yield Path(name)
 
 
@@ -192,9 +222,16 @@ def main(names: list[str]) -> int:
     for linter, kinds in LINTERS:
         chosen = [file for file in files if kind(file) in kinds]
         print(f"{linter.__name__}: {len(chosen)} files", flush=True)
-        if chosen and not linter(chosen):
+        is_cached = not given and not os.environ.get("TEST_ALL")
+        stamp = STAMPS / f"{linter.__name__}-{fingerprint(kinds)}" if is_cached else None
+        if not chosen or (stamp and stamp.exists()):
+            continue
+        if not linter(chosen):
             print(f"FAILED: {linter.__name__}", flush=True)
             status = 1
+        elif stamp:
+            STAMPS.mkdir(parents=True, exist_ok=True)
+            stamp.touch()
     return status
 
 

@@ -35,8 +35,10 @@ def environment(everything: bool) -> dict[str, str]:
     """The environment of the suites, without variables that change what they build or load."""
     foreign = ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET", "RUSTFLAGS", "LD_PRELOAD"]
     foreign += ["LD_LIBRARY_PATH", "PYTHONPATH", "MYPYPATH", "MONO_PATH", "DOTNET_ROOT"]
+    # Tests start hundreds of Python processes, and each would compile its imports again.
+    foreign += ["PYTHONDONTWRITEBYTECODE"]
     env = {name: value for name, value in os.environ.items() if name not in foreign}
-    env["PYTHONDONTWRITEBYTECODE"] = env["PYTHONUNBUFFERED"] = env["NO_COLOR"] = "1"
+    env["PYTHONUNBUFFERED"] = env["NO_COLOR"] = "1"
     env["CARGO_TERM_COLOR"] = env["CARGO_TERM_PROGRESS_WHEN"] = "never"
     env["CLUSTER_GOSSIP_LIBRARY"] = str(ROOT / "target/release/libcluster_gossip.so.1")
     env["CLUSTER_GOSSIP_COMMAND"] = str(ROOT / "target/debug/cluster-gossip")
@@ -44,6 +46,8 @@ def environment(everything: bool) -> dict[str, str]:
     env["HOSTS_BUILT"] = "1"
     # Most runs start without a cache, and filling one costs time.
     env["CARGO_INCREMENTAL"] = "0"
+    # Idle .NET workers would spin while other suites need the CPU.
+    env["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0"
     return env
 
 

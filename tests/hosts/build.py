@@ -11,7 +11,8 @@ from driver import BUILD, PEERS, ROOT, SLOW_PEERS
 from situations import LANGUAGES
 
 left_out = [] if os.environ.get("TEST_ALL") else SLOW_PEERS
-commands = ["cargo build --release --locked --quiet --examples"]
+examples = "--examples" if os.environ.get("TEST_ALL") else "--example peer --example guest"
+commands = [f"cargo build --release --locked --quiet {examples}"]
 commands += [build for language, (build, _) in PEERS.items() if language not in left_out]
 commands += [program.build for program in LANGUAGES.values()]
 BUILD.mkdir(parents=True, exist_ok=True)

@@ -87,13 +87,14 @@ def suites(everything: bool) -> list[Step]:
         Step("mutants-apply", "tools/mutants.py --check", "setup", closing_line),
         Step(
             "lint",
-            "tools/lint.sh",
+            "tools/lint.sh rust",
             "setup build",
             closing_line,
             computes=True,
             holds="debug",
             compiles=True,
         ),
+        Step("linters", "tools/lint.sh others", "setup build", closing_line, computes=True),
         Step("protocol", f"{OPTIMISED} -- {ignored}", "build-protocol", cargo, computes=True),
         Step("rust-docs", f"{debug} --doc", "build-rust", cargo, True, holds="debug"),
         Step(

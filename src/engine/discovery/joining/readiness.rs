@@ -5,8 +5,8 @@
 //! incarnation, so equality with a peer also proves that the stage known here is current.
 //!
 //! An answer proves equality with the state at the time of the request, so the conditions must have
-//! held since then. For example, C asks B while B reports a pending handoff. The rumor that ends the
-//! handoff overtakes B's answer. That answer says nothing about the republished values.
+//! held since then. For example, C asks B while B reports a pending handoff. The rumor that ends
+//! the handoff overtakes B's answer. That answer says nothing about the republished values.
 
 use std::time::Duration;
 
