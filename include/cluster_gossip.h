@@ -247,6 +247,9 @@ int32_t gossip_status_can_retry(gossip_status status);
 //
 // Pass the status that the call returned. For any other status, the result is gossip_status_text.
 // Never NULL, and valid until another call fails on this thread or the thread ends.
+//
+// gossip_watch_wait and gossip_term_wait explain a timeout only if their errbuf is not NULL; its
+// length may be 0.
 const char *gossip_last_error(gossip_status status);
 
 

@@ -109,6 +109,9 @@ pub extern "C" fn gossip_status_can_retry(status: gossip_status) -> i32 {
 ///
 /// Pass the status that the call returned. For any other status, the result is gossip_status_text.
 /// Never NULL, and valid until another call fails on this thread or the thread ends.
+///
+/// gossip_watch_wait and gossip_term_wait explain a timeout only if their errbuf is not NULL; its
+/// length may be 0.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_last_error(status: gossip_status) -> *const c_char {
     guard_or(None, || last_error::message(status)).unwrap_or_else(|| gossip_status_text(status))

@@ -18,7 +18,8 @@
 //! 1. Constants and enumerations: write those of [`enums::ALL`] that programs see, and
 //!    [`enums::others`] as plain numbers.
 //! 2. Functions: map each [`api::Type`] to a type of the language's foreign function interface, and
-//!    declare all of [`Api::functions`].
+//!    declare all of [`Api::functions`]. Then wrap each of [`calls::all`], with one rule for each
+//!    [`calls::Role`].
 //! 3. Packed records, if a call of the library is too slow to read each field by its accessor: map
 //!    each `Reading` to an expression, and fill each type from [`packed::properties`]. The binding
 //!    writes by hand what `Reading::Value` and `Reading::Tags` call.
@@ -68,6 +69,8 @@ fn files() -> Vec<(&'static str, String)> {
         ("bindings/cpp/cluster_gossip/functions.h", cpp::functions(&api)),
         ("bindings/cpp/cluster_gossip/enums.hpp", cpp::enums(&api)),
         ("bindings/python/src/cluster_gossip/_constants.py", python::constants(&api)),
+        ("bindings/python/src/cluster_gossip/_calls.py", python::calls::functions(&api)),
+        ("bindings/python/src/cluster_gossip/_error_classes.py", python::errors::classes(&api)),
         ("bindings/python/src/cluster_gossip/_ffi.py", python::declarations(&api)),
         ("bindings/python/src/cluster_gossip/_packed.py", python::packed::decoders(&api)),
         (

@@ -40,19 +40,19 @@ def test_timeouts_follow_one_rule(node: Node, wait: Callable[[Node, Any], object
 
 
 @pytest.mark.parametrize("method", ["set", "share"])
-def test_ttl_out_of_range_is_shown_with_the_limit(node: Node, method: str) -> None:
+def test_ttl_out_of_range_is_shown(node: Node, method: str) -> None:
     node.wait_synced(PATIENCE)
     write = getattr(node, method)
     for ttl, words in (
-        (1e15, r"less than 1e\+15 seconds, not 1000000000000000.0"),
-        (1 << 63, r"less than 1e\+15 seconds, not 9223372036854775808"),
+        (1e16, "is too large, got 10000000000000000000"),
+        (1e308, "is too large"),
         (10**400, "a finite number of seconds, not 10+"),
         (float("inf"), "a finite number of seconds, not inf"),
-        (0, "a positive number of seconds, not 0"),
+        (-1e-12, "is -1; use 0 for no expiry"),
     ):
-        with pytest.raises(ValueError, match=f"live must be {words}: pass None for no limit"):
+        with pytest.raises(ValueError, match=f"ttl.* {words}"):
             write("key", 1, ttl=ttl)
-    for longest in (9.99e14, timedelta.max):
+    for longest in (9.99e14, 9.2e15, timedelta.max):
         write("key", 1, ttl=longest)
         assert node.get_shared("key") if method == "share" else node.get("key")
 

@@ -9,7 +9,7 @@ from typing import Any, List
 import pytest
 
 import cluster_gossip as cg
-from cluster_gossip import Ban, Kind, MemberStatus, Node, NodeState, Topology, _heartbeat, _packed
+from cluster_gossip import Ban, Kind, MemberStatus, Node, NodeState, Topology, _calls, _packed
 from conftest import PATIENCE, Open, until
 from test_records import record
 
@@ -209,15 +209,17 @@ def test_library_keys_are_given_by_name_only(node: Node) -> None:
     }
 
 
-def test_malformed_heartbeat_is_none(node: Node) -> None:
-    assert _heartbeat.read(node._library, b"\x0a\x08\x0a\x06\x0a\x01a\x10\xac\x02") == {"a": 300}
-    assert _heartbeat.read(node._library, b"") == {}
-    assert _heartbeat.read(node._library, b"\x0a") is None
+def test_malformed_heartbeat_is_refused() -> None:
+    [(texts, number)] = _calls.gossip_statistics_read(b"\x0a\x08\x0a\x06\x0a\x01a\x10\xac\x02")
+    assert (texts[0], number) == ("a", 300)
+    assert _calls.gossip_statistics_read(b"") == []
+    with pytest.raises(cg.WrongTypeError):
+        _calls.gossip_statistics_read(b"\x0a")
 
 
 def test_ban_has_reason_and_time_left(node):
     node.ban("x", "disk full", 3600)
     [ban] = node.bans()
     assert ban.reason == "disk full" and 1800 < ban.left <= 3600
-    with pytest.raises(ValueError, match="duration of a ban"):
-        node.ban("x", duration=0)
+    with pytest.raises(ValueError, match="a ban cannot last"):
+        node.ban("x", duration=-1)

@@ -2,24 +2,22 @@
 
 from __future__ import annotations
 
-import ast
 import asyncio
 import builtins
 import pickle
 import subprocess
-import sys
 from typing import Any, Callable, Dict, List
 
 import pytest
 
 import cluster_gossip as cg
 from cluster_gossip import GossipError, Node, errors, load
-from conftest import PACKAGE, run
+from conftest import run
 
 
 def test_a_class_for_each_status() -> None:
     library = load()
-    table = errors._table().by_name
+    table = {error.__name__: error for error in cg._error_classes.BY_STATUS.values()}
     statuses = {
         library.gossip_status_at(index) for index in range(library.gossip_status_count())
     } - {0}
@@ -34,33 +32,10 @@ def test_a_class_for_each_status() -> None:
         assert getattr(cg, type(error).__name__) is type(error)
 
 
-def declared_classes() -> Dict[str, List[str]]:
-    """Returns the classes that errors.py declares for type checkers, with their bases."""
-    tree = ast.parse((PACKAGE / "cluster_gossip" / "errors.py").read_text(encoding="utf-8"))
-    block = next(node for node in tree.body if isinstance(node, ast.If))
-    return {
-        node.name: [ast.unparse(base) for base in node.bases]
-        for node in block.body
-        if isinstance(node, ast.ClassDef)
-    }
-
-
-@pytest.mark.skipif(sys.version_info < (3, 9), reason="ast.unparse is new in Python 3.9")
-def test_classes_for_type_checkers_are_those_of_the_table() -> None:
-    made = {}
-    for name, error in errors._table().by_name.items():
-        made[name] = [base.__name__ for base in error.__bases__]
-    declared = {
-        name: [base.replace("builtins.", "") for base in bases]
-        for name, bases in declared_classes().items()
-    }
-    assert declared == made
-
-
-def test_package_offers_each_class_to_type_checkers() -> None:
-    source = (PACKAGE / "cluster_gossip" / "__init__.py").read_text(encoding="utf-8")
-    for name in errors._table().by_name:
-        assert f"from .errors import {name} as {name}\n" in source
+def test_star_imports_do_not_hide_builtins() -> None:
+    for module in (cg, errors):
+        assert not set(module.__all__) & set(dir(builtins))
+        assert "TimeoutError" in dir(module)
 
 
 def test_unknown_status_is_an_error_too() -> None:
@@ -162,7 +137,7 @@ def test_arguments_of_the_wrong_type(node: Node) -> None:
     for number in (2**63, -(2**63) - 1):
         with pytest.raises(OverflowError):
             node.set("k", number)
-    for ttl in (0, -1, float("nan"), float("inf")):
+    for ttl in (-1, float("nan"), float("inf")):
         with pytest.raises(ValueError):
             node.set("k", 1, ttl=ttl)
     with pytest.raises(ValueError):

@@ -39,7 +39,7 @@ def test_journal_keeps_newest_entries(node: Node) -> None:
     assert node.read_journal(node.id, "log") == []
     with pytest.raises(cg.NotFoundError):
         node.delete_journal("log")
-    with pytest.raises(ValueError, match="entry count"):
+    with pytest.raises(ValueError, match="must not be negative, got -1"):
         node.append("log", 1, keep=-1)
 
 

@@ -194,11 +194,9 @@ def test_lease_is_exact_and_must_match(open_node: Open) -> None:
     [
         ({"quorum": -1}, "quorum.*-1"),
         ({"quorum": 1 << 64}, "quorum"),
-        ({"lease": 0}, "lease.*0"),
         ({"lease": -3}, "lease.*-3"),
         ({"lease": 0.1}, "lease"),
         ({"lease": 3000}, "lease"),
-        ({"lease": 1.0005}, "whole milliseconds"),
         ({"lease": (1 << 32) / 1000 + 3}, "lease"),
         ({"name": ""}, "name"),
     ],
@@ -210,7 +208,7 @@ def test_wrong_arguments_are_named(node: Node, options: dict[str, Any], words: s
 
 
 def test_wrong_names_are_refused(node: Node) -> None:
-    with pytest.raises(cg.InvalidArgumentError, match="242 bytes"):
+    with pytest.raises(cg.InvalidArgumentError, match="243 bytes.*1 to 242"):
         node.leader("x" * 243)
     with leading(node) as lead:
         with pytest.raises(cg.InvalidArgumentError, match="cron"), leading(node):

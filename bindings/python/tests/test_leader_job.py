@@ -214,6 +214,6 @@ def test_mistakes_are_named(node: Node) -> None:
     with pytest.raises(ValueError, match=r"auto.*most"):
         node.run_as_leader("job", never, quorum=wrong)
     with pytest.raises(ValueError, match="watchdog"):
-        node.run_as_leader("job", never, watchdog=0)
+        node.run_as_leader("job", never, watchdog=-1)
     with pytest.warns(RuntimeWarning, match="run_if_elected"):
         bool(node.leading("job"))

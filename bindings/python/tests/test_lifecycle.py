@@ -96,31 +96,19 @@ def test_callback_keeps_its_node_open(open_node: Open) -> None:
     until("it is known to have left", lambda: status_of(stays, gone) == MemberStatus.LEFT)
 
 
-def test_acknowledgement_after_a_slice_counts(pair: List[Node]) -> None:
+def test_acknowledgement_after_a_slice_counts(
+    pair: List[Node], monkeypatch: pytest.MonkeyPatch
+) -> None:
     stays, leaves = pair
-    library = leaves._library
 
-    class Slow:
-        """The library, but the node leaves only after the first wait has ended."""
+    def time_out_once(*_: object) -> int:
+        monkeypatch.undo()
+        until("it has left", lambda: leaves.state == cg.NodeState.LEFT)
+        return _constants.ERR_TIMEOUT
 
-        has_waited = False
-
-        def __getattr__(self, name: str) -> Any:
-            return getattr(library, name)
-
-        def gossip_watch_wait(self, *arguments: object) -> int:
-            if self.has_waited:
-                status: int = library.gossip_watch_wait(*arguments)
-                return status
-            self.has_waited = True
-            until("it has left", lambda: leaves.state == cg.NodeState.LEFT)
-            return _constants.ERR_TIMEOUT
-
-    slow = leaves._library = Slow()  # type: ignore[assignment]
-    try:
-        assert leaves.leave(PATIENCE) and slow.has_waited
-    finally:
-        leaves._library = library
+    monkeypatch.setattr(cg.load(), "gossip_watch_wait", time_out_once)
+    assert leaves.leave(PATIENCE)
+    assert cg.load().gossip_watch_wait is not time_out_once
 
 
 def test_unacknowledged_departure_is_false_without_a_timeout(open_node: Open) -> None:

@@ -108,13 +108,11 @@ def test_wrong_arguments_are_named(node: Node) -> None:
     anything: Any = node
     for call in (anything.owners, anything.owns):
         for count in (-1, 0, 1 << 64):
-            with pytest.raises(
-                cg.InvalidArgumentError, match=f"count must be between 1 .* {count}: "
-            ):
+            with pytest.raises(cg.InvalidArgumentError, match=f"count .* {count}"):
                 call("key", count)
         for other in (1.0, "role=web", None, [2]):
             with pytest.raises(
-                TypeError, match=f"count must be an int, .*{re.escape(repr(other))}: "
+                TypeError, match=f"count must be an int, .*{re.escape(repr(other))}"
             ):
                 call("key", other)
         with pytest.raises(TypeError, match="the key must be str or bytes"):

@@ -107,7 +107,7 @@ def test_wrong_arguments_change_nothing(open_node: Open) -> None:
             call("x" * 247)
     with pytest.raises(TypeError, match="NoneType"):
         node.share("key", None)
-    with pytest.raises(ValueError, match="time to live"):
+    with pytest.raises(ValueError, match="ttl.*-1000"):
         node.share("key", 1, ttl=-1)
     with pytest.raises(cg.InvalidArgumentError, match="member"):
         node.changes(shared=True, member="other")

@@ -1,5 +1,7 @@
 //! The constants, enumerations and ctypes declarations of the Python binding.
 
+pub mod calls;
+pub mod errors;
 pub mod packed;
 
 use super::api::{Api, Function, Type};

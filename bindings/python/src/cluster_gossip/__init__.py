@@ -16,11 +16,10 @@ describes where the package looks for it.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, List, Type
-
-from . import errors
+from . import _error_classes, errors
 from ._constants import ConsensusChange, Kind, MemberStatus, Merge, NodeState, ViewChange
 from ._dispatch import Subscription
+from ._error_classes import *
 from ._feeds import AsyncChanges, Changes
 from ._leader import Lead, LeaseLostError
 from ._leader_job import LeaderJob
@@ -34,40 +33,9 @@ from ._views import View
 from ._watch import Consensus, Holders
 from .errors import GossipError
 
-if TYPE_CHECKING:
-    from .errors import AdvertiseError as AdvertiseError
-    from .errors import BadSettingError as BadSettingError
-    from .errors import BannedError as BannedError
-    from .errors import BindError as BindError
-    from .errors import BusyError as BusyError
-    from .errors import ClosedError as ClosedError
-    from .errors import ExcludedError as ExcludedError
-    from .errors import FailedError as FailedError
-    from .errors import ForkedError as ForkedError
-    from .errors import IdTakenError as IdTakenError
-    from .errors import InterruptedError as InterruptedError
-    from .errors import InvalidArgumentError as InvalidArgumentError
-    from .errors import InvalidHandleError as InvalidHandleError
-    from .errors import InvalidKeyError as InvalidKeyError
-    from .errors import LeftError as LeftError
-    from .errors import LimitError as LimitError
-    from .errors import NoResourcesError as NoResourcesError
-    from .errors import NotFoundError as NotFoundError
-    from .errors import NotLiveError as NotLiveError
-    from .errors import NotReadyError as NotReadyError
-    from .errors import NotSupportedError as NotSupportedError
-    from .errors import ObserverError as ObserverError
-    from .errors import PanicError as PanicError
-    from .errors import ReservedKeyError as ReservedKeyError
-    from .errors import TimeoutError as TimeoutError
-    from .errors import UnknownSettingError as UnknownSettingError
-    from .errors import ValueTooLargeError as ValueTooLargeError
-    from .errors import WouldDeadlockError as WouldDeadlockError
-    from .errors import WrongTypeError as WrongTypeError
-
 __version__ = "0.2.0"
 
-# Without the error classes: `import *` would hide the builtin TimeoutError and load the library.
+# Without the error classes: `import *` would hide the builtin TimeoutError.
 __all__ = [
     "Any",
     "AsyncChanges",
@@ -107,15 +75,5 @@ __all__ = [
 ]
 
 
-def __getattr__(name: str) -> Type[GossipError]:
-    if name.endswith("Error"):
-        try:
-            found: Type[GossipError] = getattr(errors, name)
-            return found
-        except AttributeError:
-            pass
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-
-
-def __dir__() -> List[str]:
-    return sorted([*__all__, *dir(errors)])
+def __dir__() -> list[str]:
+    return sorted([*__all__, *_error_classes.__all__])

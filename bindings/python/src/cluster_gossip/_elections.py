@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from . import _calls
 from ._constants import JOB_ONCE
 from ._leader import Candidacy, LeaseLostError, Quorum, election
 from ._leader_job import AsyncWork, LeaderJob, Work
 from ._state import State
-from ._times import Seconds, ttl_in_ms
+from ._times import Seconds, milliseconds
 
 
 class Elections(State):
@@ -96,12 +97,12 @@ class Elections(State):
 
     def _job(
         self,
-        encoded: tuple[bytes, int, int, int],
+        encoded: tuple[str, int, int],
         watchdog: Seconds | None,
         flags: int,
         timeout: Seconds | None,
     ) -> LeaderJob:
-        name, _, _, lease_ms = encoded
-        watchdog_ms = 0 if watchdog is None else ttl_in_ms(watchdog, "watchdog")
-        watch = Candidacy(self, self._library.gossip_watch_job, *encoded, watchdog_ms, flags)
-        return LeaderJob(watch, name.decode(), lease_ms / 1000, timeout)
+        name, _, lease_ms = encoded
+        watchdog_ms = milliseconds("watchdog", watchdog)
+        watch = Candidacy(self, _calls.gossip_watch_job, *encoded, watchdog_ms, flags)
+        return LeaderJob(watch, name, lease_ms / 1000, timeout)

@@ -4,41 +4,40 @@ from __future__ import annotations
 
 import json
 import struct
-from typing import Optional, Tuple
+from typing import Tuple
 
 from . import _constants
 from ._records import Any
-from ._settings import c_text
 
 _INT = struct.Struct("=q")
 _DOUBLE = struct.Struct("=d")
 
 
-def encode(value: object) -> Tuple[int, bytes, Optional[bytes]]:
-    """Returns the kind of value, the encoded bytes, and the type URL (None for plain values)."""
+def encode(value: object) -> Tuple[int, bytes, str]:
+    """Returns the kind of value, the encoded bytes, and the type URL (empty for plain values)."""
     if isinstance(value, Any):
         if not isinstance(value.value, bytes):
             raise TypeError(f"Any.value must be bytes, not {type(value.value).__name__}")
-        return _constants.VALUE_MESSAGE, value.value, c_text("the type URL", value.type_url)
+        return _constants.VALUE_MESSAGE, value.value, value.type_url
     # Before int, because bool is a subclass of int.
     if isinstance(value, bool):
-        return _constants.VALUE_BOOL, b"\1" if value else b"\0", None
+        return _constants.VALUE_BOOL, b"\1" if value else b"\0", ""
     if isinstance(value, int):
         try:
-            return _constants.VALUE_INT, _INT.pack(value), None
+            return _constants.VALUE_INT, _INT.pack(value), ""
         except struct.error:
             raise OverflowError(
                 f"{value} does not fit in a signed 64-bit integer"
             ) from None
     if isinstance(value, float):
-        return _constants.VALUE_DOUBLE, _DOUBLE.pack(value), None
+        return _constants.VALUE_DOUBLE, _DOUBLE.pack(value), ""
     if isinstance(value, str):
-        return _constants.VALUE_TEXT, value.encode(), None
+        return _constants.VALUE_TEXT, value.encode(), ""
     if isinstance(value, (bytes, bytearray, memoryview)):
-        return _constants.VALUE_BYTES, bytes(value), None
+        return _constants.VALUE_BYTES, bytes(value), ""
     if isinstance(value, (dict, list)):
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
-        return _constants.VALUE_JSON, text.encode(), None
+        return _constants.VALUE_JSON, text.encode(), ""
     raise TypeError(
         "the value must be bytes, str, bool, int, float, dict, list or Any, "
         f"not {type(value).__name__}"

@@ -6,16 +6,13 @@ import asyncio
 import contextlib
 import threading
 import warnings
-from ctypes import c_int64, c_size_t, c_uint64
-from operator import index
+from ctypes import c_size_t
 from typing import TYPE_CHECKING, Callable, Literal, Union
 
-from . import _green, errors
-from ._constants import ERR_FAILED, ERR_TIMEOUT, ERRBUF
-from ._native import ErrBuf, Unique
-from ._open_node import COUNT_MAX
-from ._settings import c_text
-from ._times import Seconds, deadline, seconds, wait_slice
+from . import _calls, errors
+from ._constants import ERR_FAILED
+from ._native import Unique
+from ._times import Seconds, deadline, milliseconds, wait_slice
 from ._watch import Watch
 
 if TYPE_CHECKING:
@@ -25,7 +22,7 @@ Quorum = Union[int, Literal["auto"]]
 
 #: Seconds between the cancellations of work that outlives its term. Before Python 3.12,
 #: ``asyncio.wait_for`` can swallow a cancellation. A shorter interval would interrupt cleanup code.
-_CANCEL_INTERVAL = 1.0
+CANCEL_INTERVAL = 1.0
 
 
 class LeaseLostError(errors.GossipError):
@@ -43,17 +40,11 @@ class LeaseLostError(errors.GossipError):
         return (type(self), self.args)
 
 
-def election(name: str, quorum: Quorum, lease: Seconds) -> tuple[bytes, int, int, int]:
-    """Checks and encodes the arguments that all elections have."""
-    text, exact_ms = c_text("the name", name), seconds("a lease", lease) * 1000
-    # Not rounded up: 16.1 s must be the same 16,100 ms as at candidates in other languages.
-    if not 1 <= exact_ms < 1 << 31 or abs(exact_ms - round(exact_ms)) > 1e-6:
-        raise ValueError(f"lease must be 0.5 to 60 s in whole milliseconds, not {lease!r}")
-    if quorum == "auto":
-        return text, len(text), c_size_t(-1).value, round(exact_ms)
-    if isinstance(quorum, str) or not 0 <= index(quorum) <= COUNT_MAX:
-        raise ValueError(f'quorum must be "auto" or between 0 and {COUNT_MAX}, not {quorum!r}')
-    return text, len(text), index(quorum), round(exact_ms)
+def election(name: str, quorum: Quorum, lease: Seconds) -> tuple[str, int, int]:
+    """Converts the arguments that all elections have."""
+    if isinstance(quorum, str) and quorum != "auto":
+        raise ValueError(f'quorum must be "auto" or a number, not {quorum!r}')
+    return name, c_size_t(-1).value if quorum == "auto" else quorum, milliseconds("lease", lease)
 
 
 class Candidacy(Watch):
@@ -62,24 +53,14 @@ class Candidacy(Watch):
     #: The result of the wait; 0 if the job is over. Reset it to wait for the next term.
     term = 0
 
-    def __init__(self, node: OpenNode, start: Callable[..., int], *arguments: object) -> None:
+    def __init__(self, node: OpenNode, start: Callable[..., None], *arguments: object) -> None:
         super().__init__(node, start, *arguments)
         # Freeing the watch releases the lease, but a daemon thread may still be working at exit.
         self._finalizer.atexit = False
 
     def look(self, flags: int, timeout_ms: int) -> None:
         # A wait that times out just as it succeeds looks again, which would end the term.
-        if self.term:
-            return
-        term, wait, errbuf = c_uint64(), self.library.gossip_term_wait, ErrBuf.lend()
-        try:
-            if status := _green.wait(
-                lambda ms: wait(self.id, flags, ms, term, errbuf.address, ERRBUF), timeout_ms
-            ):
-                raise errbuf.error(status)
-        finally:
-            errbuf.give_back()
-        self.term = term.value
+        self.term = self.term or _calls.gossip_term_wait(self.id, flags, timeout_ms)
 
 
 class Lead(Unique):
@@ -108,10 +89,11 @@ class Lead(Unique):
     @property
     def left(self) -> float:
         """Seconds for which this node surely leads; 0 after the term. Right also after a pause."""
-        # A call that fails leaves both at 0, as after resigning.
-        term, left_ms = c_uint64(), c_int64()
-        self._watch.library.gossip_leads(self._watch.id, term, left_ms)
-        return left_ms.value / 1000 if term.value == self.term else 0.0
+        try:
+            term, left_ms = _calls.gossip_leads(self._watch.id)
+        except errors.GossipError:
+            return 0.0  # as after resigning
+        return left_ms / 1000 if term == self.term else 0.0
 
     @property
     def is_held(self) -> bool:
@@ -120,15 +102,19 @@ class Lead(Unique):
 
     def wait_end(self, timeout: Seconds | None = None) -> bool:
         """Waits until the term has ended. Returns False if ``timeout`` has passed first."""
-        end, wait = deadline(timeout), self._watch.library.gossip_term_wait_end
+        end = deadline(timeout)
         while True:
             slice_ms = wait_slice(end)
-            status = _green.wait(lambda ms: wait(self._watch.id, self.term, ms), slice_ms)
-            if status != ERR_TIMEOUT:
-                self._failure = errors.make(status) if status else None
-                return True
-            if not slice_ms:
+            try:
+                _calls.gossip_term_wait_end(self._watch.id, self.term, slice_ms)
+                self._failure = None
+            except errors.TimeoutError:
+                if slice_ms:
+                    continue
                 return False
+            except errors.GossipError as error:
+                self._failure = error.with_traceback(None)
+            return True
 
     def report_progress(self) -> None:
         """Restarts the ``watchdog`` of :meth:`Node.run_as_leader`. Does nothing after the term."""
@@ -202,7 +188,7 @@ class Guard:
         self._cancels += 1
         self._timer.cancel()
         if self._task.cancel():
-            self._timer = self._loop.call_later(_CANCEL_INTERVAL, self._cancel)
+            self._timer = self._loop.call_later(CANCEL_INTERVAL, self._cancel)
 
     def _on_timer(self) -> None:
         # The thread cannot wake a loop whose selector a forked child has closed.

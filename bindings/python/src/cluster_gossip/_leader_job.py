@@ -6,11 +6,10 @@ import asyncio
 import contextlib
 import inspect
 import types
-from ctypes import c_int32
 from typing import Any, Awaitable, Callable, Coroutine, Generator
 
-from . import errors
-from ._leader import Candidacy, Guard, Lead
+from . import _calls, errors
+from ._leader import CANCEL_INTERVAL, Candidacy, Guard, Lead
 from ._native import Unique
 from ._times import Seconds
 
@@ -84,11 +83,11 @@ class LeaderJob(Unique):
         try:
             yield
         except Exception as error:
-            text, goes_on = repr(error).encode(errors="replace"), c_int32()
-            watch = self._watch
-            watch.library.gossip_term_failed(watch.id, lead.term, text, len(text), goes_on)
-            if not goes_on.value:
-                raise
+            text = repr(error).encode(errors="replace")
+            with contextlib.suppress(errors.GossipError):
+                if _calls.gossip_term_failed(self._watch.id, lead.term, text):
+                    return
+            raise
 
     async def _join(self, task: asyncio.Task[bool]) -> bool:
         """Waits for the work. If the caller is cancelled, cancels the work and still waits."""
@@ -100,7 +99,7 @@ class LeaderJob(Unique):
                 task.cancel()
             while not task.done():
                 with contextlib.suppress(asyncio.CancelledError):
-                    await asyncio.wait([task], timeout=self._lease)
+                    await asyncio.wait([task], timeout=self._lease or CANCEL_INTERVAL)
                 task.cancel()
             self.stop()
             task.result()

@@ -2,60 +2,21 @@
 
 from __future__ import annotations
 
-import operator
-from ctypes import c_size_t
-from functools import lru_cache
-from typing import Any as AnyType
-from typing import Callable, Dict, List, Mapping, Optional, Tuple
+from contextlib import suppress
+from typing import Dict, List, Mapping, Optional
 
-from . import _constants, _heartbeat, _packed, errors
+from . import _calls, _constants, errors
 from ._constants import WAIT_ANNOUNCED, WAIT_MEMBERS, WAIT_SAVED, WAIT_SYNCED, WAIT_TOPOLOGY
 from ._dispatch import Callback, Subscription, dispatcher
 from ._elections import Elections
 from ._feeds import AsyncChanges, Changes
 from ._leader import Candidacy, Lead, Quorum, election
-from ._native import Key, Subscribe, check, key_bytes, take, take_table
-from ._open_node import COUNT_MAX
+from ._native import Key, Subscribe
 from ._records import Ban, Member, Topology, Value
-from ._settings import c_text
-from ._times import Seconds, ttl_in_ms
+from ._times import Seconds, milliseconds
 from ._watch import Consensus, Holders, Part, consensus, goal, held
 
-
-def _member_count(alive: int, what: str = "the member count") -> int:
-    count = operator.index(alive)
-    if not 0 <= count <= COUNT_MAX:
-        raise ValueError(f"{what} must be between 0 and {COUNT_MAX}, not {count}")
-    return count
-
-
-def _choice(count: int, tag: Optional[str], zones: bool) -> Tuple[int, Optional[bytes], int]:
-    """Checks and encodes the arguments that choose owners."""
-    # Before the cache, whose error for a dict or a list names no argument.
-    if tag is not None and not isinstance(tag, str):
-        raise TypeError(
-            f"tag must be a str or None, not the {type(tag).__name__} {tag!r:.100}: "
-            'pass one tag as "name=value", such as "role=web"'
-        )
-    try:
-        number = operator.index(count)
-    except TypeError:
-        raise TypeError(
-            f"count must be an int, not the {type(count).__name__} {count!r:.100}: "
-            'pass the number of owners, and a tag as tag="role=web"'
-        ) from None
-    return _encode_choice(number, tag, bool(zones))
-
-
-@lru_cache  # Hosts call owns for each request, with few different choices.
-def _encode_choice(count: int, tag: Optional[str], zones: bool) -> Tuple[int, Optional[bytes], int]:
-    if not 1 <= count <= COUNT_MAX:
-        raise errors.make(
-            _constants.ERR_INVALID_ARGUMENT,
-            f"count must be between 1 and {COUNT_MAX}, not {count}: pass the number of owners",
-        )
-    text = None if tag is None else c_text("the tag", tag)
-    return count, text, _constants.OWNERS_ZONES if zones else 0
+_HEARTBEAT_TYPE = "type.googleapis.com/cluster.MemberHeartbeat"
 
 
 class Members(Elections):
@@ -66,16 +27,7 @@ class Members(Elections):
 
         ``departed``: include dead, departed and banned members.
         """
-        flags = _constants.GET_DEPARTED if departed else 0
-        return self._read_members(
-            lambda out: self._library.gossip_members_get(self._id, flags, out)
-        )
-
-    def _read_members(self, call: Callable[[AnyType], int]) -> List[Member]:
-        library = self._library
-        return _packed.members(
-            take(call, library.gossip_members_packed, library.gossip_members_free)
-        )
+        return _calls.gossip_members_get(self._id, _constants.GET_DEPARTED if departed else 0)
 
     def wait_for_members(self, alive: int, timeout: Optional[Seconds] = None) -> None:
         """Waits until this node sees at least ``alive`` living members, itself included.
@@ -85,7 +37,7 @@ class Members(Elections):
         missing. Raises :class:`LeftError`, :class:`BannedError` or :class:`FailedError` at once if
         the node is in that state.
         """
-        goal(self, WAIT_MEMBERS, _member_count(alive)).wait_once(timeout)
+        goal(self, WAIT_MEMBERS, alive).wait_once(timeout)
 
     def wait_synced(self, timeout: Optional[Seconds] = None) -> None:
         """Waits until this node's view is complete.
@@ -105,7 +57,7 @@ class Members(Elections):
 
     async def wait_for_members_async(self, alive: int, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_for_members`, for asyncio."""
-        await goal(self, WAIT_MEMBERS, _member_count(alive)).wait_once_async(timeout)
+        await goal(self, WAIT_MEMBERS, alive).wait_once_async(timeout)
 
     async def wait_synced_async(self, timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`wait_synced`, for asyncio."""
@@ -142,15 +94,7 @@ class Members(Elections):
 
         Never older than a change of kind ``TOPOLOGY`` that you have received.
         """
-        library = self._library
-        packed = take(
-            lambda out: library.gossip_topology_get(self._id, out),
-            library.gossip_topology_packed,
-            library.gossip_topology_free,
-        )
-        topology = _packed.changes(packed)[0].topology
-        assert topology is not None, "the record is one of a topology"
-        return topology
+        return _calls.gossip_topology_get(self._id)
 
     def wait_topology(self, topology: Topology, timeout: Optional[Seconds] = None) -> None:
         """Waits until the present members differ from those of ``topology``.
@@ -176,25 +120,15 @@ class Members(Elections):
         ``tag`` limits them, as ``"role=web"``, and ``zones`` spreads them over zones. Raises
         :class:`NotReadyError` until the node is synced and knows ``owners_min`` owners.
         """
-        data, how, read = key_bytes(key), _choice(count, tag, zones), self._library.gossip_owners
-        return self._read_members(
-            lambda out: self._explain_owners(read(self._id, data, len(data), *how, out), how)
-        )
+        flags = _constants.OWNERS_ZONES if zones else 0
+        return _calls.gossip_owners(self._id, key, count, tag, flags)
 
     def owns(
         self, key: Key, count: int = 1, *, tag: Optional[str] = None, zones: bool = False
     ) -> bool:
         """Returns whether this node is among the :meth:`owners` of a key."""
-        data, how, place = key_bytes(key), _choice(count, tag, zones), c_size_t()
-        if status := self._library.gossip_owns(self._id, data, len(data), *how, place):
-            check(self._explain_owners(status, how))
-        return place.value > 0
-
-    def _explain_owners(self, status: int, how: Tuple[object, ...]) -> int:
-        """Raises the error with its cause. Returns the status if the cause has gone meanwhile."""
-        if status:
-            self._open_call(self._library.gossip_owners_check, self._id, *how)
-        return status
+        flags = _constants.OWNERS_ZONES if zones else 0
+        return _calls.gossip_owns(self._id, key, count, tag, flags) > 0
 
     def on_owners_change(self, callback: Callback, *, tag: Optional[str] = None) -> Subscription:
         """Calls a callback when the node is synced, and whenever :meth:`owners` may differ."""
@@ -209,9 +143,7 @@ class Members(Elections):
         return AsyncChanges(self, self._owners_subscriber(tag))
 
     def _owners_subscriber(self, tag: Optional[str]) -> Subscribe:
-        how, start = _choice(1, tag, False), self._library.gossip_owners_queue
-        node, explain = self._id, self._explain_owners
-        return lambda queue, at, out: check(explain(start(node, how[1], queue.id, at, out), how))
+        return lambda queue, *sink: _calls.gossip_owners_queue(self._id, tag, queue.id, *sink)
 
     def leading(
         self,
@@ -230,17 +162,11 @@ class Members(Elections):
         Prefer :meth:`run_as_leader`, which campaigns again and defaults to ``quorum="auto"``.
         """
         arguments = election(name, quorum, lease)
-        return Lead(Candidacy(self, self._library.gossip_watch_leader, *arguments), name, timeout)
+        return Lead(Candidacy(self, _calls.gossip_watch_leader, *arguments), name, timeout)
 
     def leader(self, name: str) -> Optional[Member]:
         """Returns the leader under a name, or None. A hint, because its lease may have ended."""
-        text, read = c_text("the name", name), self._library.gossip_leader
-        try:
-            found = self._read_members(lambda out: read(self._id, text, len(text), out))
-        except errors.InvalidArgumentError as error:
-            message = f"the name must be 1 to 242 bytes long, not {len(text)}"
-            raise errors.make(error.status, message) from None
-        return found[0] if found else None
+        return next(iter(_calls.gossip_leader(self._id, name)), None)
 
     # ---- agreement and delivery
 
@@ -331,23 +257,16 @@ class Members(Elections):
         All members can read the ``reason``: at most 255 bytes without control characters. The ban
         replaces this node's earlier ban of the id.
         """
-        self._open_call(
-            self._library.gossip_ban_with,
-            self._id,
-            c_text("the member's id", member),
-            c_text("the reason", reason),
-            0 if duration is None else ttl_in_ms(duration, "the duration of a ban"),
-        )
+        _calls.gossip_ban_with(self._id, member, reason, milliseconds("duration", duration))
 
     def unban(self, member: str) -> None:
         """Lifts all bans of a member id. Does nothing if the id is not banned."""
-        self._open_call(self._library.gossip_unban, self._id, c_text("the member's id", member))
+        _calls.gossip_unban(self._id, member)
 
     def bans(self) -> List[Ban]:
         """Reads the bans in force, as this node knows them."""
-        library = self._library
-        rows = take_table(library, lambda out: library.gossip_bans_get(self._id, out), 3)
-        return [Ban(member, by, reason, ms / 1000 or None) for member, by, reason, ms in rows]
+        rows = _calls.gossip_bans_get(self._id)
+        return [Ban(member, by, reason, ms / 1000 or None) for (member, by, reason, *_), ms in rows]
 
     def forget(self, member: str) -> None:
         """Removes a member that is dead or has left, before ``departed_grace`` is over.
@@ -355,7 +274,7 @@ class Members(Elections):
         Affects only this node, and the member can return. Does nothing for an unknown id. Raises
         :class:`InvalidArgumentError` if the member is present.
         """
-        self._open_call(self._library.gossip_forget, self._id, c_text("the member's id", member))
+        _calls.gossip_forget(self._id, member)
 
     def set_statistic(self, name: str, value: int) -> None:
         """Sets one of this host's statistics. All members can read them with :meth:`heartbeats`.
@@ -367,18 +286,11 @@ class Members(Elections):
             raise TypeError(f"a statistic must be an int, not {type(value).__name__}")
         if not -(1 << 63) <= value < 1 << 63:
             raise OverflowError(f"{value} does not fit in a signed 64-bit integer")
-        self._open_call(
-            self._library.gossip_statistic_set,
-            self._id,
-            c_text("the statistic's name", name),
-            value,
-        )
+        _calls.gossip_statistic_set(self._id, name, value)
 
     def delete_statistic(self, name: str) -> None:
         """Deletes one of this host's statistics. Does nothing if there is none with this name."""
-        self._open_call(
-            self._library.gossip_statistic_delete, self._id, c_text("the statistic's name", name)
-        )
+        _calls.gossip_statistic_delete(self._id, name)
 
     def heartbeats(self, *, departed: bool = False) -> Dict[str, Dict[str, int]]:
         """Reads the published statistics of all members, by member id and name.
@@ -388,11 +300,11 @@ class Members(Elections):
         :meth:`get`.
         """
         found: Dict[str, Dict[str, int]] = {}
-        for member, entry in self.get(_heartbeat.KEY, departed=departed).items():
-            if entry.type_url != _heartbeat.TYPE_URL:
+        for member, entry in self.get("cluster:heartbeat", departed=departed).items():
+            if entry.type_url != _HEARTBEAT_TYPE:
                 continue
-            statistics = _heartbeat.read(self._library, entry.raw)
             # Skip invalid bytes, so that one member cannot hide the statistics of the others.
-            if statistics is not None:
-                found[member] = statistics
+            with suppress(errors.WrongTypeError):
+                rows = _calls.gossip_statistics_read(entry.raw)
+                found[member] = {texts[0]: number for texts, number in rows}
         return found

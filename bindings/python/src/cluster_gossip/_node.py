@@ -11,19 +11,19 @@ import json
 import os
 import time
 import weakref
-from ctypes import byref, c_int32, c_size_t, c_uint64
+from ctypes import c_uint64
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Dict, List, Optional, Tuple, Type, Union
+from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _constants, _exit, _green, _loader, errors
+from . import _calls, _constants, _exit, _green, _loader, errors
 from ._constants import NodeState
 from ._dispatch import dispatcher_thread, end_callbacks
 from ._members import Members
-from ._native import check, survivors, take_bytes, take_table
+from ._native import survivors
 from ._records import Member
-from ._settings import c_text, encode, takes_secrets
+from ._settings import encode, takes_secrets
 from ._threads import on_own_thread
 from ._times import Seconds, deadline, wait_slice
 from ._watch import goal
@@ -83,7 +83,7 @@ class Node(Members):
     def from_text(cls, settings: str) -> Node:
         """Opens a node with settings from a text, which has the form of a settings file."""
         node = cls.__new__(cls)
-        node._open([], text=c_text("the settings", settings))
+        node._open([], partial(_calls.gossip_config_read_text, text=settings))
         return node
 
     @classmethod
@@ -96,11 +96,8 @@ class Node(Members):
         With ``env``, the variables of :meth:`from_env` override the file. The other arguments
         override both. An error names the file and the line.
         """
-        encoded = os.fsencode(path)
-        if b"\0" in encoded:
-            raise errors.make(_constants.ERR_INVALID_ARGUMENT, "the path contains a zero byte")
         node = cls.__new__(cls)
-        node._open(encode(settings), path=encoded, env=env)
+        node._open(encode(settings), partial(_calls.gossip_config_read_file, path=path), env)
         return node
 
     @classmethod
@@ -116,27 +113,24 @@ class Node(Members):
 
     def _open(
         self,
-        settings: List[Tuple[bytes, bytes]],
-        text: Optional[bytes] = None,
-        path: Optional[bytes] = None,
+        settings: List[Tuple[str, str]],
+        read: Optional[Callable[[c_uint64], None]] = None,
         env: bool = False,
     ) -> None:
         self._prepare()
         library, config = self._library, c_uint64()
         try:
             try:
-                check(library.gossip_config_new(byref(config)))
-                if text is not None:
-                    self._open_call(library.gossip_config_read_text, config, text)
-                if path is not None:
-                    self._open_call(library.gossip_config_read_file, config, path)
+                _calls.gossip_config_new(config)
+                if read is not None:
+                    read(config)
                 if env:
                     # A copy, because another thread may change the environment during the call.
                     block = os.fsencode("".join(f"{n}={v}\0" for n, v in os.environ.copy().items()))
-                    self._open_call(library.gossip_config_read_env, config, block, len(block))
+                    _calls.gossip_config_read_env(config, block)
                 for name, value in settings:
-                    self._open_call(library.gossip_config_set, config, name, value)
-                self._open_call(library.gossip_open, config, byref(self._handle))
+                    _calls.gossip_config_set(config, name, value)
+                _calls.gossip_open(config, self._handle)
             finally:
                 library.gossip_config_free(config)
             self._begin()
@@ -190,7 +184,7 @@ class Node(Members):
     @property
     def me(self) -> Member:
         """The node's own member record: id, name, address, tags."""
-        return self._read_members(lambda out: self._library.gossip_self(self._id, out))[0]
+        return _calls.gossip_self(self._id)[0]
 
     @property
     def address(self) -> str:
@@ -200,9 +194,7 @@ class Node(Members):
     @property
     def state(self) -> NodeState:
         """The node's state, for example for a readiness probe."""
-        out = c_int32()
-        check(self._library.gossip_state(self._id, byref(out)))
-        return NodeState(out.value)
+        return NodeState(_calls.gossip_state(self._id))
 
     @property
     def closed(self) -> bool:
@@ -211,13 +203,7 @@ class Node(Members):
 
     def setting(self, name: str) -> str:
         """Returns the value in force of a setting, as text; ``"(secret)"`` for a secret."""
-        encoded = c_text("a setting's name", name)
-        # Suggests similar names if there is no such setting.
-        self._open_call(self._library.gossip_setting_find, encoded, byref(c_size_t()))
-        value = take_bytes(
-            self._library, lambda out: self._library.gossip_setting_get(self._id, encoded, out)
-        )
-        return value.decode()
+        return _calls.gossip_setting_get(self._id, name).decode()
 
     @takes_secrets
     def reconfigure(self, **settings: Unpack[LiveSettings]) -> None:
@@ -229,16 +215,14 @@ class Node(Members):
         for name, value in settings.items():
             if value is None:
                 raise TypeError(f"setting {name}: the value must not be None")
-            self._open_call(self._library.gossip_reconfigure, self._id, *encode({name: value})[0])
+            _calls.gossip_reconfigure(self._id, *encode({name: value})[0])
 
     def describe(self) -> str:
         """Describes the node in a page of text for people. The form may change in any version.
 
         Has the id, addresses, seeds, members, and dropped packets by cause.
         """
-        return take_bytes(
-            self._library, lambda out: self._library.gossip_describe(self._id, out)
-        ).decode()
+        return _calls.gossip_describe(self._id).decode()
 
     def snapshot(self) -> bytes:
         """Exports the whole state, as this node sees it.
@@ -246,17 +230,11 @@ class Node(Members):
         The format is the protobuf message ``cluster.gossip.GossipState``, as Proto.Actor encodes
         it.
         """
-        return self._snapshot(_constants.FORMAT_PROTOBUF)
+        return _calls.gossip_snapshot(self._id, _constants.FORMAT_PROTOBUF)
 
     def snapshot_json(self) -> Dict[str, AnyType]:
         """Exports the whole state, as this node sees it, in the form of parsed JSON."""
-        state: Dict[str, AnyType] = json.loads(self._snapshot(_constants.FORMAT_JSON))
-        return state
-
-    def _snapshot(self, form: int) -> bytes:
-        return take_bytes(
-            self._library, lambda out: self._library.gossip_snapshot(self._id, form, out)
-        )
+        return dict(json.loads(_calls.gossip_snapshot(self._id, _constants.FORMAT_JSON)))
 
     def offsets(self) -> Dict[str, AnyType]:
         """Exports the committed offsets, in the form of parsed JSON.
@@ -264,20 +242,15 @@ class Node(Members):
         For each member and each owner, this is the sequence number up to which the member is known
         to hold the owner's state.
         """
-        text = take_bytes(self._library, lambda out: self._library.gossip_offsets(self._id, out))
-        offsets: Dict[str, AnyType] = json.loads(text)
-        return offsets
+        return dict(json.loads(_calls.gossip_offsets(self._id)))
 
     def metrics(self) -> Dict[str, float]:
         """Exports counters and gauges by name."""
-        library = self._library
-        rows = take_table(library, lambda out: library.gossip_metrics_get(self._id, out), 1)
-        return dict(sorted(rows))
+        return {texts[0]: number for texts, number in sorted(_calls.gossip_metrics_get(self._id))}
 
     def metrics_text(self) -> str:
         """Exports counters and gauges in the text format of Prometheus."""
-        library, form = self._library, _constants.FORMAT_PROMETHEUS
-        return take_bytes(library, lambda out: library.gossip_metrics(self._id, form, out)).decode()
+        return _calls.gossip_metrics(self._id, _constants.FORMAT_PROMETHEUS).decode()
 
     # ---- ending
 
@@ -297,7 +270,7 @@ class Node(Members):
         end, stop_jobs = deadline(timeout), partial(self._library.gossip_stop_jobs, self._id)
         while stop_jobs(0) == _constants.ERR_TIMEOUT and (slice_ms := wait_slice(end)):
             _green.wait(stop_jobs, slice_ms)
-        check(self._library.gossip_leave_nowait(self._id))
+        _calls.gossip_leave_nowait(self._id)
         try:
             goal(self, _constants.WAIT_LEFT).wait_once(end and end - time.monotonic())
         except (errors.TimeoutError, errors.LeftError):

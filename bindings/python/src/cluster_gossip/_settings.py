@@ -10,7 +10,8 @@ from datetime import timedelta
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, NamedTuple, Sequence, Tuple, TypeVar, Union, cast
 
-from . import _constants, _loader, errors
+from . import _constants, _loader
+from ._marshal import c_text
 
 #: Types of value for a setting. A duration as a number is in seconds; None keeps the default.
 SettingValue = Union[
@@ -99,13 +100,14 @@ def takes_secrets(function: F) -> F:
     return cast(F, call)
 
 
-def encode(values: Mapping[str, object]) -> List[Tuple[bytes, bytes]]:
+def encode(values: Mapping[str, object]) -> List[Tuple[str, str]]:
     """Converts the names and values of settings for the library. Leaves out None."""
     pairs = []
     for name, value in values.items():
         if value is not None:
-            text = c_text(f"setting {name}", as_text(name, cast(SettingValue, value)))
-            pairs.append((c_text("a setting's name", name), text))
+            text = as_text(name, cast(SettingValue, value))
+            c_text(f"setting {name}", text)  # unlike the call's own check, this names the setting
+            pairs.append((name, text))
     return pairs
 
 
@@ -191,19 +193,3 @@ def _key(name: str, at: int, key: object) -> str:
 def _number(value: Union[int, float]) -> str:
     """Writes a number in digits, also if its class has a text of its own, as an IntEnum has."""
     return int.__repr__(value) if isinstance(value, int) else float.__repr__(value)
-
-
-def c_text(what: str, text: str) -> bytes:
-    """Encodes a text that ends at its NUL in C. Raises InvalidArgumentError if it contains one."""
-    if not isinstance(text, str):
-        raise TypeError(f"{what} must be a str, not {type(text).__name__}")
-    try:
-        encoded = text.encode()
-    except UnicodeEncodeError as error:
-        # The error holds the whole text, which may be a secret.
-        reason = f"{what} contains a surrogate at index {error.start}"
-        UnicodeEncodeError.__init__(error, "utf-8", text[error.start], 0, 1, reason)
-        raise
-    if b"\0" in encoded:
-        raise errors.make(_constants.ERR_INVALID_ARGUMENT, f"{what} contains a zero byte")
-    return encoded

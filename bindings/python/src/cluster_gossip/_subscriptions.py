@@ -6,11 +6,11 @@ import logging
 import operator
 from typing import Mapping, Optional, Union
 
-from . import _constants
+from . import _calls, _constants
 from ._constants import Kind, Merge
 from ._dispatch import Callback, Subscription, dispatcher
 from ._feeds import AsyncChanges, Changes
-from ._native import Key, Subscribe, subscription_kinds
+from ._native import Key, Subscribe
 from ._open_node import OpenNode
 from ._records import Change
 
@@ -85,21 +85,19 @@ class Subscribing(OpenNode):
         after: Optional[Mapping[str, int]] = None,
     ) -> Subscribe:
         """Returns a function that subscribes a queue to these changes."""
-        return lambda queue, tag, out: queue.subscribe(
-            self._id,
-            tag,
-            subscription_kinds(kinds),
-            member,
-            key,
-            prefix,
-            flags,
-            out,
-            after,
+        if prefix is not None:
+            if key is not None:
+                raise ValueError("pass either key or prefix, not both")
+            key, flags = prefix, flags | _constants.SUB_PREFIX
+        mask = Kind.ENTRIES if kinds is None else kinds
+        positions = "".join(f"{operator.index(at)} {who}\n" for who, at in (after or {}).items())
+        return lambda queue, tag, out: _calls.gossip_subscribe_queue_with(
+            self._id, mask, member, key, flags, positions, queue.id, tag, out
         )
 
     def _merger(self, key: Key, merge: Merge) -> Subscribe:
         """Returns a function that subscribes a queue to the merged value of a key."""
-        return lambda queue, tag, out: queue.merge(self._id, key, operator.index(merge))
+        return lambda queue, *sink: _calls.gossip_merge_queue(self._id, key, merge, queue.id, *sink)
 
     def changes(
         self,

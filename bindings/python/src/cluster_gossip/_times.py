@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import sys
 import time
 from datetime import timedelta
 from decimal import Decimal
@@ -12,8 +13,6 @@ from typing import Optional, Union
 #: Maximum wait of a native call in milliseconds. Python handles signals, such as Ctrl-C, only
 #: between two calls.
 SLICE_MS = 100
-#: Seconds from which a time to live is refused, so that its milliseconds fit into 63 bits.
-_TTL_END = 1e15
 
 Seconds = Union[float, timedelta]
 
@@ -55,13 +54,9 @@ def wait_slice(end: Optional[float]) -> int:
     return math.ceil(min(SLICE_MS, left * 1000)) if left > 0 else 0
 
 
-def ttl_in_ms(ttl: Seconds, what: str = "a time to live") -> int:
-    """Converts a time to live to whole milliseconds. Rounds up, because 0 means none."""
-    try:
-        left = seconds(what, ttl)
-    except ValueError as error:
-        raise ValueError(f"{error}: pass None for no limit") from None
-    if not 0 < left < _TTL_END:
-        rule = "a positive number of seconds" if left <= 0 else f"less than {_TTL_END:g} seconds"
-        raise ValueError(f"{what} must be {rule}, not {ttl!r:.100}: pass None for no limit")
-    return math.ceil(left * 1000)
+def milliseconds(what: str, value: Optional[Seconds]) -> int:
+    """Converts a duration for the library. Rounds away from zero, because 0 means none."""
+    exact = 0 if value is None else seconds(what, value) * 1000
+    # Drops float noise first: 16.1 s must be the same 16,100 ms as in other languages.
+    whole = math.ceil(round(min(abs(exact), sys.float_info.max), 6) or abs(exact))
+    return -whole if exact < 0 else whole

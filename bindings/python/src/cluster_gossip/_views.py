@@ -20,7 +20,8 @@ from typing import (
 from . import errors
 from ._constants import ViewChange
 from ._dispatch import Callback, Subscription, check_callback
-from ._native import Key, Unique, key_bytes
+from ._marshal import c_bytes
+from ._native import Key, Unique
 from ._records import Change, Entry
 
 K = TypeVar("K")
@@ -67,7 +68,7 @@ class View(Unique, Mapping[K, Entry]):
 
     def __init__(self, node: _Source, key: Key) -> None:
         self._node = node
-        self._key = key_bytes(key)
+        self._key = c_bytes("the key", key)
         self._subscription: Subscription | None = None
 
     def _start(

@@ -4,30 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import ctypes
 import weakref
 from ctypes import byref, c_uint64, c_void_p
 from types import TracebackType
 from typing import TYPE_CHECKING, Callable, Mapping, NoReturn, Optional, Sequence, Type, Union
 from typing import Any as AnyType
 
-from . import _constants, _green, _packed, errors
+from . import _calls, _constants, _packed, errors
 from ._constants import Kind
 from ._dispatch import Callback, Subscription, dispatcher, dispatcher_thread
 from ._feeds import AsyncChanges, Changes
-from ._native import (
-    ErrBuf,
-    Key,
-    Queue,
-    Subscribe,
-    Unique,
-    check,
-    copy_bytes,
-    key_bytes,
-    survivors,
-)
+from ._marshal import c_text, copy_bytes
+from ._native import Key, Subscribe, Unique, survivors
 from ._records import Entry
-from ._settings import c_text
 from ._times import Seconds, deadline, wait_seconds, wait_slice
 
 if TYPE_CHECKING:
@@ -39,14 +28,10 @@ Holders = Union[str, int, Sequence[str]]
 Part = Callable[[Entry], Optional[bytes]]
 
 
-def _free_watch(library: ctypes.CDLL, watch: c_uint64) -> None:
-    library.gossip_watch_free(watch)
-
-
 class Watch(Unique):
     """A native watch: one condition of a node."""
 
-    def __init__(self, node: OpenNode, start: Callable[..., int], *arguments: AnyType) -> None:
+    def __init__(self, node: OpenNode, start: Callable[..., None], *arguments: AnyType) -> None:
         # Keeps the node from being collected, and so closed.
         self.node = node
         self.library = node._library
@@ -54,9 +39,9 @@ class Watch(Unique):
         self.is_computed = False
         self._native = c_uint64()
         # Made first, so that an exception right after the native call does not leak the watch.
-        self._finalizer = weakref.finalize(self, _free_watch, self.library, self._native)
+        self._finalizer = weakref.finalize(self, self.library.gossip_watch_free, self._native)
         survivors.add(self)
-        node._open_call(start, node._id, *arguments, byref(self._native))
+        start(node._id, *arguments, self._native)
         self.id: int = self._native.value
 
     def look(self, flags: int, timeout_ms: int) -> Optional[Entry]:
@@ -65,21 +50,7 @@ class Watch(Unique):
         Raises TimeoutError if the condition does not hold yet. Its message says why, unless the
         flags have ``WATCH_BRIEF``.
         """
-        out = c_void_p()
-        errbuf = ErrBuf.lend()
-        try:
-            wait, address = self.library.gossip_watch_wait, errbuf.address
-            status = _green.wait(
-                lambda ms: wait(self.id, flags, ms, byref(out), address, _constants.ERRBUF),
-                timeout_ms,
-            )
-            if status:
-                raise errbuf.error(status)
-            found = _packed.entries(copy_bytes(self.library.gossip_entries_packed, out))
-            return found[0] if found else None
-        finally:
-            self.library.gossip_entries_free(out)
-            errbuf.give_back()
+        return next(iter(_calls.gossip_watch_wait(self.id, flags, timeout_ms)), None)
 
     def wait(self, flags: int, timeout: Optional[Seconds]) -> Optional[Entry]:
         """Waits until the condition holds, in slices between which Python handles signals."""
@@ -126,12 +97,8 @@ class Watch(Unique):
 
     def subscriber(self, kinds: int) -> Subscribe:
         """Returns a function that subscribes a queue to events of this watch."""
-
-        def subscribe(queue: Queue, tag: int, out: c_uint64) -> None:
-            library = self.library
-            check(library.gossip_watch_subscribe_queue(self.id, kinds, queue.id, tag, byref(out)))
-
-        return subscribe
+        subscribe = _calls.gossip_watch_subscribe_queue
+        return lambda queue, *sink: subscribe(self.id, kinds, queue.id, *sink)
 
     def close(self) -> None:
         """Ends the watch. Waiting calls raise ClosedError."""
@@ -284,25 +251,12 @@ def consensus(
         raise ValueError("pass either field or part, not both")
     if isinstance(min_members, bool) or not isinstance(min_members, int):
         raise TypeError(f"min_members must be an int, not {type(min_members).__name__}")
-    encoded = None if key is None else key_bytes(key)
     path = "?" if part is not None else field
-    watch = Watch(
-        node,
-        node._library.gossip_watch_consensus,
-        encoded,
-        len(encoded or b""),
-        None if path is None else c_text("the field", path),
-        max(0, min_members),
-        None if tag is None else c_text("the tag", tag),
-    )
+    watch = Watch(node, _calls.gossip_watch_consensus, key, path, max(0, min_members), tag)
     found = Consensus(watch)
     try:
         for other, other_field in (also or {}).items():
-            other_key = key_bytes(other)
-            other_path = None if other_field is None else c_text("the field", other_field)
-            node._open_call(
-                node._library.gossip_watch_key, watch.id, other_key, len(other_key), other_path
-            )
+            _calls.gossip_watch_key(watch.id, other, other_field)
         if part is not None:
             watch.is_computed = True
             found._asked = found._subscribe(_computing(watch, part), _constants.EVENT_ASKED, None)
@@ -314,7 +268,7 @@ def consensus(
 
 def goal(node: OpenNode, wait: int, number: int = 0) -> Watch:
     """Watches until a condition of the node holds. ``wait`` is one of ``WAIT_...``."""
-    return Watch(node, node._library.gossip_watch_node, wait, number, None)
+    return Watch(node, _calls.gossip_watch_node, wait, number, None)
 
 
 def held(node: OpenNode, seq: int, holders: Holders) -> Watch:
@@ -325,14 +279,14 @@ def held(node: OpenNode, seq: int, holders: Holders) -> Watch:
             _wrong_holders(holders)
         count = _constants.HELD_ALL if holders == "all" else _constants.HELD_MAJORITY
     elif isinstance(holders, int):
-        if isinstance(holders, bool) or not 0 < holders < 1 << 31:
+        if isinstance(holders, bool) or holders <= 0:
             _wrong_holders(holders)
         count = holders
     else:
         ids = b"".join(c_text("a member's id", member) + b"\0" for member in holders)
         if not ids:
             _wrong_holders(holders)
-    return Watch(node, node._library.gossip_watch_held, seq, count, ids, len(ids or b""))
+    return Watch(node, _calls.gossip_watch_held, seq, count, ids)
 
 
 def _wrong_holders(holders: object) -> NoReturn:
