@@ -84,6 +84,11 @@ def test_peers_assign_no_key_to_a_node_after_it_has_announced_weight_zero(webs: 
     assert [len(node.owners("key", 3)) for node in webs] == [3] * 3
 
 
+def test_owner_place_counts_from_one(webs: list[Node]) -> None:
+    places = {node.owner_place("key", 2): node.id for node in webs}
+    assert 0 in places and [places[1], places[2]] == ids(webs[0].owners("key", 2))
+
+
 def test_too_few_owners_give_no_answer(open_node: Open) -> None:
     node = open_node(owners_min=2)
     for call in (node.owners, node.owns):
@@ -97,6 +102,7 @@ def test_node_that_is_not_synced_gives_no_answer(open_node: Open) -> None:
     with socket.socket(type=socket.SOCK_DGRAM) as silent:
         silent.bind(("127.0.0.1", 0))
         node = open_node(seeds=[f"127.0.0.1:{silent.getsockname()[1]}"])
+        assert node.shared_value("flag", True) is True
         view = node.view_shared()
         calls = (node.owners, node.owns, node.leader, node.get_shared, node.unshare, view.get)
         for call in (*calls, node.shared_entries, lambda key: node.share(key, 1)):

@@ -188,3 +188,21 @@ def test_new_key_seals_a_node() -> None:
     assert key != cg.new_key()
     with Node(bind="127.0.0.1:0", keys=[key], seal="require") as node:
         assert node.setting("keys") == "(secret)"
+
+
+def test_dependent_settings_change_together_and_can_be_reset(node: Node) -> None:
+    default = node.setting("suspicion_min")
+    with pytest.raises(cg.BadSettingError, match="gossip_fanout"):
+        node.reconfigure_many(suspicion_min="1m", gossip_fanout=-1, suspicion_silent="2m")
+    assert node.setting("suspicion_min") == "1m"
+    node.reset_setting("suspicion_min")
+    assert node.setting("suspicion_min") == default
+
+
+def test_section_of_an_application_file_is_loaded(tmp_path) -> None:
+    path = tmp_path / "app.toml"
+    path.write_text('debug = true\n[tool.gossip]\ncluster = "shop"\nname = "file"\n')
+    with Node.load(path, "tool.gossip", bind="127.0.0.1:0", name="argument") as node:
+        assert (node.setting("cluster"), node.name) == ("shop", "argument")
+    with pytest.raises(cg.BadSettingError, match="app.toml"):
+        Node.load(path, format="json")

@@ -112,3 +112,21 @@ def test_wrong_arguments_change_nothing(open_node: Open) -> None:
     with pytest.raises(cg.InvalidArgumentError, match="member"):
         node.changes(shared=True, member="other")
     assert not node.shared_entries()
+
+
+def test_shared_value_has_the_type_of_its_default(node: Node) -> None:
+    node.share("rate", 20)
+    node.share("off", False)
+    node.share("limits", {"x": 1})
+    assert [repr(node.shared_value("rate", each)) for each in (1, 1.5, True, "text", None)] == [
+        "20",
+        "20.0",
+        "True",
+        "'text'",
+        "20",
+    ]
+    assert node.shared_value("off", True) is False
+    assert node.shared_value("limits", {}) == {"x": 1}
+    assert node.shared_value("missing", 3) == 3
+    with pytest.raises(cg.InvalidKeyError):
+        node.shared_value("", 3)

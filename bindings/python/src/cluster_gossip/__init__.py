@@ -27,7 +27,7 @@ from ._loader import LibraryError, load, version
 from ._native import new_key
 from ._node import Node
 from ._options import LiveSettings, Settings
-from ._records import Any, Ban, Change, Entry, Member, ReadValue, Topology, Value
+from ._records import Any, Ban, Change, Entry, Member, ReadValue, Roster, Topology, Value
 from ._settings import Setting, SettingValue, settings
 from ._views import View
 from ._watch import Consensus, Holders
@@ -59,6 +59,7 @@ __all__ = [
     "Node",
     "NodeState",
     "ReadValue",
+    "Roster",
     "Setting",
     "SettingValue",
     "Settings",

@@ -19,7 +19,7 @@ from ctypes import c_uint64
 from types import CoroutineType
 from typing import Callable, Deque, Dict, Optional
 
-from . import _constants, _green, errors
+from . import _constants, _green, _signals, errors
 from ._constants import Kind
 from ._native import Queue, Subscribe, Unique, survivors
 from ._records import Change
@@ -197,6 +197,7 @@ class Dispatcher:
 
     def _run(self) -> None:
         self._local.is_dispatcher = True
+        self._unblocked = _signals.Unblocked(_signals.block())
         has_failed = False
         while True:
             try:
@@ -227,6 +228,11 @@ class Dispatcher:
             ):
                 return False
             raise
+        with self._unblocked:
+            self._run_callbacks()
+        return True
+
+    def _run_callbacks(self) -> None:
         while self._taken:
             change = self._taken.popleft()
             subscription = self._subscriptions.get(change.tag)
@@ -236,7 +242,6 @@ class Dispatcher:
                 subscription.unsubscribe(wait=False)
             else:
                 subscription._call(change)
-        return True
 
 
 #: Names of the dispatchers: for the program's callbacks, and to wake tasks where queues have no

@@ -31,6 +31,11 @@ def _package() -> Any:
     return None
 
 
+def is_patched() -> bool:
+    """True if new threads may be greenlets."""
+    return _package() is not None
+
+
 def is_in_loop() -> bool:
     """True in the greenlet of the event loop, which runs signal handlers and cannot sleep."""
     green = _package()

@@ -9,7 +9,7 @@ import warnings
 from ctypes import c_size_t
 from typing import TYPE_CHECKING, Callable, Literal, Union
 
-from . import _calls, errors
+from . import _calls, _signals, errors
 from ._constants import ERR_FAILED
 from ._native import Unique
 from ._times import Seconds, deadline, milliseconds, wait_slice
@@ -173,6 +173,7 @@ class Guard:
         self._timer = self._loop.call_later(lead.left, self._on_timer)
 
     def _watch(self) -> None:
+        _signals.block()
         self._lead.wait_end()
         # Fails if the loop was closed meanwhile.
         with contextlib.suppress(RuntimeError):

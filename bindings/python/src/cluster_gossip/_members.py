@@ -12,7 +12,7 @@ from ._elections import Elections
 from ._feeds import AsyncChanges, Changes
 from ._leader import Candidacy, Lead, Quorum, election
 from ._native import Key, Subscribe
-from ._records import Ban, Member, Topology, Value
+from ._records import Ban, Member, Roster, Topology, Value
 from ._times import Seconds, milliseconds
 from ._watch import Consensus, Holders, Part, consensus, goal, held
 
@@ -110,6 +110,21 @@ class Members(Elections):
         """Like :meth:`wait_topology`, for asyncio."""
         await goal(self, WAIT_TOPOLOGY, topology.version).wait_once_async(timeout)
 
+    def next_roster(self, after: int = 0, timeout: Optional[Seconds] = None) -> Roster:
+        """Waits until the roster's version differs from ``after``, and returns the roster.
+
+        With 0, it waits until this node is admitted. Raises :class:`ExcludedError` if the node must
+        stop the work that depends on the roster, and :class:`BadSettingError` without the
+        ``roster_key`` setting. ``timeout`` and other errors are as in :meth:`wait_for_members`.
+        """
+        goal(self, _constants.WAIT_ROSTER, after).wait_once(timeout)
+        return Roster(*_calls.gossip_roster(self._id))
+
+    async def next_roster_async(self, after: int = 0, timeout: Optional[Seconds] = None) -> Roster:
+        """Like :meth:`next_roster`, for asyncio."""
+        await goal(self, _constants.WAIT_ROSTER, after).wait_once_async(timeout)
+        return Roster(*_calls.gossip_roster(self._id))
+
     # ---- owners and leaders
 
     def owners(
@@ -129,6 +144,13 @@ class Members(Elections):
         """Returns whether this node is among the :meth:`owners` of a key."""
         flags = _constants.OWNERS_ZONES if zones else 0
         return _calls.gossip_owns(self._id, key, count, tag, flags) > 0
+
+    def owner_place(
+        self, key: Key, count: int = 1, *, tag: Optional[str] = None, zones: bool = False
+    ) -> int:
+        """Returns this node's position among the :meth:`owners` of a key, from 1, or else 0."""
+        flags = _constants.OWNERS_ZONES if zones else 0
+        return _calls.gossip_owns(self._id, key, count, tag, flags)
 
     def on_owners_change(self, callback: Callback, *, tag: Optional[str] = None) -> Subscription:
         """Calls a callback when the node is synced, and whenever :meth:`owners` may differ."""

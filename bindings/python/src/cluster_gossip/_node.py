@@ -20,6 +20,7 @@ from typing import Any as AnyType
 from . import _calls, _constants, _exit, _green, _loader, errors
 from ._constants import NodeState
 from ._dispatch import dispatcher_thread, end_callbacks
+from ._marshal import c_text
 from ._members import Members
 from ._native import survivors
 from ._records import Member
@@ -98,6 +99,25 @@ class Node(Members):
         """
         node = cls.__new__(cls)
         node._open(encode(settings), partial(_calls.gossip_config_read_file, path=path), env)
+        return node
+
+    @classmethod
+    @takes_secrets
+    def load(
+        cls,
+        path: Union[str, os.PathLike[str]],
+        section: Optional[str] = None,
+        format: Optional[str] = None,
+        env: bool = False,
+        **settings: Unpack[Settings],
+    ) -> Node:
+        """Like :meth:`from_file`, for a section of a TOML, YAML, JSON or .env file.
+
+        ``section`` is a dotted path such as ``"tool.gossip"``. ``format`` is ``"toml"``,
+        ``"yaml"``, ``"json"`` or ``"dotenv"``, and by default follows from the file name.
+        """
+        node, source = cls.__new__(cls), (path, section or "", format or "")
+        node._open(encode(settings), lambda config: _calls.gossip_config_load(config, *source), env)
         return node
 
     @classmethod
@@ -214,8 +234,21 @@ class Node(Members):
         """
         for name, value in settings.items():
             if value is None:
-                raise TypeError(f"setting {name}: the value must not be None")
+                raise TypeError(f"setting {name}: the value must not be None; see reset_setting")
             _calls.gossip_reconfigure(self._id, *encode({name: value})[0])
+
+    @takes_secrets
+    def reconfigure_many(self, **settings: Unpack[LiveSettings]) -> None:
+        """Changes settings in whichever order makes them valid. None leaves a setting unchanged.
+
+        Raises the error of the first setting that is refused. The others still change.
+        """
+        block = b"".join(c_text("a setting", s) + b"\0" for pair in encode(settings) for s in pair)
+        _calls.gossip_reconfigure_many(self._id, block)
+
+    def reset_setting(self, name: str) -> None:
+        """Resets a setting of the open node to its default. Fails like :meth:`reconfigure`."""
+        _calls.gossip_setting_reset(self._id, name)
 
     def describe(self) -> str:
         """Describes the node in a page of text for people. The form may change in any version.

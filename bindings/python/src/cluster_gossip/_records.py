@@ -34,7 +34,7 @@ ReadValue = Union[
 ]
 
 
-Plain = TypeVar("Plain", int, float, str, bool, bytes)
+Plain = TypeVar("Plain")
 
 
 def _as_type(key: str, value: ReadValue, wanted: Type[Plain]) -> Plain:
@@ -60,8 +60,9 @@ class Entry(NamedTuple):
     #: Id of the owner, the member that writes the entry.
     member: str
     key: str
-    #: bytes, str, bool, int, float, Any, or for JSON a dict or list.
-    value: ReadValue
+    #: bytes, str, bool, int, float, Any, or for JSON a dict or list. Only the application knows
+    #: which, so type checkers accept any use; :meth:`as_type` checks the type at run time.
+    value: AnyType
     #: Type URL of the value; empty for plain bytes.
     type_url: str
     #: The value as bytes: plain bytes as they are, other values in their protobuf encoding.
@@ -78,7 +79,7 @@ class Entry(NamedTuple):
     gap: bool = False
 
     def as_type(self, wanted: Type[Plain]) -> Plain:
-        """Returns the value as ``int``, ``float``, ``str``, ``bool`` or ``bytes``.
+        """Returns the value as an int, float, str, bool, bytes, dict or list.
 
         A whole number is returned as either type of numbers, because one member may write ``1`` and
         another ``0.7`` under the same key. Raises :class:`WrongTypeError`, which names the value,
@@ -98,6 +99,15 @@ class Ban(NamedTuple):
     reason: str = ""
     #: Seconds until the ban ends; None if it has no duration.
     left: Optional[float] = None
+
+
+class Roster(NamedTuple):
+    """The members that keep running after a network partition, as one node saw them."""
+
+    #: Starts at 1 and grows with each change at this node. Other nodes count differently.
+    version: int
+    #: Each member's entry under the ``roster_key`` setting, ordered by member id.
+    entries: List[Entry]
 
 
 class Topology(NamedTuple):
@@ -134,7 +144,7 @@ class Change(NamedTuple):
     member: str
     #: Key of the entry. For a log line or warning, the part of the library that writes it.
     key: str
-    value: ReadValue
+    value: AnyType
     type_url: str
     raw: bytes
     seq: int

@@ -11,7 +11,7 @@ from ._constants import SUB_INITIAL, Kind, Merge
 from ._dispatch import Callback, Subscription
 from ._feeds import AsyncChanges, Changes
 from ._native import Key
-from ._records import Change, Entry, ReadValue, Value
+from ._records import Change, Entry, Value
 from ._subscriptions import Subscribing
 from ._times import Seconds, milliseconds
 from ._views import KeyView, PrefixView, SharedView, View
@@ -173,6 +173,25 @@ class State(Subscribing):
         """Reads a shared value, or None. Its ``member`` is the writer, ``seq`` the timestamp."""
         return next(iter(_calls.gossip_get(self._id, None, key, _constants.GET_SHARED)), None)
 
+    @overload
+    def shared_value(self, key: Key, default: None = None) -> AnyType: ...
+
+    @overload
+    def shared_value(self, key: Key, default: T) -> T: ...
+
+    def shared_value(self, key: Key, default: object = None) -> object:
+        """Reads a shared value, such as a feature flag, as the type of ``default``.
+
+        Returns ``default`` if the key has no value, the value has another type, or the node is not
+        synced yet. Numbers convert as in :meth:`Entry.as_type`. None accepts a value of any type.
+        """
+        try:
+            if (entry := self.get_shared(key)) is None:
+                return default
+            return entry.value if default is None else entry.as_type(type(default))
+        except (errors.NotReadyError, errors.WrongTypeError):
+            return default
+
     def shared_entries(self, prefix: Key = "") -> List[Entry]:
         """Reads all shared values whose key begins with a prefix, ordered by key."""
         flags = _constants.GET_SHARED | _constants.GET_PREFIX
@@ -191,7 +210,7 @@ class State(Subscribing):
 
     # ---- merged values
 
-    def merged(self, key: Key, merge: Merge) -> ReadValue:
+    def merged(self, key: Key, merge: Merge) -> AnyType:
         """Merges the values that all present members have under a key into one.
 
         Returns None if there is no result, as while the node is not synced. :meth:`merged_changes`

@@ -6,6 +6,8 @@ import asyncio
 import threading
 from typing import Callable, TypeVar
 
+from . import _signals
+
 T = TypeVar("T")
 
 #: Longest time in seconds until a result is seen if the thread cannot wake the loop. That is so
@@ -30,6 +32,7 @@ async def on_own_thread(call: Callable[[], T]) -> T:
 
     def run() -> None:
         try:
+            _signals.block()
             results.append(call())
         except BaseException as error:
             errors.append(error)
