@@ -56,6 +56,8 @@ endif
 
 generate: ## Writes the header, the bindings' declarations and the docs' tables anew from the source.
 	cargo run --locked --quiet -p gossip-generate --features proto
+	@tools/setup.sh node
+	tools/with-node.sh node bindings/node/build.mjs
 
 bench: ## Sets the machine up, builds, and runs the benchmarks; their figures are also in build/bench/*.json (BENCH=NAME: only these rows of the cluster).
 	@tools/setup.sh bench
@@ -71,6 +73,7 @@ ifndef BENCH
 	@$(MAKE) --no-print-directory bench-costs
 	@$(MAKE) --no-print-directory bench-discovery
 	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 python3 bindings/python/bench.py --json build/bench/python.json
+	benches/node/run.py
 	bindings/go/repo-go run -C bindings/go ./bench --json $(CURDIR)/build/bench/go.json
 	bindings/go/repo-go build -C bindings/go/protoactor -o $(CURDIR)/build/protoactor/ ./bench ./example
 	build/protoactor/bench build/protoactor/example
@@ -198,4 +201,5 @@ dist-test: ## Installs in each way of docs/install.md, and runs programs that sh
 
 clean: ## Removes everything that was built.
 	rm -rf target build dist tests/bindgen/target tests/model/target fuzz/target
+	rm -rf node_modules tools/pm2/node_modules bindings/node/native
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

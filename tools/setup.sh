@@ -9,6 +9,8 @@
 #   If another program holds the lock of apt, this one waits.
 # - Go: installed from Debian if that version is new enough, otherwise only checked.
 # - .NET SDK: the one in the PATH if it is new enough, otherwise installed into build/dotnet.
+# - Node.js: the one in the PATH if it is new enough, otherwise installed into build/node. npm
+#   packages go into node_modules. The suite `node` installs only these two.
 # - Rust: only checked. `dist` adds the standard libraries of other platforms with rustup.
 # - Python tools: installed into build/venv, and for some suites into build/venv-NAME.
 # - promtool: the one in the PATH, otherwise Debian's, as build/promtool.
@@ -35,7 +37,6 @@ test-all        | valgrind libc6-dbg    | command -v valgrind && valgrind --erro
 test-all cargo  | xz-utils              | command -v xz
 test-all        | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
 test-all        | libclang-dev          | ls -d /usr/lib/clang/*/include
-test-all        | nodejs npm            | command -v node && command -v npm
 test bench      | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
 test-all bench  | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
 test            | procps                | command -v pgrep
@@ -59,9 +60,9 @@ TABLE
 
 suite=${1:-}
 case $suite in
-build | demo | test | test-all | bench | lint | cargo | docs | check | dist | dist-test) ;;
+build | demo | test | test-all | bench | lint | cargo | node | docs | check | dist | dist-test) ;;
 *)
-    echo "usage: tools/setup.sh build|demo|test|test-all|bench|lint|cargo|docs|check|dist|dist-test" >&2
+    echo "usage: tools/setup.sh build|demo|test|test-all|bench|lint|cargo|node|docs|check|dist|dist-test" >&2
     exit 2
     ;;
 esac
@@ -137,7 +138,7 @@ go_wanted=$(sed -n 's/^go \([0-9.]*\)$/\1/p' bindings/go/go.mod)
 [[ $go_wanted ]] || fail "bindings/go/go.mod states no version of Go"
 go_have() { GOTOOLCHAIN=local go env GOVERSION 2>/dev/null | sed -n 's/^go\([0-9.]*\).*/\1/p'; }
 go_good() { at_least "$go_wanted" "$(go_have)" && command -v gofmt >/dev/null; }
-if { is_for go || ! is_for build cargo check dist dist-test; } && ! go_good; then
+if { is_for go || ! is_for build cargo node check dist dist-test; } && ! go_good; then
     offered() {
         apt-cache policy golang-go 2>/dev/null |
             sed -n 's/^ *Candidate: *\([0-9]*:\)\{0,1\}\([0-9.]*\).*/\2/p'
@@ -203,7 +204,7 @@ dotnet_get() {
         tail -n 3 build/setup-dotnet.log >&2
     fi
 }
-if { is_for dotnet || ! is_for build cargo docs check dist dist-test; } &&
+if { is_for dotnet || ! is_for build cargo node docs check dist dist-test; } &&
     ! dotnet_good build/dotnet/dotnet; then
     dotnet_get
     if ! dotnet_good build/dotnet/dotnet; then
@@ -279,6 +280,29 @@ docs)
 esac
 if is_for test-all; then
     conda_tools build/compose "docker-compose 5.*"
+fi
+
+# npm_packages FOLDER: installs the packages of a lock file, unless they are there
+npm_packages() {
+    local stamp=$1/node_modules/.stamp log=build/setup-npm.log
+    ! cmp -s "$1/package-lock.json" "$stamp" || return 0
+    say "installing the packages of $1/package.json"
+    mkdir -p build
+    # The root package's script would build the library.
+    if ! tools/with-node.sh npm ci --prefix "$1" --include=dev --ignore-scripts --no-audit \
+        --no-fund >"$log" 2>&1; then
+        tail -n 20 "$log" >&2
+        fail "npm could not install the packages (the whole output: $log)"
+    fi
+    cp "$1/package-lock.json" "$stamp"
+}
+if is_for node demo test bench lint; then
+    # ESLint needs a newer version than the binding does.
+    if ! at_least v20.19 "$(node --version 2>/dev/null)" || ! command -v npm >/dev/null; then
+        conda_tools build/node "nodejs 22.*"
+    fi
+    is_for dist dist-test || npm_packages .
+    ! is_for test-all || npm_packages tools/pm2
 fi
 
 ! is_for bench || conda_tools build/etcd "etcd 3.4.*"

@@ -35,6 +35,7 @@ mod csharp;
 mod enums;
 mod go;
 mod header;
+mod node;
 mod packed;
 #[cfg(feature = "proto")]
 mod proto;
@@ -90,6 +91,11 @@ fn files() -> Vec<(&'static str, String)> {
         ("bindings/python/src/cluster_gossip/_options.py", settings::python()),
         ("bindings/go/options.go", settings::go()),
         ("bindings/csharp/ClusterGossip/NodeSettings.Typed.cs", settings::csharp()),
+        ("bindings/node/src/generated/calls.ts", node::calls::functions(&api)),
+        ("bindings/node/src/generated/constants.ts", node::constants(&api)),
+        ("bindings/node/src/generated/methods.ts", node::methods::class(&api)),
+        ("bindings/node/src/generated/records.ts", node::packed::decoders()),
+        ("bindings/node/src/generated/settings.ts", node::settings()),
         ("docs/configuration.md", tables::configuration()),
         ("docs/status.md", tables::statuses()),
     ];

@@ -1,0 +1,89 @@
+import { addAbortListener } from "node:events";
+import { inspect } from "node:util";
+import { callable } from "./convert";
+import { attempt, GossipError } from "./errors";
+import * as c from "./generated/calls";
+import { ErrorCode } from "./generated/constants";
+import type { Change } from "./generated/records";
+import { BATCH, ready } from "./waker";
+
+export interface Abortable {
+  signal?: AbortSignal;
+}
+
+// A reader that waits is reachable from the waker, so only abandoned subscriptions are collected.
+const free = (queue: number) => attempt(() => c.gossip_queue_free(queue), "CLOSED");
+const abandoned = new FinalizationRegistry(free);
+
+export const warn = (error: unknown): void => process.emitWarning(inspect(error), "GossipWarning");
+
+/** A subscription. It ends with `close`, `break`, its signal, or its node. */
+export class Changes<T = Change> implements AsyncIterableIterator<T> {
+  private readonly queue = c.gossip_queue_new(0);
+  private readonly abort?: Disposable;
+  private batch: T[] = [];
+  private filling?: Promise<void>;
+  private end?: Pick<Change, "code" | "text">;
+
+  /** @internal */
+  constructor(
+    subscribe: (queue: number) => unknown,
+    { signal }: Abortable = {},
+    private readonly select = (batch: Change[]) => batch as T[],
+  ) {
+    abandoned.register(this, this.queue);
+    subscribe(this.queue);
+    this.abort = signal && addAbortListener(signal, () => this.close());
+  }
+
+  /** Waits for the next change. Rejects with `FAILED` if the node has failed. */
+  async next(): Promise<IteratorResult<T, undefined>> {
+    while (!this.batch.length && !this.end) await (this.filling ??= this.fill());
+    if (this.batch.length) return { done: false, value: this.batch.shift() as T };
+    const end = this.end;
+    this.close();
+    if (end?.code === ErrorCode.FAILED) throw new GossipError("FAILED", end.text);
+    return { done: true, value: undefined };
+  }
+
+  // Waits even if events are pending, so that a busy subscription cannot starve the event loop.
+  private async fill(): Promise<void> {
+    await ready(this.queue);
+    this.filling = undefined;
+    if (this.end) return;
+    const batch = c.gossip_queue_take.poll(this.queue, BATCH, 0) ?? [];
+    if (batch.at(-1)?.kind === "closed") this.end = batch.pop();
+    this.batch = this.select(batch);
+  }
+
+  /** Calls `callback` for each change and awaits its result. Errors do not end the subscription. */
+  on(callback: (change: T) => unknown, onError: (error: unknown) => unknown = warn): this {
+    callable(callback, "the callback");
+    void (async () => {
+      for (let next; !next?.done;) {
+        try {
+          next = await this.next();
+          if (!next.done) await callback(next.value);
+        } catch (error) {
+          onError(error);
+        }
+      }
+    })();
+    return this;
+  }
+
+  /** Ends the subscription and discards its unread changes. */
+  close(): void {
+    [this.batch, this.end] = [[], { code: 0, text: "" }];
+    this.abort?.[Symbol.dispose]();
+    free(this.queue);
+  }
+
+  return(): Promise<IteratorResult<T, undefined>> {
+    this.close();
+    return this.next();
+  }
+
+  [Symbol.asyncIterator] = (): this => this;
+  [Symbol.dispose] = (): void => this.close();
+}

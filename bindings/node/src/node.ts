@@ -1,0 +1,97 @@
+import { isMainThread } from "node:worker_threads";
+import { AttachedNode } from "./cluster";
+import { asPairs, open, snakeCase, type Sources } from "./config";
+import { cStrings } from "./convert";
+import { attempt, GossipError, tolerate } from "./errors";
+import * as c from "./generated/calls";
+import * as k from "./generated/constants";
+import type { LiveSettings, Settings } from "./generated/settings";
+import { campaign, type LeaderOptions, type Work } from "./leader";
+import { waitFor, type WaitOptions } from "./wait";
+
+const openNodes = new Set<number>();
+// On other platforms the library leaves by itself, after all of the program's exit handlers.
+if (process.platform === "win32") {
+  const leave = (node: number) => attempt(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
+  process.on("exit", () => openNodes.forEach(leave));
+}
+
+/** One member of a cluster. It stays open until `close` or process exit. */
+export class Node extends AttachedNode {
+  private closing?: Promise<void>;
+
+  /** Binds the sockets, and joins the cluster in the background. */
+  constructor(settings: Settings = {}, sources: Sources = {}) {
+    // worker.terminate() runs no hook, so a worker's node would stay a member and keep leading.
+    const advice = "open nodes on the main thread, and call Node.attach(node.handle) in workers";
+    if (!isMainThread) throw new GossipError("NOT_SUPPORTED", advice);
+    super(open(settings, sources));
+    openNodes.add(this.handle);
+  }
+
+  /** Gives a worker thread access to a node of the main thread. */
+  static attach(handle: number): AttachedNode {
+    return new AttachedNode(handle);
+  }
+
+  /** Returns the current value of a setting. */
+  setting(name: keyof Settings): string {
+    return c.gossip_setting_get(this.handle, snakeCase(name)).toString();
+  }
+
+  /** Changes settings. If one is refused, the others still change. */
+  reconfigure(settings: LiveSettings): void {
+    c.gossip_reconfigure_many(this.handle, cStrings(asPairs(settings).flat(), "a setting"));
+  }
+
+  /** Resets a setting to its default. */
+  resetSetting(name: keyof LiveSettings): void {
+    c.gossip_setting_reset(this.handle, snakeCase(name));
+  }
+
+  /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
+  async runAsLeader(name: string, options: LeaderOptions, work: Work): Promise<void> {
+    await campaign(this.handle, name, options, work);
+  }
+
+  /** Runs `work` once, unless another member leads. Resolves to whether it ran. */
+  async runIfElected(name: string, options: LeaderOptions, work: Work): Promise<boolean> {
+    const ran = await campaign(this.handle, name, { ...options, once: true, single: true }, work);
+    if (!ran) options.signal?.throwIfAborted();
+    return ran !== undefined;
+  }
+
+  /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
+  async leading<T>(name: string, options: LeaderOptions, work: Work<T>): Promise<T> {
+    const ran = await campaign(this.handle, name, { ...options, single: true }, work);
+    if (ran) return ran.value as T;
+    options.signal?.throwIfAborted();
+    throw c.failure(this.closed ? k.ErrorCode.CLOSED : k.ErrorCode.LEFT);
+  }
+
+  /** Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure. */
+  async leave(options?: WaitOptions): Promise<boolean> {
+    if (!c.gossip_stop_jobs.poll(this.handle, 0)) await c.gossip_stop_jobs.async(this.handle, -1);
+    c.gossip_leave_nowait(this.handle);
+    const left = waitFor(this.handle, k.WAIT_LEFT, 0, options).then(() => true);
+    return left.catch((error: unknown) => tolerate(error, "TIMEOUT", "LEFT") ?? false);
+  }
+
+  /** Leaves the cluster and closes the node, even if it has failed. Safe to call repeatedly. */
+  close(): Promise<void> {
+    const kill = () => this.kill();
+    return (this.closing ??= this.leave().then(kill, kill));
+  }
+
+  /** Closes the node without leaving, so that other members see a crash. For tests. */
+  kill(): void {
+    if (openNodes.delete(this.handle)) c.gossip_close(this.handle);
+  }
+
+  /** Whether the node is closed or closing. */
+  get closed(): boolean {
+    return this.closing !== undefined || !openNodes.has(this.handle);
+  }
+
+  [Symbol.asyncDispose] = (): Promise<void> => this.close();
+}

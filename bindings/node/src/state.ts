@@ -1,0 +1,141 @@
+import { isDeepStrictEqual } from "node:util";
+import { type Abortable, Changes } from "./changes";
+import { callable, choice, invalid } from "./convert";
+import { attempt } from "./errors";
+import * as c from "./generated/calls";
+import * as k from "./generated/constants";
+import { Methods } from "./generated/methods";
+import type { Change, Entry } from "./generated/records";
+import { Any, encode, type Value, valueOr } from "./values";
+
+export interface WriteOptions extends k.SetFlags {
+  /** Deletes the value after this many milliseconds. */
+  ttl?: number;
+}
+
+export type ReadOptions = Pick<k.GetFlags, "departed" | "synced"> & { member?: string };
+
+export interface Filter extends Abortable, Omit<k.SubFlags, "prefix"> {
+  /** The default is all entry events. */
+  kinds?: readonly k.Kind[];
+  key?: string;
+  prefix?: string;
+  member?: string;
+  /** Resumes journals: the last handled position of each member. */
+  after?: Record<string, bigint>;
+}
+
+/** Entries, shared values, journals, and subscriptions to them. */
+export class State extends Methods {
+  /** Writes one of this node's entries. Returns its sequence number, for `waitHeld`. */
+  set(key: string, value: Value, options: WriteOptions = {}): bigint {
+    const [ttl, flags] = [options.ttl ?? 0, k.setFlags(options)];
+    return value instanceof Any
+      ? c.gossip_set_with(this.handle, key, value.typeUrl, value.value, ttl, flags)
+      : c.gossip_set_plain(this.handle, key, ...encode(value), ttl, flags);
+  }
+
+  /** Reads the entries under a key, by member ID. */
+  get(key: string, options: ReadOptions = {}): Map<string, Entry> {
+    const entries = c.gossip_get(this.handle, options.member, key, k.getFlags(options));
+    return new Map(entries.map((entry) => [entry.member, entry]));
+  }
+
+  /** Reads all entries whose key starts with a prefix. */
+  entries(prefix = "", options: ReadOptions = {}): Entry[] {
+    return c.gossip_get(this.handle, options.member, prefix, k.getFlags(options) | k.GET_PREFIX);
+  }
+
+  /** Writes a shared value, which outlives this node. Throws `NOT_READY` until it is synced. */
+  share(key: string, value: Value, options: WriteOptions & k.ShareFlags = {}): bigint {
+    const [ttl, flags] = [options.ttl ?? 0, k.setFlags(options) | k.shareFlags(options)];
+    return value instanceof Any
+      ? c.gossip_share(this.handle, key, value.typeUrl, value.value, ttl, flags)
+      : c.gossip_share_plain(this.handle, key, ...encode(value), ttl, flags);
+  }
+
+  /** Writes a default, which loses to every real write or deletion. Works before the sync too. */
+  shareDefault(key: string, value: Value): bigint {
+    return this.share(key, value, { default: true });
+  }
+
+  /** Reads a shared value. Throws `NOT_READY` until the node is synced. */
+  getShared(key: string): Entry | undefined {
+    return c.gossip_get(this.handle, undefined, key, k.GET_SHARED)[0];
+  }
+
+  /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
+  sharedValue<T extends Value>(key: string, fallback: T): Widened<T> {
+    return valueOr(attempt(() => this.getShared(key), "NOT_READY")?.value, fallback) as Widened<T>;
+  }
+
+  /** Reads all shared values whose key starts with a prefix. */
+  sharedEntries(prefix = ""): Entry[] {
+    return c.gossip_get(this.handle, undefined, prefix, k.GET_SHARED | k.GET_PREFIX);
+  }
+
+  /** Appends to a journal that retains `keep` entries, and returns the new position. */
+  append(key: string, value: Value, { keep = 0 } = {}): bigint {
+    return value instanceof Any
+      ? c.gossip_append(this.handle, key, value.typeUrl, value.value, keep)
+      : c.gossip_append_plain(this.handle, key, ...encode(value), keep);
+  }
+
+  /** Reads up to `max` entries of a member's journal that follow the position `after`. */
+  async readJournal(member: string, key: string, { after = 0n, max = 1000 } = {}) {
+    // Only a read from a position can block.
+    const read = after ? c.gossip_journal_get.async : c.gossip_journal_get;
+    return read(this.handle, member, key, after, max);
+  }
+
+  /** Subscribes to events. */
+  changes(filter: Filter = {}): Changes {
+    return this.subscribe(filter);
+  }
+
+  /** Subscribes to entries being added, changed and removed, starting with the existing ones. */
+  view(filter: Omit<Filter, "kinds">): Changes {
+    return this.subscribe({ ...filter, view: true }, (all) => all.filter((each) => each.view));
+  }
+
+  /** Subscribes to a journal: its retained entries, `initial_done`, and then new entries. */
+  follow(key: string, filter?: Omit<Filter, "kinds" | "key" | "prefix">): Changes {
+    return this.subscribe({ initial: true, ...filter, key, kinds: ["appended"] });
+  }
+
+  /** Aggregates all members' values under a key. Returns null if there is no result. */
+  merged(key: string, merge: k.Merge): Value {
+    return c.gossip_merge(this.handle, key, choice(k.Merge, merge, "merge"))[0]?.value ?? null;
+  }
+
+  /** Subscribes to a merged value: the current result, `initial_done`, and then new results. */
+  mergedChanges(key: string, merge: k.Merge, options?: Abortable): Changes {
+    const rule = choice(k.Merge, merge, "merge");
+    return new Changes((queue) => c.gossip_merge_queue(this.handle, key, rule, queue, 0), options);
+  }
+
+  /** Subscribes to a custom aggregate of the entries under a key, and skips unchanged results. */
+  fold<T>(key: string, fold: (entries: Map<string, Entry>) => T, options?: Abortable): Changes<T> {
+    callable(fold, "the fold");
+    let last: T[] = [];
+    return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
+      const entries = attempt(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
+      const result = entries ? [fold(entries)] : last;
+      return isDeepStrictEqual(result, last) ? [] : [...(last = result)];
+    });
+  }
+
+  private subscribe<T>(filter: Filter, select?: (batch: Change[]) => T[]): Changes<T> {
+    const { kinds = ["entries"], prefix, key = prefix, member, after = {} } = filter;
+    if (prefix !== undefined && key !== prefix) invalid("pass either key or prefix, not both");
+    const mask = [kinds].flat().reduce((all, kind) => all | choice(k.Kind, kind, "the kind"), 0);
+    const flags = k.subFlags({ ...filter, prefix: prefix !== undefined });
+    const positions = Object.entries(after).reduce((all, [id, at]) => `${all}${at} ${id}\n`, "");
+    const subscribe = (to: number) =>
+      c.gossip_subscribe_queue_with(this.handle, mask, member, key, flags, positions, to, 0);
+    return new Changes(subscribe, filter, select);
+  }
+}
+
+/** The type of a literal, so that the fallback `false` reads any boolean. */
+type Widened<T> = T extends object ? T : T extends { valueOf(): infer Base } ? Base : T;

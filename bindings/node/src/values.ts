@@ -1,0 +1,73 @@
+// Converts between JavaScript values and the library's value kinds.
+import { inspect, types } from "node:util";
+import { integer, invalid } from "./convert";
+import * as k from "./generated/constants";
+
+/** An object is a `Uint8Array`, an `Any`, a `Double`, or else stored as JSON. */
+export type Value = string | number | bigint | boolean | object | null;
+
+/** A serialized protobuf message with its type URL. */
+export class Any {
+  constructor(
+    readonly typeUrl: string,
+    readonly value: Uint8Array,
+  ) {}
+}
+
+/** Stores a whole number as floating point instead of as an integer. */
+export class Double {
+  constructor(readonly value: number) {}
+}
+
+// Reused, because the library copies each value before the call returns.
+const word = new Uint8Array(8);
+const [int64, float64] = [new BigInt64Array(word.buffer), new Float64Array(word.buffer)];
+
+export function encode(value: Value): [kind: number, data: string | Uint8Array] {
+  if (typeof value === "string") return [k.VALUE_TEXT, value];
+  if (typeof value === "boolean") return [k.VALUE_BOOL, value ? "\x01" : "\0"];
+  if (typeof value === "bigint" || (Number.isSafeInteger(value) && !Object.is(value, -0))) {
+    int64[0] = BigInt(integer(value as number | bigint, -(2 ** 63), 2 ** 63, "the value"));
+    return [k.VALUE_INT, word];
+  }
+  if (typeof value === "number" || value instanceof Double) {
+    float64[0] = typeof value === "number" ? value : value.value;
+    return [k.VALUE_DOUBLE, word];
+  }
+  if (types.isUint8Array(value)) return [k.VALUE_BYTES, value];
+  if (typeof value !== "object") invalid(`${inspect(value)} cannot be stored as a value`);
+  return [k.VALUE_JSON, JSON.stringify(value, lossless)];
+}
+
+/** JSON.stringify would silently turn NaN into null, and a Map, Set or Promise into {}. */
+function lossless(_key: string, value: unknown): unknown {
+  const isNumber = typeof value === "number";
+  const isLost = isNumber ? !Number.isFinite(value) : Symbol.toStringTag in Object(value);
+  return isLost ? invalid(`${inspect(value, { depth: 0 })} cannot be stored as JSON`) : value;
+}
+
+export const narrow = (n: bigint): number | bigint =>
+  Number.isSafeInteger(Number(n)) ? Number(n) : n;
+
+export function decode(kind: number, n: bigint, at: number, typeUrl: string, raw: Buffer): Value {
+  if (kind === k.VALUE_NONE) return null;
+  if (kind === k.VALUE_BYTES) return raw;
+  if (kind === k.VALUE_TEXT) return raw.toString("utf8", at, at + Number(n));
+  if (kind === k.VALUE_BOOL) return n !== 0n;
+  if (kind === k.VALUE_INT) return narrow(n);
+  int64[0] = n;
+  if (kind === k.VALUE_DOUBLE) return Number(float64[0]);
+  try {
+    if (kind === k.VALUE_JSON) return JSON.parse(raw.toString()) as Value;
+  } catch {
+    // One peer's malformed value must not fail the whole list.
+  }
+  return new Any(typeUrl, raw);
+}
+
+/** Returns the value if it has the type of `fallback`, and otherwise `fallback`. */
+export function valueOr<T extends Value>(value: Value | undefined, fallback: T): T {
+  if (typeof fallback === "bigint" && Number.isInteger(value)) return BigInt(value as number) as T;
+  const type = (of: unknown) => of instanceof Any || Object.prototype.toString.call(of);
+  return type(value) === type(fallback) ? (value as T) : fallback;
+}

@@ -1,0 +1,111 @@
+//! `methods.ts`: the node's methods that map directly to a C function or to a wait.
+
+use super::calls::Marshalling;
+use super::{jsdoc, notice};
+use crate::api::Api;
+use crate::calls;
+
+/// How a method presents the result of its C function.
+#[derive(Clone, Copy)]
+enum As {
+    Is,
+    /// The only item of a list, or `undefined`.
+    First,
+    Flag,
+    Json,
+    State,
+    Text,
+}
+
+/// The method, the C function with a constant for its last input if any, the result, and the docs.
+const METHODS: &[(&str, &str, As, &str)] = &[
+    ("get state", "state", As::State, "The node's lifecycle state."),
+    ("get isSynced", "is_synced", As::Flag, "Whether the node has received the cluster's state."),
+    ("getOwn", "get_own", As::First, "Reads one of this node's entries."),
+    ("delete", "delete_seq", As::Is, "Deletes one of this node's entries, or throws `NOT_FOUND`."),
+    ("unshare", "unshare", As::Is, "Deletes a shared value, or throws `NOT_FOUND`."),
+    ("deleteJournal", "journal_delete_seq", As::Is, "Deletes one of this node's journals."),
+    ("topology", "topology_get", As::Is, "Returns the current members as one versioned set."),
+    ("leader", "leader", As::First, "Looks up an election's leader. The result is advisory."),
+    ("unban", "unban", As::Is, "Lifts all bans of a member ID."),
+    ("forget", "forget", As::Is, "Removes a departed member from this node's member list."),
+    ("setStatistic", "statistic_set", As::Is, "Publishes an integer in this node's heartbeat."),
+    ("deleteStatistic", "statistic_delete", As::Is, "Removes a statistic from the heartbeat."),
+    ("describe", "describe", As::Text, "Returns a human-readable diagnostic report."),
+    ("metricsText", "metrics FORMAT_PROMETHEUS", As::Text, "Exports metrics for Prometheus."),
+    ("snapshot", "snapshot FORMAT_PROTOBUF", As::Is, "Exports the whole state as protobuf."),
+    ("snapshotJson", "snapshot FORMAT_JSON", As::Json, "Exports the whole state as parsed JSON."),
+    ("offsets", "offsets", As::Json, "Exports each member's replication offsets."),
+];
+
+/// The method, its `GOSSIP_WAIT_*`, its parameter if any, and what it waits for.
+const WAITS: &[(&str, &str, &str, &str)] = &[
+    ("waitSynced", "SYNCED", "", "the node has received the cluster's state"),
+    (
+        "waitForMembers",
+        "MEMBERS",
+        "count: number, ",
+        "`count` members are alive, this one included",
+    ),
+    ("waitTopology", "TOPOLOGY", "version: bigint, ", "the topology no longer has this version"),
+    ("waitAnnounced", "ANNOUNCED", "", "all members have this node's weight and tags"),
+    ("waitSaved", "SAVED", "", "the current shared values are saved in `sharedFile`"),
+];
+
+/// The text of the file.
+pub fn class(api: &Api) -> String {
+    let mut out = notice("node/methods.rs")
+        + "import { waitFor, type WaitOptions } from \"../wait\";
+import * as c from \"./calls\";
+import * as k from \"./constants\";
+
+export class Methods {
+  /** @internal */
+  constructor(handle: number) {
+    this.handle = handle;
+  }
+
+  /** Identifies the node within this process, for `Node.attach`. */
+  readonly handle: number;
+";
+    let calls = calls::all(api);
+    for &(name, target, result, doc) in METHODS {
+        let (function, constant) =
+            target.split_once(' ').map_or((target, None), |(f, c)| (f, Some(c)));
+        let function = format!("gossip_{function}");
+        let call = calls.iter().find(|call| call.function.name == function).expect(&function);
+        let inputs = Marshalling::of(call).inputs;
+        let inputs = &inputs[1..inputs.len() - usize::from(constant.is_some())];
+        let typed: Vec<_> = inputs.iter().map(|(name, ty)| format!("{name}: {ty}")).collect();
+        let passed = inputs.iter().map(|(name, _)| format!(", {name}"));
+        let passed: String = passed.chain(constant.map(|name| format!(", k.{name}"))).collect();
+        let value = result.applied_to(format!("c.{function}(this.handle{passed})"));
+        out += &method(doc, &format!("{name}({})", typed.join(", ")), &value);
+    }
+    for (name, goal, parameter, condition) in WAITS {
+        let number = parameter.split_once(':').map_or("0", |(name, _)| name);
+        out += &method(
+            &format!("Waits until {condition}."),
+            &format!("{name}({parameter}options?: WaitOptions)"),
+            &format!("waitFor(this.handle, k.WAIT_{goal}, {number}, options)"),
+        );
+    }
+    out + "}\n"
+}
+
+fn method(doc: &str, head: &str, value: &str) -> String {
+    format!("\n{}  {head} {{\n    return {value};\n  }}\n", jsdoc(doc, "  "))
+}
+
+impl As {
+    fn applied_to(self, value: String) -> String {
+        match self {
+            As::Is => value,
+            As::First => format!("{value}[0]"),
+            As::Flag => format!("{value} !== 0"),
+            As::Json => format!("JSON.parse({value}.toString()) as unknown"),
+            As::State => format!("k.NodeStateNames.get({value})!"),
+            As::Text => format!("{value}.toString()"),
+        }
+    }
+}
