@@ -15,6 +15,7 @@ import crates
 import go_module
 import libraries
 import notices
+import npm
 import nuget
 import python_packages
 from platforms import DIST, PLATFORMS, Platform, choose_platforms, this_platform
@@ -26,6 +27,7 @@ PARTS = {
     "go": go_module.build_all,
     "c": archives.build_all,
     "dotnet": nuget.build_all,
+    "node": npm.build_all,
     "rust": crates.build_all,
 }
 
@@ -62,7 +64,7 @@ def main(arguments: list[str]) -> int:
     compiled = to_compile(parts)
     if "--needs" in arguments:
         needs = [platform.target for platform in compiled] + (["zig"] if compiled else [])
-        print(*needs, *(["dotnet"] if "dotnet" in parts else []))
+        print(*needs, *(part for part in parts if part in ("dotnet", "node")))
         return 0
     notices.write_all()
     libraries.build_all(compiled)

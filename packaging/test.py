@@ -25,6 +25,7 @@ import time
 import zipfile
 from pathlib import Path
 
+import npm_ways  # noqa: F401 (it registers its ways)
 import source_ways  # noqa: F401 (it registers its ways)
 from archives import MULTIARCH, NAME
 from go_module import PATH as GO_MODULE
@@ -466,8 +467,9 @@ def is_made(package: str) -> bool:
 
 def try_way(name: str, outside: Path) -> Command | None:
     """Installs, and runs two processes of the program. Returns its command."""
-    # In the checkout, cargo and git would find this repository above the folder.
-    folder = (WORK / "test" if WAYS[name].package else outside) / name
+    # In the checkout, cargo, git and Node.js would find this repository above the folder.
+    is_inside = WAYS[name].package and "node" not in WAYS[name].needs
+    folder = (WORK / "test" if is_inside else outside) / name
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     command = WAYS[name].install(folder)
