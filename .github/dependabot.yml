@@ -16,7 +16,7 @@ updates:
     groups:
       python: {patterns: ["*"]}
   - package-ecosystem: npm
-    directory: /tests/hosts/generic_ffi
+    directories: ["/", "/tests/hosts/generic_ffi", "/tools/pm2"]
     schedule: {interval: monthly}
   - package-ecosystem: github-actions
     directory: /

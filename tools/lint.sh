@@ -30,6 +30,7 @@ finish() {
 if [[ ${1:-} != rust ]]; then
     check "width of text" tools/width.py
     check "other languages" tools/linters.py
+    check "strict tsc" tools/with-node.sh node bindings/node/build.mjs --check
 fi
 [[ ${1:-} != others ]] || finish
 

@@ -146,6 +146,15 @@ def dotnet_format(files: list[Path]) -> bool:
     return is_formatted and has_run and not findings
 
 
+def eslint(files: list[Path]) -> bool:
+    return run("tools/with-node.sh", "eslint", "--max-warnings=0", "--no-warn-ignored", *files)
+
+
+def prettier(files: list[Path]) -> bool:
+    options = ("--check", "--log-level=warn", "--ignore-path=.prettierignore")
+    return run("tools/with-node.sh", "prettier", *options, *files)
+
+
 LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [
     (ruff_check, (".py", ".pyi")),
     (ruff_format, (".py", ".pyi")),
@@ -154,6 +163,8 @@ LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [
     (staticcheck, (".go",)),
     (clang_tidy, (".c", ".h", ".cpp", ".hpp")),
     (dotnet_format, (".cs",)),
+    (eslint, (".js", ".mjs", ".ts")),
+    (prettier, (".mjs", ".ts")),
 ]
 
 

@@ -17,6 +17,7 @@ MEMBERS_PY = "bindings/python/src/cluster_gossip/_members.py"
 RECORDS_PY = "bindings/python/src/cluster_gossip/_records.py"
 CLUSTER_GO = "bindings/go/cluster.go"
 CLUSTER_CS = "bindings/csharp/ClusterGossip/Node.Cluster.cs"
+METHODS_TS = "bindings/node/lib/generated/methods.d.ts"
 WIRE = "tests/golden/wire-1.txt"
 
 # (file, text, replacement). Texts in the built files keep their length, which saves a build.
@@ -59,6 +60,16 @@ BREAKS = {
             "(seconds=seconds)",
             "(seconds=seconds * 2)",
         ),
+    ),
+    "Node.js parameter": (
+        "hold node]",
+        "Node.forget takes 1",
+        (METHODS_TS, "forget(member: string", "forget(member: string, more: number"),
+    ),
+    "Node.js unit": (
+        "node_program",
+        "AssertionError",
+        ("bindings/node/lib/convert.js", "Math.ceil(ms)", "Math.ceil(ms * 1000)"),
     ),
     "Go signature": (
         "hold go]",
@@ -159,6 +170,10 @@ ADDITIONS = {
     "C#": (
         "hold csharp]",
         (CLUSTER_CS, "void Forget(", "void Forget(int more) { } public unsafe void Forget("),
+    ),
+    "Node.js": (
+        "hold node]",
+        (METHODS_TS, "forget(member: string", "forget(member: string | number, more?: number"),
     ),
     "golden": ("hold golden]", (WIRE, "10 ack", "36 more 00\n10 ack")),
 }

@@ -49,6 +49,14 @@ def test_python_program_runs(source, tmp_path):
     run(sys.executable, source, env=env, cwd=tmp_path)
 
 
+@pytest.mark.parametrize("source", sorted(HERE.rglob("program.mjs")), ids=lambda it: it.parent.name)
+def test_node_program_runs(source, tmp_path):
+    (tmp_path / "node_modules").mkdir()
+    (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
+    env = {**TODAY.environment(), "NODE_PATH": str(REPOSITORY / "node_modules")}
+    run(REPOSITORY / "tools/with-node.sh", "node", shutil.copy(source, tmp_path), env=env)
+
+
 @pytest.mark.slow
 @programs("go/main.go")
 def test_go_program_runs(source, tmp_path):

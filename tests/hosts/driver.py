@@ -28,6 +28,8 @@ os.environ.setdefault("CLUSTER_GOSSIP_LIBRARY", str(RELEASE / "libcluster_gossip
 BINDING = str(ROOT / "bindings" / "python" / "src")
 os.environ["PYTHONPATH"] = BINDING
 sys.path.append(BINDING)
+# tools/setup.sh installs Node.js there if the system has no suitable version.
+os.environ["PATH"] = f"{ROOT}/build/node/bin{os.pathsep}{os.environ['PATH']}"
 
 INCLUDE = f"-Wall -Wextra -Werror -I{ROOT}/include -I{ROOT}/bindings/cpp"
 LINK = f"-L{RELEASE} -lcluster_gossip -pthread -Wl,-rpath,{RELEASE}"
@@ -49,6 +51,7 @@ PEERS = {
     "Python": ("true", f"{sys.executable} {HERE}/peers/peer.py"),
     "Go": (f"{GO} -o {BUILD}/go .", f"{BUILD}/go"),
     "C#": (f"{ROOT}/bindings/csharp/build.sh peer", f"{DOTNET} {ROOT}/build/csharp/peer.exe"),
+    "Node.js": ("true", f"node {HERE}/peers/peer.mjs"),
 }
 SLOW_PEERS = ["C++ without exceptions"]
 LANGUAGES = [language for language in PEERS if language not in SLOW_PEERS]

@@ -168,6 +168,19 @@ LANGUAGES = {
             "quick-exit": "Python has none",
         },
     ),
+    "Node.js": Language(
+        "true",
+        f"node {GUESTS}/guest.mjs",
+        differs={"uncaught": (1, LEFT)},
+        impossible={
+            **dict.fromkeys(["quick-exit", "immediate-exit"], "Node.js has only process.exit"),
+            **dict.fromkeys(["no-threads", "no-memory", "closed-descriptors"], FATAL),
+            "exit-in-thread": "process.exit ends only the worker that calls it",
+            "exit-joins-reader": "an exit handler cannot await",
+            "interrupted-open": "opening is synchronous",
+            "fork": "Node.js cannot fork without exec",
+        },
+    ),
 }
 
 

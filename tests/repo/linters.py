@@ -17,6 +17,8 @@ CASES = [
     ("ruff_format", "a.py", "A = 1\n", "A=1\n"),
     ("mypy", "a.py", "def f() -> None:\n    pass\n", "def f():\n    pass\n"),
     ("shellcheck", "script", '#!/bin/sh\nls "$1"\n', "#!/bin/sh\nls $1\n"),
+    ("eslint", "a.mjs", "export const a = 1;\n", "export const a = b;\n"),
+    ("prettier", "a.mjs", "export const a = 1;\n", "export const a=1\n"),
     ("staticcheck", "a.go", GO % "b", GO % "b == true"),
     ("clang_tidy", "a.c", C % "&x", C % "0"),
     ("clang_tidy", "a.hpp", C % "&x", C % "nullptr"),

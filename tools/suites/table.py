@@ -69,6 +69,8 @@ def suites(everything: bool) -> list[Step]:
         Step("csharp", "bindings/csharp/test.sh", "build build-csharp", closing_line),
         Step("c-plain", "tests/c/run.sh plain", "build-c", closing_line),
         Step("go", "bindings/go/test.sh", "build-go", closing_line),
+        Step("node", "bindings/node/test.sh", "setup build", closing_line),
+        python("node-guide", "tests/hosts/test_node_guide.py", "setup build"),
         python("scenario", "tests/hosts/test_scenario.py"),
         python("mixed", "tests/hosts/test_mixed.py tests/hosts/test_sealed.py"),
         python("history", "tests/hosts/test_history*.py", "setup build"),

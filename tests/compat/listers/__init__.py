@@ -16,6 +16,7 @@ KINDS = {
     "golden": ("files", "golden"),
     "json": ("reports", "json_keys"),
     "metrics": ("reports", "metrics"),
+    "node": ("node", "facts"),
     "proto": ("files", "proto"),
     "python": ("python", "facts"),
     "settings": ("reports", "settings"),

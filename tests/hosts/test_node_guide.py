@@ -1,0 +1,152 @@
+"""The programs in the Node.js README work as written, also under `cluster` and PM2."""
+
+import contextlib
+import http.client
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from driver import LIMIT_SECONDS, ROOT, until
+from terminals import Desk, free_ports
+
+PAGE = "bindings/node/README.md"
+SLOW_PROGRAMS = [pytest.param(name, marks=pytest.mark.slow) for name in ("agree", "partition")]
+
+
+@pytest.fixture
+def desk(tmp_path):
+    (tmp_path / "node_modules").mkdir()
+    (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
+    with contextlib.closing(Desk(tmp_path)) as opened:
+        opened.env.update(PORT=str(free_ports()), HOST="127.0.0.1")
+        opened.page = opened.open(PAGE)
+        yield opened
+
+
+def request(desk, method="GET", path="/"):
+    connection = http.client.HTTPConnection("127.0.0.1", desk.env["PORT"], timeout=LIMIT_SECONDS)
+    with contextlib.closing(connection):
+        connection.request(method, path)
+        response = connection.getresponse()
+        assert response.status == 200, response.read()
+        return json.load(response)
+
+
+def settled(desk, count, sale, gone=()):
+    """Waits for a leader, the flag, and `count` replicas. Returns their process IDs."""
+
+    def probe():
+        with contextlib.suppress(ConnectionError):
+            state = request(desk)
+            pids = state["replicas"]
+            is_complete = len(pids) == count and not set(pids) & set(gone)
+            return is_complete and "leader" in state and state["sale"] == sale and pids
+
+    return until(f"{count} replicas have a leader and sale={sale}", probe)
+
+
+@pytest.mark.parametrize("name", ["threads", "state", "view", *SLOW_PROGRAMS])
+def test_program_prints_what_its_comments_say(desk, name):
+    terminal = desk.start(f"node {name}.mjs")
+    terminal.ends()
+    terminal.shows(re.findall(r"// prints: (.*)", desk.page.blocks[f"{name}.mjs"]))
+
+
+def test_quick_start_joins_python_and_leaves_at_ctrl_c(desk):
+    alice = desk.begin(desk.open("docs/start.md"), "alice")
+    bob = desk.start("node hello.mjs bob")
+    bob.prints("alice says hello")
+    alice.prints("bob says hello")
+    bob.press_ctrl_c()
+    bob.ends()
+    alice.prints("bob has left")
+
+
+@pytest.mark.slow
+def test_service_survives_a_crash_and_a_restart_under_cluster(desk):
+    primary = desk.start("exec node primary.mjs")
+    settled(desk, 3, False)
+    request(desk, "PUT", "/sale")
+    until("all workers have the flag", lambda: all(request(desk)["sale"] for _ in range(9)))
+
+    def leaders():
+        return [int(pid) for pid in re.findall(rb"(\d+) leads in term", primary.output)]
+
+    crashed = until("a worker leads", leaders)[-1]
+    os.kill(crashed, signal.SIGKILL)
+    until("another worker leads", lambda: leaders()[-1] != crashed)
+    settled(desk, 3, True, [crashed])
+    primary.process.terminate()
+    primary.ends()
+
+    single = desk.start("exec node service.mjs")
+    settled(desk, 1, True)
+    single.press_ctrl_c()
+    single.ends()
+
+
+@pytest.mark.slow
+def test_service_reloads_scales_and_restarts_under_pm2(desk, tmp_path_factory):
+    # A short path, because it holds Unix sockets.
+    home = tmp_path_factory.mktemp("pm2")
+    # Without this file and these variables, PM2 contacts its vendor.
+    (home / "touch").touch()
+    desk.env.update(PM2_HOME=str(home), PM2_DISABLE_VERSION_CHECK="1", PM2_NO_INTERACTION="true")
+    desk.env["PATH"] = f"{ROOT}/tools/pm2/node_modules/.bin:{desk.env['PATH']}"
+
+    def run(command):
+        subprocess.run(command.split(), cwd=desk.folder, env=desk.env, check=True, timeout=180)
+
+    try:
+        run(desk.page.blocks["pm2"])
+        first = settled(desk, 3, False)
+        request(desk, "PUT", "/sale")
+        until("all workers have the flag", lambda: all(request(desk)["sale"] for _ in range(9)))
+        with ThreadPoolExecutor(1) as thread:
+            reload = thread.submit(run, "pm2 reload service")
+            until("the reload ends", lambda: not request(desk)["sale"] or reload.done())
+            assert reload.done(), "the flag was lost during the reload"
+            reload.result()
+        settled(desk, 3, True, first)
+        run("pm2 scale service 1")
+        last = settled(desk, 1, True)
+        run("pm2 restart service")
+        settled(desk, 1, True, last)
+    finally:
+        run("pm2 kill")
+    log = (home / "pm2.log").read_text()
+    assert set(re.findall(r"exited with code \[(\d+)\]", log)) == {"0"} and "SIGKILL" not in log
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("file", ["typed.mts", "typed.cts"])
+def test_types_accept_correct_calls_and_reject_mistakes(desk, file):
+    (desk.folder / file).write_text("""
+        import { Node, type Settings } from "cluster-gossip";
+        import { Cluster } from "cluster-gossip/testing";
+
+        export async function use(settings: Settings): Promise<bigint> {
+          await using node = new Node({ ...settings, leaveTimeout: "5s" });
+          if (node.sharedValue("sale", false) === true) new Cluster(node.sharedValue("size", 1));
+          for await (const size of node.fold("k", (all) => all.size)) size.toFixed();
+          // @ts-expect-error: not a live setting
+          node.reconfigure({ bind: ":1" });
+          // @ts-expect-error: no such kind
+          node.changes({ kinds: ["member_gone"] });
+          // @ts-expect-error: only the main thread leads
+          Node.attach(node.handle).leading;
+          return node.leading("job", {}, async ({ term }) => term);
+        }
+    """)
+    tsc = f"{ROOT}/node_modules/.bin/tsc --strict --noEmit --module nodenext --lib es2022"
+    desk.start(f"{tsc} {file}").ends(5 * LIMIT_SECONDS)
+
+
+@pytest.mark.slow
+def test_benchmark_runs(desk):
+    desk.start(f"{sys.executable} {ROOT}/benches/node/run.py --rounds 1").ends()
