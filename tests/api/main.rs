@@ -2,6 +2,7 @@
 
 mod agreement;
 mod alone;
+mod edge_cases;
 mod ffi;
 mod flush;
 mod former;

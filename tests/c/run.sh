@@ -167,6 +167,7 @@ for test in macros contract state events cluster agreement owners leader shared 
     race; do
     build_and_run $test "$c11" "$here/$test.c" "$link"
 done
+build_and_run edge_cases_c "$c11" "$here/edge_cases.c" "$link" "$root/tests/edge-cases.txt"
 # A forked child cannot free what only the stacks of the parent's threads referred to. So valgrind
 # finds leaks in each child that opens a node; invalid accesses still fail.
 with_leaks=$runner
