@@ -72,6 +72,12 @@ fn edge_cases() {
             assert_eq!(words[2], "INVALID_ARGUMENT", "Rust cannot express {row}");
             continue;
         };
+        // The released Rust API finds nothing under a key that cannot exist, while the released C
+        // API fails. Programs may rely on either.
+        if matches!(words[..3], ["get" | "get_own" | "merge" | "journal", _, "INVALID_KEY"]) {
+            assert_eq!(result, Ok(()), "{row}");
+            continue;
+        }
         let (status, message) = match &result {
             Ok(()) => ("OK", ""),
             Err(error) => {
