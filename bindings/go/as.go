@@ -62,10 +62,10 @@ func assign(out reflect.Value, value Value) bool {
 		}
 		return exact
 	default:
-		number, exact := toInt(value)
-		exact = exact && number >= 0 && !out.OverflowUint(uint64(number))
+		number, exact := toUint(value)
+		exact = exact && !out.OverflowUint(number)
 		if exact {
-			out.SetUint(uint64(number))
+			out.SetUint(number)
 		}
 		return exact
 	}
@@ -96,6 +96,15 @@ func toInt(value Value) (int64, bool) {
 		}
 	}
 	return 0, false
+}
+
+// toUint is toInt for unsigned types, which also hold the floats from 2^63 up to 2^64.
+func toUint(value Value) (uint64, bool) {
+	if number, is := value.(Float); is && number >= 1<<63 && number < 1<<64 {
+		return uint64(number), true
+	}
+	number, exact := toInt(value)
+	return uint64(number), exact && number >= 0
 }
 
 // describe returns a value in words, for errors.

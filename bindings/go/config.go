@@ -22,7 +22,7 @@ import (
 //   - a map, such as a map[string]string or map[string]any: a list of "name=value"
 //   - anything with a String method, such as a netip.AddrPort
 //   - a pointer to one of these
-//   - nil: the default
+//   - nil: the setting is skipped, so [Node.Reconfigure] leaves it unchanged
 //
 // So a Config can be decoded from JSON, YAML or TOML. Printing it shows no secret; see
 // [Config.Redacted].

@@ -2,6 +2,7 @@ package clustergossip_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -51,6 +52,29 @@ func TestJSONMarshalsAsItself(t *testing.T) {
 	if !reflect.DeepEqual(values, expected) {
 		t.Errorf("%s", values)
 	}
+}
+
+func TestJSONRoundTripsAndPrintsAsText(t *testing.T) {
+	for _, text := range []string{`"eyJhIjoxfQ=="`, `"W10="`, `"\ne30="`, `"MTIz"`, `""`, `[1]`} {
+		stored, err := json.Marshal(cg.JSON(text))
+		must(t, err)
+		var back cg.JSON
+		var original, foreign any
+		must(t, json.Unmarshal(stored, &back))
+		must(t, json.Unmarshal(stored, &foreign))
+		must(t, cg.JSON(text).Into(&original))
+		if fmt.Sprint(back) != text || !reflect.DeepEqual(foreign, original) {
+			t.Errorf("%s is stored as %s and read as %v", text, stored, back)
+		}
+	}
+}
+
+func TestLargeFloatReadsAsUint64(t *testing.T) {
+	if number, err := cg.As[uint64](cg.Float(1e19)); number != 1e19 {
+		t.Errorf("1e19 is read as %d, %v", number, err)
+	}
+	_, err := cg.As[uint64](cg.Float(1 << 64))
+	fails(t, "2^64", err, cg.ErrWrongType)
 }
 
 func TestConfigFromJSON(t *testing.T) {

@@ -29,6 +29,9 @@ func (c Config) Redacted() Config {
 
 // Format prints the settings without secrets, for each verb of the package fmt.
 func (c Config) Format(f fmt.State, verb rune) {
+	if formatEmbedder(f, verb) {
+		return
+	}
 	type Config map[string]any // Has the same name for %#v, but no methods.
 	fmt.Fprintf(f, fmt.FormatString(f, verb), Config(c.Redacted()))
 }
@@ -51,6 +54,9 @@ type bareOptions Options
 
 // Format prints the settings without secrets, for each verb of the package fmt.
 func (o Options) Format(f fmt.State, verb rune) {
+	if formatEmbedder(f, verb) {
+		return
+	}
 	type Options bareOptions // Has the same name for %#v.
 	fmt.Fprintf(f, fmt.FormatString(f, verb), Options(o.Redacted()))
 }

@@ -70,3 +70,43 @@ func TestSettingsPrintAllButSecretsAndMarshalWhole(t *testing.T) {
 		}
 	}
 }
+
+type service struct {
+	cg.Options
+	Port   int
+	backup cg.Options
+	parent *service
+}
+
+type serviceWithFormat struct {
+	cg.Options
+	Password string
+}
+
+func (s serviceWithFormat) Format(f fmt.State, verb rune) { s.Options.Format(f, verb) }
+
+func TestEmbeddingStructPrintsItsOwnFields(t *testing.T) {
+	key := newKey(t)
+	options := cg.Options{Cluster: "shop", Keys: []string{key}}
+	outer := service{Options: options, Port: 8080, backup: options}
+	outer.parent = &outer
+	withConfig := struct {
+		cg.Config
+		Port int
+	}{cg.Config{"cluster": "shop", "keys": key}, 8080}
+	for _, each := range []any{outer, &outer, []service{outer}, struct{ *service }{&outer},
+		withConfig} {
+		for verb, port := range map[string]string{
+			"%v": " 8080", "%+v": " Port:8080", "%#v": ", Port:8080",
+		} {
+			text := fmt.Sprintf(verb, each)
+			if !strings.Contains(text, port) || !strings.Contains(text, "shop") ||
+				strings.Contains(text, key[:16]) {
+				t.Errorf("%s of %T: %s", verb, each, text)
+			}
+		}
+	}
+	if text := fmt.Sprint(serviceWithFormat{options, "hidden"}); text != fmt.Sprint(options) {
+		t.Errorf("a custom Format method prints %s", text)
+	}
+}

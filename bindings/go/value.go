@@ -4,8 +4,11 @@ package clustergossip
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"math"
+	"strconv"
 )
 
 // Value is the value of an entry: [Bytes], [Text], [Bool], [Int], [Float], [JSON] or [Message].
@@ -53,24 +56,51 @@ func (j JSON) Into(out any) error {
 	return json.Unmarshal(j, out)
 }
 
+// String returns the JSON text.
+func (j JSON) String() string {
+	return string(j)
+}
+
 // MarshalJSON returns the value itself, as json.RawMessage does; null for an empty one.
+//
+// If the value is a string that [JSON.UnmarshalJSON] would decode as base64, its first character is
+// escaped: "e30=" becomes "\u006530=", which is the same string to every JSON parser.
 func (j JSON) MarshalJSON() ([]byte, error) {
 	if len(j) == 0 {
 		return []byte("null"), nil
 	}
+	if text, decoded := base64Document(j); decoded != nil {
+		return fmt.Appendf(nil, `"\u%04x%s`, text[0], strconv.Quote(text[1:])[1:]), nil
+	}
 	return j, nil
 }
 
-// UnmarshalJSON keeps a copy of the data. A text with an object or list in base64 stands for that
-// object or list, because earlier releases have stored values so.
+// UnmarshalJSON keeps a copy of the data. A string that holds an object or array in base64 is
+// decoded, because an earlier release marshalled values that way. [JSON.MarshalJSON] marks strings
+// that only look like that format.
 func (j *JSON) UnmarshalJSON(data []byte) error {
-	var stored []byte
-	if bytes.HasPrefix(data, []byte(`"`)) && json.Unmarshal(data, &stored) == nil &&
-		json.Valid(stored) && bytes.ContainsAny(bytes.TrimSpace(stored)[:1], "{[") {
-		data = stored
+	switch text, decoded := base64Document(data); {
+	case decoded == nil:
+		*j = bytes.Clone(data)
+	case bytes.HasPrefix(data, []byte(`"\u`)):
+		*j = JSON(strconv.Quote(text))
+	default:
+		*j = decoded
 	}
-	*j = bytes.Clone(data)
 	return nil
+}
+
+// base64Document decodes a JSON string that holds an object or array in base64. For any other JSON
+// value, decoded is nil.
+func base64Document(data []byte) (text string, decoded []byte) {
+	if !bytes.HasPrefix(bytes.TrimSpace(data), []byte(`"`)) || json.Unmarshal(data, &text) != nil {
+		return "", nil
+	}
+	decoded, err := base64.StdEncoding.DecodeString(text)
+	if err != nil || !json.Valid(decoded) || !bytes.ContainsAny(bytes.TrimSpace(decoded)[:1], "{[") {
+		return "", nil
+	}
+	return text, decoded
 }
 
 // Message is a value of any other type, as in google.protobuf.Any. The module clustergossip/pb
