@@ -86,8 +86,8 @@ namespace ClusterGossip
 
         /// <summary>
         /// Converts the value to a type that <see cref="Value"/> lists, to any type of numbers that
-        /// holds it exactly, or to a type that is registered in <see cref="Node.Codecs"/> or
-        /// <see cref="MessageTypes"/>.
+        /// holds it exactly, to the enum, time, <c>Guid</c> or collection that was written, or to a
+        /// type that is registered in <see cref="Node.Codecs"/> or <see cref="MessageTypes"/>.
         /// </summary>
         /// <typeparam name="T">The type.</typeparam>
         /// <returns>The value.</returns>

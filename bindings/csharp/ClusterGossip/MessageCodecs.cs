@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Concurrent;
-using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 #if NET
 using System.Text.Json;
@@ -109,12 +108,14 @@ namespace ClusterGossip
         /// <summary>
         /// Whether entries can be read as this type: a plain type or a registered one.
         /// </summary>
-        internal bool CanRead(Type type)
+        internal bool CanRead(Type type, int depth = Interop.Json.DepthMax)
         {
             return type == typeof(byte[]) || type == typeof(string) || type == typeof(bool)
                 || Interop.Numbers.IsNumber(type) || type == typeof(Message)
-                || type == typeof(Dictionary<string, object>) || type == typeof(List<object>)
-                || type == typeof(object) || Find(type) != null;
+                || type == typeof(object) || Find(type) != null || Interop.Conversions.Has(type)
+                || (Interop.Collections.ItemType(type, out _) is Type item
+                    && (depth == 0
+                        || CanRead(Nullable.GetUnderlyingType(item) ?? item, depth - 1)));
         }
 
         /// <summary>Throws if entries cannot be read as this type.</summary>
@@ -154,13 +155,13 @@ namespace ClusterGossip
             return false;
         }
 
-        private Codec? Find(Type type) => FindExact(type)
+        internal Codec? Find(Type type) => FindExact(type)
             ?? (Nullable.GetUnderlyingType(type) is Type inner ? FindExact(inner) : null);
 
         private Codec? FindExact(Type type) =>
             codecs.TryGetValue(type, out Codec? codec) ? codec : fallback?.FindExact(type);
 
-        private sealed class Codec
+        internal sealed class Codec
         {
             internal readonly string TypeUrl;
             internal readonly string TypeName;

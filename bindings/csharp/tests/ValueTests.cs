@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.Collections.ObjectModel;
 using System.Text;
 #if NET
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 #endif
@@ -37,6 +39,59 @@ namespace ClusterGossip.Tests
             RoundTrips(node, new Uri("http://example.org/"));
             RoundTrips<object>(node, "text", 5L);
             RoundTrips<Guid?>(node, Guid.NewGuid());
+        }
+
+        public void CommonTypesAndCollectionsReadBack()
+        {
+            Node node = Open();
+            DateTimeOffset time = DateTimeOffset.UtcNow.ToOffset(TimeSpan.FromHours(2));
+            RoundTripsAloneAndNested(node, DayOfWeek.Friday);
+            RoundTripsAloneAndNested<DayOfWeek?>(node, DayOfWeek.Friday);
+            RoundTripsAloneAndNested(node, "text");
+            RoundTripsAloneAndNested(node, true);
+            RoundTripsAloneAndNested(node, 0.1f);
+            RoundTripsAloneAndNested(node, Guid.NewGuid());
+            RoundTripsAloneAndNested(node, TimeSpan.FromTicks(-1234567890123));
+            RoundTripsAloneAndNested(node, time);
+            RoundTripsAloneAndNested(node, time.UtcDateTime.Date);
+            node.Codecs.Register("example.org/Uri", uri => Encoding.UTF8.GetBytes(uri.ToString()),
+                bytes => new Uri(Encoding.UTF8.GetString(bytes)));
+            RoundTripsAloneAndNested(node, new Uri("http://example.org/"));
+            RoundTrips(node, new List<decimal> { 1m / 3 }, new List<decimal>());
+            RoundTrips(node, new List<ulong?> { ulong.MaxValue, null });
+            node.Share("key", new Dictionary<string, int[]> { ["a"] = new[] { 1, 2 } });
+            Check.Equal(2, node.GetShared("key").As<Dictionary<string, List<int>>>()["a"][1]);
+            Check.Equal(1e19, (double)new Entry("a", "key", 1e19).As<ulong>());
+#if NET
+            RoundTrips(node, ImmutableList.Create(1, 2));
+            RoundTrips(node, ImmutableDictionary<string, int>.Empty.Add("a", 1));
+            node.Share("key", ImmutableArray.Create(1, 2));
+            Check.Equal(2, node.GetShared("key").As<ImmutableArray<int>>()[1]);
+            foreach (string json in new[] { "{\"a\":[1]}", "null", "\"text\"" })
+            {
+                node.Share("key", JsonDocument.Parse(json).RootElement);
+                Check.Equal(json, node.GetShared("key").As<JsonElement>().GetRawText());
+            }
+            node.Codecs.RegisterJson("example.org/Order", JsonType<Order>());
+            node.Share("key", new List<Order> { new Order { Number = 6 } });
+            Check.Equal("[{\"Number\":6}]", Encoding.UTF8.GetString(node.GetShared("key").Raw));
+            Check.Equal(6, node.GetShared("key").As<List<Order>>()[0].Number);
+#endif
+        }
+
+        public void ValuesThatDoNotFitAreNotConverted()
+        {
+            void Refused<T>(object value) => Check.Equal(GossipStatus.WrongType,
+                Check.Throws<GossipException>(() => new Entry("a", "key", value).As<T>()).Status);
+            Refused<ulong>(2e19);
+            Refused<DayOfWeek>(0.5);
+            Refused<TimeSpan>("30");
+            Refused<DateTimeOffset>("1.5");
+            Refused<int[]>(new[] { 0.5 });
+            Refused<int[]>(new int?[] { null });
+            Refused<float[]>(new[] { 0.123456789012 });
+            Refused<List<string>>(new[] { 1 });
+            Refused<Dictionary<string, int>>(new[] { 1 });
         }
 
         public void NumbersAreRefusedAndNotRounded()
@@ -123,6 +178,16 @@ namespace ClusterGossip.Tests
         }
 #endif
 
+        private static void RoundTripsAloneAndNested<T>(Node node, T value)
+        {
+            RoundTrips(node, value);
+            RoundTrips<T[]>(node, new[] { value });
+            RoundTrips(node, new List<T> { value });
+            RoundTrips<IReadOnlyList<T>>(node, new List<T> { value });
+            RoundTrips(node, new ReadOnlyCollection<T>(new[] { value }));
+            RoundTrips(node, new Dictionary<string, T> { ["a"] = value });
+        }
+
         private static void RoundTrips<T>(Node node, params T[] values)
         {
             foreach (T value in values)
@@ -134,6 +199,8 @@ namespace ClusterGossip.Tests
                 {
                     Check.Equal(value, node.GetValues<T>(key)[node.Id], key);
                 }
+                node.Share("shared", value);
+                Check.Equal(value, node.GetShared("shared").As<T>(), "shared");
                 node.Append("journal", value, keep: 1);
                 Check.Equal(value, node.ReadJournal(node.Id, "journal")[0].As<T>(), "journal");
             }

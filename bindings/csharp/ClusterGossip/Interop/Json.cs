@@ -13,9 +13,10 @@ namespace ClusterGossip.Interop
     internal sealed class Json
     {
         /// <summary>The library accepts no deeper values.</summary>
-        private const int DepthMax = 100;
+        internal const int DepthMax = 100;
 
         private readonly string text;
+        private bool keepsItemTexts;
         private int at;
 
         private Json(string text)
@@ -36,16 +37,24 @@ namespace ClusterGossip.Interop
             return value;
         }
 
-        /// <summary>Writes a dictionary, a list or a plain value.</summary>
+        /// <summary>Like <see cref="Parse"/>, but each item stays a string of JSON.</summary>
+        internal static object? Split(string text) =>
+            new Json(text) { keepsItemTexts = true }.Value(DepthMax);
+
+        /// <summary>
+        /// Writes a dictionary, a list or a plain value. With codecs, it also writes the types of
+        /// <see cref="Conversions"/>.
+        /// </summary>
         /// <exception cref="ArgumentException">The value has another type.</exception>
-        internal static string Write(object? value)
+        internal static string Write(object? value, MessageCodecs? codecs = null)
         {
             StringBuilder text = new StringBuilder();
-            Write(text, value, DepthMax);
+            Write(text, value, DepthMax, codecs);
             return text.ToString();
         }
 
-        private static void Write(StringBuilder text, object? value, int depth)
+        private static void Write(StringBuilder text, object? value, int depth,
+            MessageCodecs? codecs)
         {
             string? characters = value as string;
             if (depth < 0)
@@ -73,7 +82,7 @@ namespace ClusterGossip.Interop
                     before = ',';
                     WriteString(text, item.Key);
                     text.Append(':');
-                    Write(text, item.Value, depth - 1);
+                    Write(text, item.Value, depth - 1, codecs);
                 }
                 text.Append(before == '{' ? "{}" : "}");
             }
@@ -83,13 +92,14 @@ namespace ClusterGossip.Interop
                 for (int index = 0; index < list.Count; index++)
                 {
                     text.Append(index == 0 ? '[' : ',');
-                    Write(text, list[index], depth - 1);
+                    Write(text, list[index], depth - 1, codecs);
                 }
                 text.Append(list.Count == 0 ? "[]" : "]");
             }
             else
             {
-                text.Append(Number(value));
+                bool isPlain = codecs == null || Numbers.IsNumber(value.GetType());
+                text.Append((isPlain ? null : Conversions.ToJson(value, codecs!)) ?? Number(value));
             }
         }
 
@@ -210,6 +220,14 @@ namespace ClusterGossip.Interop
             }
         }
 
+        private object? Item(int depth)
+        {
+            Next();
+            int from = at;
+            object? value = Value(depth - 1);
+            return keepsItemTexts && depth == DepthMax ? text.Substring(from, at - from) : value;
+        }
+
         private Dictionary<string, object?> Items(int depth)
         {
             Dictionary<string, object?> items =
@@ -220,7 +238,7 @@ namespace ClusterGossip.Interop
                 string name = String();
                 Next();
                 Expect(":");
-                items[name] = Value(depth - 1);
+                items[name] = Item(depth);
             }
             return items;
         }
@@ -230,7 +248,7 @@ namespace ClusterGossip.Interop
             List<object?> list = new List<object?>();
             while (More('[', ']', list.Count == 0))
             {
-                list.Add(Value(depth - 1));
+                list.Add(Item(depth));
             }
             return list;
         }

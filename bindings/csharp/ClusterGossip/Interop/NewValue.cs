@@ -62,16 +62,16 @@ namespace ClusterGossip.Interop
             {
                 try
                 {
-                    return new NewValue(ValueKind.Json, Encoded(Json.Write(value)));
+                    return new NewValue(ValueKind.Json, PlainJson(value, codecs));
                 }
                 catch (ArgumentException) when (codecs.IsRegistered(value.GetType()))
                 {
                     // Only its own encoder can write the items.
                 }
             }
-            return Of(codecs.Encode(value, out _) ?? throw new ArgumentException(
-                "a value of type " + value.GetType().Name
-                + " cannot be stored: see MessageTypes.Register", nameof(value)), codecs);
+            return Of(codecs.Encode(value, out _) ?? Conversions.ToPlain(value)
+                ?? throw new ArgumentException("a value of type " + value.GetType().Name
+                    + " cannot be stored: see MessageTypes.Register", nameof(value)), codecs);
         }
 
         /// <summary>Encodes a value as JSON, also one of a type from RegisterJson.</summary>
@@ -79,7 +79,7 @@ namespace ClusterGossip.Interop
         {
             try
             {
-                return Encoded(Json.Write(value));
+                return PlainJson(value, codecs);
             }
             catch (ArgumentException)
             {
@@ -136,6 +136,10 @@ namespace ClusterGossip.Interop
             int textAt = Kind == ValueKind.Text ? raw.Length - Content.Length : 0;
             return new StoredValue(Kind, WrapperPrefix + name, raw, number, textAt, codecs);
         }
+
+        // The encoder of a registered type takes precedence over a conversion of its items.
+        private static byte[] PlainJson(object? value, MessageCodecs codecs) => Encoded(Json.Write(
+            value, value != null && codecs.IsRegistered(value.GetType()) ? null : codecs));
 
         private static byte[] Encoded(string text)
         {

@@ -35,6 +35,10 @@ namespace ClusterGossip.Interop
             }
             if (value is double number)
             {
+                if (type == typeof(ulong) && number >= LongEnd && number < 2 * LongEnd)
+                {
+                    return (ulong)number;
+                }
                 if (!(number >= -LongEnd && number < LongEnd && Math.Floor(number) == number))
                 {
                     return type == typeof(decimal) ? ToDecimal(number) : null;

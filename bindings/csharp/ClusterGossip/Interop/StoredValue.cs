@@ -98,18 +98,21 @@ namespace ClusterGossip.Interop
                 result = same;
                 return true;
             }
-            if (value is long || value is double)
-            {
-                object? number =
-                    Numbers.To(Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T), value);
-                if (number != null)
-                {
-                    result = (T)number;
-                    return true;
-                }
-            }
+            Type type = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
+            object? found = value is long || value is double ? Numbers.To(type, value) : null;
             // Also for plain values: the library reads messages such as StringValue itself.
-            return codecs.TryDecode(TypeUrl, Raw, out result, out failure);
+            if (found == null && codecs.TryDecode(TypeUrl, Raw, out result, out failure))
+            {
+                return true;
+            }
+            if (found == null && failure == null)
+            {
+                found = Kind == ValueKind.Json
+                    ? Conversions.FromJson(type, Raw, codecs, out failure)
+                    : Conversions.FromPlain(type, value);
+            }
+            result = found == null ? default! : (T)found;
+            return found != null;
         }
 
         /// <summary>The value with its type, for error messages.</summary>
