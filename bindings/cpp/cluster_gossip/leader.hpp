@@ -196,6 +196,8 @@ public:
     explicit operator bool() const noexcept { return !list_.empty(); }
     /// Requires a member. Valid as long as this object.
     const member &operator*() const noexcept { return first_; }
+    template <class = void>
+    member operator*() && { return std::move(list_)[0]; }
     const member *operator->() const noexcept { return &first_; }
 
 private:

@@ -3,7 +3,8 @@
 //
 // A list (entries, members, events) owns its data and stays valid after its node is closed. An
 // entry, member or event of a list, and every std::string_view of it, is valid as long as the list.
-// Several threads may read one list at once.
+// An item taken from a temporary list, as in `auto first = node.owners(key)[0]`, keeps that list
+// alive. Several threads may read one list at once.
 #ifndef CLUSTER_GOSSIP_LISTS_HPP
 #define CLUSTER_GOSSIP_LISTS_HPP
 
@@ -29,6 +30,9 @@ constexpr bool contains(event_kind mask, event_kind kind) noexcept {
 
 namespace detail {
 
+/// Keeps a temporary list alive for an item of it. Empty for the items of a named list.
+using list_owner = std::shared_ptr<const void>;
+
 template <class Raw>
 std::string_view text(const char *(*read)(const Raw *, std::size_t *), const Raw *raw) noexcept {
     std::size_t length = 0;
@@ -41,7 +45,8 @@ std::string_view text(const char *(*read)(const Raw *, std::size_t *), const Raw
 /// A view of one entry. Valid as long as its list or event.
 class entry {
 public:
-    explicit entry(const gossip_entry *raw) noexcept : raw_(raw) {}
+    explicit entry(const gossip_entry *raw, detail::list_owner owner = {}) noexcept
+        : raw_(raw), owner_(std::move(owner)) {}
 
     std::string_view member() const noexcept { return detail::text(gossip_entry_member, raw_); }
     std::string_view key() const noexcept { return detail::text(gossip_entry_key, raw_); }
@@ -95,6 +100,9 @@ public:
         } else if constexpr (std::is_integral_v<T>) {
             if (const auto found = integer(); found && detail::fits<T>(*found))
                 return static_cast<T>(*found);
+            if constexpr (std::is_unsigned_v<T> && sizeof(T) == sizeof(std::uint64_t))
+                if (const auto found = number(); found && *found >= 0x1p63 && *found < 0x1p64)
+                    return static_cast<T>(*found);
         } else if constexpr (std::is_same_v<T, double>) {
             if (const auto found = number()) return *found;
         } else {
@@ -149,12 +157,14 @@ public:
 
 private:
     const gossip_entry *raw_;
+    detail::list_owner owner_;
 };
 
 /// A view of one member. Valid as long as its list or event.
 class member {
 public:
-    explicit member(const gossip_member *raw) noexcept : raw_(raw) {}
+    explicit member(const gossip_member *raw, detail::list_owner owner = {}) noexcept
+        : raw_(raw), owner_(std::move(owner)) {}
 
     std::string_view id() const noexcept { return detail::text(gossip_member_id, raw_); }
     /// The name for people, as "db1/4242" (setting name). Not unique, and may be empty.
@@ -204,12 +214,14 @@ private:
     }
 
     const gossip_member *raw_;
+    detail::list_owner owner_;
 };
 
 /// A view of one event. Valid as long as its list; in a callback, until the callback returns.
 class event {
 public:
-    explicit event(const gossip_event *raw) noexcept : raw_(raw) {}
+    explicit event(const gossip_event *raw, detail::list_owner owner = {}) noexcept
+        : raw_(raw), owner_(std::move(owner)) {}
 
     event_kind kind() const noexcept { return static_cast<event_kind>(gossip_event_kind(raw_)); }
     /// The tag given to node::subscribe with a queue; in a callback, subscription_number().
@@ -245,18 +257,19 @@ public:
     std::optional<cluster_gossip::entry> entry() const noexcept {
         const auto *raw = gossip_event_entry(raw_);
         if (raw == nullptr) return std::nullopt;
-        return cluster_gossip::entry(raw);
+        return cluster_gossip::entry(raw, owner_);
     }
     std::optional<cluster_gossip::member> member() const noexcept {
         const auto *raw = gossip_event_member(raw_);
         if (raw == nullptr) return std::nullopt;
-        return cluster_gossip::member(raw);
+        return cluster_gossip::member(raw, owner_);
     }
 
     const gossip_event *raw() const noexcept { return raw_; }
 
 private:
     const gossip_event *raw_;
+    detail::list_owner owner_;
 };
 
 namespace detail {
@@ -265,7 +278,7 @@ struct entries_of_c {
     using list = gossip_entries;
     using view = entry;
     static std::size_t len(const list *l) noexcept { return gossip_entries_len(l); }
-    static view at(const list *l, std::size_t i) noexcept { return view(gossip_entries_at(l, i)); }
+    static auto at(const list *l, std::size_t i) noexcept { return gossip_entries_at(l, i); }
     static const std::uint8_t *packed(const list *l, std::size_t *n) noexcept {
         return gossip_entries_packed(l, n);
     }
@@ -276,7 +289,7 @@ struct members_of_c {
     using list = gossip_members;
     using view = member;
     static std::size_t len(const list *l) noexcept { return gossip_members_len(l); }
-    static view at(const list *l, std::size_t i) noexcept { return view(gossip_members_at(l, i)); }
+    static auto at(const list *l, std::size_t i) noexcept { return gossip_members_at(l, i); }
     static const std::uint8_t *packed(const list *l, std::size_t *n) noexcept {
         return gossip_members_packed(l, n);
     }
@@ -287,7 +300,7 @@ struct events_of_c {
     using list = gossip_events;
     using view = event;
     static std::size_t len(const list *l) noexcept { return gossip_events_len(l); }
-    static view at(const list *l, std::size_t i) noexcept { return view(gossip_events_at(l, i)); }
+    static auto at(const list *l, std::size_t i) noexcept { return gossip_events_at(l, i); }
     static const std::uint8_t *packed(const list *l, std::size_t *n) noexcept {
         return gossip_events_packed(l, n);
     }
@@ -310,9 +323,9 @@ public:
 
         /// Not part of any list. Ranges of C++20 need it.
         iterator() noexcept = default;
-        iterator(const typename C::list *raw, std::size_t index) noexcept
-            : raw_(raw), index_(index) {}
-        value_type operator*() const noexcept { return C::at(raw_, index_); }
+        iterator(const typename C::list *raw, std::size_t index, list_owner owner = {}) noexcept
+            : raw_(raw), index_(index), owner_(std::move(owner)) {}
+        value_type operator*() const noexcept { return value_type(C::at(raw_, index_), owner_); }
         iterator &operator++() noexcept {
             ++index_;
             return *this;
@@ -328,30 +341,43 @@ public:
     private:
         const typename C::list *raw_ = nullptr;
         std::size_t index_ = 0;
+        list_owner owner_;
     };
 
     list() noexcept = default;
     /// Takes ownership of the list.
     explicit list(typename C::list *raw) noexcept : raw_(raw) {}
 
-    std::size_t size() const noexcept { return raw_ ? C::len(raw_.get()) : 0; }
+    std::size_t size() const noexcept { return raw() ? C::len(raw()) : 0; }
     bool empty() const noexcept { return size() == 0; }
-    iterator begin() const noexcept { return {raw_.get(), 0}; }
-    iterator end() const noexcept { return {raw_.get(), size()}; }
+    iterator begin() const noexcept { return {raw(), 0}; }
+    iterator end() const noexcept { return {raw(), size()}; }
     /// Requires index < size().
-    value_type operator[](std::size_t index) const noexcept { return C::at(raw_.get(), index); }
+    value_type operator[](std::size_t index) const noexcept { return *iterator(raw(), index); }
+    // Templates, because C++17 cannot otherwise overload a method that has no ref-qualifier.
+    template <class = void>
+    value_type operator[](std::size_t index) && { return *owning_iterator(index); }
+    template <class = void>
+    iterator begin() && { return owning_iterator(0); }
     /// The whole list as packed bytes; docs/protocol/packed.md has the format. Valid as long as the
     /// list.
     bytes_view packed() const noexcept {
-        if (!raw_) return {};
+        if (!raw()) return {};
         std::size_t length = 0;
-        const auto *data = C::packed(raw_.get(), &length);
+        const auto *data = C::packed(raw(), &length);
         return {data, length};
     }
-    const typename C::list *raw() const noexcept { return raw_.get(); }
+    const typename C::list *raw() const noexcept { return raw_ ? raw_.get() : shared_.get(); }
 
 private:
+    /// Sharing costs an allocation, so a list is shared only when an item may outlive it.
+    iterator owning_iterator(std::size_t index) {
+        if (raw_) shared_ = std::move(raw_);
+        return {raw(), index, shared_};
+    }
+
     std::unique_ptr<typename C::list, C> raw_;
+    std::shared_ptr<typename C::list> shared_;
 };
 
 }  // namespace detail
@@ -380,6 +406,8 @@ public:
     explicit operator bool() const noexcept { return has_value(); }
     /// Requires has_value(). Valid as long as this object.
     const entry &operator*() const noexcept { return first_; }
+    template <class = void>
+    entry operator*() && { return std::move(list_)[0]; }
     const entry *operator->() const noexcept { return &first_; }
 
 private:

@@ -69,7 +69,8 @@ public:
     /// node.
     ~node() {
         gossip_leave_flush(id_.get());
-        if (gossip_close(id_.get()) == GOSSIP_ERR_WOULD_DEADLOCK) gossip_close_nowait(id_.get());
+        if (detail::after_callbacks(gossip_close(id_.get())) == GOSSIP_ERR_WOULD_DEADLOCK)
+            gossip_close_nowait(id_.get());
     }
 
     // ---- settings, leave, close ----
@@ -124,7 +125,7 @@ public:
     }
     /// Closes the node without leaving: to other members it has crashed. Otherwise like try_close.
     result<void> try_kill() {
-        auto status = gossip_close(id_.get());
+        auto status = detail::after_callbacks(gossip_close(id_.get()));
         if (status == GOSSIP_ERR_WOULD_DEADLOCK) status = gossip_close_nowait(id_.get());
         return detail::outcome(status == GOSSIP_ERR_CLOSED ? GOSSIP_OK : status);
     }

@@ -3,6 +3,7 @@
 #ifndef CLUSTER_GOSSIP_SUBSCRIPTION_HPP
 #define CLUSTER_GOSSIP_SUBSCRIPTION_HPP
 
+#include <atomic>
 #include <exception>
 
 #include "cluster_gossip/handle.hpp"
@@ -55,14 +56,36 @@ private:
 
 namespace detail {
 
+/// The library orders a callback's creation, calls and destruction by its own locks, which
+/// ThreadSanitizer cannot see. This repeats that ordering with an atomic, which it can see.
+using handoff = std::atomic<unsigned>;
+
+/// From the destruction of callbacks to the calls that wait for it.
+inline handoff callback_ends{0};
+
+inline gossip_status after_callbacks(gossip_status status) noexcept {
+    static_cast<void>(callback_ends.load(std::memory_order_acquire));
+    return status;
+}
+
 /// The user pointer of a subscription with a callback. The library destroys it after the last call.
 template <class F, class H>
 struct callback {
     F function;
     H on_error;
+    handoff idle{0};
+
+    callback(F called, H handler) : function(std::move(called)), on_error(std::move(handler)) {
+        release();
+    }
+    void release() noexcept { idle.store(0, std::memory_order_release); }
+    static callback *acquire(void *user) noexcept {
+        static_cast<void>(static_cast<callback *>(user)->idle.load(std::memory_order_acquire));
+        return static_cast<callback *>(user);
+    }
 
     static void call(void *user, const gossip_event *raw) noexcept {
-        auto *self = static_cast<callback *>(user);
+        auto *self = acquire(user);
 #if CLUSTER_GOSSIP_EXCEPTIONS
         // No exception may enter the library, because it is written in Rust.
         try {
@@ -77,8 +100,12 @@ struct callback {
 #else
         self->function(event(raw));
 #endif
+        self->release();
     }
-    static void drop(void *user) noexcept { delete static_cast<callback *>(user); }
+    static void drop(void *user) noexcept {
+        delete acquire(user);
+        callback_ends.fetch_add(1, std::memory_order_release);
+    }
 };
 
 /// The error handler of callbacks that cannot throw.
@@ -169,13 +196,15 @@ public:
     /// needs. Inside a callback of the same node it does not wait, and the callback may still run
     /// until it is destroyed.
     ~subscription() {
-        if (gossip_unsubscribe(id_.get()) == GOSSIP_ERR_WOULD_DEADLOCK)
+        if (detail::after_callbacks(gossip_unsubscribe(id_.get())) == GOSSIP_ERR_WOULD_DEADLOCK)
             gossip_unsubscribe_nowait(id_.get());
     }
 
     /// Ends the subscription and waits until its callback does not run any more. Inside a callback
     /// of the same node it fails with GOSSIP_ERR_WOULD_DEADLOCK, and the subscription continues.
-    result<void> try_unsubscribe() { return detail::outcome(gossip_unsubscribe(id_.get())); }
+    result<void> try_unsubscribe() {
+        return detail::outcome(detail::after_callbacks(gossip_unsubscribe(id_.get())));
+    }
     /// Ends the subscription without waiting. Works everywhere, also inside callbacks. The callback
     /// is destroyed after its last call.
     result<void> try_unsubscribe_nowait() {
