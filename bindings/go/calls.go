@@ -227,6 +227,8 @@ package clustergossip
 // #include "shim.h"
 import "C"
 
+import "time"
+
 // configID is an id of the library. None is reused, so a stale one causes an error.
 type configID uint64
 
@@ -421,7 +423,7 @@ func gossip_close_nowait(node nodeID) error {
 
 // Waits until this node sees at least `alive` living members, itself included.
 func gossip_wait_for_members(node nodeID, alive int, timeoutMS int32) error {
-	result := C.shim_wait_for_members(node.c(), C.size_t(alive), C.int32_t(timeoutMS))
+	result := C.shim_wait_for_members(node.c(), C.int64_t(alive), C.int32_t(timeoutMS))
 	return failure(&result)
 }
 
@@ -433,8 +435,9 @@ func gossip_wait_synced(node nodeID, timeoutMS int32) error {
 }
 
 // Explains why a wait has failed: what is missing, and what the seeds answer.
-func gossip_wait_explain(node nodeID, wait int32, alive int, waitedMS int64) error {
-	result := C.shim_wait_explain(node.c(), C.int32_t(wait), C.size_t(alive), C.int64_t(waitedMS))
+func gossip_wait_explain(node nodeID, wait int32, alive int, waited time.Duration) error {
+	result := C.shim_wait_explain(node.c(), C.int32_t(wait), C.int64_t(alive),
+		wholeMilliseconds(waited))
 	return failure(&result)
 }
 
@@ -490,9 +493,9 @@ func gossip_ban(node nodeID, member string) error {
 }
 
 // Bans a member id like gossip_ban, with a reason and a duration.
-func gossip_ban_with(node nodeID, member string, reason string, durationMS int64) error {
+func gossip_ban_with(node nodeID, member string, reason string, duration time.Duration) error {
 	result := C.shim_ban_with(node.c(), chars(member), C.size_t(len(member)), chars(reason),
-		C.size_t(len(reason)), C.int64_t(durationMS))
+		C.size_t(len(reason)), wholeMilliseconds(duration))
 	return failure(&result)
 }
 
@@ -548,20 +551,20 @@ func gossip_set(node nodeID, key string, typeURL string, value []byte) error {
 
 // Like gossip_set, with a time to live, flags, and the new sequence number.
 func gossip_set_with(node nodeID, key string, typeURL string, value []byte,
-	ttlMS int64, flags uint32) (uint64, error) {
+	ttl time.Duration, flags uint32) (uint64, error) {
 	var seq C.uint64_t
 	result := C.shim_set_with(node.c(), chars(key), C.size_t(len(key)), chars(typeURL),
-		C.size_t(len(typeURL)), byteChars(value), C.size_t(len(value)), C.int64_t(ttlMS),
+		C.size_t(len(typeURL)), byteChars(value), C.size_t(len(value)), wholeMilliseconds(ttl),
 		C.uint32_t(flags), &seq)
 	return uint64(seq), failure(&result)
 }
 
 // Like gossip_set_with, for a plain value that every language reads as its own type.
 func gossip_set_plain(node nodeID, key string, valueKind int32, value []byte,
-	ttlMS int64, flags uint32) (uint64, error) {
+	ttl time.Duration, flags uint32) (uint64, error) {
 	var seq C.uint64_t
 	result := C.shim_set_plain(node.c(), chars(key), C.size_t(len(key)), C.int32_t(valueKind),
-		byteChars(value), C.size_t(len(value)), C.int64_t(ttlMS), C.uint32_t(flags), &seq)
+		byteChars(value), C.size_t(len(value)), wholeMilliseconds(ttl), C.uint32_t(flags), &seq)
 	return uint64(seq), failure(&result)
 }
 
@@ -652,7 +655,7 @@ func gossip_append(node nodeID, key string, typeURL string, value []byte,
 	keep int) (uint64, error) {
 	var position C.uint64_t
 	result := C.shim_append(node.c(), chars(key), C.size_t(len(key)), chars(typeURL),
-		C.size_t(len(typeURL)), byteChars(value), C.size_t(len(value)), C.size_t(keep), &position)
+		C.size_t(len(typeURL)), byteChars(value), C.size_t(len(value)), C.int64_t(keep), &position)
 	return uint64(position), failure(&result)
 }
 
@@ -661,7 +664,7 @@ func gossip_append_plain(node nodeID, key string, valueKind int32, value []byte,
 	keep int) (uint64, error) {
 	var position C.uint64_t
 	result := C.shim_append_plain(node.c(), chars(key), C.size_t(len(key)), C.int32_t(valueKind),
-		byteChars(value), C.size_t(len(value)), C.size_t(keep), &position)
+		byteChars(value), C.size_t(len(value)), C.int64_t(keep), &position)
 	return uint64(position), failure(&result)
 }
 
@@ -670,7 +673,7 @@ func gossip_append_plain(node nodeID, key string, valueKind int32, value []byte,
 func gossip_journal_get(node nodeID, member string, key string, after uint64,
 	max int) (entryList, error) {
 	result := C.shim_journal_get(node.c(), chars(member), C.size_t(len(member)), chars(key),
-		C.size_t(len(key)), C.uint64_t(after), C.size_t(max))
+		C.size_t(len(key)), C.uint64_t(after), C.int64_t(max))
 	return takeEntries(&result)
 }
 
@@ -777,7 +780,7 @@ func gossip_unsubscribe_nowait(sub subID) error {
 // Makes a queue for gossip_subscribe_queue.
 func gossip_queue_new(lines int) (queueID, error) {
 	var out C.gossip_queue
-	result := C.shim_queue_new(C.size_t(lines), &out)
+	result := C.shim_queue_new(C.int64_t(lines), &out)
 	return queueID(out.id), failure(&result)
 }
 
@@ -822,7 +825,7 @@ func gossip_watch_consensus(node nodeID, key *string, field *string,
 	membersMin int, tag *string) (watchID, error) {
 	var out C.gossip_watch
 	result := C.shim_watch_consensus(node.c(), optionalChars(key), C.size_t(optionalLen(key)),
-		optionalChars(field), C.size_t(optionalLen(field)), C.size_t(membersMin),
+		optionalChars(field), C.size_t(optionalLen(field)), C.int64_t(membersMin),
 		optionalChars(tag), C.size_t(optionalLen(tag)), &out)
 	return watchID(out.id), failure(&result)
 }
@@ -856,7 +859,7 @@ func gossip_watch_asked(watch watchID) (entryList, error) {
 
 // Answers with the part of an entry that must agree, as any bytes.
 func gossip_watch_answer(watch watchID, asked *C.gossip_entries, index int, part []byte) error {
-	result := C.shim_watch_answer(watch.c(), asked, C.size_t(index), byteChars(part),
+	result := C.shim_watch_answer(watch.c(), asked, C.int64_t(index), byteChars(part),
 		C.size_t(len(part)))
 	return failure(&result)
 }
@@ -888,7 +891,7 @@ func gossip_wait_held(node nodeID, seq uint64, holders int32, members []byte,
 // Reads the owners of a key, the first one first.
 func gossip_owners(node nodeID, key []byte, count int, tag *string,
 	flags uint32) ([]Member, error) {
-	result := C.shim_owners(node.c(), byteChars(key), C.size_t(len(key)), C.size_t(count),
+	result := C.shim_owners(node.c(), byteChars(key), C.size_t(len(key)), C.int64_t(count),
 		optionalChars(tag), C.size_t(optionalLen(tag)), C.uint32_t(flags))
 	return takeMembers(&result)
 }
@@ -896,14 +899,14 @@ func gossip_owners(node nodeID, key []byte, count int, tag *string,
 // Reads this node's place among the owners of a key, from 1; 0 if it is none of them.
 func gossip_owns(node nodeID, key []byte, count int, tag *string, flags uint32) (int, error) {
 	var place C.size_t
-	result := C.shim_owns(node.c(), byteChars(key), C.size_t(len(key)), C.size_t(count),
+	result := C.shim_owns(node.c(), byteChars(key), C.size_t(len(key)), C.int64_t(count),
 		optionalChars(tag), C.size_t(optionalLen(tag)), C.uint32_t(flags), &place)
 	return int(place), failure(&result)
 }
 
 // Fails as gossip_owners would with these arguments, and errbuf says why.
 func gossip_owners_check(node nodeID, count int, tag *string, flags uint32) error {
-	result := C.shim_owners_check(node.c(), C.size_t(count), optionalChars(tag),
+	result := C.shim_owners_check(node.c(), C.int64_t(count), optionalChars(tag),
 		C.size_t(optionalLen(tag)), C.uint32_t(flags))
 	return failure(&result)
 }
@@ -917,10 +920,11 @@ func gossip_owners_queue(node nodeID, tag *string, queue queueID, eventTag uint6
 }
 
 // Stands as a candidate under a name of 1 to 242 bytes.
-func gossip_watch_leader(node nodeID, name string, quorum int, leaseMS int32) (watchID, error) {
+func gossip_watch_leader(node nodeID, name string, quorum int,
+	lease time.Duration) (watchID, error) {
 	var out C.gossip_watch
-	result := C.shim_watch_leader(node.c(), chars(name), C.size_t(len(name)), C.size_t(quorum),
-		C.int32_t(leaseMS), &out)
+	result := C.shim_watch_leader(node.c(), chars(name), C.size_t(len(name)), C.int64_t(quorum),
+		wholeMilliseconds(lease), &out)
 	return watchID(out.id), failure(&result)
 }
 
@@ -939,11 +943,11 @@ func gossip_leader(node nodeID, name string) ([]Member, error) {
 }
 
 // Starts to campaign for a job, whose terms you take with gossip_term_wait.
-func gossip_watch_job(node nodeID, name string, quorum int, leaseMS int32,
-	watchdogMS int64, flags uint32) (watchID, error) {
+func gossip_watch_job(node nodeID, name string, quorum int, lease time.Duration,
+	watchdog time.Duration, flags uint32) (watchID, error) {
 	var out C.gossip_watch
-	result := C.shim_watch_job(node.c(), chars(name), C.size_t(len(name)), C.size_t(quorum),
-		C.int32_t(leaseMS), C.int64_t(watchdogMS), C.uint32_t(flags), &out)
+	result := C.shim_watch_job(node.c(), chars(name), C.size_t(len(name)), C.int64_t(quorum),
+		wholeMilliseconds(lease), wholeMilliseconds(watchdog), C.uint32_t(flags), &out)
 	return watchID(out.id), failure(&result)
 }
 
@@ -1000,20 +1004,20 @@ func gossip_abandon_leases(node nodeID) error {
 
 // Writes a shared value; the arguments are those of gossip_set_with.
 func gossip_share(node nodeID, key string, typeURL string, value []byte,
-	ttlMS int64, flags uint32) (uint64, error) {
+	ttl time.Duration, flags uint32) (uint64, error) {
 	var seq C.uint64_t
 	result := C.shim_share(node.c(), chars(key), C.size_t(len(key)), chars(typeURL),
-		C.size_t(len(typeURL)), byteChars(value), C.size_t(len(value)), C.int64_t(ttlMS),
+		C.size_t(len(typeURL)), byteChars(value), C.size_t(len(value)), wholeMilliseconds(ttl),
 		C.uint32_t(flags), &seq)
 	return uint64(seq), failure(&result)
 }
 
 // Like gossip_share, for a plain value; the arguments are those of gossip_set_plain.
 func gossip_share_plain(node nodeID, key string, valueKind int32, value []byte,
-	ttlMS int64, flags uint32) (uint64, error) {
+	ttl time.Duration, flags uint32) (uint64, error) {
 	var seq C.uint64_t
 	result := C.shim_share_plain(node.c(), chars(key), C.size_t(len(key)), C.int32_t(valueKind),
-		byteChars(value), C.size_t(len(value)), C.int64_t(ttlMS), C.uint32_t(flags), &seq)
+		byteChars(value), C.size_t(len(value)), wholeMilliseconds(ttl), C.uint32_t(flags), &seq)
 	return uint64(seq), failure(&result)
 }
 

@@ -48,14 +48,7 @@ func (n *Node) Ban(member string) error {
 // BanWith is [Node.Ban] with a reason or a duration.
 func (n *Node) BanWith(member string, options BanOptions) error {
 	defer runtime.KeepAlive(n)
-	if options.Duration < 0 {
-		return newError(ErrInvalidArgument, "a ban cannot last "+options.Duration.String())
-	}
-	ms := options.Duration.Milliseconds()
-	if options.Duration%time.Millisecond > 0 {
-		ms++ // Rounded up, because 0 stands for no limit.
-	}
-	return gossip_ban_with(n.id, member, options.Reason, ms)
+	return gossip_ban_with(n.id, member, options.Reason, options.Duration)
 }
 
 // Unban lifts all bans of a member id, whichever member set them. It does nothing if the id is not

@@ -89,6 +89,9 @@ func (c Config) settings() ([]setting, error) {
 		if err != nil {
 			return nil, newError(ErrInvalidArgument, fmt.Sprintf("setting %s: %v", name, err))
 		}
+		if strings.Contains(name+text, "\x00") {
+			return nil, newError(ErrInvalidArgument, "setting "+name+" contains a zero byte")
+		}
 		list = append(list, setting{name, text})
 	}
 	slices.SortFunc(list, func(a, b setting) int { return strings.Compare(a.name, b.name) })

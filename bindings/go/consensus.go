@@ -67,8 +67,9 @@ func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 	if on.Topology && (on.KeyPart != KeyPart{} || on.Part != nil) {
 		return nil, newError(ErrInvalidArgument, "set either Agreement.Key or Topology, not both")
 	}
-	if !on.Topology && on.Key == "" {
-		return nil, newError(ErrInvalidKey, "the key is empty")
+	key := &on.Key
+	if on.Topology {
+		key = nil
 	}
 	if on.Part != nil {
 		if on.Field != "" {
@@ -76,8 +77,7 @@ func (n *Node) Consensus(on Agreement) (*Consensus, error) {
 		}
 		on.Field = "?"
 	}
-	id, err := gossip_watch_consensus(n.id, unlessEmpty(on.Key), unlessEmpty(on.Field),
-		max(on.MinMembers, 0), unlessEmpty(on.Tag))
+	id, err := gossip_watch_consensus(n.id, key, &on.Field, max(on.MinMembers, 0), &on.Tag)
 	if err != nil {
 		return nil, err
 	}

@@ -12,9 +12,6 @@ import "runtime"
 // fails like Set.
 func (n *Node) Append(key string, value Value, keep int) (uint64, error) {
 	defer runtime.KeepAlive(n)
-	if keep < 0 {
-		return 0, newError(ErrInvalidArgument, "the journal size must not be negative")
-	}
 	return n.id.append(key, value, keep)
 }
 
@@ -22,12 +19,9 @@ func (n *Node) Append(key string, value Value, keep int) (uint64, error) {
 // after: the Seq of an entry, or 0 for the beginning.
 func (n *Node) ReadJournal(member, key string, after uint64, max int) ([]Entry, error) {
 	defer runtime.KeepAlive(n)
-	if max < 0 {
-		return nil, newError(ErrInvalidArgument, "the entry count must not be negative")
-	}
 	list, err := gossip_journal_get(n.id, member, key, after, max)
 	if err != nil {
-		return nil, argumentError(err, KindAppended, &member, &key, 0)
+		return nil, err
 	}
 	return list.all(texts{member: member, key: key})
 }

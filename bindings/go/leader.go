@@ -32,8 +32,8 @@ type LeaderOptions struct {
 	// two leaders while fewer than twice as many run. With 0, each side of a partition has a leader.
 	// See also [QuorumAuto].
 	Quorum int
-	// Lease is 500 ms to a minute, in whole milliseconds; 0 for 3 s. With a Quorum, a new candidate
-	// waits that long.
+	// Lease is 500 ms to a minute, rounded up to milliseconds; 0 for 3 s. With a Quorum, a new
+	// candidate waits that long.
 	Lease time.Duration
 	// Timeout limits the wait for the lead, but not the work; 0 for no limit.
 	Timeout time.Duration
@@ -85,8 +85,7 @@ func (n *Node) Leading(ctx context.Context, name string, options LeaderOptions,
 	if err := cmp.Or(options.check(), contextError(ctx)); err != nil {
 		return err
 	}
-	id, err := gossip_watch_leader(n.id, name, options.nativeQuorum(),
-		int32(options.Lease.Milliseconds()))
+	id, err := gossip_watch_leader(n.id, name, options.nativeQuorum(), options.Lease)
 	if err != nil {
 		return n.withReason(err)
 	}
@@ -121,28 +120,21 @@ func (n *Node) runTerm(ctx context.Context, id watchID, term uint64,
 	return cause != nil && errors.Is(err, cause), err
 }
 
-// nativeQuorum returns the quorum for the library, where -1 becomes GOSSIP_QUORUM_AUTO.
+// nativeQuorum returns the quorum for the library, where 0 means no vote.
 func (o LeaderOptions) nativeQuorum() int {
-	if o.Quorum == QuorumAuto {
-		return -1
+	if o.Quorum == QuorumNone {
+		return 0
 	}
-	return max(o.Quorum, 0)
+	return o.Quorum
 }
 
-// check refuses what the arguments of the library cannot express.
+// check validates the one option that the library does not see.
 func (o LeaderOptions) check() error {
-	var problem string
-	switch {
-	case o.Quorum < 0 && o.Quorum != QuorumNone:
-		problem = fmt.Sprintf("the quorum is %d; choose QuorumAuto, 0 or more", o.Quorum)
-	case o.Lease != time.Duration(int32(o.Lease.Milliseconds()))*time.Millisecond:
-		problem = fmt.Sprintf("the lease is %v; choose 500 to 60000 whole milliseconds", o.Lease)
-	case o.Timeout < 0:
-		problem = fmt.Sprintf("the timeout is %v; choose a positive one, or 0 for none", o.Timeout)
-	default:
-		return nil
+	if o.Timeout < 0 {
+		return newError(ErrInvalidArgument,
+			fmt.Sprintf("the timeout is %v; choose a positive one, or 0 for none", o.Timeout))
 	}
-	return newError(ErrInvalidArgument, problem)
+	return nil
 }
 
 // awaitTerm waits until a candidate leads, and returns its term; 0 if its job is over.
@@ -181,10 +173,6 @@ func (n *Node) stopLeads() {
 func (n *Node) Leader(name string) (Member, bool, error) {
 	defer runtime.KeepAlive(n)
 	found, err := gossip_leader(n.id, name)
-	if errors.Is(err, ErrInvalidArgument) {
-		err = newError(ErrInvalidArgument,
-			fmt.Sprintf("the name is %.300q; choose 1 to 242 bytes of UTF-8", name))
-	}
 	if len(found) == 0 {
 		return Member{}, false, err
 	}

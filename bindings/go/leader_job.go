@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"runtime"
 	"time"
 )
@@ -16,7 +15,7 @@ import (
 type JobOptions struct {
 	// Quorum is [QuorumAuto] if it is 0. Otherwise it is a fixed quorum, or [QuorumNone].
 	Quorum int
-	// Lease is 500 ms to a minute, in whole milliseconds; 0 for 3 s.
+	// Lease is 500 ms to a minute, rounded up to milliseconds; 0 for 3 s.
 	Lease time.Duration
 	// Watchdog ends the term if [Lead.ReportProgress] is not called for this long; 0 for none.
 	Watchdog time.Duration
@@ -86,16 +85,12 @@ func (n *Node) watchJob(ctx context.Context, name string, options JobOptions, fl
 	if work == nil {
 		return 0, nilArgument("work")
 	}
-	if options.Watchdog != 0 && options.Watchdog < time.Millisecond {
-		return 0, newError(ErrInvalidArgument, fmt.Sprintf(
-			"the watchdog timeout is %v; choose at least 1ms, or 0 for none", options.Watchdog))
-	}
 	election := LeaderOptions{cmp.Or(options.Quorum, QuorumAuto), options.Lease, options.Timeout}
 	if err := cmp.Or(election.check(), contextError(ctx)); err != nil {
 		return 0, err
 	}
 	id, err := gossip_watch_job(n.id, name, election.nativeQuorum(),
-		int32(options.Lease.Milliseconds()), options.Watchdog.Milliseconds(), flags)
+		options.Lease, options.Watchdog, flags)
 	return id, n.withReason(err)
 }
 

@@ -74,8 +74,8 @@ func TestJobIsSkippedBesideALeader(t *testing.T) {
 	if ran || err != nil {
 		t.Fatal(ran, err)
 	}
-	err = nodes[1].RunAsLeader(patient(t), "cron", cg.JobOptions{Watchdog: 30}, noWork(t))
-	failsWith(t, err, cg.ErrInvalidArgument, "30ns")
+	err = nodes[1].RunAsLeader(patient(t), "cron", cg.JobOptions{Watchdog: -30}, noWork(t))
+	failsWith(t, err, cg.ErrInvalidArgument, "-1 ms")
 }
 
 func TestLeadingLeaseRunsOutAtACloseDuringTheWork(t *testing.T) {

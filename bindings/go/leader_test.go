@@ -173,12 +173,12 @@ func TestEndOfNodeStopsTheWorkFirst(t *testing.T) {
 func TestLeaderErrorsNameTheProblem(t *testing.T) {
 	node := open(t, nil)
 	for text, options := range map[string]cg.LeaderOptions{
-		"-1":        {Quorum: -1},
-		"499":       {Lease: 499 * time.Millisecond},
-		"-1000":     {Lease: -time.Second},
-		"3ns":       {Lease: 3},
-		"1193h2m48": {Lease: (1<<32 + 1000) * time.Millisecond},
-		"-2s":       {Timeout: -2 * time.Second},
+		"-1":         {Quorum: -1},
+		"499":        {Lease: 499 * time.Millisecond},
+		"-1000":      {Lease: -time.Second},
+		"1ms":        {Lease: 3},
+		"4294968296": {Lease: (1<<32 + 1000) * time.Millisecond},
+		"-2s":        {Timeout: -2 * time.Second},
 	} {
 		err := node.Leading(patient(t), "cron", options, noWork(t))
 		failsWith(t, err, cg.ErrInvalidArgument, text)

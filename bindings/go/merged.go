@@ -4,6 +4,7 @@ package clustergossip
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"reflect"
 	"runtime"
@@ -16,7 +17,7 @@ func (n *Node) Merged(key string, merge Merge) (Value, error) {
 	defer runtime.KeepAlive(n)
 	list, err := gossip_merge(n.id, key, int32(merge))
 	if err != nil {
-		return nil, argumentError(err, KindEntries, nil, &key, 0)
+		return nil, err
 	}
 	entry, _, err := list.first(texts{key: key})
 	return entry.Value, err
@@ -47,7 +48,8 @@ func Fold[T any](ctx context.Context, n *Node, key string,
 		}
 		for first := true; err == nil; {
 			var entries map[string]Entry
-			if entries, err = n.getIfSynced(key); err != nil {
+			entries, err = n.Get(key, ReadOption{flags: getSynced})
+			if err != nil && !errors.Is(err, ErrNotReady) {
 				break
 			}
 			if entries != nil {
@@ -64,21 +66,4 @@ func Fold[T any](ctx context.Context, n *Node, key string,
 		}
 		yield(none, err)
 	}
-}
-
-// getIfSynced is Get, but returns a nil map exactly if the node is not synced.
-func (n *Node) getIfSynced(key string) (map[string]Entry, error) {
-	defer runtime.KeepAlive(n)
-	if isSynced, err := n.id.isSynced(); !isSynced {
-		return nil, err
-	}
-	entries, err := n.Get(key)
-	if err != nil {
-		return nil, err
-	}
-	// The node may have lost its view while the entries were read.
-	if isSynced, err := n.id.isSynced(); !isSynced {
-		return nil, err
-	}
-	return entries, nil
 }

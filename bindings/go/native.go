@@ -9,7 +9,8 @@ package clustergossip
 import "C"
 
 import (
-	"errors"
+	"cmp"
+	"time"
 	"unsafe"
 )
 
@@ -53,6 +54,11 @@ func unlessEmpty(s string) *string {
 		return nil
 	}
 	return &s
+}
+
+// wholeMilliseconds rounds away from zero, because 0 means no limit or the default.
+func wholeMilliseconds(d time.Duration) C.int64_t {
+	return C.int64_t(d/time.Millisecond) + C.int64_t(cmp.Compare(d%time.Millisecond, 0))
 }
 
 // ---- library
@@ -111,15 +117,4 @@ func Settings() []Setting {
 		}
 	}
 	return rows
-}
-
-// ---- errors
-
-// argumentError improves the error of a read, which has no message: it names the wrong argument.
-func argumentError(err error, what Kind, member, key *string, flags uint32) error {
-	found := gossip_filter_check(uint32(what), member, key, flags)
-	if errors.Is(found, errors.Unwrap(err)) {
-		return found
-	}
-	return err
 }

@@ -10,15 +10,7 @@ import "strings"
 type source func(config configID) error
 
 func (s setting) apply(config configID) error {
-	return s.named(gossip_config_set(config, s.name, s.value))
-}
-
-// named adds the name of the setting to the one error that the library does not see.
-func (s setting) named(err error) error {
-	if strings.Contains(s.value, "\x00") {
-		return newError(ErrInvalidArgument, "setting "+s.name+" contains a zero byte")
-	}
-	return err
+	return gossip_config_set(config, s.name, s.value)
 }
 
 func readFile(path string) source {
@@ -57,11 +49,6 @@ func (n nodeID) self() (Member, error) {
 func (n nodeID) state() (NodeState, error) {
 	state, err := gossip_state(n)
 	return NodeState(state), err
-}
-
-func (n nodeID) isSynced() (bool, error) {
-	isSynced, err := gossip_is_synced(n)
-	return isSynced != 0, err
 }
 
 // abandon leaves the cluster and closes the node, without waiting.

@@ -7,6 +7,7 @@ package clustergossip
 import (
 	"fmt"
 	"reflect"
+	"time"
 	"unsafe"
 )
 
@@ -49,7 +50,7 @@ func contentOf(value Value, bits *uint64) (content, error) {
 	}
 }
 
-func (n nodeID) set(key string, value Value, ttlMS int64, flags uint32,
+func (n nodeID) set(key string, value Value, ttl time.Duration, flags uint32,
 	shared bool) (uint64, error) {
 	c, err := contentOf(value, new(uint64))
 	if err != nil {
@@ -57,13 +58,13 @@ func (n nodeID) set(key string, value Value, ttlMS int64, flags uint32,
 	}
 	switch {
 	case shared && c.kind == valueMessage:
-		return gossip_share(n, key, c.typeURL, c.data, ttlMS, flags)
+		return gossip_share(n, key, c.typeURL, c.data, ttl, flags)
 	case shared:
-		return gossip_share_plain(n, key, c.kind, c.data, ttlMS, flags)
+		return gossip_share_plain(n, key, c.kind, c.data, ttl, flags)
 	case c.kind == valueMessage:
-		return gossip_set_with(n, key, c.typeURL, c.data, ttlMS, flags)
+		return gossip_set_with(n, key, c.typeURL, c.data, ttl, flags)
 	}
-	return gossip_set_plain(n, key, c.kind, c.data, ttlMS, flags)
+	return gossip_set_plain(n, key, c.kind, c.data, ttl, flags)
 }
 
 // append appends an entry to a journal and returns its position.
@@ -82,11 +83,7 @@ func (n nodeID) append(key string, value Value, keep int) (uint64, error) {
 func (n nodeID) get(member *string, key string, flags uint32) ([]Entry, error) {
 	list, err := gossip_get(n, member, key, flags)
 	if err != nil {
-		var prefix uint32
-		if flags&getPrefix != 0 {
-			prefix = subPrefix
-		}
-		return nil, argumentError(err, KindEntries, member, &key, prefix)
+		return nil, err
 	}
 	return list.all(texts{key: key})
 }

@@ -3,10 +3,8 @@
 package clustergossip
 
 import (
-	"cmp"
 	"encoding/json"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,10 +68,6 @@ func (n *Node) State() (NodeState, error) {
 // Setting returns the value in force of a setting; "(secret)" for a secret.
 func (n *Node) Setting(name string) (string, error) {
 	defer runtime.KeepAlive(n)
-	// Suggests similar names if there is no such setting.
-	if _, err := gossip_setting_find(name); err != nil {
-		return "", err
-	}
 	value, err := gossip_setting_get(n.id, name)
 	return string(value), err
 }
@@ -92,31 +86,14 @@ func (n *Node) Reconfigure(config Configuration) error {
 		return nil
 	}
 	settings, err := config.settings()
-	if err != nil {
+	if len(settings) == 0 {
 		return err
 	}
-	// It decides whether changes of the keys are refused.
-	isForce := func(each setting) bool { return each.name == "seal_force" }
-	if at := slices.IndexFunc(settings, isForce); at > 0 {
-		force := settings[at]
-		settings = slices.Insert(slices.Delete(settings, at, at+1), 0, force)
+	var pairs string
+	for _, each := range settings {
+		pairs += each.name + "\x00" + each.value + "\x00"
 	}
-	// The library checks each setting against those in force. So try the refused ones again, until
-	// that changes nothing any more.
-	for {
-		var refused []setting
-		var first error
-		for _, each := range settings {
-			if err := each.named(gossip_reconfigure(n.id, each.name, each.value)); err != nil {
-				refused = append(refused, each)
-				first = cmp.Or(first, err)
-			}
-		}
-		if len(refused) == 0 || len(refused) == len(settings) {
-			return first
-		}
-		settings = refused
-	}
+	return gossip_reconfigure_many(n.id, pairs)
 }
 
 // Describe returns a page of text for people: id, addresses, seeds, members, dropped packets by
@@ -176,7 +153,7 @@ type SetOption struct {
 }
 
 // TTL sets the entry's time to live, after which readers no longer see the entry and it is deleted.
-// It is rounded up to whole milliseconds, and must be positive.
+// It is rounded up to whole milliseconds; 0 means no limit.
 func TTL(ttl time.Duration) SetOption {
 	return SetOption{ttl: ttl, limited: true}
 }
@@ -199,22 +176,17 @@ func (n *Node) Set(key string, value Value, options ...SetOption) (uint64, error
 // write writes an entry of this node, or a shared value.
 func (n *Node) write(key string, value Value, options []SetOption, shared bool) (uint64, error) {
 	defer runtime.KeepAlive(n)
-	var ttlMS int64
+	var ttl time.Duration
 	var flags uint32
 	for _, option := range options {
 		if option.limited {
-			if option.ttl <= 0 {
-				return 0, newError(ErrInvalidArgument,
-					"the TTL must be positive, not "+option.ttl.String())
-			}
-			// Rounded up, because a time to live of 0 stands for none.
-			ttlMS = int64((option.ttl-1)/time.Millisecond) + 1
+			ttl = option.ttl
 		}
 		if option.ifChanged {
 			flags |= setIfChanged
 		}
 	}
-	return n.id.set(key, value, ttlMS, flags, shared)
+	return n.id.set(key, value, ttl, flags, shared)
 }
 
 // Delete deletes one of this node's entries. It fails with ErrNotFound if there is none.
@@ -231,13 +203,13 @@ func (n *Node) DeleteSeq(key string) (uint64, error) {
 
 // ReadOption is an option of the methods that read entries and members: [Departed] or [OfMember].
 type ReadOption struct {
-	departed bool
-	member   *string
+	flags  uint32
+	member *string
 }
 
 // Departed includes dead, departed and banned members, as long as their state is kept.
 func Departed() ReadOption {
-	return ReadOption{departed: true}
+	return ReadOption{flags: getDeparted}
 }
 
 // OfMember limits [Node.Entries] to the entries of one member. Other methods ignore it.
@@ -247,9 +219,7 @@ func OfMember(id string) ReadOption {
 
 func readFlags(options []ReadOption) (flags uint32) {
 	for _, option := range options {
-		if option.departed {
-			flags |= getDeparted
-		}
+		flags |= option.flags
 	}
 	return flags
 }
@@ -274,7 +244,7 @@ func (n *Node) GetFrom(member, key string, options ...ReadOption) (Entry, bool, 
 	defer runtime.KeepAlive(n)
 	list, err := gossip_get(n.id, &member, key, readFlags(options))
 	if err != nil {
-		return Entry{}, false, argumentError(err, KindEntries, &member, &key, 0)
+		return Entry{}, false, err
 	}
 	return list.first(texts{member: member, key: key})
 }
@@ -284,7 +254,7 @@ func (n *Node) GetOwn(key string) (Entry, bool, error) {
 	defer runtime.KeepAlive(n)
 	list, err := gossip_get_own(n.id, key)
 	if err != nil {
-		return Entry{}, false, argumentError(err, KindEntries, nil, &key, 0)
+		return Entry{}, false, err
 	}
 	return list.first(texts{member: n.member, key: key})
 }

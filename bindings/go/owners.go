@@ -4,7 +4,6 @@ package clustergossip
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"runtime"
 )
@@ -45,23 +44,7 @@ func ownerChoice(options []OwnerOption) (OwnerOption, error) {
 		}
 		all.tag, all.flags = cmp.Or(option.tag, all.tag), all.flags|option.flags
 	}
-	if all.count < 0 {
-		return all, newError(ErrInvalidArgument,
-			fmt.Sprintf("the number of owners is %d; choose at least 1", all.count))
-	}
 	return all, nil
-}
-
-// explain improves the error of a question for owners, which has no message.
-func (o OwnerOption) explain(n *Node, err error) error {
-	if err == nil {
-		return nil
-	}
-	found := gossip_owners_check(n.id, o.count, unlessEmpty(o.tag), o.flags)
-	if errors.Is(found, errors.Unwrap(err)) {
-		return found
-	}
-	return err
 }
 
 // Owners returns the members that a key belongs to, the first owner first. The key may have any
@@ -76,8 +59,7 @@ func (n *Node) Owners(key string, options ...OwnerOption) ([]Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	owners, err := gossip_owners(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
-	return owners, o.explain(n, err)
+	return gossip_owners(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
 }
 
 // Owns reports whether this node is among the [Node.Owners] of a key. It makes no list.
@@ -93,8 +75,7 @@ func (n *Node) OwnerPlace(key string, options ...OwnerOption) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	place, err := gossip_owns(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
-	return place, o.explain(n, err)
+	return gossip_owns(n.id, bytesOf(key), o.count, unlessEmpty(o.tag), o.flags)
 }
 
 // OwnersChanges subscribes to changes of KindOwners. One comes as soon as the node is synced, and
@@ -104,6 +85,6 @@ func (n *Node) OwnersChanges(tag string) (*Subscription, error) {
 	defer runtime.KeepAlive(n)
 	return n.subscribe(func(queue queueID) error {
 		_, err := gossip_owners_queue(n.id, unlessEmpty(tag), queue, 0)
-		return OwnerOption{count: 1, tag: tag}.explain(n, err)
+		return err
 	})
 }

@@ -53,7 +53,7 @@ func (n *Node) GetShared(key string) (Entry, bool, error) {
 	defer runtime.KeepAlive(n)
 	list, err := gossip_get(n.id, nil, key, getShared)
 	if err != nil {
-		return Entry{}, false, argumentError(err, KindEntries, nil, &key, subShared)
+		return Entry{}, false, err
 	}
 	return list.first(texts{key: key})
 }
@@ -64,7 +64,7 @@ func (n *Node) SharedEntries(prefix string) ([]Entry, error) {
 	defer runtime.KeepAlive(n)
 	list, err := gossip_get(n.id, nil, prefix, getShared|getPrefix)
 	if err != nil {
-		return nil, argumentError(err, KindEntries, nil, &prefix, subShared|subPrefix)
+		return nil, err
 	}
 	return list.all(texts{})
 }

@@ -123,7 +123,7 @@ func TestSharedErrorsNameTheProblem(t *testing.T) {
 	_, err = node.Share("key", nil)
 	failsWith(t, err, cg.ErrInvalidArgument, "nil")
 	_, err = node.Share("key", cg.Int(1), cg.TTL(-time.Second))
-	failsWith(t, err, cg.ErrInvalidArgument, "-1s")
+	failsWith(t, err, cg.ErrInvalidArgument, "-1000")
 	_, err = node.Unshare("key")
 	fails(t, "no such value", err, cg.ErrNotFound)
 	_, _, err = node.GetShared("")

@@ -10,20 +10,21 @@ static inline shim_result shim_setting_find(const char *name, size_t name_len, s
     shim_result result = {0};
     shim_text name_copy;
     shim_text_init(&name_copy, name, name_len, "the name", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_setting_find(name_copy.text, index, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_setting_find(name_copy.text, index, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
 static inline shim_result shim_config_new(gossip_config *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_config_new(out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -35,14 +36,12 @@ static inline shim_result shim_config_set(gossip_config config, const char *name
     shim_text_init(&name_copy, name, name_len, "the name", &result);
     shim_text value_copy;
     shim_text_init(&value_copy, value, value_len, "the value", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_config_set(config, name_copy.text, value_copy.text, errbuf,
-            sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_config_set(config, name_copy.text, value_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
     shim_text_free(&value_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -52,12 +51,11 @@ static inline shim_result shim_config_read_text(gossip_config config, const char
     shim_result result = {0};
     shim_text text_copy;
     shim_text_init(&text_copy, text, text_len, "the text", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_config_read_text(config, text_copy.text, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_config_read_text(config, text_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&text_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -67,12 +65,11 @@ static inline shim_result shim_config_read_file(gossip_config config, const char
     shim_result result = {0};
     shim_text path_copy;
     shim_text_init(&path_copy, path, path_len, "the path", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_config_read_file(config, path_copy.text, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_config_read_file(config, path_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&path_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -80,12 +77,10 @@ static inline shim_result shim_config_read_env(gossip_config config, const char 
     size_t variables_len)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_config_read_env(config, variables, variables_len, errbuf,
-            sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_config_read_env(config, variables, variables_len, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -95,8 +90,10 @@ static inline shim_result shim_config_get(gossip_config config, const char *name
     shim_text name_copy;
     shim_text_init(&name_copy, name, name_len, "the name", &result);
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_config_get(config, name_copy.text, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
@@ -106,8 +103,10 @@ static inline shim_result shim_config_get(gossip_config config, const char *name
 static inline shim_result shim_config_free(gossip_config config)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_config_free(config);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -115,8 +114,10 @@ static inline shim_result shim_key_new(void)
 {
     shim_result result = {0};
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_key_new(&object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
     return result;
@@ -132,26 +133,24 @@ static inline shim_result shim_config_load(gossip_config config, const char *pat
     shim_text_init(&section_copy, section, section_len, "the section", &result);
     shim_text format_copy;
     shim_text_init(&format_copy, format, format_len, "the format", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_config_load(config, path_copy.text, section_copy.text,
-            format_copy.text, errbuf, sizeof errbuf);
+            format_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&path_copy);
     shim_text_free(&section_copy);
     shim_text_free(&format_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
 static inline shim_result shim_open(gossip_config config, gossip_node *out)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_open(config, out, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_open(config, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -161,12 +160,11 @@ static inline shim_result shim_open_text(const char *settings, size_t settings_l
     shim_result result = {0};
     shim_text settings_copy;
     shim_text_init(&settings_copy, settings, settings_len, "the settings", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_open_text(settings_copy.text, out, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_open_text(settings_copy.text, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&settings_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -178,14 +176,12 @@ static inline shim_result shim_reconfigure(gossip_node node, const char *name, s
     shim_text_init(&name_copy, name, name_len, "the name", &result);
     shim_text value_copy;
     shim_text_init(&value_copy, value, value_len, "the value", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_reconfigure(node, name_copy.text, value_copy.text, errbuf,
-            sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_reconfigure(node, name_copy.text, value_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
     shim_text_free(&value_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -193,12 +189,10 @@ static inline shim_result shim_reconfigure_many(gossip_node node, const char *se
     size_t settings_len)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_reconfigure_many(node, settings, settings_len, errbuf,
-            sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_reconfigure_many(node, settings, settings_len, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -207,12 +201,11 @@ static inline shim_result shim_setting_reset(gossip_node node, const char *name,
     shim_result result = {0};
     shim_text name_copy;
     shim_text_init(&name_copy, name, name_len, "the name", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_setting_reset(node, name_copy.text, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_setting_reset(node, name_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -222,8 +215,10 @@ static inline shim_result shim_setting_get(gossip_node node, const char *name, s
     shim_text name_copy;
     shim_text_init(&name_copy, name, name_len, "the name", &result);
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_setting_get(node, name_copy.text, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
@@ -233,16 +228,20 @@ static inline shim_result shim_setting_get(gossip_node node, const char *name, s
 static inline shim_result shim_state(gossip_node node, int32_t *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_state(node, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_is_synced(gossip_node node, int32_t *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_is_synced(node, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -250,8 +249,10 @@ static inline shim_result shim_self(gossip_node node)
 {
     shim_result result = {0};
     gossip_members *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_self(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_members_packed(object, &result.len);
     return result;
@@ -260,68 +261,83 @@ static inline shim_result shim_self(gossip_node node)
 static inline shim_result shim_leave(gossip_node node, int32_t timeout_ms)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_leave(node, timeout_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_leave_nowait(gossip_node node)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_leave_nowait(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_leave_flush(gossip_node node)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_leave_flush(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_close(gossip_node node)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_close(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_close_nowait(gossip_node node)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_close_nowait(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
-static inline shim_result shim_wait_for_members(gossip_node node, size_t alive, int32_t timeout_ms)
+static inline shim_result shim_wait_for_members(gossip_node node, int64_t alive, int32_t timeout_ms)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_wait_for_members(node, alive, timeout_ms);
+    shim_check(alive, alive >= 0, "the alive", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_wait_for_members(node, (size_t)alive, timeout_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_wait_synced(gossip_node node, int32_t timeout_ms)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_wait_synced(node, timeout_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
-static inline shim_result shim_wait_explain(gossip_node node, int32_t wait, size_t alive,
+static inline shim_result shim_wait_explain(gossip_node node, int32_t wait, int64_t alive,
     int64_t waited_ms)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_wait_explain(node, wait, alive, waited_ms, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    shim_check(alive, alive >= 0, "the alive", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_wait_explain(node, wait, (size_t)alive, (int64_t)waited_ms, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -329,8 +345,10 @@ static inline shim_result shim_describe(gossip_node node)
 {
     shim_result result = {0};
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_describe(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
     return result;
@@ -340,8 +358,10 @@ static inline shim_result shim_snapshot(gossip_node node, int32_t format)
 {
     shim_result result = {0};
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_snapshot(node, format, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
     return result;
@@ -351,8 +371,10 @@ static inline shim_result shim_offsets(gossip_node node)
 {
     shim_result result = {0};
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_offsets(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
     return result;
@@ -362,8 +384,10 @@ static inline shim_result shim_offsets_get(gossip_node node)
 {
     shim_result result = {0};
     gossip_table *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_offsets_get(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     return result;
 }
@@ -372,8 +396,10 @@ static inline shim_result shim_metrics(gossip_node node, int32_t format)
 {
     shim_result result = {0};
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_metrics(node, format, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
     return result;
@@ -383,8 +409,10 @@ static inline shim_result shim_metrics_get(gossip_node node)
 {
     shim_result result = {0};
     gossip_table *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_metrics_get(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     return result;
 }
@@ -393,8 +421,10 @@ static inline shim_result shim_metrics_series(gossip_node node)
 {
     shim_result result = {0};
     gossip_table *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_metrics_series(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     return result;
 }
@@ -404,12 +434,11 @@ static inline shim_result shim_ban(gossip_node node, const char *member, size_t 
     shim_result result = {0};
     shim_text member_copy;
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_ban(node, member_copy.text, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_ban(node, member_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -421,14 +450,13 @@ static inline shim_result shim_ban_with(gossip_node node, const char *member, si
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
     shim_text reason_copy;
     shim_text_init(&reason_copy, reason, reason_len, "the reason", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_ban_with(node, member_copy.text, reason_copy.text, duration_ms,
-            errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_ban_with(node, member_copy.text, reason_copy.text,
+            (int64_t)duration_ms, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
     shim_text_free(&reason_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -437,12 +465,11 @@ static inline shim_result shim_unban(gossip_node node, const char *member, size_
     shim_result result = {0};
     shim_text member_copy;
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_unban(node, member_copy.text, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_unban(node, member_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -450,8 +477,10 @@ static inline shim_result shim_bans(gossip_node node)
 {
     shim_result result = {0};
     gossip_bytes *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_bans(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_bytes_data(object, &result.len);
     return result;
@@ -461,8 +490,10 @@ static inline shim_result shim_bans_get(gossip_node node)
 {
     shim_result result = {0};
     gossip_table *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_bans_get(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     return result;
 }
@@ -472,12 +503,11 @@ static inline shim_result shim_forget(gossip_node node, const char *member, size
     shim_result result = {0};
     shim_text member_copy;
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_forget(node, member_copy.text, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_forget(node, member_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -487,12 +517,11 @@ static inline shim_result shim_statistic_set(gossip_node node, const char *name,
     shim_result result = {0};
     shim_text name_copy;
     shim_text_init(&name_copy, name, name_len, "the name", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_statistic_set(node, name_copy.text, value, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_statistic_set(node, name_copy.text, value, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -501,12 +530,11 @@ static inline shim_result shim_statistic_delete(gossip_node node, const char *na
     shim_result result = {0};
     shim_text name_copy;
     shim_text_init(&name_copy, name, name_len, "the name", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_statistic_delete(node, name_copy.text, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_statistic_delete(node, name_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -514,8 +542,10 @@ static inline shim_result shim_statistics_read(const char *heartbeat, size_t hea
 {
     shim_result result = {0};
     gossip_table *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_statistics_read(heartbeat, heartbeat_len, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     return result;
 }
@@ -526,13 +556,12 @@ static inline shim_result shim_set(gossip_node node, const char *key, size_t key
     shim_result result = {0};
     shim_text type_url_copy;
     shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_set(node, key, key_len, type_url_copy.text, value, value_len,
-            errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_set(node, key, key_len, type_url_copy.text, value, value_len, NULL,
+            0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&type_url_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -543,13 +572,12 @@ static inline shim_result shim_set_with(gossip_node node, const char *key, size_
     shim_result result = {0};
     shim_text type_url_copy;
     shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_set_with(node, key, key_len, type_url_copy.text, value, value_len,
-            ttl_ms, flags, seq, errbuf, sizeof errbuf);
+            (int64_t)ttl_ms, flags, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&type_url_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -558,12 +586,11 @@ static inline shim_result shim_set_plain(gossip_node node, const char *key, size
     uint64_t *seq)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_set_plain(node, key, key_len, value_kind, value, value_len, ttl_ms,
-            flags, seq, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_set_plain(node, key, key_len, value_kind, value, value_len,
+            (int64_t)ttl_ms, flags, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -571,11 +598,10 @@ static inline shim_result shim_set_text(gossip_node node, const char *key, size_
     const char *text, size_t text_len)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_set_text(node, key, key_len, text, text_len, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_set_text(node, key, key_len, text, text_len, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -583,11 +609,10 @@ static inline shim_result shim_set_bool(gossip_node node, const char *key, size_
     int32_t value)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_set_bool(node, key, key_len, value, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_set_bool(node, key, key_len, value, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -595,11 +620,10 @@ static inline shim_result shim_set_int(gossip_node node, const char *key, size_t
     int64_t value)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_set_int(node, key, key_len, value, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_set_int(node, key, key_len, value, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -607,30 +631,30 @@ static inline shim_result shim_set_double(gossip_node node, const char *key, siz
     double value)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_set_double(node, key, key_len, value, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_set_double(node, key, key_len, value, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_delete(gossip_node node, const char *key, size_t key_len)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_delete(node, key, key_len);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_delete_with(gossip_node node, const char *key, size_t key_len)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_delete_with(node, key, key_len, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_delete_with(node, key, key_len, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -638,11 +662,10 @@ static inline shim_result shim_delete_seq(gossip_node node, const char *key, siz
     uint64_t *seq)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_delete_seq(node, key, key_len, seq, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_delete_seq(node, key, key_len, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -653,8 +676,10 @@ static inline shim_result shim_get(gossip_node node, const char *member, size_t 
     shim_text member_copy;
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
     gossip_entries *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_get(node, member_copy.text, key, key_len, flags, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
@@ -665,8 +690,10 @@ static inline shim_result shim_get_own(gossip_node node, const char *key, size_t
 {
     shim_result result = {0};
     gossip_entries *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_get_own(node, key, key_len, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
     return result;
@@ -675,67 +702,76 @@ static inline shim_result shim_get_own(gossip_node node, const char *key, size_t
 static inline shim_result shim_entry_bool(const gossip_entry *entry, int32_t *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_entry_bool(entry, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_entry_int(const gossip_entry *entry, int64_t *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_entry_int(entry, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_entry_double(const gossip_entry *entry, double *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_entry_double(entry, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_append(gossip_node node, const char *key, size_t key_len,
-    const char *type_url, size_t type_url_len, const char *value, size_t value_len, size_t keep,
+    const char *type_url, size_t type_url_len, const char *value, size_t value_len, int64_t keep,
     uint64_t *position)
 {
     shim_result result = {0};
     shim_text type_url_copy;
     shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    shim_check(keep, keep >= 0, "the journal size", &result);
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_append(node, key, key_len, type_url_copy.text, value, value_len,
-            keep, position, errbuf, sizeof errbuf);
+            (size_t)keep, position, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&type_url_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
 static inline shim_result shim_append_plain(gossip_node node, const char *key, size_t key_len,
-    int32_t value_kind, const char *value, size_t value_len, size_t keep, uint64_t *position)
+    int32_t value_kind, const char *value, size_t value_len, int64_t keep, uint64_t *position)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    shim_check(keep, keep >= 0, "the journal size", &result);
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_append_plain(node, key, key_len, value_kind, value, value_len,
-            keep, position, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+            (size_t)keep, position, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_journal_get(gossip_node node, const char *member, size_t member_len,
-    const char *key, size_t key_len, uint64_t after, size_t max)
+    const char *key, size_t key_len, uint64_t after, int64_t max)
 {
     shim_result result = {0};
     shim_text member_copy;
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
+    shim_check(max, max >= 0, "the maximum count", &result);
     gossip_entries *object = NULL;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_journal_get(node, member_copy.text, key, key_len, after, max,
-            &object);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_journal_get(node, member_copy.text, key, key_len, after,
+            (size_t)max, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
@@ -745,11 +781,10 @@ static inline shim_result shim_journal_get(gossip_node node, const char *member,
 static inline shim_result shim_journal_delete(gossip_node node, const char *key, size_t key_len)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_journal_delete(node, key, key_len, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_journal_delete(node, key, key_len, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -757,11 +792,10 @@ static inline shim_result shim_journal_delete_seq(gossip_node node, const char *
     size_t key_len, uint64_t *seq)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_journal_delete_seq(node, key, key_len, seq, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_journal_delete_seq(node, key, key_len, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -770,8 +804,10 @@ static inline shim_result shim_merge(gossip_node node, const char *key, size_t k
 {
     shim_result result = {0};
     gossip_entries *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_merge(node, key, key_len, merge, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
     return result;
@@ -781,12 +817,10 @@ static inline shim_result shim_merge_queue(gossip_node node, const char *key, si
     int32_t merge, gossip_queue queue, uint64_t tag, gossip_sub *out)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_merge_queue(node, key, key_len, merge, queue, tag, out, errbuf,
-            sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_merge_queue(node, key, key_len, merge, queue, tag, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -794,8 +828,10 @@ static inline shim_result shim_members_get(gossip_node node, uint32_t flags)
 {
     shim_result result = {0};
     gossip_members *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_members_get(node, flags, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_members_packed(object, &result.len);
     return result;
@@ -805,8 +841,10 @@ static inline shim_result shim_topology_get(gossip_node node)
 {
     shim_result result = {0};
     gossip_topology *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_topology_get(node, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_topology_packed(object, &result.len);
     return result;
@@ -815,8 +853,10 @@ static inline shim_result shim_topology_get(gossip_node node)
 static inline shim_result shim_wait_topology(gossip_node node, uint64_t version, int32_t timeout_ms)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_wait_topology(node, version, timeout_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -824,11 +864,10 @@ static inline shim_result shim_roster(gossip_node node, uint64_t *version)
 {
     shim_result result = {0};
     gossip_entries *object = NULL;
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_roster(node, version, &object, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_roster(node, version, &object, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
     return result;
@@ -840,13 +879,11 @@ static inline shim_result shim_filter_check(uint32_t kinds, const char *member, 
     shim_result result = {0};
     shim_text member_copy;
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_filter_check(kinds, member_copy.text, key, key_len, flags, errbuf,
-            sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_filter_check(kinds, member_copy.text, key, key_len, flags, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -857,9 +894,11 @@ static inline shim_result shim_subscribe_queue(gossip_node node, uint32_t kinds,
     shim_result result = {0};
     shim_text member_copy;
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_subscribe_queue(node, kinds, member_copy.text, key, key_len, flags,
             queue, tag, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
     return result;
 }
@@ -873,70 +912,84 @@ static inline shim_result shim_subscribe_queue_with(gossip_node node, uint32_t k
     shim_text_init(&member_copy, member, member_len, "the member's id", &result);
     shim_text positions_copy;
     shim_text_init(&positions_copy, positions, positions_len, "the positions", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_subscribe_queue_with(node, kinds, member_copy.text, key, key_len,
-            flags, positions_copy.text, queue, tag, out, errbuf, sizeof errbuf);
+            flags, positions_copy.text, queue, tag, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&member_copy);
     shim_text_free(&positions_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
 static inline shim_result shim_unsubscribe(gossip_sub sub)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_unsubscribe(sub);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_unsubscribe_nowait(gossip_sub sub)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_unsubscribe_nowait(sub);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
-static inline shim_result shim_queue_new(size_t lines, gossip_queue *out)
+static inline shim_result shim_queue_new(int64_t lines, gossip_queue *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_queue_new(lines, out);
+    shim_check(lines, lines >= 0, "the lines", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_queue_new((size_t)lines, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_queue_fd(gossip_queue queue, int32_t *fd)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_queue_fd(queue, fd);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_queue_notify(gossip_queue queue, gossip_queue other, uint64_t tag)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_queue_notify(queue, other, tag);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_queue_wake(gossip_queue queue)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_queue_wake(queue);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_queue_free(gossip_queue queue)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_queue_free(queue);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -946,33 +999,31 @@ static inline shim_result shim_watch_node(gossip_node node, int32_t wait, uint64
     shim_result result = {0};
     shim_text name_copy;
     shim_text_init(&name_copy, name, name_len, "the name", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_node(node, wait, number, name_copy.text, out, errbuf,
-            sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_node(node, wait, number, name_copy.text, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&name_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
 static inline shim_result shim_watch_consensus(gossip_node node, const char *key, size_t key_len,
-    const char *field, size_t field_len, size_t members_min, const char *tag, size_t tag_len,
+    const char *field, size_t field_len, int64_t members_min, const char *tag, size_t tag_len,
     gossip_watch *out)
 {
     shim_result result = {0};
     shim_text field_copy;
     shim_text_init(&field_copy, field, field_len, "the field", &result);
+    shim_check(members_min, members_min >= 0, "the members_min", &result);
     shim_text tag_copy;
     shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_consensus(node, key, key_len, field_copy.text, members_min,
-            tag_copy.text, out, errbuf, sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_consensus(node, key, key_len, field_copy.text,
+            (size_t)members_min, tag_copy.text, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&field_copy);
     shim_text_free(&tag_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -982,13 +1033,11 @@ static inline shim_result shim_watch_key(gossip_watch watch, const char *key, si
     shim_result result = {0};
     shim_text field_copy;
     shim_text_init(&field_copy, field, field_len, "the field", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_key(watch, key, key_len, field_copy.text, errbuf,
-            sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_key(watch, key, key_len, field_copy.text, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&field_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -996,12 +1045,10 @@ static inline shim_result shim_watch_held(gossip_node node, uint64_t seq, int32_
     const char *members, size_t members_len, gossip_watch *out)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_held(node, seq, holders, members, members_len, out, errbuf,
-            sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_held(node, seq, holders, members, members_len, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1009,11 +1056,11 @@ static inline shim_result shim_watch_wait(gossip_watch watch, uint32_t flags, in
 {
     shim_result result = {0};
     gossip_entries *object = NULL;
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    char errbuf[1];
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_watch_wait(watch, flags, timeout_ms, &object, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
     return result;
@@ -1023,19 +1070,24 @@ static inline shim_result shim_watch_asked(gossip_watch watch)
 {
     shim_result result = {0};
     gossip_entries *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_watch_asked(watch, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
     return result;
 }
 
 static inline shim_result shim_watch_answer(gossip_watch watch, const gossip_entries *asked,
-    size_t index, const char *part, size_t part_len)
+    int64_t index, const char *part, size_t part_len)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_answer(watch, asked, index, part, part_len);
+    shim_check(index, index >= 0, "the index", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_answer(watch, asked, (size_t)index, part, part_len);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1043,16 +1095,20 @@ static inline shim_result shim_watch_subscribe_queue(gossip_watch watch, uint32_
     gossip_queue queue, uint64_t tag, gossip_sub *out)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_watch_subscribe_queue(watch, kinds, queue, tag, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_watch_free(gossip_watch watch)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_watch_free(watch);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1060,24 +1116,28 @@ static inline shim_result shim_wait_held(gossip_node node, uint64_t seq, int32_t
     const char *members, size_t members_len, int32_t timeout_ms)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    char errbuf[1];
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_wait_held(node, seq, holders, members, members_len, timeout_ms,
             errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_owners(gossip_node node, const char *key, size_t key_len,
-    size_t count, const char *tag, size_t tag_len, uint32_t flags)
+    int64_t count, const char *tag, size_t tag_len, uint32_t flags)
 {
     shim_result result = {0};
+    shim_check(count, count >= 0, "the owner count", &result);
     shim_text tag_copy;
     shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
     gossip_members *object = NULL;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_owners(node, key, key_len, count, tag_copy.text, flags, &object);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_owners(node, key, key_len, (size_t)count, tag_copy.text, flags,
+            &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&tag_copy);
     result.object = object;
     if (object) result.data = gossip_members_packed(object, &result.len);
@@ -1085,30 +1145,32 @@ static inline shim_result shim_owners(gossip_node node, const char *key, size_t 
 }
 
 static inline shim_result shim_owns(gossip_node node, const char *key, size_t key_len,
-    size_t count, const char *tag, size_t tag_len, uint32_t flags, size_t *place)
+    int64_t count, const char *tag, size_t tag_len, uint32_t flags, size_t *place)
 {
     shim_result result = {0};
+    shim_check(count, count >= 0, "the owner count", &result);
     shim_text tag_copy;
     shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_owns(node, key, key_len, count, tag_copy.text, flags, place);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_owns(node, key, key_len, (size_t)count, tag_copy.text, flags, place);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&tag_copy);
     return result;
 }
 
-static inline shim_result shim_owners_check(gossip_node node, size_t count, const char *tag,
+static inline shim_result shim_owners_check(gossip_node node, int64_t count, const char *tag,
     size_t tag_len, uint32_t flags)
 {
     shim_result result = {0};
+    shim_check(count, count >= 0, "the owner count", &result);
     shim_text tag_copy;
     shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_owners_check(node, count, tag_copy.text, flags, errbuf,
-            sizeof errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_owners_check(node, (size_t)count, tag_copy.text, flags, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&tag_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -1118,30 +1180,36 @@ static inline shim_result shim_owners_queue(gossip_node node, const char *tag, s
     shim_result result = {0};
     shim_text tag_copy;
     shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_owners_queue(node, tag_copy.text, queue, event_tag, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&tag_copy);
     return result;
 }
 
 static inline shim_result shim_watch_leader(gossip_node node, const char *name, size_t name_len,
-    size_t quorum, int32_t lease_ms, gossip_watch *out)
+    int64_t quorum, int64_t lease_ms, gossip_watch *out)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_leader(node, name, name_len, quorum, lease_ms, out, errbuf,
-            sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    shim_check(quorum, quorum >= 0, "the quorum", &result);
+    shim_check(lease_ms, lease_ms == (int32_t)lease_ms, "the lease in ms", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_leader(node, name, name_len,
+            quorum == INTPTR_MAX ? GOSSIP_QUORUM_AUTO : (size_t)quorum, (int32_t)lease_ms, out,
+            NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_leads(gossip_watch watch, uint64_t *term, int64_t *left_ms)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_leads(watch, term, left_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1149,23 +1217,27 @@ static inline shim_result shim_leader(gossip_node node, const char *name, size_t
 {
     shim_result result = {0};
     gossip_members *object = NULL;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_leader(node, name, name_len, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     result.object = object;
     if (object) result.data = gossip_members_packed(object, &result.len);
     return result;
 }
 
 static inline shim_result shim_watch_job(gossip_node node, const char *name, size_t name_len,
-    size_t quorum, int32_t lease_ms, int64_t watchdog_ms, uint32_t flags, gossip_watch *out)
+    int64_t quorum, int64_t lease_ms, int64_t watchdog_ms, uint32_t flags, gossip_watch *out)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_watch_job(node, name, name_len, quorum, lease_ms, watchdog_ms,
-            flags, out, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    shim_check(quorum, quorum >= 0, "the quorum", &result);
+    shim_check(lease_ms, lease_ms == (int32_t)lease_ms, "the lease in ms", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_job(node, name, name_len,
+            quorum == INTPTR_MAX ? GOSSIP_QUORUM_AUTO : (size_t)quorum, (int32_t)lease_ms,
+            (int64_t)watchdog_ms, flags, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1173,27 +1245,31 @@ static inline shim_result shim_term_wait(gossip_watch watch, uint32_t flags, int
     uint64_t *term)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    char errbuf[1];
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_term_wait(watch, flags, timeout_ms, term, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_term_wait_end(gossip_watch watch, uint64_t term, int32_t timeout_ms)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_term_wait_end(watch, term, timeout_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_term_progress(gossip_watch watch, uint64_t term)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_term_progress(watch, term);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1201,40 +1277,50 @@ static inline shim_result shim_term_failed(gossip_watch watch, uint64_t term, co
     size_t message_len, int32_t *goes_on)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_term_failed(watch, term, message, message_len, goes_on);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_term_done(gossip_watch watch, uint64_t term)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_term_done(watch, term);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_job_stop(gossip_watch job)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_job_stop(job);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_stop_jobs(gossip_node node, int32_t timeout_ms)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_stop_jobs(node, timeout_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_abandon_leases(gossip_node node)
 {
     shim_result result = {0};
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_abandon_leases(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1245,13 +1331,12 @@ static inline shim_result shim_share(gossip_node node, const char *key, size_t k
     shim_result result = {0};
     shim_text type_url_copy;
     shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_share(node, key, key_len, type_url_copy.text, value, value_len,
-            ttl_ms, flags, seq, errbuf, sizeof errbuf);
+            (int64_t)ttl_ms, flags, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&type_url_copy);
-    shim_keep_message(&result, errbuf);
     return result;
 }
 
@@ -1260,12 +1345,11 @@ static inline shim_result shim_share_plain(gossip_node node, const char *key, si
     uint64_t *seq)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_share_plain(node, key, key_len, value_kind, value, value_len,
-            ttl_ms, flags, seq, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+            (int64_t)ttl_ms, flags, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
@@ -1273,22 +1357,21 @@ static inline shim_result shim_unshare(gossip_node node, const char *key, size_t
     uint64_t *seq)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
-        result.status = gossip_unshare(node, key, key_len, seq, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_unshare(node, key, key_len, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 
 static inline shim_result shim_wait_saved(gossip_node node, int32_t timeout_ms)
 {
     shim_result result = {0};
-    char errbuf[GOSSIP_ERRBUF];
-    errbuf[0] = 0;
-    if (result.status == GOSSIP_OK)
+    char errbuf[1];
+    if (result.status == GOSSIP_OK) {
         result.status = gossip_wait_saved(node, timeout_ms, errbuf, sizeof errbuf);
-    shim_keep_message(&result, errbuf);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     return result;
 }
 

@@ -24,10 +24,19 @@ typedef struct {
 // Copies the message of a call that has failed.
 static inline void shim_keep_message(shim_result *result, const char *message)
 {
-    if (result->status == GOSSIP_OK || message[0] == 0) return;
     size_t size = strlen(message) + 1;
     result->message = malloc(size);
     if (result->message) memcpy(result->message, message, size);
+}
+
+// Makes the result fail if a number would wrap around in its C type.
+static inline void shim_check(int64_t number, bool fits, const char *what, shim_result *result)
+{
+    if (fits || result->status != GOSSIP_OK) return;
+    char message[GOSSIP_ERRBUF];
+    snprintf(message, sizeof message, "%s is %lld, which is out of range", what, (long long)number);
+    result->status = GOSSIP_ERR_INVALID_ARGUMENT;
+    shim_keep_message(result, message);
 }
 
 // A copy of a text with the NUL that Go's texts lack.

@@ -162,7 +162,7 @@ func TestWhatIsNotAccepted(t *testing.T) {
 			setting("key", cg.Message{TypeURL: strings.Repeat("u", 256)})},
 		{"a type URL with a zero byte", cg.ErrInvalidArgument,
 			setting("key", cg.Message{TypeURL: "a\x00b"})},
-		{"a time to live of 0", cg.ErrInvalidArgument, setting("key", cg.Int(1), cg.TTL(0))},
+		{"a negative TTL", cg.ErrInvalidArgument, setting("key", cg.Int(1), cg.TTL(-1))},
 		{"get of the empty key", cg.ErrInvalidKey,
 			func() error { _, err := node.Get(""); return err }},
 		{"get_own of the empty key", cg.ErrInvalidKey,

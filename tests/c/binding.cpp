@@ -470,13 +470,13 @@ TEST(snapshot_takes_a_format) {
 #endif
 }
 
-TEST(time_to_live_of_zero_is_no_limit_for_entries_only) {
+TEST(time_to_live_of_zero_is_no_limit) {
     OPEN(node, "zero");
     CHECK(node.try_set("stays", 1, {milliseconds(0)}));
     CHECK(node.try_set("goes", 1, {milliseconds(20)}));
     CHECK(UNTIL(!*node.try_get_own("goes")));
     CHECK(*node.try_get_own("stays"));
-    CHECK_STATUS(node.try_ban("other", "", milliseconds(0)).status(), GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK(node.try_ban("other", "", milliseconds(0)));
 }
 
 TEST(time_to_live_is_used_as_milliseconds) {
@@ -1026,7 +1026,7 @@ int main() {
     RUN(members_agree_and_hold_entries);
     RUN(pages_are_texts);
     RUN(snapshot_takes_a_format);
-    RUN(time_to_live_of_zero_is_no_limit_for_entries_only);
+    RUN(time_to_live_of_zero_is_no_limit);
     RUN(time_to_live_is_used_as_milliseconds);
     RUN(filter_selects_entries_by_default);
     RUN(queues_take_wake_and_end);

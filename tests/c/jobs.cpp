@@ -282,7 +282,7 @@ TEST(errors_name_the_argument) {
     CHECK(fails(node.try_candidate("cron", {1, 4294968296ms}), invalid, "4294968296"));
     CHECK(fails(node.try_leading("", {}, 0ms), invalid, "name"));
     CHECK(fails(node.try_leader(""), invalid, "name"));
-    CHECK(fails(node.try_share("k", 1, {-1ms}), invalid, "-1 ms"));
+    CHECK(fails(node.try_share("k", 1, {-1ms}), invalid, "ttl_ms is -1"));
     CHECK(fails(node.try_unshare("missing"), GOSSIP_ERR_NOT_FOUND, "missing"));
     CHECK(fails(node.try_view_shared("", cg::filter::exact), GOSSIP_ERR_INVALID_KEY, "key"));
     CHECK(fails(node.try_subscribe(cg::filter().shared().no_self(), queue), invalid, "belong"));

@@ -12,7 +12,7 @@ from checkout import HERE, ROOT, TODAY, Checkout
 pytestmark = pytest.mark.slow
 
 HEADER = "include/cluster_gossip.h"
-NODE_HPP = "bindings/cpp/cluster_gossip/node.hpp"
+TWINS_HPP = "bindings/cpp/cluster_gossip/throwing.hpp"
 MEMBERS_PY = "bindings/python/src/cluster_gossip/_members.py"
 RECORDS_PY = "bindings/python/src/cluster_gossip/_records.py"
 CLUSTER_GO = "bindings/go/cluster.go"
@@ -22,7 +22,7 @@ WIRE = "tests/golden/wire-1.txt"
 
 # (file, text, replacement). Texts in the built files keep their length, which saves a build.
 C_TYPE = HEADER, "synced(gossip_node node, int32_t", "synced(gossip_node node, int64_t"
-CPP_OVERLOAD = NODE_HPP, "    void kill() {", "    void kill(int = 0) {}\n    void kill() {"
+CPP_OVERLOAD = TWINS_HPP, "    void kill() {", "    void kill(int = 0) {}\n    void kill() {"
 PYTHON_NAME = MEMBERS_PY, "def forget(self, member:", "def forget(self, who:"
 GO_SLICE = CLUSTER_GO, "type Ban struct {", "type Ban struct {\nmore []int"
 CSHARP_OPTIONAL = CLUSTER_CS, "Forget(string member)", "Forget(string member, int more = 0)"
@@ -39,7 +39,7 @@ BREAKS = {
         "struct gossip_node",
         (HEADER, "} gossip_node;", "int x; } gossip_node;"),
     ),
-    "C++ name": ("hold cpp]", "node::forget(", (NODE_HPP, "void forget(", "void drop(")),
+    "C++ name": ("hold cpp]", "node::forget(", (TWINS_HPP, "void forget(", "void drop(")),
     "C++ default": (
         "hold cpp]",
         "if_changed defaults to false",
@@ -161,7 +161,7 @@ BREAKS = {
 }
 ADDITIONS = {
     "C": ("hold c]", (HEADER, "} gossip_node;", "} gossip_node;\nint gossip_more(void);")),
-    "C++": ("hold cpp]", (NODE_HPP, "void kill() {", "void kill(int = 0) {")),
+    "C++": ("hold cpp]", (TWINS_HPP, "void kill() {", "void kill(int = 0) {")),
     "Python": (
         "hold python]",
         (MEMBERS_PY, "forget(self, member: str", "forget(self, member: str, more: int = 0"),

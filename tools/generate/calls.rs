@@ -144,9 +144,18 @@ impl<'a> Call<'a> {
 }
 
 impl Parameter<'_> {
+    /// Whether the parameter is a duration in milliseconds, other than the call's own timeout.
+    pub fn is_duration(&self) -> bool {
+        self.name.ends_with("_ms") && self.name != "timeout_ms"
+    }
+
     /// What error messages call the parameter, as in "the type URL contains a zero byte".
     pub fn label(&self) -> String {
         match self.name {
+            "count" => "the owner count".into(),
+            "keep" => "the journal size".into(),
+            "lease_ms" => "the lease in ms".into(),
+            "max" => "the maximum count".into(),
             "member" => "the member's id".into(),
             "type_url" => "the type URL".into(),
             name => format!("the {name}"),

@@ -68,6 +68,9 @@ fn files() -> Vec<(&'static str, String)> {
     let files = vec![
         ("include/cluster_gossip.h", header::header()),
         ("bindings/cpp/cluster_gossip/functions.h", cpp::functions(&api)),
+        ("bindings/cpp/cluster_gossip/calls.hpp", cpp::calls::functions(&api)),
+        ("bindings/cpp/cluster_gossip/objects.hpp", cpp::calls::objects(&api)),
+        ("bindings/cpp/cluster_gossip/throwing.hpp", cpp::throwing::methods()),
         ("bindings/cpp/cluster_gossip/enums.hpp", cpp::enums(&api)),
         ("bindings/python/src/cluster_gossip/_constants.py", python::constants(&api)),
         ("bindings/python/src/cluster_gossip/_calls.py", python::calls::functions(&api)),
@@ -84,6 +87,7 @@ fn files() -> Vec<(&'static str, String)> {
         ("bindings/go/calls.go", go::calls::functions(&api)),
         ("bindings/go/packed.go", go::packed::decoders()),
         ("bindings/csharp/ClusterGossip/Enums.cs", csharp::enums(&api)),
+        ("bindings/csharp/ClusterGossip/Interop/Calls.cs", csharp::calls::methods(&api)),
         ("bindings/csharp/ClusterGossip/Interop/Native.cs", csharp::declarations(&api)),
         ("bindings/csharp/ClusterGossip/Interop/Record.cs", csharp::packed::decoders()),
         (packed::PAGE, packed::page()),

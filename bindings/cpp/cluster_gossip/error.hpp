@@ -34,6 +34,9 @@
 
 #ifdef CLUSTER_GOSSIP_DLOPEN
 #include "cluster_gossip/dlopen.hpp"
+#define CLUSTER_GOSSIP_C(name) loaded_functions::name
+#else
+#define CLUSTER_GOSSIP_C(name) ::name
 #endif
 
 namespace cluster_gossip {
@@ -175,9 +178,11 @@ struct setting_info {
 
 namespace detail {
 
-inline result<void> outcome(gossip_status status, const char *message = "") {
-    if (status == GOSSIP_OK) return {};
-    return cluster_gossip::error(status, message);
+/// The error of the call that has just failed on this thread.
+inline error last_error(gossip_status status) { return error(status, gossip_last_error(status)); }
+
+inline result<void> outcome(gossip_status status) {
+    return status == GOSSIP_OK ? result<void>() : last_error(status);
 }
 
 /// Loads the library if necessary, and checks that its interface version is that of this header.
@@ -193,15 +198,6 @@ inline result<void> ready() {
                                                                std::to_string(found) +
                                                                ", this program was compiled for " +
                                                                std::to_string(GOSSIP_ABI_VERSION));
-}
-
-/// Copies a text for a C function that expects a NUL at its end. Fails if the text contains a NUL,
-/// because the C function would cut it there.
-inline result<std::string> without_nul(std::string_view text, const char *what) {
-    if (text.find('\0') != std::string_view::npos)
-        return cluster_gossip::error(GOSSIP_ERR_INVALID_ARGUMENT,
-                                     std::string(what) + " contains a zero byte");
-    return std::string(text);
 }
 
 }  // namespace detail

@@ -3,6 +3,8 @@
 #ifndef CLUSTER_GOSSIP_HANDLE_HPP
 #define CLUSTER_GOSSIP_HANDLE_HPP
 
+#include <tuple>
+
 #include "cluster_gossip/error.hpp"
 #include "cluster_gossip/lists.hpp"
 
@@ -23,25 +25,66 @@ inline std::int32_t timeout(milliseconds wanted) noexcept {
     return wanted.count() < 0 ? 0 : static_cast<std::int32_t>(wanted.count());
 }
 
-/// Pointer to a key. Never NULL, because NULL stands for any key in the C interface.
-inline const char *data(std::string_view text) noexcept {
-    return text.data() == nullptr ? "" : text.data();
+/// Whether a wait has ended without a result. `why`, unless null, receives the explanation.
+inline bool has_timed_out(gossip_status status, std::string *why) {
+    if (why != nullptr) *why = status == GOSSIP_OK ? "" : gossip_last_error(status);
+    return status == GOSSIP_ERR_TIMEOUT || status == GOSSIP_ERR_INTERRUPTED;
 }
 
-/// Converts a count for the C interface, where a negative one would become a huge number.
-inline result<std::size_t> not_negative(std::int64_t number, const char *what) {
-    if (fits<std::size_t>(number)) return static_cast<std::size_t>(number);
-    return cluster_gossip::error(GOSSIP_ERR_INVALID_ARGUMENT,
-                                 what + (" is " + std::to_string(number)) + "; make it positive");
-}
+/// Pointer to a key. Never NULL, because NULL stands for any key in the C interface.
+inline const char *data(std::string_view text) noexcept { return text.empty() ? "" : text.data(); }
+inline const char *data(bytes_view raw) noexcept { return data(raw.chars()); }
+template <class T>
+const char *data(std::optional<T> given) noexcept { return given ? data(*given) : nullptr; }
+template <class T>
+std::size_t length(T given) noexcept { return given.size(); }
+template <class T>
+std::size_t length(std::optional<T> given) noexcept { return given ? given->size() : 0; }
+
+/// A NUL-terminated argument, or NULL. It must not contain a NUL, at which C would cut it.
+struct c_string {
+    std::optional<std::string> copy;
+    template <class T>
+    c_string(const T &given) : copy(given) {}
+    bool is_valid() const noexcept { return !copy || copy->find('\0') == std::string::npos; }
+    const char *get() const noexcept { return copy ? copy->c_str() : nullptr; }
+    error refusal(const std::string &what) const {
+        return error(GOSSIP_ERR_INVALID_ARGUMENT, what + " contains a zero byte");
+    }
+};
+
+/// A count or duration argument. It must fit the C type T, in which it would wrap around.
+template <class T>
+struct c_number {
+    std::int64_t number;
+    bool is_exact;
+    template <class U>
+    c_number(U given) : number(static_cast<std::int64_t>(given)), is_exact(std::is_same_v<T, U>) {}
+    bool is_valid() const noexcept { return is_exact || fits<T>(number); }
+    T get() const noexcept { return static_cast<T>(number); }
+    error refusal(const std::string &what) const {
+        return error(GOSSIP_ERR_INVALID_ARGUMENT,
+                     what + " is " + std::to_string(number) + ", which is out of range");
+    }
+};
 
 /// Copies the bytes into a string and frees them.
 inline std::string take_text(gossip_bytes *raw) {
-    const std::unique_ptr<gossip_bytes, void (*)(gossip_bytes *)> bytes(
-        raw, [](gossip_bytes *it) { gossip_bytes_free(it); });
-    std::size_t length = 0;
-    const auto *data = gossip_bytes_data(raw, &length);
-    return std::string(reinterpret_cast<const char *>(data), length);
+    return std::string(text(gossip_bytes_data, owned<gossip_bytes>(raw).get()));
+}
+
+/// Applies a function to the value of a result, or passes its error on.
+template <class T, class F>
+auto then(result<T> &&from, F convert) -> result<decltype(convert(std::move(*from)))> {
+    if (!from) return from.error();
+    return convert(std::move(*from));
+}
+
+/// Constructs a T from the value of a result, or passes its error on.
+template <class T, class U>
+result<T> as(result<U> &&from) {
+    if (!from) return from.error();
+    return T(std::move(*from));
 }
 
 /// Holds an id of the C interface; 0 after a move.
@@ -56,21 +99,6 @@ public:
 private:
     Raw raw_;
 };
-
-/// The flags of a subscription that selects what gossip_get reads with these flags.
-constexpr std::uint32_t filter_flags(std::uint32_t of_get) noexcept {
-    return ((of_get & GOSSIP_GET_PREFIX) != 0 ? GOSSIP_SUB_PREFIX : 0) |
-           ((of_get & GOSSIP_GET_SHARED) != 0 ? GOSSIP_SUB_SHARED : 0);
-}
-
-/// The error of a call without an errbuf. Names the argument that is wrong.
-inline error argument_error(gossip_status status, std::uint32_t what, const char *member,
-                            const char *key, std::size_t size, std::uint32_t flags) {
-    char message[GOSSIP_ERRBUF];
-    const auto found =
-        gossip_filter_check(what, member, key, size, flags, message, sizeof message);
-    return cluster_gossip::error(status, found == status ? message : "");
-}
 
 }  // namespace detail
 

@@ -4,10 +4,9 @@
 #define CLUSTER_GOSSIP_HEARTBEAT_HPP
 
 #include <map>
-#include <memory>
 #include <optional>
 
-#include "cluster_gossip/value.hpp"
+#include "cluster_gossip/calls.hpp"
 
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
@@ -23,18 +22,12 @@ inline constexpr std::string_view heartbeat_type_url =
 /// Reads the statistics from a message cluster.MemberHeartbeat. Empty if the bytes are not such a
 /// message.
 inline std::optional<statistics> parse_heartbeat(bytes_view encoded) {
-    gossip_table *raw = nullptr;
-    if (!detail::ready() ||
-        gossip_statistics_read(encoded.data(), encoded.size(), &raw) != GOSSIP_OK)
-        return std::nullopt;
-    const std::unique_ptr<gossip_table, void (*)(gossip_table *)> table(
-        raw, [](gossip_table *it) { gossip_table_free(it); });
+    const auto table = detail::c::gossip_statistics_read(encoded);
+    if (!table) return std::nullopt;
     statistics found;
-    for (std::size_t row = 0; row < gossip_table_len(raw); ++row) {
-        std::size_t length = 0;
-        const char *name = gossip_table_text(raw, row, 0, &length);
-        found.emplace(std::string(name, length), gossip_table_number(raw, row));
-    }
+    for (std::size_t row = 0; row < gossip_table_len(table->get()); ++row)
+        found.emplace(detail::text(gossip_table_text, table->get(), row, 0U),
+                      gossip_table_number(table->get(), row));
     return found;
 }
 

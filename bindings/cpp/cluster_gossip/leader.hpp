@@ -23,23 +23,9 @@ struct leader_options {
 
 namespace detail {
 
-/// The options of an election as the C interface takes them.
-struct election {
-    std::size_t quorum;
-    std::int32_t lease_ms;
-
-    static result<election> of(leader_options how) {
-        const auto ms = how.lease.count();
-        if (!fits<std::int32_t>(ms))
-            return error(GOSSIP_ERR_INVALID_ARGUMENT,
-                         "the lease is " + std::to_string(ms) + " ms; choose 500 to 60000");
-        const auto lease = static_cast<std::int32_t>(ms);
-        if (how.quorum == quorum_auto) return election{GOSSIP_QUORUM_AUTO, lease};
-        const auto count = not_negative(how.quorum, "the quorum");
-        if (!count) return count.error();
-        return election{*count, lease};
-    }
-};
+inline c_number<std::size_t> c_quorum(std::int64_t quorum) {
+    return quorum == quorum_auto ? c_number<std::size_t>(std::size_t{GOSSIP_QUORUM_AUTO}) : quorum;
+}
 
 /// How long a stop function waits for its turn among the node's callbacks. Well below the 50 ms
 /// that work has to stop under the shortest lease.
@@ -121,18 +107,10 @@ public:
         return next;
     }
     /// Says who leads, or what this node lacks. Empty if it leads.
-    std::string explain() const {
-        char message[GOSSIP_ERRBUF];
-        gossip_watch_wait(raw(), 0, 0, nullptr, message, sizeof message);
-        return message;
-    }
+    std::string explain() const { return detail::explain(raw()); }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    std::optional<leadership> lead(milliseconds timeout,
-                                   std::function<void()> on_end = nullptr) const {
-        return try_lead(timeout, std::move(on_end)).value();
-    }
-#endif
+#define CLUSTER_GOSSIP_THROWING_CANDIDATE
+#include "cluster_gossip/throwing.hpp"
 
     gossip_watch raw() const noexcept { return seat_ ? seat_->get() : gossip_watch{0}; }
 
@@ -146,23 +124,22 @@ private:
     /// None if the job is over.
     result<std::optional<leadership>> next_term(milliseconds timeout,
                                                 std::function<void()> on_end) const {
-        char message[GOSSIP_ERRBUF];
-        std::uint64_t term = 0;
-        if (const auto status = gossip_term_wait(raw(), 0, detail::timeout(timeout), &term, message,
-                                                 sizeof message))
-            return error(status, message);
-        if (term == 0) return std::optional<leadership>();
-        leadership made(new detail::tenure{seat_, term});
+        std::string why;
+        const auto term = detail::c::gossip_term_wait(raw(), 0, timeout, &why);
+        if (!term) return term.error();
+        if (!*term) return error(GOSSIP_ERR_TIMEOUT, why);
+        if (**term == 0) return std::optional<leadership>();
+        leadership made(new detail::tenure{seat_, **term});
         if (on_end)
             if (auto done = report(*made.it_, std::move(on_end)); !done) return done.error();
         return std::optional(std::move(made));
     }
 
     result<void> report(detail::tenure &of, std::function<void()> on_end) const {
-        char message[GOSSIP_ERRBUF];
-        if (const auto status = gossip_watch_node(node_, GOSSIP_WAIT_TERM_END, of.term, nullptr,
-                                                  &of.end, message, sizeof message))
-            return error(status, message);
+        const auto watch =
+            detail::c::gossip_watch_node(node_, GOSSIP_WAIT_TERM_END, of.term, std::nullopt);
+        if (!watch) return watch.error();
+        of.end = *watch;
         const auto is_called = std::make_shared<std::atomic<bool>>(false);
         auto stop = [is_called,
                      call = std::make_shared<std::function<void()>>(std::move(on_end))]() noexcept {
@@ -171,9 +148,9 @@ private:
         auto look = [stop, end = of.end](const event &e) noexcept {
             if (e.kind() == event_kind::closed || leadership::is_over(end, {})) stop();
         };
-        const auto made = detail::listen(of.end, GOSSIP_EVENTS_WAIT, std::move(look));
+        auto made = detail::listen(of.end, GOSSIP_EVENTS_WAIT, std::move(look));
         if (!made) return made.error();
-        of.changes = subscription(*made);
+        of.changes = std::move(*made);
         of.stop = stop;
         of.guard = std::make_unique<std::thread>([stop, is_called, end = of.end]() noexcept {
             leadership::is_over(end, forever);
@@ -212,15 +189,9 @@ public:
     /// Stands as a candidate under a name of 1 to 242 bytes. docs/leader.md has the guarantees.
     result<cluster_gossip::candidate> try_candidate(std::string_view name,
                                                     leader_options how = {}) {
-        const auto terms = detail::election::of(how);
-        if (!terms) return terms.error();
-        gossip_watch raw{0};
-        char message[GOSSIP_ERRBUF];
-        if (const auto status =
-                gossip_watch_leader(self(), detail::data(name), name.size(), terms->quorum,
-                                    terms->lease_ms, &raw, message, sizeof message))
-            return error(status, message);
-        return cluster_gossip::candidate(self(), raw);
+        return detail::then(detail::c::gossip_watch_leader(
+                                self(), name, detail::c_quorum(how.quorum), how.lease.count()),
+                            [&](auto seat) { return cluster_gossip::candidate(self(), seat); });
     }
     /// try_candidate and candidate::try_lead in one call. The node resigns with the result.
     result<std::optional<leadership>> try_leading(std::string_view name, leader_options how,
@@ -233,24 +204,11 @@ public:
     /// Reads the present member with the highest term under a name. It is a hint: only the leader
     /// knows whether its lease still runs. GOSSIP_ERR_NOT_READY while the node is not synced.
     result<maybe_member> try_leader(std::string_view name) const {
-        gossip_members *out = nullptr;
-        const auto status = gossip_leader(self(), detail::data(name), name.size(), &out);
-        if (status == GOSSIP_OK) return maybe_member(members(out));
-        if (status != GOSSIP_ERR_INVALID_ARGUMENT) return error(status);
-        return error(status, "the name \"" + std::string(name) + "\" needs 1 to 242 UTF-8 bytes");
+        return detail::as<maybe_member>(detail::c::gossip_leader(self(), name));
     }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    cluster_gossip::candidate candidate(std::string_view name, leader_options how = {}) {
-        return try_candidate(name, how).value();
-    }
-    std::optional<leadership> leading(std::string_view name, leader_options how,
-                                      milliseconds timeout,
-                                      std::function<void()> on_end = nullptr) {
-        return try_leading(name, how, timeout, std::move(on_end)).value();
-    }
-    maybe_member leader(std::string_view name) const { return try_leader(name).value(); }
-#endif
+#define CLUSTER_GOSSIP_THROWING_ELECTING
+#include "cluster_gossip/throwing.hpp"
 
 private:
     gossip_node self() const noexcept { return static_cast<const N *>(this)->raw(); }

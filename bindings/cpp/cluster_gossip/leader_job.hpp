@@ -32,11 +32,8 @@ public:
     /// Tells the work to stop, without waiting. The lease is renewed until it has returned.
     void stop() const noexcept { gossip_job_stop(seat_.raw()); }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    void run(const leader_work &work, const std::function<void()> &on_end = nullptr) const {
-        try_run(work, on_end).value();
-    }
-#endif
+#define CLUSTER_GOSSIP_THROWING_LEADER_JOB
+#include "cluster_gossip/throwing.hpp"
 
 private:
     template <class N>
@@ -63,10 +60,9 @@ private:
         try {
             work(lead);
         } catch (const std::exception &failure) {
-            const std::string_view text = failure.what();
-            std::int32_t goes_on = 0;
-            gossip_term_failed(seat_.raw(), lead.term(), text.data(), text.size(), &goes_on);
-            if (goes_on == 0) throw;
+            const auto goes_on =
+                detail::c::gossip_term_failed(seat_.raw(), lead.term(), bytes_view(failure.what()));
+            if (!goes_on || *goes_on == 0) throw;
         }
 #else
         work(lead);
@@ -104,33 +100,17 @@ public:
         return watch_job(name, how, 0);
     }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    void run_as_leader(std::string_view name, job_options how, const leader_work &work) {
-        try_run_as_leader(name, how, work).value();
-    }
-    bool run_if_elected(std::string_view name, job_options how, milliseconds timeout,
-                        const leader_work &work) {
-        return try_run_if_elected(name, how, timeout, work).value();
-    }
-    cluster_gossip::leader_job leader_job(std::string_view name, job_options how = {}) {
-        return try_leader_job(name, how).value();
-    }
-#endif
+#define CLUSTER_GOSSIP_THROWING_RUNNING_JOBS
+#include "cluster_gossip/throwing.hpp"
 
 private:
     result<cluster_gossip::leader_job> watch_job(std::string_view name, job_options how,
                                                  std::uint32_t flags) {
-        const auto terms = detail::election::of({how.quorum, how.lease});
-        if (!terms) return terms.error();
         const gossip_node owner = static_cast<const N *>(this)->raw();
-        gossip_watch raw{0};
-        char message[GOSSIP_ERRBUF];
-        if (const auto status =
-                gossip_watch_job(owner, detail::data(name), name.size(), terms->quorum,
-                                 terms->lease_ms, how.watchdog.count(), flags, &raw, message,
-                                 sizeof message))
-            return error(status, message);
-        return cluster_gossip::leader_job(owner, raw);
+        return detail::then(
+            detail::c::gossip_watch_job(owner, name, detail::c_quorum(how.quorum),
+                                        how.lease.count(), how.watchdog.count(), flags),
+            [&](auto seat) { return cluster_gossip::leader_job(owner, seat); });
     }
 };
 

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster_gossip/objects.hpp"
 #include "cluster_gossip/value.hpp"
 
 namespace cluster_gossip {
@@ -33,10 +34,10 @@ namespace detail {
 /// Keeps a temporary list alive for an item of it. Empty for the items of a named list.
 using list_owner = std::shared_ptr<const void>;
 
-template <class Raw>
-std::string_view text(const char *(*read)(const Raw *, std::size_t *), const Raw *raw) noexcept {
+template <class Accessor, class... A>
+std::string_view text(Accessor read, A... arguments) noexcept {
     std::size_t length = 0;
-    const char *data = read(raw, &length);
+    const auto *data = reinterpret_cast<const char *>(read(arguments..., &length));
     return data == nullptr ? std::string_view() : std::string_view(data, length);
 }
 
@@ -52,21 +53,15 @@ public:
     std::string_view key() const noexcept { return detail::text(gossip_entry_key, raw_); }
     std::string_view type_url() const noexcept { return detail::text(gossip_entry_type_url, raw_); }
     /// The encoded value, for every kind; for plain values, their protobuf encoding.
-    bytes_view data() const noexcept {
-        std::size_t length = 0;
-        const auto *start = gossip_entry_value(raw_, &length);
-        return {start, length};
-    }
+    bytes_view data() const noexcept { return bytes_view(detail::text(gossip_entry_value, raw_)); }
     value_kind kind() const noexcept {
         return static_cast<value_kind>(gossip_entry_value_kind(raw_));
     }
 
     /// The value as text. Empty if it is of another kind, as in the three functions below.
     std::optional<std::string_view> text() const noexcept {
-        std::size_t length = 0;
-        const char *data = gossip_entry_text(raw_, &length);
-        if (data == nullptr) return std::nullopt;
-        return std::string_view(data, length);
+        const auto found = detail::text(gossip_entry_text, raw_);
+        return found.data() == nullptr ? std::nullopt : std::optional(found);
     }
     /// The text of a JSON value, for any parser.
     std::optional<std::string_view> json() const noexcept {
@@ -203,14 +198,10 @@ public:
 
 private:
     std::string_view tag_name(std::size_t index) const noexcept {
-        std::size_t length = 0;
-        const char *data = gossip_member_tag_name(raw_, index, &length);
-        return data == nullptr ? std::string_view() : std::string_view(data, length);
+        return detail::text(gossip_member_tag_name, raw_, index);
     }
     std::string_view tag_value(std::size_t index) const noexcept {
-        std::size_t length = 0;
-        const char *data = gossip_member_tag_value(raw_, index, &length);
-        return data == nullptr ? std::string_view() : std::string_view(data, length);
+        return detail::text(gossip_member_tag_value, raw_, index);
     }
 
     const gossip_member *raw_;
@@ -274,40 +265,7 @@ private:
 
 namespace detail {
 
-struct entries_of_c {
-    using list = gossip_entries;
-    using view = entry;
-    static std::size_t len(const list *l) noexcept { return gossip_entries_len(l); }
-    static auto at(const list *l, std::size_t i) noexcept { return gossip_entries_at(l, i); }
-    static const std::uint8_t *packed(const list *l, std::size_t *n) noexcept {
-        return gossip_entries_packed(l, n);
-    }
-    void operator()(list *l) const noexcept { gossip_entries_free(l); }
-};
-
-struct members_of_c {
-    using list = gossip_members;
-    using view = member;
-    static std::size_t len(const list *l) noexcept { return gossip_members_len(l); }
-    static auto at(const list *l, std::size_t i) noexcept { return gossip_members_at(l, i); }
-    static const std::uint8_t *packed(const list *l, std::size_t *n) noexcept {
-        return gossip_members_packed(l, n);
-    }
-    void operator()(list *l) const noexcept { gossip_members_free(l); }
-};
-
-struct events_of_c {
-    using list = gossip_events;
-    using view = event;
-    static std::size_t len(const list *l) noexcept { return gossip_events_len(l); }
-    static auto at(const list *l, std::size_t i) noexcept { return gossip_events_at(l, i); }
-    static const std::uint8_t *packed(const list *l, std::size_t *n) noexcept {
-        return gossip_events_packed(l, n);
-    }
-    void operator()(list *l) const noexcept { gossip_events_free(l); }
-};
-
-/// Owns a list of the C interface. C is one of the three structs above and frees the list.
+/// Owns a list of the C interface. C is one of the structs in objects.hpp.
 template <class C>
 class list {
 public:
@@ -362,10 +320,7 @@ public:
     /// The whole list as packed bytes; docs/protocol/packed.md has the format. Valid as long as the
     /// list.
     bytes_view packed() const noexcept {
-        if (!raw()) return {};
-        std::size_t length = 0;
-        const auto *data = C::packed(raw(), &length);
-        return {data, length};
+        return raw() ? bytes_view(text(C::packed, raw())) : bytes_view();
     }
     const typename C::list *raw() const noexcept { return raw_ ? raw_.get() : shared_.get(); }
 
@@ -376,7 +331,7 @@ private:
         return {raw(), index, shared_};
     }
 
-    std::unique_ptr<typename C::list, C> raw_;
+    owned<typename C::list> raw_;
     std::shared_ptr<typename C::list> shared_;
 };
 

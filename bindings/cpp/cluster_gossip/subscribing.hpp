@@ -18,11 +18,9 @@ class subscribing {
 public:
     /// Subscribes a queue to events of this node. Each event carries the tag.
     result<subscription> try_subscribe(const filter &f, queue &sink, std::uint64_t tag = 0) {
-        return subscribe_with(
-            f, [&](const char *member, const char *key, std::size_t key_len, gossip_sub *out) {
-                return gossip_subscribe_queue(self(), static_cast<std::uint32_t>(f.what_),
-                                              member, key, key_len, f.flags_, sink.raw(), tag, out);
-            });
+        return detail::as<subscription>(
+            detail::c::gossip_subscribe_queue(self(), static_cast<std::uint32_t>(f.what_),
+                                              f.member_, f.key_, f.flags_, sink.raw(), tag));
     }
     /// Subscribes a callback, called as function(const event &) for each event. Calls come one at a
     /// time, on the dispatcher thread of the node. The callback may use the node. A slow callback
@@ -32,17 +30,9 @@ public:
     /// subscription continues.
     template <class F, class H, class = std::enable_if_t<std::is_invocable_v<F &, const event &>>>
     result<subscription> try_subscribe(const filter &f, F function, H on_error) {
-        using context = detail::callback<F, H>;
-        std::unique_ptr<context> user(new context{std::move(function), std::move(on_error)});
-        auto made = subscribe_with(
-            f, [&](const char *member, const char *key, std::size_t key_len, gossip_sub *out) {
-                return gossip_subscribe(self(), static_cast<std::uint32_t>(f.what_), member, key,
-                                        key_len, f.flags_, &context::call, user.get(),
-                                        &context::drop, out);
-            });
-        // Only a subscription that was made has taken the context.
-        if (made) (void)user.release();
-        return made;
+        return detail::as<subscription>(detail::c::gossip_subscribe(
+            self(), static_cast<std::uint32_t>(f.what_), f.member_, f.key_, f.flags_,
+            detail::make_callback(std::move(function), std::move(on_error))));
     }
     /// Subscribes a callback that cannot throw.
     template <class F, class = std::enable_if_t<std::is_invocable_v<F &, const event &>>>
@@ -58,14 +48,8 @@ public:
     /// event_kind::merged. The entry of the event has no value if there is no result.
     result<subscription> try_subscribe_merged(std::string_view key, merge how, queue &sink,
                                               std::uint64_t tag = 0) {
-        gossip_sub raw{0};
-        char message[GOSSIP_ERRBUF];
-        const auto status =
-            gossip_merge_queue(self(), detail::data(key), key.size(),
-                               static_cast<std::int32_t>(how), sink.raw(), tag, &raw, message,
-                               sizeof message);
-        if (status != GOSSIP_OK) return error(status, message);
-        return subscription(raw);
+        return detail::as<subscription>(detail::c::gossip_merge_queue(
+            self(), key, static_cast<std::int32_t>(how), sink.raw(), tag));
     }
     /// Merges the entries of all present members under a key by your own rule. Calls `function`
     /// with the first result of fold(const entries &), then with each that differs from the one
@@ -83,17 +67,9 @@ public:
                      std::is_nothrow_invocable_v<F &, const T &>) {
             is_listed = is_listed || change.kind() == event_kind::initial_done;
             if (!is_listed || change.kind() == event_kind::closed) return;
-            const auto is_synced = [&] {
-                std::int32_t answer = 0;
-                return gossip_is_synced(id, &answer) == GOSSIP_OK && answer != 0;
-            };
-            if (!is_synced()) return;
-            gossip_entries *out = nullptr;
-            if (gossip_get(id, nullptr, name.data(), name.size(), 0, &out) != GOSSIP_OK) return;
-            const entries found(out);
-            // The node may have lost its view while the entries were read.
-            if (!is_synced()) return;
-            T next = rule(found);
+            const auto found = detail::c::gossip_get(id, std::nullopt, name, GOSSIP_GET_SYNCED);
+            if (!found) return;
+            T next = rule(*found);
             if (!last || !(*last == next)) report(std::as_const(last.emplace(std::move(next))));
         };
         const auto kinds = event_kind::entries | event_kind::members | event_kind::synced;
@@ -116,64 +92,15 @@ public:
         std::string positions;
         for (const auto &[member, position] : after)
             positions += std::to_string(position) + " " + member + "\n";
-        const auto lines = detail::without_nul(positions, "a member's id");
-        if (!lines) return lines.error();
-        const auto id = detail::without_nul(only.value_or(""), "the member's id");
-        if (!id) return id.error();
-        gossip_sub raw{0};
-        char message[GOSSIP_ERRBUF];
-        const auto status = gossip_subscribe_queue_with(
-            self(), GOSSIP_EVENT_APPENDED, only ? id->c_str() : nullptr, detail::data(key),
-            key.size(), GOSSIP_SUB_INITIAL, lines->c_str(), sink.raw(), tag, &raw, message,
-            sizeof message);
-        if (status != GOSSIP_OK) return error(status, message);
-        return subscription(raw);
+        return detail::as<subscription>(
+            detail::c::gossip_subscribe_queue_with(self(), GOSSIP_EVENT_APPENDED, only, key,
+                                                   GOSSIP_SUB_INITIAL, positions, sink.raw(), tag));
     }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    subscription subscribe_merged(std::string_view key, merge how, queue &sink,
-                                  std::uint64_t tag = 0) {
-        return try_subscribe_merged(key, how, sink, tag).value();
-    }
-    template <class R, class F, class... H>
-    subscription on_fold(std::string_view key, R fold, F function, H... on_error) {
-        return try_on_fold(key, std::move(fold), std::move(function), std::move(on_error)...)
-            .value();
-    }
-    subscription follow(std::string_view key, queue &sink,
-                        const std::map<std::string, std::uint64_t> &after = {},
-                        std::uint64_t tag = 0,
-                        std::optional<std::string_view> only = std::nullopt) {
-        return try_follow(key, sink, after, tag, only).value();
-    }
-    subscription subscribe(const filter &f, queue &sink, std::uint64_t tag = 0) {
-        return try_subscribe(f, sink, tag).value();
-    }
-    template <class F, class H, class = std::enable_if_t<std::is_invocable_v<F &, const event &>>>
-    subscription subscribe(const filter &f, F function, H on_error) {
-        return try_subscribe(f, std::move(function), std::move(on_error)).value();
-    }
-    template <class F, class = std::enable_if_t<std::is_invocable_v<F &, const event &>>>
-    subscription subscribe(const filter &f, F function) {
-        return try_subscribe(f, std::move(function)).value();
-    }
-#endif
+#define CLUSTER_GOSSIP_THROWING_SUBSCRIBING
+#include "cluster_gossip/throwing.hpp"
 
 private:
-    template <class C>
-    result<subscription> subscribe_with(const filter &f, C &&call) {
-        const auto member = detail::without_nul(f.member_.value_or(""), "the member's id");
-        if (!member) return member.error();
-        gossip_sub raw{0};
-        const char *id = f.member_ ? member->c_str() : nullptr;
-        const char *key = f.key_ ? detail::data(*f.key_) : nullptr;
-        const std::size_t size = f.key_ ? f.key_->size() : 0;
-        const auto status = call(id, key, size, &raw);
-        if (status == GOSSIP_OK) return subscription(raw);
-        return detail::argument_error(status, static_cast<std::uint32_t>(f.what_), id, key, size,
-                                      f.flags_);
-    }
-
     gossip_node self() const noexcept { return static_cast<const N *>(this)->raw(); }
 };
 

@@ -6,7 +6,7 @@
 #include <atomic>
 #include <exception>
 
-#include "cluster_gossip/handle.hpp"
+#include "cluster_gossip/calls.hpp"
 
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
@@ -115,17 +115,10 @@ struct no_error_handler {
 #endif
 };
 
-/// Subscribes a callback to the events of a watch. Its exceptions are ignored.
-template <class F>
-result<gossip_sub> listen(gossip_watch to, std::uint32_t what, F function) {
-    using context = callback<F, no_error_handler>;
-    std::unique_ptr<context> user(new context{std::move(function), {}});
-    gossip_sub raw{0};
-    const auto status =
-        gossip_watch_subscribe(to, what, &context::call, user.get(), &context::drop, &raw);
-    if (status != GOSSIP_OK) return cluster_gossip::error(status);
-    (void)user.release();
-    return raw;
+/// Without `on_error`, the exceptions of the function are ignored.
+template <class F, class H = no_error_handler>
+auto make_callback(F function, H on_error = {}) {
+    return std::make_unique<callback<F, H>>(std::move(function), std::move(on_error));
 }
 
 }  // namespace detail
@@ -138,10 +131,7 @@ public:
     /// Makes a queue. `lines` is the number of warnings, log lines and refused entries that it
     /// keeps for each subscription: up to 1048576, 0 for 1024.
     static result<queue> try_create(std::size_t lines = 0) {
-        if (auto r = detail::ready(); !r) return r.error();
-        gossip_queue raw{0};
-        if (const auto status = gossip_queue_new(lines, &raw)) return error(status);
-        return queue(raw);
+        return detail::as<queue>(detail::c::gossip_queue_new(lines));
     }
     queue(queue &&) noexcept = default;
     queue &operator=(queue &&other) noexcept {
@@ -154,32 +144,23 @@ public:
     /// Takes 1 to `max` events, and waits up to the timeout for the first. Returns an empty list on
     /// timeout or after wake(). GOSSIP_ERR_BUSY if another thread is taking.
     result<events> try_take(std::size_t max, milliseconds timeout) {
-        gossip_events *out = nullptr;
-        const auto status = gossip_queue_take(id_.get(), max, detail::timeout(timeout), &out);
-        if (status == GOSSIP_ERR_TIMEOUT || status == GOSSIP_ERR_INTERRUPTED) return events();
-        if (status != GOSSIP_OK) return error(status);
-        return events(out);
+        return detail::then(detail::c::gossip_queue_take(raw(), max, timeout),
+                            [](auto taken) { return std::move(taken).value_or(events()); });
     }
     /// Ends the waiting take, or the next one if none waits.
-    result<void> try_wake() { return detail::outcome(gossip_queue_wake(id_.get())); }
+    result<void> try_wake() { return detail::c::gossip_queue_wake(raw()); }
     /// A file descriptor that is readable while a take would return at once, for poll or epoll.
     /// Never read, write or close it. GOSSIP_ERR_NOT_SUPPORTED except on Linux.
-    result<int> try_fd() const {
-        std::int32_t out = -1;
-        if (const auto status = gossip_queue_fd(id_.get(), &out)) return error(status);
-        return static_cast<int>(out);
-    }
+    result<int> try_fd() const { return detail::c::gossip_queue_fd(raw()); }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    static queue create(std::size_t lines = 0) { return try_create(lines).value(); }
-    events take(std::size_t max, milliseconds timeout) { return try_take(max, timeout).value(); }
-    void wake() { try_wake().value(); }
-    int fd() const { return try_fd().value(); }
-#endif
+#define CLUSTER_GOSSIP_THROWING_QUEUE
+#include "cluster_gossip/throwing.hpp"
 
     gossip_queue raw() const noexcept { return id_.get(); }
 
 private:
+    template <class T, class U>
+    friend result<T> detail::as(result<U> &&);
     explicit queue(gossip_queue raw) noexcept : id_(raw) {}
     detail::id<gossip_queue> id_;
 };
@@ -207,31 +188,41 @@ public:
     }
     /// Ends the subscription without waiting. Works everywhere, also inside callbacks. The callback
     /// is destroyed after its last call.
-    result<void> try_unsubscribe_nowait() {
-        return detail::outcome(gossip_unsubscribe_nowait(id_.get()));
-    }
+    result<void> try_unsubscribe_nowait() { return detail::c::gossip_unsubscribe_nowait(raw()); }
     /// Keeps the subscription until its node or queue ends, without this object.
     void detach() noexcept { detail::id<gossip_sub>(std::move(id_)); }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    void unsubscribe() { try_unsubscribe().value(); }
-    void unsubscribe_nowait() { try_unsubscribe_nowait().value(); }
-#endif
+#define CLUSTER_GOSSIP_THROWING_SUBSCRIPTION
+#include "cluster_gossip/throwing.hpp"
 
     gossip_sub raw() const noexcept { return id_.get(); }
     /// Equals event::subscription_number() in its events.
     std::uint64_t id_number() const noexcept { return id_.get().id; }
 
 private:
-    template <class N>
-    friend class subscribing;
-    template <class N>
-    friend class owning;
-    friend class candidate;
-    friend class consensus;
+    template <class T, class U>
+    friend result<T> detail::as(result<U> &&);
     explicit subscription(gossip_sub raw) noexcept : id_(raw) {}
     detail::id<gossip_sub> id_;
 };
+
+namespace detail {
+
+/// Subscribes a callback to the events of a watch. Its exceptions are ignored.
+template <class F>
+result<subscription> listen(gossip_watch to, std::uint32_t what, F call) {
+    return as<subscription>(c::gossip_watch_subscribe(to, what, make_callback(std::move(call))));
+}
+
+/// Says what a watch is waiting for. Empty if its condition holds.
+inline std::string explain(gossip_watch of) {
+    // Without a list to fill, the call does not consume the next agreement.
+    char message[GOSSIP_ERRBUF];
+    gossip_watch_wait(of, 0, 0, nullptr, message, sizeof message);
+    return message;
+}
+
+}  // namespace detail
 
 }  // namespace CLUSTER_GOSSIP_FORM
 }  // namespace cluster_gossip

@@ -34,7 +34,7 @@ class viewing;
 class basic_view {
 public:
     /// Reads the entries of this moment, for a loop or their number.
-    result<entries> try_snapshot() const { return read(nullptr, key_, flags_); }
+    result<entries> try_snapshot() const { return read(std::nullopt, key_, flags_); }
     /// Ends the callbacks, like subscription::try_unsubscribe. The entries stay readable.
     result<void> try_unsubscribe() {
         return subscription_ ? subscription_->try_unsubscribe() : detail::outcome(GOSSIP_OK);
@@ -44,11 +44,8 @@ public:
         return subscription_ ? subscription_->try_unsubscribe_nowait() : detail::outcome(GOSSIP_OK);
     }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    entries snapshot() const { return try_snapshot().value(); }
-    void unsubscribe() { try_unsubscribe().value(); }
-    void unsubscribe_nowait() { try_unsubscribe_nowait().value(); }
-#endif
+#define CLUSTER_GOSSIP_THROWING_BASIC_VIEW
+#include "cluster_gossip/throwing.hpp"
 
 protected:
     basic_view(gossip_node owner, std::string_view key, std::uint32_t flags)
@@ -57,9 +54,7 @@ protected:
     std::string_view key() const noexcept { return key_; }
 
     result<maybe_entry> read_one(std::string_view id, std::string_view name) const {
-        const auto text = detail::without_nul(id, "the member's id");
-        if (!text) return maybe_entry(entries());
-        auto found = read(text->c_str(), name, 0);
+        auto found = read(id, name, 0);
         if (found) return maybe_entry(std::move(*found));
         // No entry can have this id or key.
         const auto status = found.status();
@@ -73,12 +68,8 @@ private:
     friend class viewing;
     friend class shared_view;
 
-    result<entries> read(const char *id, std::string_view name, std::uint32_t flags) const {
-        gossip_entries *out = nullptr;
-        const auto status = gossip_get(node_, id, detail::data(name), name.size(), flags, &out);
-        if (status == GOSSIP_OK) return entries(out);
-        return detail::argument_error(status, GOSSIP_EVENTS_ENTRIES, id, detail::data(name),
-                                      name.size(), detail::filter_flags(flags));
+    result<entries> read(const detail::c_string &id, std::string_view name, unsigned flags) const {
+        return detail::c::gossip_get(node_, id, name, flags);
     }
 
     gossip_node node_;
@@ -92,9 +83,8 @@ class key_view : public basic_view {
 public:
     /// Reads the entry of the member with this id.
     result<maybe_entry> try_find(std::string_view id) const { return read_one(id, key()); }
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    maybe_entry find(std::string_view id) const { return try_find(id).value(); }
-#endif
+#define CLUSTER_GOSSIP_THROWING_KEY_VIEW
+#include "cluster_gossip/throwing.hpp"
 
 private:
     template <class N>
@@ -112,11 +102,8 @@ public:
             return maybe_entry(entries());
         return read_one(id, name);
     }
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    maybe_entry find(std::string_view id, std::string_view name) const {
-        return try_find(id, name).value();
-    }
-#endif
+#define CLUSTER_GOSSIP_THROWING_PREFIX_VIEW
+#include "cluster_gossip/throwing.hpp"
 
 private:
     template <class N>
@@ -136,13 +123,12 @@ public:
     result<maybe_entry> try_find(std::string_view name) const {
         const auto length = (flags_ & GOSSIP_GET_PREFIX) != 0 ? key_.size() : name.size();
         if (name.substr(0, length) != key_) return maybe_entry(entries());
-        auto found = read(nullptr, name, GOSSIP_GET_SHARED);
+        auto found = read(std::nullopt, name, GOSSIP_GET_SHARED);
         if (!found && found.status() != GOSSIP_ERR_INVALID_KEY) return found.error();
         return maybe_entry(found ? std::move(*found) : entries());
     }
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    maybe_entry find(std::string_view name) const { return try_find(name).value(); }
-#endif
+#define CLUSTER_GOSSIP_THROWING_SHARED_VIEW
+#include "cluster_gossip/throwing.hpp"
 
 private:
     template <class N>
@@ -170,17 +156,8 @@ public:
         return start(shared_view(owner().raw(), key, how), how, std::move(handlers));
     }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    key_view view(std::string_view key, view_handlers handlers = {}) {
-        return try_view(key, std::move(handlers)).value();
-    }
-    prefix_view view_prefix(std::string_view prefix, view_handlers handlers = {}) {
-        return try_view_prefix(prefix, std::move(handlers)).value();
-    }
-    shared_view view_shared(std::string_view key, filter::match how, view_handlers handlers = {}) {
-        return try_view_shared(key, how, std::move(handlers)).value();
-    }
-#endif
+#define CLUSTER_GOSSIP_THROWING_VIEWING
+#include "cluster_gossip/throwing.hpp"
 
 private:
     template <class V>

@@ -87,10 +87,7 @@ public:
     std::optional<cluster_gossip::member> find(std::string_view id) const && = delete;
 
 private:
-    struct free {
-        void operator()(gossip_topology *raw) const noexcept { gossip_topology_free(raw); }
-    };
-    std::unique_ptr<gossip_topology, free> raw_;
+    detail::owned<gossip_topology> raw_;
 };
 
 /// What all members must agree on. Alive and suspected members count, this node included;
@@ -134,28 +131,15 @@ class consensus {
 public:
     /// Starts the watch. Programs call node::try_consensus.
     static result<consensus> try_watch(gossip_node node, const agreement &on) {
-        const auto tag = detail::without_nul(on.tag_, "the tag");
-        if (!tag) return tag.error();
-        consensus made(gossip_watch{0});
-        char message[GOSSIP_ERRBUF];
-        for (std::size_t i = 0; i == 0 || i < on.keys_.size(); ++i) {
-            const bool is_topology = on.keys_.empty();
-            const auto key = is_topology ? std::string_view() : on.keys_[i].first;
-            const auto path = is_topology ? std::string_view() : on.keys_[i].second;
-            const auto field = detail::without_nul(path, "the field");
-            if (!field) return field.error();
-            const char *text = path.empty() ? nullptr : field->c_str();
-            const char *data = is_topology ? nullptr : detail::data(key);
-            gossip_watch raw = made.id_.get();
-            const auto status =
-                i == 0 ? gossip_watch_consensus(node, data, key.size(), text, on.members_min_,
-                                                on.tag_.empty() ? nullptr : tag->c_str(), &raw,
-                                                message, sizeof message)
-                       : gossip_watch_key(raw, data, key.size(), text, message, sizeof message);
-            if (status != GOSSIP_OK) return error(status, message);
-            if (i == 0) made = consensus(raw);
+        std::optional<std::string_view> key, field;
+        if (!on.keys_.empty()) std::tie(key, field) = on.keys_[0];
+        auto made = detail::as<consensus>(
+            detail::c::gossip_watch_consensus(node, key, field, on.members_min_, on.tag_));
+        for (std::size_t i = 1; made && i < on.keys_.size(); ++i) {
+            std::tie(key, field) = on.keys_[i];
+            if (auto r = detail::c::gossip_watch_key(made->raw(), key, field); !r) return r.error();
         }
-        return result<consensus>(std::move(made));
+        return made;
     }
 
     consensus(consensus &&) noexcept = default;
@@ -176,25 +160,18 @@ public:
         return look(GOSSIP_WATCH_NEXT, timeout);
     }
     /// Names the members that disagree or lack a key. Empty if all agree.
-    std::string explain() const {
-        char message[GOSSIP_ERRBUF];
-        gossip_watch_wait(id_.get(), 0, 0, nullptr, message, sizeof message);
-        return message;
-    }
+    std::string explain() const { return detail::explain(raw()); }
     /// Subscribes a queue to event_kind::consensus; the code of an event is a consensus_change. The
     /// subscription ends with this object, after an event_kind::closed.
     result<subscription> try_subscribe(queue &sink, std::uint64_t tag = 0) const {
-        gossip_sub raw{0};
-        const auto status = gossip_watch_subscribe_queue(id_.get(), GOSSIP_EVENT_CONSENSUS,
-                                                         sink.raw(), tag, &raw);
-        if (status != GOSSIP_OK) return error(status);
-        return subscription(raw);
+        return detail::as<subscription>(detail::c::gossip_watch_subscribe_queue(
+            raw(), GOSSIP_EVENT_CONSENSUS, sink.raw(), tag));
     }
     /// Subscribes a callback to event_kind::consensus and event_kind::closed, as above. Its
     /// exceptions are ignored.
     template <class F, class = std::enable_if_t<std::is_invocable_v<F &, const event &>>>
     result<subscription> try_subscribe(F function) const {
-        return listen(GOSSIP_EVENT_CONSENSUS, std::move(function));
+        return detail::listen(raw(), GOSSIP_EVENT_CONSENSUS, std::move(function));
     }
     /// Computes the part of each new entry that must agree, on the thread for callbacks. The
     /// agreement must have the field "?". part(const entry &) returns an std::optional of bytes or
@@ -202,74 +179,49 @@ public:
     /// this object.
     template <class F>
     result<subscription> try_compute(F part) const {
-        return listen(GOSSIP_EVENT_ASKED,
-                      [id = id_.get(), part = std::move(part)](const event &) mutable {
-                          answer(id, part);
-                      });
+        auto ask = [id = raw(), f = std::move(part)](const event &) mutable { answer(id, f); };
+        return detail::listen(raw(), GOSSIP_EVENT_ASKED, std::move(ask));
     }
 
-#if CLUSTER_GOSSIP_EXCEPTIONS
-    maybe_entry wait(milliseconds timeout) const { return try_wait(timeout).value(); }
-    maybe_entry wait_next(milliseconds timeout) const { return try_wait_next(timeout).value(); }
-    subscription subscribe(queue &sink, std::uint64_t tag = 0) const {
-        return try_subscribe(sink, tag).value();
-    }
-    template <class F, class = std::enable_if_t<std::is_invocable_v<F &, const event &>>>
-    subscription subscribe(F function) const {
-        return try_subscribe(std::move(function)).value();
-    }
-    template <class F>
-    subscription compute(F part) const {
-        return try_compute(std::move(part)).value();
-    }
-#endif
+#define CLUSTER_GOSSIP_THROWING_CONSENSUS
+#include "cluster_gossip/throwing.hpp"
 
     gossip_watch raw() const noexcept { return id_.get(); }
 
 private:
+    template <class T, class U>
+    friend result<T> detail::as(result<U> &&);
     explicit consensus(gossip_watch raw) noexcept : id_(raw) {}
 
     result<maybe_entry> look(std::uint32_t flags, milliseconds timeout) const {
-        gossip_entries *out = nullptr;
-        const auto status = gossip_watch_wait(id_.get(), flags, detail::timeout(timeout), &out,
-                                              nullptr, 0);
-        if (status != GOSSIP_OK && status != GOSSIP_ERR_TIMEOUT) return error(status);
-        return maybe_entry(entries(out));
-    }
-
-    template <class F>
-    result<subscription> listen(std::uint32_t what, F function) const {
-        const auto raw = detail::listen(id_.get(), what, std::move(function));
-        if (!raw) return raw.error();
-        return subscription(*raw);
+        return detail::then(detail::c::gossip_watch_wait(raw(), flags, timeout), [](auto agreed) {
+            return maybe_entry(std::move(agreed).value_or(entries()));
+        });
     }
 
     template <class F>
     static void answer(gossip_watch id, F &part) {
-        gossip_entries *out = nullptr;
-        if (gossip_watch_asked(id, &out) != GOSSIP_OK) return;
-        const entries asked(out);
-        for (std::size_t i = 0; i < asked.size(); ++i) {
+        const auto asked = detail::c::gossip_watch_asked(id);
+        for (std::size_t i = 0; asked && i < asked->size(); ++i) {
 #if CLUSTER_GOSSIP_EXCEPTIONS
             try {
-                answer(id, out, i, part(asked[i]));
+                answer(id, asked->raw(), i, part((*asked)[i]));
             } catch (...) {
                 // One entry must not keep the others from being computed.
-                gossip_watch_answer(id, out, i, nullptr, 0);
+                gossip_watch_answer(id, asked->raw(), i, nullptr, 0);
             }
 #else
-            answer(id, out, i, part(asked[i]));
+            answer(id, asked->raw(), i, part((*asked)[i]));
 #endif
         }
     }
 
     template <class Part>
-    static void answer(gossip_watch id, gossip_entries *asked, std::size_t index,
+    static void answer(gossip_watch id, const gossip_entries *asked, std::size_t index,
                        const Part &found) {
-        // An empty vector has no data, but NULL stands for no part.
-        const void *data = found && found->size() != 0 ? static_cast<const void *>(found->data())
-                                                       : static_cast<const void *>("");
-        gossip_watch_answer(id, asked, index, found ? data : nullptr, found ? found->size() : 0);
+        std::optional<bytes_view> part;
+        if (found) part.emplace(found->data(), found->size());
+        static_cast<void>(detail::c::gossip_watch_answer(id, asked, index, part));
     }
 
     detail::id<gossip_watch> id_;
@@ -315,14 +267,13 @@ public:
     /// Reads the present members as one set. Never older than an event_kind::topology that you have
     /// taken.
     result<cluster_gossip::topology> try_topology() const {
-        gossip_topology *out = nullptr;
-        if (const auto status = gossip_topology_get(self(), &out)) return error(status);
-        return cluster_gossip::topology(out);
+        return detail::then(detail::c::gossip_topology_get(self()),
+                            [](auto found) { return cluster_gossip::topology(found.release()); });
     }
     /// Waits until the present members differ from those of the topology with this version. Returns
     /// false on timeout. Otherwise like try_wait_for_members.
     result<bool> try_wait_topology(std::uint64_t version, milliseconds timeout) const {
-        return in_time(gossip_wait_topology(self(), version, detail::timeout(timeout)));
+        return detail::c::gossip_wait_topology(self(), version, timeout);
     }
     /// Watches whether all members agree on a value, or on a part of it.
     result<cluster_gossip::consensus> try_consensus(const agreement &on) const {
@@ -337,28 +288,13 @@ public:
                                std::string *missing = nullptr) const {
         if (by.has_nul_)
             return error(GOSSIP_ERR_INVALID_ARGUMENT, "a member's id contains a zero byte");
-        char message[GOSSIP_ERRBUF];
-        const auto status = gossip_wait_held(
-            self(), seq, by.number_, by.is_named_ ? by.ids_.data() : nullptr, by.ids_.size(),
-            detail::timeout(timeout), message, sizeof message);
-        if (missing != nullptr) *missing = message;
-        if (status == GOSSIP_OK) return true;
-        if (status == GOSSIP_ERR_TIMEOUT) return false;
-        return error(status, message);
+        const auto ids = by.is_named_ ? std::optional(bytes_view(by.ids_)) : std::nullopt;
+        return detail::c::gossip_wait_held(self(), seq, by.number_, ids, timeout, missing);
     }
 
+#define CLUSTER_GOSSIP_THROWING_WATCHING
+#include "cluster_gossip/throwing.hpp"
 #if CLUSTER_GOSSIP_EXCEPTIONS
-    cluster_gossip::topology topology() const { return try_topology().value(); }
-    bool wait_topology(std::uint64_t version, milliseconds timeout) const {
-        return try_wait_topology(version, timeout).value();
-    }
-    cluster_gossip::consensus consensus(const agreement &on) const {
-        return try_consensus(on).value();
-    }
-    bool wait_held(std::uint64_t seq, const holders &by, milliseconds timeout,
-                   std::string *missing = nullptr) const {
-        return try_wait_held(seq, by, timeout, missing).value();
-    }
     /// Sets an entry and waits until members hold it. The entry is set also after a timeout.
     template <class V>
     bool set_and_wait(std::string_view key, const V &content, const holders &by,
@@ -366,13 +302,6 @@ public:
         return wait_held(static_cast<N *>(this)->set(key, content), by, timeout);
     }
 #endif
-
-protected:
-    static result<bool> in_time(gossip_status status) {
-        if (status == GOSSIP_OK) return true;
-        if (status == GOSSIP_ERR_TIMEOUT) return false;
-        return error(status);
-    }
 
 private:
     gossip_node self() const noexcept { return static_cast<const N *>(this)->raw(); }

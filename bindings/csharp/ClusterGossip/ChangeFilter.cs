@@ -93,19 +93,11 @@ namespace ClusterGossip
         /// subscription, or 0 if the exit of the process has closed the node: no change will come
         /// then.
         /// </summary>
-        internal unsafe ulong Subscribe(ulong node, ulong queue, ulong tag)
+        internal ulong Subscribe(Node node, ulong queue, ulong tag)
         {
-            ulong subscription;
             if (Watch != 0)
             {
-                int status = Native.gossip_watch_subscribe_queue(
-                    Watch, (uint)Kinds, queue, tag, &subscription);
-                if (ProcessEnd.HasClosed(status))
-                {
-                    return 0;
-                }
-                Errors.Check(status);
-                return subscription;
+                return Calls.gossip_watch_subscribe_queue(Watch, (uint)Kinds, queue, tag);
             }
             // A mask of all kinds, which has Merged too, stands for those of a plain subscription.
             bool hasOwners = (Kinds & (ChangeKind.Owners | ChangeKind.Merged)) == ChangeKind.Owners;
@@ -120,43 +112,16 @@ namespace ClusterGossip
             uint flags = (Initial ? Constants.SubInitial : 0) | (NoSelf ? Constants.SubNoSelf : 0)
                 | (Prefix != null ? Constants.SubPrefix : 0) | (View ? Constants.SubView : 0)
                 | (Shared ? Constants.SubShared : 0);
-            Scratch scratch = Scratch.Current;
-            int length = 0;
-            string? name = Key ?? Prefix;
-            byte[]? key = name == null ? null : scratch.Key(name, out length);
-            byte[]? member = Member == null ? null : scratch.Member(Member);
-            byte[]? positions = After == null ? null : Utf8.Terminated("a member's id",
-                string.Concat(After.Select(one => one.Value + " " + one.Key + "\n")));
-            if (Merge != null)
-            {
-                fixed (byte* k = key)
-                {
-                    int status = Native.gossip_merge_queue(node, k, (UIntPtr)length,
-                        (int)Merge.Value, queue, tag, &subscription, null, UIntPtr.Zero);
-                    if (ProcessEnd.HasClosed(status))
-                    {
-                        return 0;
-                    }
-                    Errors.CheckArguments(status, ChangeKind.Entries, null, k, length, 0);
-                }
-                return subscription;
-            }
-            // The array is never empty, so the pointer to an empty prefix is not NULL, which would
-            // mean all keys.
-            fixed (byte* k = key, m = member, p = positions)
-            {
-                int status = Native.gossip_subscribe_queue_with(node, (uint)Kinds, m, k,
-                    (UIntPtr)length, flags, p, queue, tag, &subscription, null, UIntPtr.Zero);
-                if (ProcessEnd.HasClosed(status))
-                {
-                    return 0;
-                }
-                Errors.CheckArguments(status, Kinds, m, k, length, flags);
-            }
-            return subscription;
+            string positions = After == null
+                ? string.Empty
+                : string.Concat(After.Select(one => one.Value + " " + one.Key + "\n"));
+            return Merge != null
+                ? Calls.gossip_merge_queue(node, Key!, (int)Merge.Value, queue, tag)
+                : Calls.gossip_subscribe_queue_with(node, (uint)Kinds, Member, Key ?? Prefix, flags,
+                    positions, queue, tag);
         }
 
-        private unsafe ulong SubscribeOwners(ulong node, ulong queue, ulong tag)
+        private ulong SubscribeOwners(Node node, ulong queue, ulong tag)
         {
             if (Kinds != ChangeKind.Owners || (Key ?? Prefix ?? Member) != null || After != null
                 || Initial || NoSelf || View || Shared)
@@ -164,13 +129,7 @@ namespace ClusterGossip
                 throw new ArgumentException("changes of owners need a filter of their own: set "
                     + "Kinds to ChangeKind.Owners alone, and select only by OwnersTag");
             }
-            ulong subscription = 0;
-            fixed (byte* t = Utf8.Terminated("the tag", OwnersTag))
-            {
-                int status = Native.gossip_owners_queue(node, t, queue, tag, &subscription);
-                Errors.CheckOwners(ProcessEnd.HasClosed(status) ? 0 : status, node, (UIntPtr)1, t);
-            }
-            return subscription;
+            return Calls.gossip_owners_queue(node, OwnersTag, queue, tag);
         }
     }
 }

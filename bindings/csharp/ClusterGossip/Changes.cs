@@ -44,15 +44,15 @@ namespace ClusterGossip
         private volatile bool nodeHasFailed;
         private volatile bool disposed;
 
-        internal Changes(Node node, ulong nodeId, ChangeFilter filter, CancellationToken token)
+        internal Changes(Node node, ChangeFilter filter, CancellationToken token)
         {
             Node = node;
             this.token = token;
             watchOwner = filter.WatchOwner;
-            queue = QueueHandle.New();
+            queue = Calls.gossip_queue_new(0);
             try
             {
-                ended = filter.Subscribe(nodeId, queue.Id, 0) == 0;
+                ended = filter.Subscribe(node, queue.Id, 0) == 0;
             }
             catch
             {

@@ -71,7 +71,7 @@ namespace ClusterGossip
             }
         }
 
-        internal static Subscription Subscribe(Node node, ulong nodeId, ChangeFilter filter,
+        internal static Subscription Subscribe(Node node, ChangeFilter filter,
             Action<Change> handler)
         {
             // Add it before the first change can arrive.
@@ -80,7 +80,7 @@ namespace ClusterGossip
             try
             {
                 node.Remember(subscription);
-                id = filter.Subscribe(nodeId, subscription.Dispatcher.Queue.Id, subscription.Tag);
+                id = filter.Subscribe(node, subscription.Dispatcher.Queue.Id, subscription.Tag);
             }
             catch
             {

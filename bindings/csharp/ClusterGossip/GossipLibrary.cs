@@ -75,7 +75,7 @@ namespace ClusterGossip
         public static string NewKey()
         {
             Load();
-            return NativeNewKey();
+            return Encoding.UTF8.GetString(Calls.gossip_key_new());
         }
 
         /// <summary>Loads the native library if it is not loaded yet.</summary>
@@ -198,14 +198,6 @@ namespace ClusterGossip
 
         [MethodImpl(MethodImplOptions.NoInlining)]
         private static unsafe string NativeVersion() => Utf8.FromC(Native.gossip_version());
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        private static unsafe string NativeNewKey()
-        {
-            IntPtr bytes;
-            Errors.Check(Native.gossip_key_new(&bytes));
-            return Encoding.UTF8.GetString(Packed.Bytes(bytes));
-        }
 
         /// <summary>
         /// At the exit of the process, announces for each open node that it leaves, without

@@ -1,5 +1,5 @@
 using System;
-using System.IO;
+using System.Linq;
 using ClusterGossip.Interop;
 
 namespace ClusterGossip
@@ -52,15 +52,8 @@ namespace ClusterGossip
             {
                 throw new ArgumentException("at least one member id is required", nameof(ids));
             }
-            using (MemoryStream bytes = new MemoryStream())
-            {
-                foreach (string id in ids)
-                {
-                    byte[] text = Utf8.Terminated("the member's id", id);
-                    bytes.Write(text, 0, text.Length);
-                }
-                return new Holders(Constants.HeldAll, bytes.ToArray());
-            }
+            return new Holders(Constants.HeldAll,
+                ids.SelectMany(id => Utf8.Terminated("the member's id", id)).ToArray());
         }
     }
 }

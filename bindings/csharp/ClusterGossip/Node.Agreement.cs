@@ -26,7 +26,7 @@ namespace ClusterGossip
             {
                 throw new ArgumentNullException(nameof(on));
             }
-            Watch watch = Watch.Consensus(this, handle.Id, on);
+            Watch watch = Watch.Consensus(this, on);
             try
             {
                 return new Consensus(this, watch, on.Part);
@@ -65,12 +65,7 @@ namespace ClusterGossip
         /// <see cref="ChangeKind.Topology"/> that you have received.
         /// </summary>
         /// <returns>The topology.</returns>
-        public unsafe Topology Topology()
-        {
-            IntPtr topology;
-            Check(Native.gossip_topology_get(handle.Id, &topology));
-            return Packed.Topology(topology);
-        }
+        public Topology Topology() => Calls.gossip_topology_get(this);
 
         /// <summary>Waits until the present members differ from those of a topology.</summary>
         /// <param name="topology">The topology.</param>
@@ -162,7 +157,7 @@ namespace ClusterGossip
         public void WaitHeld(ulong seq, Holders? holders = null, TimeSpan? timeout = null,
             CancellationToken cancellationToken = default)
         {
-            using (Watch watch = Watch.Held(this, handle.Id, seq, holders ?? Holders.All))
+            using (Watch watch = Watch.Held(this, seq, holders ?? Holders.All))
             {
                 watch.Wait(0, timeout, cancellationToken);
             }
@@ -178,7 +173,7 @@ namespace ClusterGossip
             TimeSpan? timeout = null,
             CancellationToken cancellationToken = default)
         {
-            using (Watch watch = Watch.Held(this, handle.Id, seq, holders ?? Holders.All))
+            using (Watch watch = Watch.Held(this, seq, holders ?? Holders.All))
             {
                 await watch.WaitAsync(0, timeout, cancellationToken).ConfigureAwait(false);
             }

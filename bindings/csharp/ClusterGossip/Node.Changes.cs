@@ -113,7 +113,7 @@ namespace ClusterGossip
             {
                 throw new ArgumentNullException(nameof(handler));
             }
-            return Dispatcher.Subscribe(this, handle.Id, filter, handler);
+            return Dispatcher.Subscribe(this, filter, handler);
         }
 
         /// <summary>
@@ -184,7 +184,7 @@ namespace ClusterGossip
         /// <exception cref="GossipException">The filter is not valid.</exception>
         public Changes Changes(ChangeFilter? filter = null,
             CancellationToken cancellationToken = default) =>
-            new Changes(this, handle.Id, filter ?? new ChangeFilter(), cancellationToken);
+            new Changes(this, filter ?? new ChangeFilter(), cancellationToken);
 
         /// <summary>Writes this node's log lines and warnings to a trace source.</summary>
         /// <remarks>

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using ClusterGossip.Compat;
 using ClusterGossip.Interop;
 
@@ -31,17 +30,8 @@ namespace ClusterGossip
         /// <exception cref="GossipException">
         /// The id is not valid, or is this node's own: <see cref="GossipStatus.InvalidArgument"/>.
         /// </exception>
-        public unsafe void Ban(string member, string reason = "", TimeSpan? ttl = null)
-        {
-            byte[] error = Scratch.Current.Error, why = Named("reason", "the reason", reason);
-            fixed (byte* m = Named("member", "the member's id", member), r = why, e = error)
-            {
-                int status = Native.gossip_ban_with(handle.Id, m, r, TtlMs(ttl), e,
-                    (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                CheckWithWords(status);
-            }
-        }
+        public void Ban(string member, string reason = "", TimeSpan? ttl = null) =>
+            Calls.gossip_ban_with(this, member, reason, ttl);
 
         /// <summary>
         /// Lifts all bans of a member id, whichever member set them. Does nothing if it is not
@@ -49,28 +39,15 @@ namespace ClusterGossip
         /// </summary>
         /// <param name="member">The member's id.</param>
         /// <exception cref="GossipException">As for <see cref="Ban(string)"/>.</exception>
-        public unsafe void Unban(string member)
-        {
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* m = Named("member", "the member's id", member), e = error)
-            {
-                int status = Native.gossip_unban(handle.Id, m, e, (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                CheckWithWords(status);
-            }
-        }
+        public void Unban(string member) => Calls.gossip_unban(this, member);
 
         /// <summary>Reads the bans in force, as this node knows them.</summary>
         /// <returns>
         /// The bans, ordered by the banned member and then by the member that set the ban.
         /// </returns>
-        public unsafe IReadOnlyList<Ban> GetBans()
-        {
-            IntPtr table;
-            Check(Native.gossip_bans_get(handle.Id, &table));
-            return Row.Read(table)
-                .Select(row => new Ban(row.First, row.Second, row.Third, row.Number)).ToList();
-        }
+        public IReadOnlyList<Ban> GetBans() =>
+            Calls.gossip_bans_get(this)
+                .ConvertAll(row => new Ban(row.First, row.Second, row.Third, row.Number));
 
         /// <summary>
         /// Removes a member that is dead or has left, before <c>departed_grace</c> is over. Affects
@@ -78,16 +55,7 @@ namespace ClusterGossip
         /// </summary>
         /// <param name="member">The member's id.</param>
         /// <exception cref="GossipException">The member is present.</exception>
-        public unsafe void Forget(string member)
-        {
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* m = Named("member", "the member's id", member), e = error)
-            {
-                int status = Native.gossip_forget(handle.Id, m, e, (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                CheckWithWords(status);
-            }
-        }
+        public void Forget(string member) => Calls.gossip_forget(this, member);
 
         /// <summary>
         /// Sets one of this host's statistics. All members can read them as a
@@ -100,42 +68,14 @@ namespace ClusterGossip
         /// <param name="value">The number.</param>
         /// <exception cref="GossipLimitException">The node has too many statistics.</exception>
         /// <exception cref="GossipException">The name is not valid.</exception>
-        public unsafe void SetStatistic(string name, long value)
-        {
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* n = Named("name", "the statistic's name", name), e = error)
-            {
-                int status = Native.gossip_statistic_set(handle.Id, n, value, e,
-                    (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                CheckWithWords(status);
-            }
-        }
+        public void SetStatistic(string name, long value) =>
+            Calls.gossip_statistic_set(this, name, value);
 
         /// <summary>
         /// Deletes one of this host's statistics. Does nothing if there is none with this name.
         /// </summary>
         /// <param name="name">The statistic's name.</param>
         /// <exception cref="GossipException">The name is not valid.</exception>
-        public unsafe void DeleteStatistic(string name)
-        {
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* n = Named("name", "the statistic's name", name), e = error)
-            {
-                int status =
-                    Native.gossip_statistic_delete(handle.Id, n, e, (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                CheckWithWords(status);
-            }
-        }
-
-        private static byte[] Named(string parameter, string what, string text)
-        {
-            if (text == null)
-            {
-                throw new ArgumentNullException(parameter);
-            }
-            return Utf8.Terminated(what, text);
-        }
+        public void DeleteStatistic(string name) => Calls.gossip_statistic_delete(this, name);
     }
 }

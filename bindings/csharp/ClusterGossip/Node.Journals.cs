@@ -27,34 +27,12 @@ namespace ClusterGossip
         /// <exception cref="GossipException">
         /// As for <see cref="Set(string, byte[], TimeSpan?, bool)"/>.
         /// </exception>
-        public unsafe ulong Append(string key, object value, int keep = 0)
+        public ulong Append(string key, object value, int keep = 0)
         {
-            NotNull(value);
-            Count("keep", keep);
-            // First, because an encoder of the program may use this thread's buffers.
             NewValue made = NewValue.Of(value, Codecs);
-            Scratch scratch = Scratch.Current;
-            int keyLength;
-            byte[] keyBytes = scratch.Key(key, out keyLength);
-            UIntPtr size = (UIntPtr)(uint)keyLength, kept = (UIntPtr)(uint)keep;
-            UIntPtr errorSize = (UIntPtr)(uint)scratch.Error.Length;
-            byte[]? typeUrl = Utf8.Terminated("the type URL", made.TypeUrl);
-            ValueKind kind = made.Kind;
-            byte[] content = made.Content;
-            UIntPtr length = (UIntPtr)(uint)content.Length;
-            ulong position;
-            int status;
-            fixed (byte* k = keyBytes, t = typeUrl, v = content, e = scratch.Error)
-            {
-                status = typeUrl == null
-                    ? Native.gossip_append_plain(handle.Id, k, size, (int)kind, v, length, kept,
-                        &position, e, errorSize)
-                    : Native.gossip_append(handle.Id, k, size, t, v, length, kept, &position, e,
-                        errorSize);
-            }
-            GC.KeepAlive(this);
-            CheckWithWords(status);
-            return position;
+            return made.TypeUrl == null
+                ? Calls.gossip_append_plain(this, key, (int)made.Kind, made.Content, keep)
+                : Calls.gossip_append(this, key, made.TypeUrl, made.Content, keep);
         }
 
         /// <summary>Reads entries of a member's journal, oldest first.</summary>
@@ -65,27 +43,8 @@ namespace ClusterGossip
         /// </param>
         /// <param name="max">Maximum number of entries.</param>
         /// <returns>The entries; empty if there are none.</returns>
-        public unsafe IReadOnlyList<Entry> ReadJournal(string member, string key, ulong after = 0,
-            int max = 1000)
-        {
-            if (member == null)
-            {
-                throw new ArgumentNullException(nameof(member));
-            }
-            Count("max", max);
-            Scratch scratch = Scratch.Current;
-            int length;
-            byte[] keyBytes = scratch.Key(key, out length);
-            IntPtr list;
-            fixed (byte* k = keyBytes, m = scratch.Member(member))
-            {
-                int status = Native.gossip_journal_get(handle.Id, m, k, (UIntPtr)(uint)length,
-                    after, (UIntPtr)(uint)max, &list);
-                GC.KeepAlive(this);
-                Errors.CheckArguments(status, ChangeKind.Appended, m, k, length, 0);
-            }
-            return Packed.Entries(list, Codecs);
-        }
+        public IReadOnlyList<Entry> ReadJournal(string member, string key, ulong after = 0,
+            int max = 1000) => Calls.gossip_journal_get(this, member, key, after, max);
 
         /// <summary>Deletes a journal of this node with all its entries.</summary>
         /// <param name="key">Key of the journal.</param>
@@ -95,22 +54,7 @@ namespace ClusterGossip
         /// <summary>Like <see cref="DeleteJournal"/>, with a result.</summary>
         /// <param name="key">Key of the journal.</param>
         /// <returns>The sequence number of the deletion, for <see cref="WaitHeld"/>.</returns>
-        public unsafe ulong DeleteJournalSeq(string key)
-        {
-            Scratch scratch = Scratch.Current;
-            int length;
-            byte[] keyBytes = scratch.Key(key, out length);
-            int status;
-            ulong seq;
-            fixed (byte* k = keyBytes, e = scratch.Error)
-            {
-                status = Native.gossip_journal_delete_seq(handle.Id, k, (UIntPtr)(uint)length, &seq,
-                    e, (UIntPtr)(uint)scratch.Error.Length);
-            }
-            GC.KeepAlive(this);
-            CheckWithWords(status);
-            return seq;
-        }
+        public ulong DeleteJournalSeq(string key) => Calls.gossip_journal_delete_seq(this, key);
 
         /// <summary>
         /// Follows a journal of all members: the entries that exist, a change of kind
@@ -139,14 +83,6 @@ namespace ClusterGossip
                 Kinds = ChangeKind.Appended, Key = key, Initial = true, After = after,
             };
             return Changes(filter, cancellationToken);
-        }
-
-        private static void Count(string name, int count)
-        {
-            if (count < 0)
-            {
-                throw new ArgumentOutOfRangeException(name, count, "must not be negative");
-            }
         }
     }
 }

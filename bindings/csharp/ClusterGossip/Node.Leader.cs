@@ -43,18 +43,8 @@ namespace ClusterGossip
 
         /// <summary>The member that leads under a name, as a hint; null if none does.</summary>
         /// <exception cref="GossipException">The name is wrong, or the node not synced.</exception>
-        public unsafe GossipMember? Leader(string name)
-        {
-            byte[] bytes = Named(nameof(name), "the name", name);
-            IntPtr list;
-            fixed (byte* n = bytes)
-            {
-                int status = Native.gossip_leader(handle.Id, n, (UIntPtr)(bytes.Length - 1), &list);
-                Check(status != (int)GossipStatus.InvalidArgument ? status : throw Errors.Make(
-                    status, "the name \"" + name + "\" is not valid: give it 1 to 242 bytes"));
-            }
-            return Packed.Members(list).SingleOrDefault();
-        }
+        public GossipMember? Leader(string name) =>
+            Calls.gossip_leader(this, name).SingleOrDefault();
 
         private async Task<Leadership> Stand((string Name, int Quorum, TimeSpan? Lease) seat,
             bool blocks, TimeSpan? timeout, CancellationToken cancellationToken)
@@ -62,10 +52,9 @@ namespace ClusterGossip
             cancellationToken.ThrowIfCancellationRequested();
             if (resigning.IsCancellationRequested)
             {
-                Check((int)(IsDisposed ? GossipStatus.Closed : GossipStatus.Left));
+                Errors.Check((int)(IsDisposed ? GossipStatus.Closed : GossipStatus.Left));
             }
-            Watch watch = Watch.Leader(this, handle.Id, Named("name", "the name", seat.Name),
-                NativeQuorum(seat.Quorum), LeaseMs(seat.Lease));
+            Watch watch = Watch.Leader(this, seat.Name, seat.Quorum, seat.Lease);
             try
             {
                 _ = blocks
@@ -79,16 +68,5 @@ namespace ClusterGossip
                 throw;
             }
         }
-
-        private static UIntPtr NativeQuorum(int quorum) => quorum == QuorumAuto
-            ? new UIntPtr(UIntPtr.Size == sizeof(ulong) ? ulong.MaxValue : uint.MaxValue)
-            : Size(quorum, nameof(quorum));
-
-        // The library checks the range, but would take 0 for the default.
-        private static int LeaseMs(TimeSpan? lease) =>
-            lease <= TimeSpan.Zero || lease?.TotalMilliseconds > int.MaxValue
-                ? throw new ArgumentOutOfRangeException(nameof(lease), lease,
-                    "the lease must be 0.5 s to 60 s; pass null for the default")
-                : (int)TtlMs(lease);
     }
 }

@@ -77,18 +77,8 @@ namespace ClusterGossip
             TimeSpan? timeout, CancellationToken cancellationToken) =>
             RunIfElectedAsync(name, work, options, timeout, cancellationToken);
 
-        private Watch WatchJob(string name, LeaderJobOptions? options, uint flags)
-        {
-            options ??= new LeaderJobOptions();
-            if (options.Watchdog <= TimeSpan.Zero)
-            {
-                throw new ArgumentOutOfRangeException(nameof(options), options.Watchdog,
-                    "the watchdog timeout must be positive; pass null for no watchdog");
-            }
-            long watchdogMs = (long)TtlMs(options.Watchdog);
-            return Watch.Job(this, handle.Id, Named(nameof(name), "the name", name),
-                (NativeQuorum(options.Quorum), LeaseMs(options.Lease), watchdogMs), flags);
-        }
+        private Watch WatchJob(string name, LeaderJobOptions? options, uint flags) =>
+            Watch.Job(this, name, options ?? new LeaderJobOptions(), flags);
 
         /// <summary>False if the job is over.</summary>
         private static async Task<bool> NextTermAsync(Watch job, TimeSpan? timeout,

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Threading;
 using ClusterGossip.Interop;
 
@@ -15,21 +16,8 @@ namespace ClusterGossip
         /// <param name="key">The key.</param>
         /// <param name="merge">How to merge them.</param>
         /// <returns>The result, as <see cref="Entry.Value"/>; null if there is none.</returns>
-        public unsafe object? Merged(string key, Merge merge)
-        {
-            int length;
-            byte[] bytes = Scratch.Current.Key(key, out length);
-            IntPtr list;
-            fixed (byte* k = bytes)
-            {
-                int status = Native.gossip_merge(handle.Id, k, (UIntPtr)(uint)length, (int)merge,
-                    &list);
-                GC.KeepAlive(this);
-                Errors.CheckArguments(status, ChangeKind.Entries, null, k, length, 0);
-            }
-            List<Entry> entries = Packed.Entries(list, Codecs);
-            return entries.Count == 0 ? null : entries[0].Value;
-        }
+        public object? Merged(string key, Merge merge) =>
+            Calls.gossip_merge(this, key, (int)merge).FirstOrDefault()?.Value;
 
         /// <summary>
         /// Follows the merged value of a key: the present one, then each that differs from the one
@@ -79,40 +67,21 @@ namespace ClusterGossip
             return Subscribe(filter, change =>
             {
                 isListed |= change.Kind == ChangeKind.InitialDone;
-                if (!isListed || !HasCompleteView())
+                List<Entry>? entries = null;
+                int status = !isListed ? (int)GossipStatus.NotReady
+                    : TryCalls.gossip_get(this, null, key, Constants.GetSynced, out entries);
+                if (status == (int)GossipStatus.NotReady || status == (int)GossipStatus.Closed)
                 {
                     return;
                 }
-                IReadOnlyDictionary<string, Entry> entries;
-                try
-                {
-                    entries = Get(key);
-                }
-                catch (ObjectDisposedException)
-                {
-                    return;
-                }
-                // The node may have lost its view while the entries were read.
-                if (!HasCompleteView())
-                {
-                    return;
-                }
-                T result = fold(entries);
+                Errors.Check(status);
+                T result = fold(entries!.ToDictionary(entry => entry.Member));
                 if (!hasResult || !EqualityComparer<T>.Default.Equals(last, result))
                 {
                     hasResult = true;
                     handler(last = result);
                 }
             });
-        }
-
-        // IsSynced is also false for a node that leaves or is banned, whose folds go on.
-        private unsafe bool HasCompleteView()
-        {
-            int isSynced = 0;
-            int status = Native.gossip_is_synced(handle.Id, &isSynced);
-            GC.KeepAlive(this);
-            return status == (int)GossipStatus.Ok && isSynced != 0;
         }
     }
 }

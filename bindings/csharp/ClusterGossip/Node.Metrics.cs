@@ -30,34 +30,23 @@ namespace ClusterGossip
 
         /// <summary>Exports the metrics in the text format of Prometheus.</summary>
         /// <returns>The text.</returns>
-        public unsafe string MetricsText()
-        {
-            IntPtr bytes;
-            Check(Native.gossip_metrics(handle.Id, Constants.FormatPrometheus, &bytes));
-            return Encoding.UTF8.GetString(Packed.Bytes(bytes));
-        }
+        public string MetricsText() =>
+            Encoding.UTF8.GetString(Calls.gossip_metrics(this, Constants.FormatPrometheus));
 
         /// <summary>
         /// Exports the metrics with the names and labels of <see cref="MetricsText()"/>.
         /// </summary>
         /// <returns>All series, read at one time.</returns>
-        public unsafe IReadOnlyList<MetricSample> MetricSamples()
-        {
-            IntPtr table;
-            Check(Native.gossip_metrics_series(handle.Id, &table));
-            return Row.Read(table).ConvertAll(row => new MetricSample(row.Texts));
-        }
+        public IReadOnlyList<MetricSample> MetricSamples() =>
+            Calls.gossip_metrics_series(this).ConvertAll(row => new MetricSample(row.Texts));
 
         /// <summary>
         /// Exports counters and gauges under short names without labels, such as
         /// <c>datagrams_sent</c>. <see cref="MetricSamples"/> has the names of Prometheus.
         /// </summary>
         /// <returns>Numbers by name.</returns>
-        public unsafe IReadOnlyDictionary<string, double> Metrics()
-        {
-            IntPtr table;
-            Check(Native.gossip_metrics_get(handle.Id, &table));
-            return Row.Read(table).ToDictionary(row => row.First, row => (double)row.Number);
-        }
+        public IReadOnlyDictionary<string, double> Metrics() =>
+            Calls.gossip_metrics_get(this)
+                .ToDictionary(row => row.First, row => (double)row.Number);
     }
 }

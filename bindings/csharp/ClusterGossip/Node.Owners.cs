@@ -29,12 +29,11 @@ namespace ClusterGossip
         /// <see cref="GossipStatus.NotReady"/>: not synced, or fewer owners than <c>owners_min</c>.
         /// </exception>
         public IReadOnlyList<GossipMember> Owners(string key, int count = 1, string? tag = null,
-            bool zones = false) =>
-            Packed.Members(Rank(Scratch.Current.Key(key, out int n), n, (count, tag, zones), true));
+            bool zones = false) => Rank(key, (count, tag, zones), true).Owners!;
 
         /// <inheritdoc cref="Owners(string, int, string, bool)"/>
         public IReadOnlyList<GossipMember> Owners(byte[] key, int count = 1, string? tag = null,
-            bool zones = false) => Packed.Members(Rank(key, null, (count, tag, zones), true));
+            bool zones = false) => Rank(key, (count, tag, zones), true).Owners!;
 
         /// <summary>Whether this node is among the owners of a key.</summary>
         /// <inheritdoc cref="Owners(string, int, string, bool)"/>
@@ -48,40 +47,31 @@ namespace ClusterGossip
         /// <summary>This node's place among the owners of a key, from 1; 0 if it is none.</summary>
         /// <inheritdoc cref="Owners(string, int, string, bool)"/>
         public int OwnerPlace(string key, int count = 1, string? tag = null, bool zones = false) =>
-            (int)Rank(Scratch.Current.Key(key, out int n), n, (count, tag, zones), false);
+            Rank(key, (count, tag, zones), false).Place;
 
         /// <inheritdoc cref="OwnerPlace(string, int, string, bool)"/>
         public int OwnerPlace(byte[] key, int count = 1, string? tag = null, bool zones = false) =>
-            (int)Rank(key, null, (count, tag, zones), false);
+            Rank(key, (count, tag, zones), false).Place;
 
-        /// <summary>Returns the native list of the owners, or else this node's place.</summary>
-        private unsafe IntPtr Rank(byte[] key, int? length,
+        /// <summary>Returns the list of the owners, or else this node's place.</summary>
+        private (List<GossipMember>? Owners, int Place) Rank(object key,
             (int Count, string? Tag, bool Zones) choice, bool list, bool isRepeated = false)
         {
-            _ = key ?? throw new ArgumentNullException(nameof(key));
-            UIntPtr size = (UIntPtr)(length ?? key.Length), count = Size(choice.Count, "count");
+            Bytes bytes = key is string text
+                ? Scratch.Current.Text(text, "the key", GossipStatus.InvalidKey)
+                : (byte[])key;
             uint flags = choice.Zones ? Constants.OwnersZones : 0;
-            IntPtr found;
-            fixed (byte* k = key, t = Utf8.Terminated("the tag", choice.Tag))
+            (List<GossipMember>? owners, int place) = (null, 0);
+            int status = list
+                ? TryCalls.gossip_owners(this, bytes, choice.Count, choice.Tag, flags, out owners)
+                : TryCalls.gossip_owns(this, bytes, choice.Count, choice.Tag, flags, out place);
+            if (status == (int)GossipStatus.NotReady && !isRepeated)
             {
-                int status = list
-                    ? Native.gossip_owners(handle.Id, k, size, count, t, flags, &found)
-                    : Native.gossip_owns(handle.Id, k, size, count, t, flags, (UIntPtr*)&found);
-                if (status == (int)GossipStatus.NotReady && !isRepeated)
-                {
-                    // A handler may use the buffer of the thread.
-                    key = (byte[])key.Clone();
-                    OwnersLacking?.Invoke(this, choice.Tag);
-                    return Rank(key, length, choice, list, true);
-                }
-                GC.KeepAlive(this);
-                Errors.CheckOwners(status, handle.Id, count, t);
+                OwnersLacking?.Invoke(this, choice.Tag);
+                return Rank(key, choice, list, true);
             }
-            return found;
+            Errors.Check(status);
+            return (owners, place);
         }
-
-        private static UIntPtr Size(int number, string name) => number >= 0
-            ? (UIntPtr)number
-            : throw new ArgumentOutOfRangeException(name, number, name + " must not be negative");
     }
 }

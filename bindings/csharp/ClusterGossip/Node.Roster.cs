@@ -25,20 +25,10 @@ namespace ClusterGossip
             return ReadRoster();
         }
 
-        private unsafe Roster ReadRoster()
+        private Roster ReadRoster()
         {
-            byte[] error = Scratch.Current.Error;
-            ulong version;
-            IntPtr list;
-            int status;
-            fixed (byte* e = error)
-            {
-                status = Native.gossip_roster(handle.Id, &version, &list, e,
-                    (UIntPtr)(uint)error.Length);
-            }
-            GC.KeepAlive(this);
-            CheckWithWords(status);
-            return new Roster(version, Packed.Entries(list, Codecs));
+            var (version, entries) = Calls.gossip_roster(this);
+            return new Roster(version, entries);
         }
     }
 }

@@ -51,24 +51,14 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default) =>
             WaitAsync(Constants.WaitSaved, 0, timeout, cancellationToken);
 
-        private unsafe ulong WriteShared<T>(string key, T value, TimeSpan? ttl, uint flags)
+        private ulong WriteShared<T>(string key, T value, TimeSpan? ttl, uint flags)
         {
             NotNull(value);
             NewValue made = NewValue.Of(
                 Codecs.IsRegistered(typeof(T)) ? Codecs.ToMessage(value) : (object)value!, Codecs);
-            UIntPtr size = (UIntPtr)made.Content.Length, room = (UIntPtr)Constants.Errbuf;
-            ulong seq;
-            fixed (byte* k = Scratch.Current.Key(key, out int length), v = made.Content,
-                t = Utf8.Terminated("the type URL", made.TypeUrl), e = Scratch.Current.Error)
-            {
-                CheckWithWords(t != null
-                    ? Native.gossip_share(handle.Id, k, (UIntPtr)length, t, v, size, TtlMs(ttl),
-                        flags, &seq, e, room)
-                    : Native.gossip_share_plain(handle.Id, k, (UIntPtr)length, (int)made.Kind, v,
-                        size, TtlMs(ttl), flags, &seq, e, room));
-            }
-            GC.KeepAlive(this);
-            return seq;
+            return made.TypeUrl == null
+                ? Calls.gossip_share_plain(this, key, (int)made.Kind, made.Content, ttl, flags)
+                : Calls.gossip_share(this, key, made.TypeUrl, made.Content, ttl, flags);
         }
 
 #if NET
@@ -84,17 +74,7 @@ namespace ClusterGossip
         /// <summary>Deletes a shared value, whoever has written it.</summary>
         /// <returns>A sequence number for <see cref="WaitHeld"/>.</returns>
         /// <exception cref="GossipNotFoundException">There is no such value.</exception>
-        public unsafe ulong Unshare(string key)
-        {
-            ulong seq;
-            fixed (byte* k = Scratch.Current.Key(key, out int length), e = Scratch.Current.Error)
-            {
-                CheckWithWords(Native.gossip_unshare(handle.Id, k, (UIntPtr)length, &seq, e,
-                    (UIntPtr)Constants.Errbuf));
-            }
-            GC.KeepAlive(this);
-            return seq;
-        }
+        public ulong Unshare(string key) => Calls.gossip_unshare(this, key);
 
         /// <summary>Reads a shared value, or null. The entry's member is its writer.</summary>
         public Entry? GetShared(string key) =>

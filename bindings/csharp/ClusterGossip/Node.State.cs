@@ -27,16 +27,8 @@ namespace ClusterGossip
         /// <exception cref="GossipException">
         /// The node has left, is banned or has failed.
         /// </exception>
-        public unsafe ulong Set(string key, byte[] value, TimeSpan? ttl = null,
-            bool ifChanged = false)
-        {
-            NotNull(value);
-            // For an empty array, fixed gives NULL, which the library accepts as an empty value.
-            fixed (byte* v = value)
-            {
-                return SetPlain(key, ValueKind.Bytes, v, value.Length, ttl, ifChanged);
-            }
-        }
+        public ulong Set(string key, byte[] value, TimeSpan? ttl = null,
+            bool ifChanged = false) => SetPlain(key, ValueKind.Bytes, value, ttl, ifChanged);
 
 #if NET
         /// <inheritdoc cref="Set(string, byte[], TimeSpan?, bool)"/>
@@ -45,7 +37,7 @@ namespace ClusterGossip
         {
             fixed (byte* v = value)
             {
-                return SetPlain(key, ValueKind.Bytes, v, value.Length, ttl, ifChanged);
+                return SetPlain(key, ValueKind.Bytes, new Bytes(v, value.Length), ttl, ifChanged);
             }
         }
 
@@ -70,16 +62,11 @@ namespace ClusterGossip
         /// <exception cref="GossipException">
         /// As for <see cref="Set(string, byte[], TimeSpan?, bool)"/>.
         /// </exception>
-        public unsafe ulong Set(string key, string value, TimeSpan? ttl = null,
-            bool ifChanged = false)
-        {
-            NotNull(value);
-            byte[] text = Scratch.Current.Text(value, out int length);
-            fixed (byte* v = text)
-            {
-                return SetPlain(key, ValueKind.Text, v, length, ttl, ifChanged);
-            }
-        }
+        public ulong Set(string key, string value, TimeSpan? ttl = null,
+            bool ifChanged = false) =>
+            SetPlain(key, ValueKind.Text,
+                Scratch.Current.Text(value, "the text", GossipStatus.InvalidArgument), ttl,
+                ifChanged);
 
         /// <summary>
         /// Sets one of this node's entries to a boolean. Never waits for the network.
@@ -98,11 +85,8 @@ namespace ClusterGossip
         /// As for <see cref="Set(string, byte[], TimeSpan?, bool)"/>.
         /// </exception>
         public unsafe ulong Set(string key, bool value, TimeSpan? ttl = null,
-            bool ifChanged = false)
-        {
-            byte one = value ? (byte)1 : (byte)0;
-            return SetPlain(key, ValueKind.Bool, &one, 1, ttl, ifChanged);
-        }
+            bool ifChanged = false) =>
+            SetPlain(key, ValueKind.Bool, new Bytes(&value, sizeof(bool)), ttl, ifChanged);
 
         /// <summary>
         /// Sets one of this node's entries to an integer. Never waits for the network.
@@ -122,7 +106,7 @@ namespace ClusterGossip
         /// </exception>
         public unsafe ulong Set(string key, long value, TimeSpan? ttl = null,
             bool ifChanged = false) =>
-            SetPlain(key, ValueKind.Int, (byte*)&value, sizeof(long), ttl, ifChanged);
+            SetPlain(key, ValueKind.Int, new Bytes(&value, sizeof(long)), ttl, ifChanged);
 
         /// <summary>
         /// Sets one of this node's entries to an integer. Without this overload, the compiler would
@@ -165,7 +149,7 @@ namespace ClusterGossip
         /// </exception>
         public unsafe ulong Set(string key, double value, TimeSpan? ttl = null,
             bool ifChanged = false) =>
-            SetPlain(key, ValueKind.Double, (byte*)&value, sizeof(double), ttl, ifChanged);
+            SetPlain(key, ValueKind.Double, new Bytes(&value, sizeof(double)), ttl, ifChanged);
 
         /// <summary>
         /// Sets one of this node's entries to a message of any type. Never waits for the network.
@@ -183,26 +167,12 @@ namespace ClusterGossip
         /// <exception cref="GossipException">
         /// As for <see cref="Set(string, byte[], TimeSpan?, bool)"/>.
         /// </exception>
-        public unsafe ulong Set(string key, Message value, TimeSpan? ttl = null,
+        public ulong Set(string key, Message value, TimeSpan? ttl = null,
             bool ifChanged = false)
         {
             NotNull(value);
-            byte[] typeUrl = Utf8.Terminated("the type URL", value.TypeUrl);
-            long ttlMs = TtlMs(ttl);
-            Scratch scratch = Scratch.Current;
-            byte[] keyBytes = scratch.Key(key, out int keyLength);
-            ulong seq;
-            int status;
-            fixed (byte* k = keyBytes, t = typeUrl, v = value.Value, e = scratch.Error)
-            {
-                status = Native.gossip_set_with(handle.Id, k, (UIntPtr)(uint)keyLength, t, v,
-                    (UIntPtr)(uint)value.Value.Length, ttlMs,
-                    ifChanged ? Constants.SetIfChanged : 0, &seq, e,
-                    (UIntPtr)(uint)scratch.Error.Length);
-            }
-            GC.KeepAlive(this);
-            CheckWithWords(status);
-            return seq;
+            return Calls.gossip_set_with(this, key, value.TypeUrl, value.Value, ttl,
+                ifChanged ? Constants.SetIfChanged : 0);
         }
 
         /// <summary>
@@ -225,15 +195,9 @@ namespace ClusterGossip
         /// <exception cref="GossipException">
         /// As for <see cref="Set(string, byte[], TimeSpan?, bool)"/>.
         /// </exception>
-        public unsafe ulong SetJson(string key, object value, TimeSpan? ttl = null,
-            bool ifChanged = false)
-        {
-            byte[] text = NewValue.JsonOf(value, Codecs);
-            fixed (byte* v = text)
-            {
-                return SetPlain(key, ValueKind.Json, v, text.Length, ttl, ifChanged);
-            }
-        }
+        public ulong SetJson(string key, object value, TimeSpan? ttl = null,
+            bool ifChanged = false) =>
+            SetPlain(key, ValueKind.Json, NewValue.JsonOf(value, Codecs), ttl, ifChanged);
 
         /// <summary>
         /// Reads the entries of all present members under a key. Never waits for the network.
@@ -280,19 +244,8 @@ namespace ClusterGossip
         /// <param name="key">The key.</param>
         /// <returns>The entry; null if there is none.</returns>
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
-        public unsafe Entry? GetOwn(string key)
-        {
-            Scratch scratch = Scratch.Current;
-            byte[] bytes = scratch.Key(key, out int length);
-            IntPtr list;
-            fixed (byte* k = bytes)
-            {
-                int status = Native.gossip_get_own(handle.Id, k, (UIntPtr)(uint)length, &list);
-                GC.KeepAlive(this);
-                Errors.CheckArguments(status, ChangeKind.Entries, null, k, length, 0);
-            }
-            return scratch.Reader.Single(list, Id, key, Codecs);
-        }
+        public Entry? GetOwn(string key) =>
+            Scratch.Current.Reader.Single(Calls.gossip_get_own(this, key), Id, key, Codecs);
 
         /// <summary>
         /// Reads all entries whose keys begin with a prefix. Reserved keys, which begin with
@@ -322,110 +275,35 @@ namespace ClusterGossip
         /// <summary>Like <see cref="Delete"/>, with a result.</summary>
         /// <param name="key">The key.</param>
         /// <returns>The sequence number of the deletion, for <see cref="WaitHeld"/>.</returns>
-        public unsafe ulong DeleteSeq(string key)
-        {
-            byte[] bytes = Scratch.Current.Key(key, out int length);
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* k = bytes, e = error)
-            {
-                ulong seq;
-                int status = Native.gossip_delete_seq(handle.Id, k, (UIntPtr)(uint)length, &seq, e,
-                    (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                CheckWithWords(status);
-                return seq;
-            }
-        }
+        public ulong DeleteSeq(string key) => Calls.gossip_delete_seq(this, key);
 
         /// <summary>
         /// Reads the present members (alive or suspect), this node included, ordered by id.
         /// </summary>
         /// <param name="departed">Include dead, departed and banned members.</param>
         /// <returns>The members.</returns>
-        public unsafe IReadOnlyList<GossipMember> Members(bool departed = false)
-        {
-            IntPtr list;
-            Check(
-                Native.gossip_members_get(handle.Id, departed ? Constants.GetDeparted : 0, &list));
-            return Packed.Members(list);
-        }
+        public IReadOnlyList<GossipMember> Members(bool departed = false) =>
+            Calls.gossip_members_get(this, departed ? Constants.GetDeparted : 0);
 
-        private static void NotNull(object? value)
-        {
-            if (value == null)
-            {
-                throw new ArgumentNullException(nameof(value));
-            }
-        }
-
-        /// <summary>
-        /// Converts to whole milliseconds. Rounds up, because 0 would mean no time to live.
-        /// </summary>
-        private static long TtlMs(TimeSpan? ttl)
-        {
-            if (ttl == null)
-            {
-                return 0;
-            }
-            if (ttl.Value <= TimeSpan.Zero)
-            {
-                throw new ArgumentOutOfRangeException(nameof(ttl), ttl,
-                    "a time to live must be positive; pass null for no limit");
-            }
-            return ((ttl.Value.Ticks - 1) / TimeSpan.TicksPerMillisecond) + 1;
-        }
+        private static void NotNull(object? value) =>
+            Arguments.RefuseNull(value == null, nameof(value));
 
         /// <summary>Sets an entry to a value of any type that <see cref="Append"/> takes.</summary>
-        private unsafe ulong SetAny(string key, object value, TimeSpan? ttl = null,
+        private ulong SetAny(string key, object value, TimeSpan? ttl = null,
             bool ifChanged = false)
         {
             NewValue made = NewValue.Of(value, Codecs);
-            if (made.TypeUrl != null)
-            {
-                return Set(key, new Message(made.TypeUrl, made.Content), ttl, ifChanged);
-            }
-            fixed (byte* v = made.Content)
-            {
-                return SetPlain(key, made.Kind, v, made.Content.Length, ttl, ifChanged);
-            }
+            return made.TypeUrl == null
+                ? SetPlain(key, made.Kind, made.Content, ttl, ifChanged)
+                : Set(key, new Message(made.TypeUrl, made.Content), ttl, ifChanged);
         }
 
-        private unsafe ulong SetPlain(string key, ValueKind kind, byte* value, int length,
-            TimeSpan? ttl, bool ifChanged)
-        {
-            long ttlMs = TtlMs(ttl);
-            Scratch scratch = Scratch.Current;
-            byte[] keyBytes = scratch.Key(key, out int keyLength);
-            ulong seq;
-            int status;
-            fixed (byte* k = keyBytes, e = scratch.Error)
-            {
-                status = Native.gossip_set_plain(handle.Id, k, (UIntPtr)(uint)keyLength, (int)kind,
-                    value, (UIntPtr)(uint)length, ttlMs,
-                    ifChanged ? Constants.SetIfChanged : 0, &seq, e,
-                    (UIntPtr)(uint)scratch.Error.Length);
-            }
-            GC.KeepAlive(this);
-            CheckWithWords(status);
-            return seq;
-        }
+        private ulong SetPlain(string key, ValueKind kind, Bytes value, TimeSpan? ttl,
+            bool ifChanged) =>
+            Calls.gossip_set_plain(this, key, (int)kind, value, ttl,
+                ifChanged ? Constants.SetIfChanged : 0);
 
-        private unsafe List<Entry> Read(string? member, string key, uint flags)
-        {
-            Scratch scratch = Scratch.Current;
-            byte[] keyBytes = scratch.Key(key, out int length);
-            byte[]? memberBytes = member == null ? null : scratch.Member(member);
-            IntPtr list;
-            fixed (byte* k = keyBytes, m = memberBytes)
-            {
-                int status =
-                    Native.gossip_get(handle.Id, m, k, (UIntPtr)(uint)length, flags, &list);
-                GC.KeepAlive(this);
-                Errors.CheckArguments(status, ChangeKind.Entries, m, k, length,
-                    ((flags & Constants.GetPrefix) == 0 ? 0 : Constants.SubPrefix)
-                    | ((flags & Constants.GetShared) == 0 ? 0 : Constants.SubShared));
-            }
-            return Packed.Entries(list, Codecs);
-        }
+        private List<Entry> Read(string? member, string key, uint flags) =>
+            Calls.gossip_get(this, member, key, flags);
     }
 }

@@ -103,7 +103,7 @@ namespace ClusterGossip
             Deadline deadline = new Deadline(timeout);
             resigning.Cancel();
             await StopJobsAsync(deadline, cancellationToken).ConfigureAwait(false);
-            Check(Native.gossip_leave_nowait(handle.Id));
+            Calls.gossip_leave_nowait(this);
             try
             {
                 TimeSpan left = TimeSpan.FromMilliseconds(deadline.LeftMs);
@@ -118,16 +118,13 @@ namespace ClusterGossip
             }
         }
 
-        private static ulong MemberCount(int alive) => alive >= 0
-            ? (ulong)alive
-            : throw new ArgumentOutOfRangeException(nameof(alive),
-                "the member count must not be negative");
+        private static ulong MemberCount(int alive) => (ulong)Arguments.Size(alive, nameof(alive));
 
         private void Wait(int wait, ulong number, TimeSpan? timeout,
             CancellationToken cancellationToken)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            using Watch watch = Watch.Goal(this, handle.Id, wait, number);
+            using Watch watch = Watch.Goal(this, wait, number);
             watch.Wait(0, timeout, cancellationToken);
         }
 
@@ -135,7 +132,7 @@ namespace ClusterGossip
             CancellationToken cancellationToken)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            using Watch watch = Watch.Goal(this, handle.Id, wait, number);
+            using Watch watch = Watch.Goal(this, wait, number);
             await watch.WaitAsync(0, timeout, cancellationToken).ConfigureAwait(false);
         }
     }

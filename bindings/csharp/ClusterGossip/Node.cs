@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
@@ -84,7 +83,7 @@ namespace ClusterGossip
 
         private Node(NodeHandle handle)
         {
-            this.handle = handle;
+            this.handle = handle.Opened();
             try
             {
                 Id = Self.Id;
@@ -107,12 +106,8 @@ namespace ClusterGossip
         /// </exception>
         public static Node FromText(string settings)
         {
-            if (settings == null)
-            {
-                throw new ArgumentNullException(nameof(settings));
-            }
             GossipLibrary.Load();
-            return new Node(OpenText(settings));
+            return new Node(Calls.gossip_open_text(settings));
         }
 
         /// <summary>
@@ -158,35 +153,21 @@ namespace ClusterGossip
         public string Address => Self.Address;
 
         /// <summary>The node's own member record: id, name, address, tags.</summary>
-        public unsafe GossipMember Self
-        {
-            get
-            {
-                IntPtr members;
-                Check(Native.gossip_self(handle.Id, &members));
-                return Packed.Members(members)[0];
-            }
-        }
+        public GossipMember Self => Calls.gossip_self(this)[0];
 
         /// <summary>
         /// The node's state in its cluster, for example for a readiness probe. Can still be read
         /// after <see cref="Dispose"/>.
         /// </summary>
-        public unsafe NodeState State
-        {
-            get
-            {
-                int state = (int)NodeState.Closed;
-                Native.gossip_state(handle.Id, &state);
-                GC.KeepAlive(this);
-                return (NodeState)state;
-            }
-        }
+        public NodeState State =>
+            TryCalls.gossip_state(this, out int state) == 0 ? (NodeState)state : NodeState.Closed;
 
         /// <summary>
         /// Whether the node's view is complete, as after <see cref="WaitSynced"/>.
         /// </summary>
         public bool IsSynced => Native.gossip_wait_synced(handle.Id, 0) == (int)GossipStatus.Ok;
+
+        internal ulong NativeId => handle.Id;
 
         /// <summary>Whether the node is closed or closing.</summary>
         public bool IsDisposed => Volatile.Read(ref closing) != 0;
@@ -197,25 +178,8 @@ namespace ClusterGossip
         /// <param name="name">The setting's name.</param>
         /// <returns>The text.</returns>
         /// <exception cref="GossipSettingException">No setting has this name.</exception>
-        public unsafe string Setting(string name)
-        {
-            if (name == null)
-            {
-                throw new ArgumentNullException(nameof(name));
-            }
-            byte[] text = Utf8.Terminated("a setting's name", name);
-            byte[] error = Scratch.Current.Error;
-            IntPtr bytes;
-            fixed (byte* t = text, e = error)
-            {
-                UIntPtr index;
-                // Suggests similar names if there is no such setting.
-                CheckWithWords(
-                    Native.gossip_setting_find(t, &index, e, (UIntPtr)(uint)error.Length));
-                Check(Native.gossip_setting_get(handle.Id, t, &bytes));
-            }
-            return Encoding.UTF8.GetString(Packed.Bytes(bytes));
-        }
+        public string Setting(string name) =>
+            Encoding.UTF8.GetString(Calls.gossip_setting_get(this, name));
 
         /// <summary>Changes a setting of the open node. A failure changes nothing.</summary>
         /// <param name="name">The setting's name.</param>
@@ -224,24 +188,8 @@ namespace ClusterGossip
         /// The setting does not exist or cannot change while the node is open, or the value does
         /// not fit.
         /// </exception>
-        public unsafe void Reconfigure(string name, object value)
-        {
-            if (name == null)
-            {
-                throw new ArgumentNullException(nameof(name));
-            }
-            byte[] nameBytes = Utf8.Terminated("a setting's name", name);
-            byte[] valueBytes =
-                Utf8.Terminated(NodeSettings.Label(name), NodeSettings.ToText(name, value));
-            byte[] error = Scratch.Current.Error;
-            fixed (byte* n = nameBytes, v = valueBytes, e = error)
-            {
-                int status =
-                    Native.gossip_reconfigure(handle.Id, n, v, e, (UIntPtr)(uint)error.Length);
-                GC.KeepAlive(this);
-                CheckWithWords(status);
-            }
-        }
+        public void Reconfigure(string name, object value) =>
+            Calls.gossip_reconfigure(this, name, NodeSettings.NativeText(name, value));
 
         // ---- diagnostics
 
@@ -250,12 +198,7 @@ namespace ClusterGossip
         /// packets by cause.
         /// </summary>
         /// <returns>The text. Its form may change in any version.</returns>
-        public unsafe string Describe()
-        {
-            IntPtr bytes;
-            Check(Native.gossip_describe(handle.Id, &bytes));
-            return Encoding.UTF8.GetString(Packed.Bytes(bytes));
-        }
+        public string Describe() => Encoding.UTF8.GetString(Calls.gossip_describe(this));
 
         /// <summary>
         /// Exports the whole state as the protobuf message <c>cluster.gossip.GossipState</c>, as
@@ -273,15 +216,11 @@ namespace ClusterGossip
         /// which the member is known to hold the owner's entries.
         /// </summary>
         /// <returns>Sequence numbers by member id and then by owner id.</returns>
-        public unsafe IReadOnlyDictionary<string, IReadOnlyDictionary<string, ulong>> Offsets()
-        {
-            IntPtr table;
-            Check(Native.gossip_offsets_get(handle.Id, &table));
-            return Row.Read(table).GroupBy(row => row.First).ToDictionary(
+        public IReadOnlyDictionary<string, IReadOnlyDictionary<string, ulong>> Offsets() =>
+            Calls.gossip_offsets_get(this).GroupBy(row => row.First).ToDictionary(
                 target => target.Key,
                 target => (IReadOnlyDictionary<string, ulong>)target.ToDictionary(row => row.Second,
                     row => (ulong)row.Number));
-        }
 
         // ---- leaving and closing
 
@@ -301,14 +240,9 @@ namespace ClusterGossip
         {
             resigning.Cancel();
             // One call, because nothing cancels it and leave_timeout bounds it.
-            int status = Native.gossip_leave(handle.Id, new Deadline(timeout).LeftMs);
-            GC.KeepAlive(this);
-            if (status == (int)GossipStatus.Timeout)
-            {
-                return false;
-            }
-            Check(status);
-            return true;
+            int status = TryCalls.gossip_leave(this, new Deadline(timeout).LeftMs);
+            Errors.Check(status == (int)GossipStatus.Timeout ? 0 : status);
+            return status == 0;
         }
 
         /// <summary>
@@ -369,79 +303,12 @@ namespace ClusterGossip
                 throw new ArgumentNullException(nameof(settings));
             }
             GossipLibrary.Load();
-            return OpenLoaded(settings);
+            using ConfigHandle config = Calls.gossip_config_new();
+            settings.WriteTo(config.Id);
+            return Calls.gossip_open(config.Id);
         }
 
-        // Separate methods, because Mono resolves native functions early: see GossipLibrary.
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        private static unsafe NodeHandle OpenText(string settings)
-        {
-            byte[] text = Utf8.Terminated("the settings", settings);
-            byte[] error = Scratch.Current.Error;
-            NodeHandle handle = new NodeHandle();
-            ulong node;
-            fixed (byte* t = text, e = error)
-            {
-                CheckWithWords(Native.gossip_open_text(t, &node, e, (UIntPtr)(uint)error.Length));
-            }
-            handle.Own(node);
-            return handle.Opened();
-        }
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        private static unsafe NodeHandle OpenLoaded(NodeSettings settings)
-        {
-            ulong config;
-            Errors.Check(Native.gossip_config_new(&config));
-            try
-            {
-                settings.WriteTo(config);
-                byte[] error = Scratch.Current.Error;
-                NodeHandle handle = new NodeHandle();
-                ulong node;
-                fixed (byte* e = error)
-                {
-                    CheckWithWords(
-                        Native.gossip_open(config, &node, e, (UIntPtr)(uint)error.Length));
-                }
-                handle.Own(node);
-                return handle.Opened();
-            }
-            finally
-            {
-                Native.gossip_config_free(config);
-            }
-        }
-
-        private unsafe byte[] Snapshot(int format)
-        {
-            IntPtr bytes;
-            Check(Native.gossip_snapshot(handle.Id, format, &bytes));
-            return Packed.Bytes(bytes);
-        }
-
-        /// <summary>
-        /// Checks the status of a native call. Keeps the node alive until here, so that it is not
-        /// collected and closed during the call.
-        /// </summary>
-        private void Check(int status)
-        {
-            GC.KeepAlive(this);
-            Errors.Check(status);
-        }
-
-        /// <summary>
-        /// Checks the status of a native call that wrote its message to the thread's error buffer.
-        /// </summary>
-        internal static void CheckWithWords(int status)
-        {
-            if (status != 0)
-            {
-                ProcessEnd.Await(status);
-                throw Errors.Make(status, Scratch.Current.ErrorText());
-            }
-        }
+        private byte[] Snapshot(int format) => Calls.gossip_snapshot(this, format);
 
         /// <summary>
         /// Closes the node, or waits for the caller that closes it. Then waits for the node's

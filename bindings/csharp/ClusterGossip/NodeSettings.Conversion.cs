@@ -3,9 +3,6 @@ using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Linq;
-using System.Runtime.CompilerServices;
-using System.Text;
-using ClusterGossip.Interop;
 
 namespace ClusterGossip
 {
@@ -14,29 +11,6 @@ namespace ClusterGossip
     {
         // What may stand between and around the items of a list.
         private const string AroundKeys = " \t\r\n,;[]{}()\"'\u2018\u2019\u201c\u201d";
-
-        /// <summary>The value as the library shows it: one form for each type.</summary>
-        // Not inlined, so that Mono looks for the functions only after the library is loaded.
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        private static unsafe string Canonical(string name, NodeSettings settings)
-        {
-            ulong config;
-            Errors.Check(Native.gossip_config_new(&config));
-            try
-            {
-                settings.WriteTo(config);
-                IntPtr text;
-                fixed (byte* n = Utf8.Terminated("a setting's name", name))
-                {
-                    Errors.Check(Native.gossip_config_get(config, n, &text));
-                }
-                return Encoding.UTF8.GetString(Packed.Bytes(text));
-            }
-            finally
-            {
-                _ = Native.gossip_config_free(config);
-            }
-        }
 
         private static object FromCanonical(Type type, string text) =>
             type == typeof(int?) ? (int)Amount(text)
@@ -85,8 +59,7 @@ namespace ClusterGossip
             {
                 return (T)value!;
             }
-            GossipLibrary.Load();
-            string text = Canonical(name, new NodeSettings { [name] = value });
+            string text = new NodeSettings { [name] = value }.Resolve(name);
             // The library never shows a secret again.
             value = IsSecret(name)
                 ? Items(ToText(name, value), AroundKeys)

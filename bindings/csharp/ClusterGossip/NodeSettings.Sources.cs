@@ -43,48 +43,40 @@ namespace ClusterGossip
         public string Resolve(string name)
         {
             GossipLibrary.Load();
-            return Canonical(name ?? throw new ArgumentNullException(nameof(name)), this);
+            using ConfigHandle config = Calls.gossip_config_new();
+            WriteTo(config.Id);
+            return Encoding.UTF8.GetString(Calls.gossip_config_get(config.Id, name));
         }
 
         /// <summary>Lays all sources over each other, in a configuration of the library.</summary>
-        internal unsafe void WriteTo(ulong config)
+        internal void WriteTo(ulong config)
         {
             Write(config, defaults);
-            byte[]? path = Utf8.Terminated("the path of the settings", SettingsFile);
-            // .NET changes only its own copy of the environment, which the library cannot see.
-            byte[] variables = !ReadEnvironment ? Array.Empty<byte>() : Encoding.UTF8.GetBytes(
-                string.Concat(Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-                    .Select(variable => variable.Key + "=" + variable.Value + "\0")));
-            byte[] error = Scratch.Current.Error;
-            UIntPtr room = (UIntPtr)(uint)error.Length;
-            fixed (byte* p = path, v = variables, e = error)
+            if (SettingsFile != null)
             {
-                if (p != null)
-                {
-                    Node.CheckWithWords(Native.gossip_config_read_file(config, p, e, room));
-                }
-                if (v != null)
-                {
-                    Node.CheckWithWords(Native.gossip_config_read_env(
-                        config, v, (UIntPtr)(uint)variables.Length, e, room));
-                }
+                Calls.gossip_config_read_file(config, SettingsFile);
+            }
+            if (ReadEnvironment)
+            {
+                // .NET changes only its own copy of the environment, which the library cannot see.
+                // Encoding replaces invalid Unicode, which unrelated variables may contain.
+                byte[] variables = Encoding.UTF8.GetBytes(string.Concat(
+                    Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+                        .Select(variable => variable.Key + "=" + variable.Value + "\0")));
+                Calls.gossip_config_read_env(config, Encoding.UTF8.GetString(variables));
             }
             Write(config, this);
         }
 
-        private static unsafe void Write(
+        internal static string NativeText(string name, object? value) =>
+            Utf8.WithoutNul(Label(name), ToText(name, value));
+
+        private static void Write(
             ulong config, IEnumerable<KeyValuePair<string, object?>> settings)
         {
             foreach (KeyValuePair<string, object?> each in settings.Where(it => it.Value != null))
             {
-                byte[] name = Utf8.Terminated("a setting's name", each.Key);
-                byte[] value = Utf8.Terminated(Label(each.Key), ToText(each.Key, each.Value));
-                byte[] error = Scratch.Current.Error;
-                fixed (byte* n = name, v = value, e = error)
-                {
-                    Node.CheckWithWords(
-                        Native.gossip_config_set(config, n, v, e, (UIntPtr)(uint)error.Length));
-                }
+                Calls.gossip_config_set(config, each.Key, NativeText(each.Key, each.Value));
             }
         }
     }

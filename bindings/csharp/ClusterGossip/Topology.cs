@@ -69,7 +69,7 @@ namespace ClusterGossip
             ulong sum = 0;
             foreach (string id in ids ?? throw new ArgumentNullException(nameof(ids)))
             {
-                fixed (byte* text = Utf8.Terminated("the member's id", id))
+                fixed (byte* text = Scratch.Current.Terminated(0, id, "the member's id"))
                 {
                     sum = unchecked(sum + Native.gossip_topology_id_hash(text));
                 }

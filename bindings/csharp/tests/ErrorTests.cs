@@ -124,7 +124,7 @@ namespace ClusterGossip.Tests
             {
                 Check.Throws<ArgumentNullException>(call);
             }
-            foreach (TimeSpan ttl in new[] { TimeSpan.Zero, TimeSpan.FromTicks(-1) })
+            foreach (TimeSpan ttl in new[] { TimeSpan.MinValue, TimeSpan.FromTicks(-1) })
             {
                 Check.Throws<ArgumentOutOfRangeException>(() => node.Set("k", 1, ttl));
             }

@@ -109,7 +109,7 @@ namespace ClusterGossip.Tests
             string Wrong(Action call) => Check.Throws<ArgumentOutOfRangeException>(call).ParamName;
             string Refusal(Action call) => Check.Throws<GossipException>(call).Message;
             Check.Equal("quorum", Wrong(() => node.Lead("cron", -1)));
-            Check.Equal("lease", Wrong(() => node.Lead("cron", lease: TimeSpan.Zero)));
+            Check.Equal("lease", Wrong(() => node.Lead("cron", lease: -Long)));
             Check.Equal("lease", Wrong(() => node.Lead("cron", lease: TimeSpan.MaxValue)));
             Check.Contains("lease", Refusal(() => node.Lead("cron", lease: Long + Long)));
             Check.Contains("242", Refusal(() => node.Lead("")));

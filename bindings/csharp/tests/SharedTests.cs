@@ -144,7 +144,7 @@ namespace ClusterGossip.Tests
             Check.Throws<ArgumentNullException>(() => node.ViewShared(null));
             Check.Throws<ArgumentNullException>(() => node.Share<string>("key", null));
             Check.Throws<ArgumentException>(() => node.Share("key", 'c'));
-            Check.Throws<ArgumentOutOfRangeException>(() => node.Share("key", 1, TimeSpan.Zero));
+            Check.Throws<ArgumentOutOfRangeException>(() => node.Share("key", 1, -Patience));
             Check.Throws<GossipException>(
                 () => node.Changes(new ChangeFilter { Shared = true, NoSelf = true }));
             Check.Equal(0, node.SharedEntries().Count);

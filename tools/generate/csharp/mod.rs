@@ -1,5 +1,6 @@
 //! The enumerations, constants and P/Invoke declarations of the C# binding.
 
+pub mod calls;
 pub mod packed;
 
 use super::api::{Api, Function, Type};

@@ -6,7 +6,7 @@
 
 use super::{beginning, exported, local};
 use crate::api::{Api, Function};
-use crate::calls::{self, Object, Parameter, Role};
+use crate::calls::{self, Blocking, Object, Parameter, Role};
 use crate::{NOTICE, list, wrap};
 
 /// The Go type of a result. `takeNAME` of `results.go` converts each, and `shim_take` takes events.
@@ -53,6 +53,9 @@ impl Call {
         for parameter @ &Parameter { name, role } in &described.parameters {
             let go = local(name);
             match role {
+                Role::Number(number) if number == "usize" || parameter.is_duration() => {
+                    call.checked_number(parameter, number);
+                }
                 Role::Number(number) => {
                     let (in_go, in_c) = number_types(number);
                     call.input(name, in_go, format!("C.{in_c}({go})"), &format!("{in_c} "));
@@ -72,7 +75,12 @@ impl Call {
                     call.output(name, &format!("{id}ID"), &(go + ".id"), &format!("gossip_{id}"));
                 }
                 Role::Text { .. } | Role::Bytes { .. } => call.text(parameter),
-                Role::ErrorBuffer => call.errbuf(),
+                // A wait explains its timeout only if it gets a buffer, of any size.
+                Role::ErrorBuffer if described.blocking == Blocking::UntilTimeout => {
+                    call.before += "    char errbuf[1];\n";
+                    call.arguments.extend(["errbuf".into(), "sizeof errbuf".into()]);
+                }
+                Role::ErrorBuffer => call.arguments.extend(["NULL".into(), "0".into()]),
                 Role::ObjectOut(object) => {
                     call.object = Some((object, object_type(object)?));
                     call.before += &format!("    gossip_{} *object = NULL;\n", object.name());
@@ -88,6 +96,29 @@ impl Call {
         self.parameters.push(format!("{} {in_go}", local(name)));
         self.passed.push((value, format!("{in_c}{name}")));
         self.arguments.push(name.into());
+    }
+
+    /// A count or duration. The shim takes 64 bits, and refuses what its C type cannot hold.
+    fn checked_number(&mut self, parameter: &Parameter, number: &str) {
+        let (name, go, label) = (parameter.name, local(parameter.name), parameter.label());
+        if parameter.is_duration() {
+            let go = local(name.trim_end_matches("_ms"));
+            self.parameters.push(format!("{go} time.Duration"));
+            self.passed.push((format!("wholeMilliseconds({go})"), format!("int64_t {name}")));
+        } else {
+            self.parameters.push(format!("{go} int"));
+            self.passed.push((format!("C.int64_t({go})"), format!("int64_t {name}")));
+        }
+        let cast = format!("({}){name}", number_types(number).1);
+        let fits = if number == "usize" { ">= 0".into() } else { format!("== {cast}") };
+        if number != "i64" {
+            self.before += &format!("    shim_check({name}, {name} {fits}, {label:?}, &result);\n");
+        }
+        self.arguments.push(match name {
+            // QuorumAuto is math.MaxInt.
+            "quorum" => format!("quorum == INTPTR_MAX ? GOSSIP_QUORUM_AUTO : {cast}"),
+            _ => cast,
+        });
     }
 
     fn output(&mut self, name: &str, in_go: &str, value: &str, in_c: &str) {
@@ -118,12 +149,6 @@ impl Call {
         );
         self.arguments.push(format!("{name}_copy.text"));
         self.after += &format!("    shim_text_free(&{name}_copy);\n");
-    }
-
-    fn errbuf(&mut self) {
-        self.before += "    char errbuf[GOSSIP_ERRBUF];\n    errbuf[0] = 0;\n";
-        self.arguments.extend(["errbuf".into(), "sizeof errbuf".into()]);
-        self.after += "    shim_keep_message(&result, errbuf);\n";
     }
 }
 
@@ -166,7 +191,9 @@ fn shim(function: &Function, mut call: Call) -> String {
     let head = format!("static inline shim_result {}(", shim_name(function));
     let library = format!("        result.status = {}(", function.name);
     format!(
-        "\n{}{{\n    shim_result result = {{0}};\n{}    if (result.status == GOSSIP_OK)\n{}{}    \
+        "\n{}{{\n    shim_result result = {{0}};\n{}    if (result.status == GOSSIP_OK) {{\n{}        \
+         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));\n    \
+         }}\n{}    \
          return result;\n}}\n",
         list(&head, &declared, ")", "    "),
         call.before,
@@ -183,7 +210,7 @@ pub fn functions(api: &Api) -> String {
     for name in calls(api).map(|(function, _)| shim_name(function)) {
         out += &format!("// #cgo noescape {name}\n// #cgo nocallback {name}\n");
     }
-    out += "// #include \"shim.h\"\nimport \"C\"\n";
+    out += "// #include \"shim.h\"\nimport \"C\"\n\nimport \"time\"\n";
     for id in &api.ids {
         out += &format!(
             "\n// {id}ID is an id of the library. None is reused, so a stale one causes an error.\n\

@@ -33,26 +33,21 @@ namespace ClusterGossip.Compat
         /// <param name="bytes">The message in protobuf encoding.</param>
         /// <returns>The heartbeat.</returns>
         /// <exception cref="FormatException">The bytes are not such a message.</exception>
-        public static unsafe MemberHeartbeat Parse(byte[] bytes)
+        public static MemberHeartbeat Parse(byte[] bytes)
         {
             if (bytes == null)
             {
                 throw new ArgumentNullException(nameof(bytes));
             }
             GossipLibrary.Load();
-            IntPtr table;
-            int status;
-            fixed (byte* data = bytes)
-            {
-                status = Native.gossip_statistics_read(data, (UIntPtr)(uint)bytes.Length, &table);
-            }
+            int status = TryCalls.gossip_statistics_read(bytes, out List<Row> rows);
             if (status == (int)GossipStatus.WrongType)
             {
                 throw new FormatException("the data is not a cluster.MemberHeartbeat message");
             }
             Errors.Check(status);
             MemberHeartbeat heartbeat = new MemberHeartbeat();
-            foreach (Row row in Row.Read(table))
+            foreach (Row row in rows)
             {
                 heartbeat.ActorStatistics.ActorCount[row.First] = row.Number;
             }

@@ -46,50 +46,20 @@ namespace ClusterGossip.Interop
             return rows.AsReadOnly();
         }
 
+        /// <summary>Throws if the call that this thread has just made has failed.</summary>
         internal static void Check(int status)
         {
             if (status != 0)
             {
-                ProcessEnd.Await(status);
-                throw Make(status, null);
+                throw LastError(status);
             }
         }
 
-        /// <summary>
-        /// Checks the status of a call without an error buffer. The exception names the wrong
-        /// argument.
-        /// </summary>
-        internal static void CheckArguments(int status, ChangeKind kinds, byte* member, byte* key,
-            int length, uint flags)
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        private static Exception LastError(int status)
         {
-            if (status == 0)
-            {
-                return;
-            }
             ProcessEnd.Await(status);
-            Scratch scratch = Scratch.Current;
-            fixed (byte* e = scratch.Error)
-            {
-                int found = Native.gossip_filter_check(
-                    (uint)kinds, member, key, (UIntPtr)(uint)length, flags, e,
-                    (UIntPtr)(uint)scratch.Error.Length);
-                throw Make(status, found == status ? scratch.ErrorText() : null);
-            }
-        }
-
-        /// <summary>Like <see cref="CheckArguments"/>, for a question for owners.</summary>
-        internal static void CheckOwners(int status, ulong node, UIntPtr count, byte* tag)
-        {
-            if (status != 0)
-            {
-                ProcessEnd.Await(status);
-                fixed (byte* e = Scratch.Current.Error)
-                {
-                    int found = Native.gossip_owners_check(node, count, tag, 0, e,
-                        (UIntPtr)Constants.Errbuf);
-                    throw Make(status, found == status ? Scratch.Current.ErrorText() : null);
-                }
-            }
+            return Make(status, Utf8.FromC(Native.gossip_last_error(status)));
         }
 
         internal static Exception WrongType(string message, Exception? inner) =>

@@ -29,7 +29,7 @@ namespace ClusterGossip.Interop
         {
             Id = id;
             // SafeHandle needs a pointer that is not 0 while it is open. The id has its own field.
-            SetHandle((IntPtr)1);
+            SetHandle((IntPtr)(id == 0 ? 0 : 1));
         }
     }
 
@@ -82,37 +82,6 @@ namespace ClusterGossip.Interop
         {
             Native.gossip_leave_nowait(id);
             Native.gossip_close_nowait(id);
-        }
-    }
-
-    /// <summary>Owns a watch. Freeing it ends the waits for it.</summary>
-    internal sealed class WatchHandle : IdHandle
-    {
-        protected override bool ReleaseHandle()
-        {
-            Native.gossip_watch_free(Id);
-            return true;
-        }
-    }
-
-    /// <summary>
-    /// Owns a queue of events. Freeing it ends its subscriptions, and a take in another thread.
-    /// </summary>
-    internal sealed unsafe class QueueHandle : IdHandle
-    {
-        internal static QueueHandle New()
-        {
-            QueueHandle queue = new QueueHandle();
-            ulong id;
-            Errors.Check(Native.gossip_queue_new(UIntPtr.Zero, &id));
-            queue.Own(id);
-            return queue;
-        }
-
-        protected override bool ReleaseHandle()
-        {
-            Native.gossip_queue_free(Id);
-            return true;
         }
     }
 }

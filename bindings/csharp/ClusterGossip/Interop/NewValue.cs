@@ -141,13 +141,6 @@ namespace ClusterGossip.Interop
         private static byte[] PlainJson(object? value, MessageCodecs codecs) => Encoded(Json.Write(
             value, value != null && codecs.IsRegistered(value.GetType()) ? null : codecs));
 
-        private static byte[] Encoded(string text)
-        {
-            byte[] buffer = Scratch.Current.Text(text, out int length);
-            // A copy, because the thread uses the buffer again.
-            byte[] encoded = new byte[length];
-            Array.Copy(buffer, encoded, length);
-            return encoded;
-        }
+        private static byte[] Encoded(string text) => Utf8.Encode(text, "the text");
     }
 }

@@ -19,25 +19,16 @@ namespace ClusterGossip.Interop
 
         private static Packed Current => Scratch.Current.Reader;
 
-        /// <summary>Reads a list of entries and frees it.</summary>
-        internal static List<Entry> Entries(IntPtr list, MessageCodecs codecs)
-        {
-            try
-            {
-                return Read(list, codecs);
-            }
-            finally
-            {
-                Native.gossip_entries_free(list);
-            }
-        }
-
         /// <summary>Reads a list of entries, which stays.</summary>
         internal static List<Entry> Read(IntPtr list, MessageCodecs codecs)
         {
             UIntPtr length;
             byte* at = Found(Native.gossip_entries_packed(list, &length));
-            byte* end = at + (ulong)length;
+            return Entries(at, at + (ulong)length, codecs);
+        }
+
+        internal static List<Entry> Entries(byte* at, byte* end, MessageCodecs codecs)
+        {
             Packed reader = Current;
             List<Entry> found = new List<Entry>(1);
             for (; at < end; at += Size(at, end))
@@ -76,43 +67,22 @@ namespace ClusterGossip.Interop
             return entry;
         }
 
-        /// <summary>Reads a list of members and frees it.</summary>
-        internal static List<GossipMember> Members(IntPtr list)
+        /// <summary>Reads a list of members.</summary>
+        internal static List<GossipMember> Members(byte* at, byte* end)
         {
-            try
+            Packed reader = Current;
+            List<GossipMember> found = new List<GossipMember>();
+            for (; at < end; at += Size(at, end))
             {
-                UIntPtr length;
-                byte* at = Found(Native.gossip_members_packed(list, &length));
-                byte* end = at + (ulong)length;
-                Packed reader = Current;
-                List<GossipMember> found = new List<GossipMember>();
-                for (; at < end; at += Size(at, end))
-                {
-                    reader.Locate(at, end);
-                    found.Add(new GossipMember(at, reader, reader.MemberId()));
-                }
-                return found;
+                reader.Locate(at, end);
+                found.Add(new GossipMember(at, reader, reader.MemberId()));
             }
-            finally
-            {
-                Native.gossip_members_free(list);
-            }
+            return found;
         }
 
-        /// <summary>Reads the topology of a node and frees it.</summary>
-        internal static Topology Topology(IntPtr topology)
-        {
-            try
-            {
-                UIntPtr length;
-                byte* at = Found(Native.gossip_topology_packed(topology, &length));
-                return Current.Change(at, at + (ulong)length, MessageTypes.Shared, true).Topology!;
-            }
-            finally
-            {
-                Native.gossip_topology_free(topology);
-            }
-        }
+        /// <summary>Reads the topology of a node.</summary>
+        internal static Topology Topology(byte* at, byte* end) =>
+            Current.Change(at, end, MessageTypes.Shared, true).Topology!;
 
         /// <summary>
         /// Reads the members of a topology from the value of its record. The kind of each says what
@@ -149,20 +119,8 @@ namespace ClusterGossip.Interop
             return size < HeadLength || size > room ? throw Malformed() : size;
         }
 
-        /// <summary>Copies the bytes that a call has returned, and frees them.</summary>
-        internal static byte[] Bytes(IntPtr bytes)
-        {
-            try
-            {
-                UIntPtr length;
-                byte* data = Native.gossip_bytes_data(bytes, &length);
-                return Copy(data, checked((int)(ulong)length));
-            }
-            finally
-            {
-                Native.gossip_bytes_free(bytes);
-            }
-        }
+        /// <summary>Copies the bytes that a call has returned.</summary>
+        internal static byte[] Bytes(byte* at, byte* end) => Copy(at, checked((int)(end - at)));
 
         /// <summary>Reads the event in a record, if wanted without its value.</summary>
         internal Change Change(byte* record, byte* end, MessageCodecs codecs, bool withValue)

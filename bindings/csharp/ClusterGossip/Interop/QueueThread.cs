@@ -30,7 +30,7 @@ namespace ClusterGossip.Interop
         /// <summary>Whether the exit hook has ended the threads.</summary>
         protected static bool Ended => ended;
 
-        protected QueueHandle Queue { get; } = QueueHandle.New();
+        protected QueueHandle Queue { get; } = Calls.gossip_queue_new(0);
 
         /// <summary>Whether the exit waits a moment for the thread to end.</summary>
         protected virtual bool DelaysExit => true;

@@ -57,7 +57,7 @@ namespace ClusterGossip.Interop
             {
                 if (shared == null)
                 {
-                    QueueHandle queue = QueueHandle.New();
+                    QueueHandle queue = Calls.gossip_queue_new(0);
                     new QueueWaiter().TakeTurn(queue);
                     shared = queue;
                 }
@@ -158,7 +158,7 @@ namespace ClusterGossip.Interop
         }
 
         private void TakeTurn(QueueHandle queue) =>
-            Errors.Check(Native.gossip_queue_notify(queue.Id, Queue.Id, 0));
+            Calls.gossip_queue_notify(queue.Id, Queue.Id, 0);
 
         private void Continue(Waiting waiting)
         {

@@ -1,5 +1,4 @@
 using System;
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
 namespace ClusterGossip.Interop
@@ -14,27 +13,33 @@ namespace ClusterGossip.Interop
 
         private const int ShortText = 64;
 
-        /// <summary>Encodes a text with a NUL at its end. Null stays null.</summary>
-        [return: NotNullIfNotNull("text")]
-        internal static byte[]? Terminated(string what, string? text)
+        /// <summary>Encodes a text with a NUL at its end.</summary>
+        internal static byte[] Terminated(string what, string text) =>
+            Encode(WithoutNul(what, text) + "\0", what);
+
+        /// <summary>Refuses a text with a NUL, at which C would cut it.</summary>
+        internal static string WithoutNul(string what, string text) => text.IndexOf('\0') < 0
+            ? text
+            : throw Errors.Make(GossipStatus.InvalidArgument, what + " contains a zero byte");
+
+        /// <summary>Encodes a text in a new array.</summary>
+        internal static byte[] Encode(string text, string what)
         {
-            if (text == null)
-            {
-                return null;
-            }
-            if (text.IndexOf('\0') >= 0)
-            {
-                throw Errors.Make(GossipStatus.InvalidArgument, what + " contains a zero byte");
-            }
+            byte[] bytes = new byte[Encoding.UTF8.GetByteCount(text)];
+            Encode(text, bytes, what, GossipStatus.InvalidArgument);
+            return bytes;
+        }
+
+        /// <summary>Encodes a text at the start of a buffer, and returns its length.</summary>
+        internal static int Encode(string text, byte[] buffer, string what, GossipStatus status)
+        {
             try
             {
-                byte[] bytes = new byte[Strict.GetByteCount(text) + 1];
-                Strict.GetBytes(text, 0, text.Length, bytes, 0);
-                return bytes;
+                return Strict.GetBytes(text, 0, text.Length, buffer, 0);
             }
             catch (EncoderFallbackException)
             {
-                throw Errors.Make(GossipStatus.InvalidArgument, what + " is not valid Unicode");
+                throw Errors.Make(status, what + " is not valid Unicode");
             }
         }
 
@@ -88,76 +93,37 @@ namespace ClusterGossip.Interop
         [ThreadStatic]
         private static Scratch? current;
 
-        /// <summary>The errbuf of native calls.</summary>
-        internal readonly byte[] Error = new byte[Constants.Errbuf];
-
         /// <summary>Reads the results of native calls.</summary>
         internal readonly Packed Reader = new Packed();
 
-        // Keys and ids have at most 255 bytes. Longer ones get their own array, and the library
-        // refuses them.
-        private readonly byte[] key = new byte[1024];
-        private readonly byte[] text = new byte[4096];
+        // One for each string parameter of a call. The last is for a string that the caller passes
+        // as bytes. Longer strings get their own array.
+        private readonly byte[][] buffers =
+            { new byte[1024], new byte[1024], new byte[1024], new byte[4096] };
 
         internal static Scratch Current => current ??= new Scratch();
 
-        /// <summary>Encodes a key at the beginning of the returned array.</summary>
-        internal byte[] Key(string key, out int length)
-        {
-            if (key == null)
-            {
-                throw new ArgumentNullException(nameof(key));
-            }
-            return Encode(key, this.key, GossipStatus.InvalidKey, "the key", out length);
-        }
+        /// <summary>Encodes a string for a parameter that takes bytes.</summary>
+        internal Bytes Text(string text, string what, GossipStatus status) =>
+            Encode(buffers.Length - 1, text, what, status);
 
-        /// <summary>Encodes a text value at the beginning of the returned array.</summary>
-        internal byte[] Text(string value, out int length) =>
-            Encode(value, text, GossipStatus.InvalidArgument, "the text", out length);
+        internal Bytes Terminated(int slot, string? text, string what) =>
+            text == null ? default : Encode(slot, Utf8.WithoutNul(what, text), what);
 
-        /// <summary>Encodes a member id with its NUL in the buffer for texts.</summary>
-        internal byte[] Member(string member)
+        /// <summary>Encodes a string, followed by a NUL that its length does not count.</summary>
+        internal Bytes Encode(int slot, string? text, string what,
+            GossipStatus status = GossipStatus.InvalidArgument)
         {
-            if (member.IndexOf('\0') >= 0)
+            if (text == null)
             {
-                throw Errors.Make(GossipStatus.InvalidArgument,
-                    "the member's id contains a zero byte");
+                return default;
             }
-            byte[] bytes =
-                Encode(member, text, GossipStatus.InvalidArgument, "the member's id",
-                    out int length);
-            if (length < bytes.Length)
-            {
-                bytes[length] = 0;
-                return bytes;
-            }
-            byte[] longer = new byte[length + 1];
-            Buffer.BlockCopy(bytes, 0, longer, 0, length);
-            return longer;
-        }
-
-        /// <summary>The error message of the last failed call.</summary>
-        internal string ErrorText()
-        {
-            int end = Array.IndexOf(Error, (byte)0);
-            return Encoding.UTF8.GetString(Error, 0, end < 0 ? Error.Length : end);
-        }
-
-        private static byte[] Encode(string text, byte[] buffer, GossipStatus status, string what,
-            out int length)
-        {
-            try
-            {
-                byte[] bytes = text.Length * 3 <= buffer.Length
-                    ? buffer
-                    : new byte[Math.Max(1, Utf8.Strict.GetByteCount(text))];
-                length = Utf8.Strict.GetBytes(text, 0, text.Length, bytes, 0);
-                return bytes;
-            }
-            catch (EncoderFallbackException)
-            {
-                throw Errors.Make(status, what + " is not valid Unicode");
-            }
+            byte[] bytes = text.Length * 3L < buffers[slot].Length
+                ? buffers[slot]
+                : new byte[Encoding.UTF8.GetByteCount(text) + 1];
+            int length = Utf8.Encode(text, bytes, what, status);
+            bytes[length] = 0;
+            return new Bytes(bytes, length);
         }
     }
 }

@@ -7,9 +7,9 @@ using System.Threading;
 namespace ClusterGossip.Interop
 {
     /// <summary>A condition that the library watches for a node: the base of all waits.</summary>
-    internal sealed unsafe partial class Watch : IDisposable
+    internal sealed partial class Watch : IDisposable
     {
-        private readonly WatchHandle handle = new WatchHandle();
+        private readonly WatchHandle handle;
 
         // Keeps the node from being collected, and so closed.
         private readonly Node node;
@@ -17,28 +17,18 @@ namespace ClusterGossip.Interop
         // Whether a node that leaves because it is disposed of fails the wait as a closed one.
         private bool hidesLeaving;
 
-        private Watch(Node node)
-        {
-            this.node = node;
-        }
+        private Watch(Node node, WatchHandle handle) => (this.node, this.handle) = (node, handle);
 
         /// <summary>The dispatcher that computes parts of the values, if there is one.</summary>
         internal Dispatcher? Computer { get; set; }
 
         /// <summary>Watches the node itself. wait is one of <c>Constants.Wait...</c>.</summary>
-        internal static Watch Goal(Node node, ulong nodeId, int wait, ulong number)
-        {
-            Watch watch = new Watch(node) { hidesLeaving = wait != Constants.WaitLeft };
-            ulong id;
-            Errors.Check(
-                Native.gossip_watch_node(nodeId, wait, number, null, &id, null, UIntPtr.Zero));
-            watch.handle.Own(id);
-            return watch;
-        }
+        internal static Watch Goal(Node node, int wait, ulong number) =>
+            new Watch(node, Calls.gossip_watch_node(node, wait, number, null))
+            { hidesLeaving = wait != Constants.WaitLeft };
 
-        internal static Watch Consensus(Node node, ulong nodeId, Agreement on)
+        internal static Watch Consensus(Node node, Agreement on)
         {
-            Watch watch = new Watch(node);
             bool isTopology = on.Keys.Count == 0;
             string? path = isTopology ? null : on.Keys[0].Value;
             if (on.Part != null)
@@ -51,57 +41,17 @@ namespace ClusterGossip.Interop
                 }
                 path = "?";
             }
-            Scratch scratch = Scratch.Current;
-            int length = 0;
-            byte[]? key = isTopology ? null : scratch.Key(on.Keys[0].Key, out length);
-            byte[]? field = Utf8.Terminated("the field", path);
-            byte[]? tag = Utf8.Terminated("the tag", on.Tag);
-            ulong id;
-            fixed (byte* k = key, f = field, t = tag, e = scratch.Error)
+            Watch watch = new Watch(node, Calls.gossip_watch_consensus(node,
+                isTopology ? null : on.Keys[0].Key, path, Math.Max(0, on.MinMembers), on.Tag));
+            foreach (KeyValuePair<string, string?> part in on.Keys.Skip(1))
             {
-                int status = Native.gossip_watch_consensus(nodeId, k, (UIntPtr)(uint)length, f,
-                    (UIntPtr)(uint)Math.Max(0, on.MinMembers), t, &id, e,
-                    (UIntPtr)(uint)scratch.Error.Length);
-                Node.CheckWithWords(status);
-            }
-            watch.handle.Own(id);
-            for (int index = 1; index < on.Keys.Count; index++)
-            {
-                watch.Add(on.Keys[index]);
+                Calls.gossip_watch_key(watch.handle.Id, part.Key, part.Value);
             }
             return watch;
         }
 
-        internal static Watch Held(Node node, ulong nodeId, ulong seq, Holders holders)
-        {
-            Watch watch = new Watch(node);
-            Scratch scratch = Scratch.Current;
-            byte[]? ids = holders.Ids;
-            ulong id;
-            fixed (byte* i = ids, e = scratch.Error)
-            {
-                int status = Native.gossip_watch_held(nodeId, seq, holders.Number, i,
-                    (UIntPtr)(uint)(ids == null ? 0 : ids.Length), &id, e,
-                    (UIntPtr)(uint)scratch.Error.Length);
-                Node.CheckWithWords(status);
-            }
-            watch.handle.Own(id);
-            return watch;
-        }
-
-        private void Add(KeyValuePair<string, string?> part)
-        {
-            Scratch scratch = Scratch.Current;
-            int length;
-            byte[] key = scratch.Key(part.Key, out length);
-            byte[]? field = Utf8.Terminated("the field", part.Value);
-            fixed (byte* k = key, f = field, e = scratch.Error)
-            {
-                int status = Native.gossip_watch_key(handle.Id, k, (UIntPtr)(uint)length, f, e,
-                    (UIntPtr)(uint)scratch.Error.Length);
-                Node.CheckWithWords(status);
-            }
-        }
+        internal static Watch Held(Node node, ulong seq, Holders holders) =>
+            new Watch(node, Calls.gossip_watch_held(node, seq, holders.Number, holders.Ids));
 
         /// <summary>Filter for changes of this watch.</summary>
         internal ChangeFilter Filter(ChangeKind kinds)
@@ -116,21 +66,15 @@ namespace ClusterGossip.Interop
         /// </summary>
         internal bool Look(uint flags, int timeoutMs, bool isLast, out Entry? entry)
         {
-            byte[] error = Scratch.Current.Error;
-            IntPtr entries = IntPtr.Zero;
+            List<Entry>? entries = null;
             ulong term = 0;
-            int status;
             flags |= isLast ? 0u : Constants.WatchBrief;
-            fixed (byte* e = error)
-            {
-                UIntPtr room = (UIntPtr)(uint)error.Length;
-                status = takesTerms
-                    ? Native.gossip_term_wait(handle.Id, flags, timeoutMs, &term, e, room)
-                    : Native.gossip_watch_wait(handle.Id, flags, timeoutMs, &entries, e, room);
-            }
+            int status = takesTerms
+                ? TryCalls.gossip_term_wait(handle.Id, flags, timeoutMs, out term)
+                : TryCalls.gossip_watch_wait(handle.Id, flags, timeoutMs, node, out entries);
             // Until here, no finalizer may free the watch.
             GC.KeepAlive(this);
-            entry = null;
+            entry = entries?.FirstOrDefault();
             if (status == (int)GossipStatus.Timeout && !isLast)
             {
                 return false;
@@ -139,9 +83,8 @@ namespace ClusterGossip.Interop
             {
                 Errors.Check((int)GossipStatus.Closed);
             }
-            Node.CheckWithWords(status);
+            Errors.Check(status);
             Term = term;
-            entry = takesTerms ? null : Packed.Entries(entries, node.Codecs).FirstOrDefault();
             return true;
         }
 
@@ -178,8 +121,7 @@ namespace ClusterGossip.Interop
 
         private static void Answer(ulong id, MessageCodecs codecs, Func<Entry, byte[]?> part)
         {
-            IntPtr entries;
-            if (Native.gossip_watch_asked(id, &entries) != 0)
+            if (TryCalls.gossip_watch_asked(id, out IntPtr entries) != 0)
             {
                 // Closed meanwhile.
                 return;
@@ -200,13 +142,7 @@ namespace ClusterGossip.Interop
                         // One entry must not keep the others from being computed.
                         failure = ExceptionDispatchInfo.Capture(exception);
                     }
-                    // A pointer to an empty array would be NULL, which stands for no part.
-                    byte[]? bytes = answer == null || answer.Length != 0 ? answer : new byte[1];
-                    fixed (byte* b = bytes)
-                    {
-                        Native.gossip_watch_answer(id, entries, (UIntPtr)(uint)index, b,
-                            (UIntPtr)(uint)(answer == null ? 0 : answer.Length));
-                    }
+                    TryCalls.gossip_watch_answer(id, entries, index, answer);
                 }
                 failure?.Throw();
             }

@@ -1,6 +1,9 @@
 //! The list of functions for C and C++ programs that look them up with `dlsym`, and the
 //! enumerations of the C++ binding.
 
+pub mod calls;
+pub mod throwing;
+
 use super::api::Api;
 use super::enums::{self, Enum};
 use super::{NOTICE, wrap};
@@ -34,15 +37,21 @@ pub fn functions(api: &Api) -> String {
 /// `enums.hpp`.
 pub fn enums(api: &Api) -> String {
     let all = ENUMS.map(|(name, each)| enumeration(api, name, each));
+    let includes = "#include <cstdint>\n\n#include \"cluster_gossip/error.hpp\"";
+    header("enums", "enumerations", includes, &all.join("\n"))
+}
+
+/// The header `NAME.hpp`, with `body` in the binding's namespace.
+fn header(name: &str, subject: &str, includes: &str, body: &str) -> String {
+    let guard = format!("CLUSTER_GOSSIP_{}_HPP", name.to_uppercase());
+    let title = format!(
+        "Cluster Gossip for C++17: {subject}. Programs include cluster_gossip.hpp, not this file."
+    );
     format!(
-        "// Cluster Gossip for C++17: enumerations. Programs include cluster_gossip.hpp, \
-         not this file.\n\
-         // {NOTICE}\n#ifndef CLUSTER_GOSSIP_ENUMS_HPP\n#define CLUSTER_GOSSIP_ENUMS_HPP\n\n\
-         #include <cstdint>\n\n\
-         #include \"cluster_gossip/error.hpp\"\n\nnamespace cluster_gossip {{\n\
-         inline namespace CLUSTER_GOSSIP_FORM {{\n\n{}\n\
+        "{}// {NOTICE}\n#ifndef {guard}\n#define {guard}\n\n{includes}\n\n\
+         namespace cluster_gossip {{\ninline namespace CLUSTER_GOSSIP_FORM {{\n\n{body}\n\
          }}  // namespace CLUSTER_GOSSIP_FORM\n}}  // namespace cluster_gossip\n\n#endif\n",
-        all.join("\n")
+        wrap(&title, "// ")
     )
 }
 
