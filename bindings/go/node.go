@@ -78,8 +78,8 @@ func (n *Node) Setting(name string) (string, error) {
 // The error is that of the first setting, by name, that is refused; the others have changed. It is
 // ErrNotLive if a setting can only be set before Open.
 //
-// A field of [Options] with its zero value leaves the setting as it is. Use a [Config] to set such
-// a setting back to zero, as in Config{"heartbeat_expiration": "0ms"}.
+// A nil in a [Config], or a field of [Options] with its zero value, leaves the setting unchanged.
+// [Node.ResetSetting] restores the default, and Config{"heartbeat_expiration": "0ms"} sets a zero.
 func (n *Node) Reconfigure(config Configuration) error {
 	defer runtime.KeepAlive(n)
 	if config == nil {
@@ -94,6 +94,12 @@ func (n *Node) Reconfigure(config Configuration) error {
 		pairs += each.name + "\x00" + each.value + "\x00"
 	}
 	return gossip_reconfigure_many(n.id, pairs)
+}
+
+// ResetSetting resets a setting of the open node to its default. It fails like [Node.Reconfigure].
+func (n *Node) ResetSetting(name string) error {
+	defer runtime.KeepAlive(n)
+	return gossip_setting_reset(n.id, name)
 }
 
 // Describe returns a page of text for people: id, addresses, seeds, members, dropped packets by

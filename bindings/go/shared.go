@@ -4,6 +4,7 @@ package clustergossip
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"strings"
 )
@@ -56,6 +57,25 @@ func (n *Node) GetShared(key string) (Entry, bool, error) {
 		return Entry{}, false, err
 	}
 	return list.first(texts{key: key})
+}
+
+// SharedValue reads a shared value as the type of fallback, like [As]:
+//
+//	enabled, err := clustergossip.SharedValue(node, "flags/checkout", false)
+//
+// It returns the fallback if there is no value, if the value does not fit the type, or if the node
+// is not synced yet. For an invalid key or a closed node, it returns the fallback and an error.
+func SharedValue[T Plain](n *Node, key string, fallback T) (T, error) {
+	entry, found, err := n.GetShared(key)
+	if found {
+		if value, err := As[T](entry.Value); err == nil {
+			return value, nil
+		}
+	}
+	if errors.Is(err, ErrNotReady) {
+		err = nil
+	}
+	return fallback, err
 }
 
 // SharedEntries returns the shared values whose key begins with prefix, ordered by key. It fails

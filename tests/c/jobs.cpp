@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "edge_cases.hpp"
 #include "jobs.h"
 
 namespace cg = cluster_gossip;
@@ -268,6 +269,63 @@ TEST(saved_value_survives_a_restart_and_beats_a_default) {
     CHECK(fails(open("a").try_wait_saved(patience), GOSSIP_ERR_BAD_SETTING, "shared_file"));
 }
 
+TEST(common_edge_cases) {
+    auto node = open("a");
+    std::ifstream table(std::filesystem::path(__FILE__).parent_path() / "../edge-cases.txt");
+    CHECK(table && *node.try_wait_synced(patience));
+    const auto wrong = edge_cases::mismatches(node, table, patience);
+    CHECK_TEXT(wrong.c_str(), "");
+}
+
+TEST(items_of_temporary_results_stay_valid) {
+    auto node = open("a"), other = open("b");
+    auto queue = *cg::queue::try_create();
+    const auto changes = node.try_subscribe(cg::filter().key("k"), queue);
+    const auto lead = node.try_leading("cron", lasting, patience);
+    CHECK(node.try_share("flag", 1e19) && node.try_set("k", 1) && other.try_set("x", 2));
+    CHECK_SOON(leader_at(node) == "a");
+    const auto owner = (*node.try_owners("k"))[0];
+    const auto first = *(*node.try_get("k")).begin();
+    const auto &leader = **node.try_leader("cron");
+    const auto flag = **node.try_get_shared("flag");
+    const auto changed = (*queue.try_take(1, patience))[0].entry();
+    // These would reuse the memory of the lists, had it been freed.
+    const auto reusing = std::pair(other.try_self(), other.try_get("x"));
+    CHECK(owner.id() == "a" && leader.id() == "a" && first.key() == "k" && flag.key() == "flag");
+    CHECK(changed && changed->key() == "k");
+    const auto large = flag.try_as<std::uint64_t>();
+    CHECK(large && *large == 10'000'000'000'000'000'000U);
+}
+
+TEST(shared_value_falls_back_to_the_default) {
+    auto node = open("a");
+    CHECK(*node.try_shared_value("limit", 7) == 7);
+    CHECK(node.try_share("limit", 20.0) && node.try_share("color", "red"));
+    CHECK(*node.try_shared_value("limit", 7) == 20 && *node.try_shared_value("color", "") == "red");
+    CHECK(*node.try_shared_value("limit", "none") == "none");
+    CHECK_STATUS(node.try_shared_value("", 7).status(), GOSSIP_ERR_INVALID_KEY);
+    const auto unsynced = open("b", *node.try_address(), "another").try_shared_value("limit", 7);
+    CHECK(unsynced && *unsynced == 7);
+}
+
+TEST(settings_change_together_and_reset) {
+    auto node = open("a");
+    CHECK(node.try_reconfigure_many({{"tags", "role=web"}, {"gossip_fanout", "9"}}));
+    CHECK(*node.try_setting("tags") == "role=web" && *node.try_setting("gossip_fanout") == "9");
+    CHECK(node.try_reset_setting("tags") && node.try_setting("tags")->empty());
+}
+
+TEST(roster_lists_admitted_members) {
+    auto node = *cg::node::try_open({{"bind", "127.0.0.1:0"}, {"id", "a"}, {"roster_key", "up"}});
+    CHECK(node.try_set("up", 1));
+    const auto first = node.try_next_roster(0, patience);
+    CHECK(first);
+    const auto &roster = *first;
+    CHECK(roster && roster->entries.size() == 1 && roster->entries[0].member() == "a");
+    const auto next = node.try_next_roster(roster ? roster->version : 0, 0ms);
+    CHECK(next && !*next);
+}
+
 TEST(errors_name_the_argument) {
     const auto invalid = GOSSIP_ERR_INVALID_ARGUMENT;
     auto node = open("a");
@@ -335,6 +393,11 @@ int main() {
     RUN(lease_runs_out_at_a_close_during_the_work);
     RUN(shared_values_are_written_read_and_viewed);
     RUN(saved_value_survives_a_restart_and_beats_a_default);
+    RUN(common_edge_cases);
+    RUN(items_of_temporary_results_stay_valid);
+    RUN(shared_value_falls_back_to_the_default);
+    RUN(settings_change_together_and_reset);
+    RUN(roster_lists_admitted_members);
     RUN(errors_name_the_argument);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(throwing_forms_work_and_an_exception_resigns);

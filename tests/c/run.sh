@@ -183,6 +183,9 @@ strict="-Wconversion -Wshadow -Wold-style-cast -fsyntax-only"
 refuses() { # VALUE
     ! $cxx17 $strict "-DVALUE=$1" "$here/strict.cpp" 2>/dev/null
 }
+warns_if_discarded() { # CALL
+    $cxx17 $strict "-DDISCARDED=$1" "$here/strict.cpp" 2>&1 | grep nodiscard
+}
 if [ "$mode" = plain ]; then
     build strict-cxx17 $cxx17 $strict "$here/strict.cpp"
 fi
@@ -191,6 +194,10 @@ if [ "$mode" = plain ] && [ -n "${TEST_ALL:-}" ]; then
     build strict-dlopen $cxx17 $strict -DCLUSTER_GOSSIP_DLOPEN "$here/strict.cpp"
     runs one refuses-null refuses nullptr
     runs one refuses-a-character refuses "'c'"
+    runs one warns-of-a-discarded-view warns_if_discarded 'view("k")'
+    runs one warns-of-a-discarded-term warns_if_discarded 'leading("n", {}, cg::forever)'
+    build build-tsan $cxx17 -fsanitize=thread -o "$out/tsan" "$here/thread_sanitizer.cpp" $link &&
+        runs one tsan env TSAN_OPTIONS=ignore_noninstrumented_modules=1 "$out/tsan"
 fi
 build_and_run binding "$cxx17" "$here/binding.cpp" "$link"
 build_and_run jobs "$cxx17" "$here/jobs.cpp" "$link"

@@ -24,6 +24,10 @@ int main() {
     if (!node->try_subscribe_owners("", [](const cg::event &) noexcept {})) return 1;
     if (!node->try_leading("n", {1}, cg::forever, [] {}) || !node->try_leader("n")) return 1;
     if (!node->try_run_as_leader("n", {}, [](const cg::leadership &) {})) return 1;
+#ifdef DISCARDED
+    node->DISCARDED;
+#endif
+    if (!node->try_shared_value("k", 1) || !node->try_append("k", 1)) return 1;
     auto seen = node->try_subscribe(cg::filter(), [](const cg::event &) noexcept {});
     return seen && node->try_heartbeats() && node->try_set_statistic("n", 1) ? 0 : 1;
 }

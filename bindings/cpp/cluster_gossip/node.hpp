@@ -18,6 +18,12 @@
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
 
+/// The members that keep running after a network partition; see docs/roster.md.
+struct roster {
+    std::uint64_t version;            ///< grows with each change at this node, from 1
+    cluster_gossip::entries entries;  ///< each member's entry under roster_key, ordered by id
+};
+
 /// One member of a cluster, in this process. A process may open several nodes.
 ///
 ///     auto node = cluster_gossip::node::open({{"cluster", "shop"}});
@@ -67,6 +73,22 @@ public:
     /// setting can only be set before open.
     result<void> try_reconfigure(std::string_view name, std::string_view text) {
         return detail::c::gossip_reconfigure(raw(), name, text);
+    }
+    /// Changes several settings, in whichever order they fit together. The error is that of the
+    /// first refused setting; the others have changed.
+    result<void> try_reconfigure_many(const std::vector<name_and_value> &changes) {
+        std::string pairs;
+        for (const auto &change : changes) {
+            for (const detail::c_string part : {change.first, change.second}) {
+                if (!part.is_valid()) return part.refusal("a setting");
+                pairs.append(part.get()).push_back('\0');
+            }
+        }
+        return detail::c::gossip_reconfigure_many(raw(), pairs);
+    }
+    /// Resets a setting to its default. Fails like try_reconfigure.
+    result<void> try_reset_setting(std::string_view name) {
+        return detail::c::gossip_setting_reset(raw(), name);
     }
     /// Reads the value in force of a setting; "(secret)" for a secret.
     result<std::string> try_setting(std::string_view name) const {
@@ -139,6 +161,17 @@ public:
     /// The address at which other members reach this node. They can use it as a seed.
     result<std::string> try_address() const {
         return detail::then(try_self(), [](members own) { return std::string(own[0].address()); });
+    }
+    /// Waits until the roster's version differs from `after`; with 0, until this node is admitted.
+    /// Returns none on timeout. GOSSIP_ERR_EXCLUDED if this node must stop the work that depends on
+    /// the roster, and GOSSIP_ERR_BAD_SETTING if it has no roster_key.
+    result<std::optional<roster>> try_next_roster(std::uint64_t after, milliseconds timeout) const {
+        const auto changed = wait_until(GOSSIP_WAIT_ROSTER, after, timeout);
+        if (!changed) return changed.error();
+        if (!*changed) return std::optional<roster>();
+        return detail::then(detail::c::gossip_roster(raw()), [](auto found) {
+            return std::optional(roster{std::get<0>(found), std::move(std::get<1>(found))});
+        });
     }
 
     // ---- bans, statistics ----

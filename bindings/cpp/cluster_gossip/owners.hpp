@@ -28,8 +28,13 @@ public:
     /// Reads whether this node is among these owners.
     template <class K>
     result<bool> try_owns(const K &key, std::int64_t count = 1, owner_options how = {}) const {
-        return detail::as<bool>(
-            detail::c::gossip_owns(self(), bytes_view(key), count, how.tag, flags(how)));
+        return detail::as<bool>(try_owner_place(key, count, how));
+    }
+    /// Reads this node's rank among these owners, from 1; 0 if it is not an owner.
+    template <class K>
+    result<std::size_t> try_owner_place(const K &key, std::int64_t count = 1,
+                                        owner_options how = {}) const {
+        return detail::c::gossip_owns(self(), bytes_view(key), count, how.tag, flags(how));
     }
 
 #define CLUSTER_GOSSIP_THROWING_OWNING

@@ -119,6 +119,18 @@ public:
     result<maybe_entry> try_get_shared(std::string_view key) const {
         return detail::as<maybe_entry>(read(std::nullopt, key, GOSSIP_GET_SHARED));
     }
+    /// Reads a shared value as the type of `fallback`: bool, an integer type, double, or a string,
+    /// which is returned as std::string. Returns the fallback if there is no value, if the value
+    /// does not fit the type, or if the node is not synced yet.
+    template <class V, class T = std::conditional_t<std::is_arithmetic_v<V>, V, std::string>>
+    result<T> try_shared_value(std::string_view key, const V &fallback) const {
+        const auto found = try_get_shared(key);
+        if (!found && found.status() != GOSSIP_ERR_NOT_READY) return found.error();
+        if (!found || !*found) return T(fallback);
+        using stored = std::conditional_t<std::is_arithmetic_v<T>, T, std::string_view>;
+        const auto typed = (*found)->template try_as<stored>();
+        return typed ? T(*typed) : T(fallback);
+    }
     /// Reads the shared values whose keys begin with the prefix, ordered by key.
     result<entries> try_get_shared_prefix(std::string_view prefix) const {
         return read(std::nullopt, prefix, GOSSIP_GET_SHARED | GOSSIP_GET_PREFIX);

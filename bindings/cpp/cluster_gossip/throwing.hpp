@@ -138,6 +138,10 @@
     maybe_entry get_shared(std::string_view key) const {
         return try_get_shared(std::move(key)).value();
     }
+    template <class V, class T = std::conditional_t<std::is_arithmetic_v<V>, V, std::string>>
+    T shared_value(std::string_view key, const V &fallback) const {
+        return try_shared_value(std::move(key), fallback).value();
+    }
     entries get_shared_prefix(std::string_view prefix) const {
         return try_get_shared_prefix(std::move(prefix)).value();
     }
@@ -195,6 +199,12 @@
     void reconfigure(std::string_view name, std::string_view text) {
         return try_reconfigure(std::move(name), std::move(text)).value();
     }
+    void reconfigure_many(const std::vector<name_and_value> &changes) {
+        return try_reconfigure_many(changes).value();
+    }
+    void reset_setting(std::string_view name) {
+        return try_reset_setting(std::move(name)).value();
+    }
     std::string setting(std::string_view name) const {
         return try_setting(std::move(name)).value();
     }
@@ -236,6 +246,9 @@
     }
     std::string address() const {
         return try_address().value();
+    }
+    std::optional<roster> next_roster(std::uint64_t after, milliseconds timeout) const {
+        return try_next_roster(std::move(after), std::move(timeout)).value();
     }
     void ban(std::string_view member, std::string_view reason = {}, time_to_live duration = {}) {
         return try_ban(std::move(member), std::move(reason), std::move(duration)).value();
@@ -289,6 +302,10 @@
     template <class K>
     bool owns(const K &key, std::int64_t count = 1, owner_options how = {}) const {
         return try_owns(key, std::move(count), std::move(how)).value();
+    }
+    template <class K>
+    std::size_t owner_place(const K &key, std::int64_t count = 1, owner_options how = {}) const {
+        return try_owner_place(key, std::move(count), std::move(how)).value();
     }
 #endif
 #endif

@@ -18,6 +18,9 @@ namespace ClusterGossip
         /// <inheritdoc cref="Node.GetShared"/>
         Entry? GetShared(string key);
 
+        /// <inheritdoc cref="Node.SharedValue{T}"/>
+        T SharedValue<T>(string key, T defaultValue);
+
         /// <inheritdoc cref="Node.SharedEntries"/>
         IReadOnlyList<Entry> SharedEntries(string prefix = "");
 

@@ -25,6 +25,14 @@ namespace ClusterGossip
             return ReadRoster();
         }
 
+        /// <inheritdoc cref="NextRosterAsync"/>
+        public Roster NextRoster(ulong after, TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default)
+        {
+            Wait(Constants.WaitRoster, after, timeout, cancellationToken);
+            return ReadRoster();
+        }
+
         private Roster ReadRoster()
         {
             var (version, entries) = Calls.gossip_roster(this);

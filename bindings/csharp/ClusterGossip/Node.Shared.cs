@@ -80,6 +80,20 @@ namespace ClusterGossip
         public Entry? GetShared(string key) =>
             Read(null, key, Constants.GetShared).SingleOrDefault();
 
+        /// <summary>
+        /// Reads a shared value as in <see cref="Entry.As{T}"/>. Returns the default if there is no
+        /// value, if the value does not fit the type, or if the node is not synced yet.
+        /// </summary>
+        /// <exception cref="NotSupportedException">The type is not registered.</exception>
+        /// <exception cref="GossipKeyException">The key is not valid.</exception>
+        public T SharedValue<T>(string key, T defaultValue)
+        {
+            Codecs.CheckCanRead(typeof(T));
+            int status = TryCalls.gossip_get(this, null, key, Constants.GetShared, out var found);
+            Errors.Check(status == (int)GossipStatus.NotReady ? 0 : status);
+            return found?.Count == 1 && found[0].TryAs(out T value) ? value : defaultValue;
+        }
+
         /// <summary>Reads the shared values whose keys begin with a prefix, in order.</summary>
         public IReadOnlyList<Entry> SharedEntries(string prefix = "") =>
             Read(null, prefix, Constants.GetShared | Constants.GetPrefix);

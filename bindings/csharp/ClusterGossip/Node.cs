@@ -191,6 +191,22 @@ namespace ClusterGossip
         public void Reconfigure(string name, object value) =>
             Calls.gossip_reconfigure(this, name, NodeSettings.NativeText(name, value));
 
+        /// <summary>Changes several settings, in whichever order they fit together.</summary>
+        /// <param name="settings">Names and values. A null value is skipped.</param>
+        /// <exception cref="GossipSettingException">
+        /// The error of the first refused setting. The other settings have changed.
+        /// </exception>
+        public void ReconfigureMany(IEnumerable<KeyValuePair<string, object?>> settings) =>
+            Calls.gossip_reconfigure_many(this, string.Concat(
+                settings.Where(each => each.Value != null).Select(each =>
+                    Utf8.WithoutNul("a setting's name", each.Key) + "\0"
+                    + NodeSettings.NativeText(each.Key, each.Value) + "\0")));
+
+        /// <summary>Resets a setting of the open node to its default.</summary>
+        /// <param name="name">The setting's name.</param>
+        /// <exception cref="GossipSettingException">As for <see cref="Reconfigure"/>.</exception>
+        public void ResetSetting(string name) => Calls.gossip_setting_reset(this, name);
+
         // ---- diagnostics
 
         /// <summary>
