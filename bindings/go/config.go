@@ -30,7 +30,7 @@ import (
 // [Options] has the same settings as fields with types.
 type Config map[string]any
 
-// Configuration is a [Config] or [Options].
+// Configuration is a [Config], [Options] or [Load].
 type Configuration interface {
 	// settings returns the settings ordered by name, so that of several errors always the same one
 	// is reported.

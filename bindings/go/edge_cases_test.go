@@ -125,3 +125,15 @@ func TestNilKeepsASettingAndResetRestoresIt(t *testing.T) {
 	must(t, node.ResetSetting("tags"))
 	expectSettings(t, node, map[string]string{"tags": ""})
 }
+
+func TestLoadIsOverriddenByVariablesAndSettings(t *testing.T) {
+	file := cg.Load{Path: t.TempDir() + "/app.conf", Section: "gossip", Format: "yaml",
+		Overrides: cg.Options{Bind: "127.0.0.1:0", ID: "explicit"}}
+	must(t, os.WriteFile(file.Path, []byte("gossip:\n  name: a\n  zone: a\n  id: a\n"), 0o600))
+	t.Setenv("CLUSTER_GOSSIP_ZONE", "variable")
+	node, err := cg.OpenEnv(file)
+	must(t, err)
+	defer node.Close()
+	expectSettings(t, node, map[string]string{"name": "a", "zone": "variable", "id": "explicit"})
+	fails(t, "a running node", node.Reconfigure(file), cg.ErrInvalidArgument)
+}

@@ -85,6 +85,9 @@ func (n *Node) Reconfigure(config Configuration) error {
 	if config == nil {
 		return nil
 	}
+	if _, is := config.(loader); is {
+		return newError(ErrInvalidArgument, "Load only opens a node; pass a Config or Options")
+	}
 	settings, err := config.settings()
 	if len(settings) == 0 {
 		return err

@@ -14,7 +14,7 @@ import (
 // It fails with ErrUnknownSetting or ErrBadSetting (the message names the problem), ErrBind,
 // ErrAdvertise or ErrNoResources.
 func Open(config Configuration) (*Node, error) {
-	return openWith([]Configuration{config})
+	return openWith([]Configuration{config}, nil)
 }
 
 // OpenFile opens a node like [Open], with the settings of a file. Each line is "name=value". The
@@ -24,7 +24,7 @@ func Open(config Configuration) (*Node, error) {
 //
 // An error names the file and the line. If there is no such file, it matches fs.ErrNotExist.
 func OpenFile(path string, overrides ...Configuration) (*Node, error) {
-	return openWith(overrides, readFile(path))
+	return openWith(overrides, nil, readFile(path))
 }
 
 // OpenEnv opens a node like [OpenFile], with the settings of environment variables, such as
@@ -37,13 +37,57 @@ func OpenEnv(overrides ...Configuration) (*Node, error) {
 // OpenFileAndEnv combines [OpenFile] and [OpenEnv]. Variables take precedence over the file, and
 // the overrides over both.
 func OpenFileAndEnv(path string, overrides ...Configuration) (*Node, error) {
-	return openWith(overrides, readFile(path), readEnv(os.Environ()))
+	return openWith(overrides, readEnv(os.Environ()), readFile(path))
 }
 
-// openWith opens a node with the settings of the sources, and then those of the program.
-func openWith(configs []Configuration, sources ...source) (*Node, error) {
+// Load is a [Configuration] that reads a TOML, YAML, JSON or .env file:
+//
+//	node, err := clustergossip.OpenEnv(clustergossip.Load{Path: "app.yaml", Section: "gossip"})
+//
+// It overrides the file of [OpenFile]. Environment variables and explicit settings override it.
+type Load struct {
+	Path string
+	// Section is a dotted path such as "tool.gossip"; empty for the top level.
+	Section string
+	// Format is "toml", "yaml", "json" or "dotenv". If it is empty, the file name decides.
+	Format string
+	// Overrides are explicit settings, for use with [Open]. It may be nil.
+	Overrides Configuration
+}
+
+func (l Load) settings() ([]setting, error) {
+	if l.Overrides == nil {
+		return nil, nil
+	}
+	return l.Overrides.settings()
+}
+
+// loader is implemented by Load and *Load.
+type loader interface {
+	load(config configID) error
+}
+
+func (l Load) load(config configID) error {
+	err := gossip_config_load(config, l.Path, l.Section, l.Format)
+	if next, is := l.Overrides.(loader); is && err == nil {
+		return next.load(config)
+	}
+	return err
+}
+
+// openWith opens a node with the settings of the sources, of each Load, of env unless it is nil,
+// and then those of the program.
+func openWith(configs []Configuration, env source, sources ...source) (*Node, error) {
 	if libraryError != nil {
 		return nil, libraryError
+	}
+	for _, config := range configs {
+		if file, is := config.(loader); is {
+			sources = append(sources, file.load)
+		}
+	}
+	if env != nil {
+		sources = append(sources, env)
 	}
 	for _, config := range configs {
 		if config == nil {

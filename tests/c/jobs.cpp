@@ -315,6 +315,15 @@ TEST(settings_change_together_and_reset) {
     CHECK(node.try_reset_setting("tags") && node.try_setting("tags")->empty());
 }
 
+TEST(section_of_a_file_is_loaded) {
+    const auto path = std::filesystem::temp_directory_path() / *open("").try_id();
+    std::ofstream(path) << "port: 80\ngossip:\n  name: loaded\n";
+    auto settings = *cg::config::try_create();
+    const auto loaded = settings.try_load(path.string(), "gossip", "yaml");
+    std::filesystem::remove(path);
+    CHECK(loaded && *settings.try_get("name") == "loaded");
+}
+
 TEST(roster_lists_admitted_members) {
     auto node = *cg::node::try_open({{"bind", "127.0.0.1:0"}, {"id", "a"}, {"roster_key", "up"}});
     CHECK(node.try_set("up", 1));
@@ -397,6 +406,7 @@ int main() {
     RUN(items_of_temporary_results_stay_valid);
     RUN(shared_value_falls_back_to_the_default);
     RUN(settings_change_together_and_reset);
+    RUN(section_of_a_file_is_loaded);
     RUN(roster_lists_admitted_members);
     RUN(errors_name_the_argument);
 #if CLUSTER_GOSSIP_EXCEPTIONS

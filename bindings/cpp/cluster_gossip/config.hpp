@@ -47,6 +47,12 @@ public:
     result<void> try_read_file(std::string_view path) {
         return detail::c::gossip_config_read_file(raw(), path);
     }
+    /// Like try_read_file, for a TOML, YAML, JSON or .env file. `section` is a dotted path such as
+    /// "tool.gossip". `format` is "toml", "yaml", "json" or "dotenv"; by default the name decides.
+    result<void> try_load(std::string_view path, std::string_view section = {},
+                          std::string_view format = {}) {
+        return detail::c::gossip_config_load(raw(), path, section, format);
+    }
     /// Like try_read_file, for the variables CLUSTER_GOSSIP_* of the process.
     result<void> try_read_env() {
         return detail::outcome(gossip_config_read_env(raw(), nullptr, 0, nullptr, 0));
@@ -59,6 +65,10 @@ public:
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // These can be chained.
     config &read_file(std::string_view path) { return try_read_file(path).value(), *this; }
+    config &load(std::string_view path, std::string_view section = {},
+                 std::string_view format = {}) {
+        return try_load(path, section, format).value(), *this;
+    }
     config &read_env() { return try_read_env().value(), *this; }
     config &read_text(std::string_view settings) { return try_read_text(settings).value(), *this; }
 #endif

@@ -46,8 +46,7 @@ namespace ClusterGossip.Extensions.Hosting
             factory = services.GetRequiredService<IOptionsFactory<NodeSettings>>();
             sections = services.GetServices<IConfigureOptions<GossipHostOptions>>()
                 .OfType<NodeSection>().Where(section => section.Name == name).ToArray();
-            hasOtherSources =
-                given.SettingsFile != null || given.ReadEnvironment || given["profile"] != null;
+            hasOtherSources = given.HasExternalSources() || given["profile"] != null;
             applied = Texts(given);
             atStart = StartOnly(given);
             if (given[Level] == null && node.Setting(Level) != applied[Level])

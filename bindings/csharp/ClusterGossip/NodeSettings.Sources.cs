@@ -11,6 +11,7 @@ namespace ClusterGossip
     public sealed partial class NodeSettings
     {
         private readonly Dictionary<string, object?> defaults = new Dictionary<string, object?>();
+        private Action<ulong>? loadFiles;
 
         /// <summary>
         /// Path of a file of settings, which is read when a node opens; null for none. Variables
@@ -23,6 +24,25 @@ namespace ClusterGossip
         /// of this object replace theirs.
         /// </summary>
         public bool ReadEnvironment { get; set; }
+
+        /// <summary>Whether a file or the environment supplies settings too.</summary>
+        public bool HasExternalSources() =>
+            SettingsFile != null || loadFiles != null || ReadEnvironment;
+
+        /// <summary>
+        /// Adds a TOML, YAML, JSON or .env file, which is read when a node opens. It overrides
+        /// <see cref="SettingsFile"/> and earlier files. Variables and this object override it.
+        /// </summary>
+        /// <param name="path">Path of the file.</param>
+        /// <param name="section">A dotted path such as <c>tool.gossip</c>; null for none.</param>
+        /// <param name="format">toml, yaml, json or dotenv; null to go by the file name.</param>
+        /// <returns>This object.</returns>
+        public NodeSettings Load(string path, string? section = null, string? format = null)
+        {
+            _ = path ?? throw new ArgumentNullException(nameof(path));
+            loadFiles += id => Calls.gossip_config_load(id, path, section ?? "", format ?? "");
+            return this;
+        }
 
         /// <summary>
         /// Sets a value that counts only if file, variables and this object lack the setting. The
@@ -56,6 +76,7 @@ namespace ClusterGossip
             {
                 Calls.gossip_config_read_file(config, SettingsFile);
             }
+            loadFiles?.Invoke(config);
             if (ReadEnvironment)
             {
                 // .NET changes only its own copy of the environment, which the library cannot see.

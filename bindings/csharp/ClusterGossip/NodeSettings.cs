@@ -62,6 +62,7 @@ namespace ClusterGossip
             values = new Dictionary<string, object?>(other.values);
             defaults = new Dictionary<string, object?>(other.defaults);
             (SettingsFile, ReadEnvironment) = (other.SettingsFile, other.ReadEnvironment);
+            loadFiles = other.loadFiles;
             Log = other.Log;
 #if NET
             LeaveOnTermination = other.LeaveOnTermination;

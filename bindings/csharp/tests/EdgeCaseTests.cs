@@ -55,6 +55,15 @@ namespace ClusterGossip.Tests
             Check.Equal(original, node.Setting("gossip_fanout"));
         }
 
+        public void SectionOfAFileIsLoaded()
+        {
+            string path = Path.Combine(NewFolder(), "app.conf");
+            File.WriteAllText(path, "port: 80\ngossip:\n  name: loaded\n  zone: a\n");
+            NodeSettings settings =
+                new NodeSettings(new NodeSettings { Zone = "b" }.Load(path, "gossip", "yaml"));
+            Check.Equal("loaded b", settings.Resolve("name") + " " + settings.Resolve("zone"));
+        }
+
         private static string TablePath([CallerFilePath] string source = "") =>
             Path.Combine(Path.GetDirectoryName(source), "../../../tests/edge-cases.txt");
 
