@@ -890,7 +890,7 @@ function gossip_append(node, key, typeUrl, value, keep) {
     key = (0, convert_1.utf8)(key, "the key");
     typeUrl = (0, convert_1.cString)(typeUrl, "the type URL");
     value = (0, convert_1.bytes)(value, "the value");
-    const status = append_(node, key, Buffer.byteLength(key), typeUrl, value, value.byteLength, (0, convert_1.integer)(keep, 0, 2 ** 64, "the keep"), out0, null, 0);
+    const status = append_(node, key, Buffer.byteLength(key), typeUrl, value, value.byteLength, (0, convert_1.integer)(keep, 0, 2 ** 64, "the journal size"), out0, null, 0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return out0[0];
@@ -898,7 +898,7 @@ function gossip_append(node, key, typeUrl, value, keep) {
 function gossip_append_plain(node, key, valueKind, value, keep) {
     key = (0, convert_1.utf8)(key, "the key");
     value = (0, convert_1.bytes)(value, "the value");
-    const status = append_plain_(node, key, Buffer.byteLength(key), (0, convert_1.integer)(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), value, value.byteLength, (0, convert_1.integer)(keep, 0, 2 ** 64, "the keep"), out0, null, 0);
+    const status = append_plain_(node, key, Buffer.byteLength(key), (0, convert_1.integer)(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), value, value.byteLength, (0, convert_1.integer)(keep, 0, 2 ** 64, "the journal size"), out0, null, 0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return out0[0];
@@ -906,7 +906,7 @@ function gossip_append_plain(node, key, valueKind, value, keep) {
 function gossip_journal_get(node, member, key, after, max) {
     member = (0, convert_1.cString)(member, "the member's id");
     key = (0, convert_1.utf8)(key, "the key");
-    const status = journal_get_(node, member, key, Buffer.byteLength(key), (0, convert_1.integer)(after, 0, 2 ** 64, "the after"), (0, convert_1.integer)(max, 0, 2 ** 64, "the max"), out0);
+    const status = journal_get_(node, member, key, Buffer.byteLength(key), (0, convert_1.integer)(after, 0, 2 ** 64, "the after"), (0, convert_1.integer)(max, 0, 2 ** 64, "the maximum count"), out0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeEntries(out0[0]);
@@ -916,7 +916,7 @@ gossip_journal_get.async = async (node, member, key, after, max) => {
     const out0 = new BigUint64Array(1);
     member = (0, convert_1.cString)(member, "the member's id");
     key = (0, convert_1.utf8)(key, "the key");
-    const status = await journal_get_async(node, member, key, Buffer.byteLength(key), (0, convert_1.integer)(after, 0, 2 ** 64, "the after"), (0, convert_1.integer)(max, 0, 2 ** 64, "the max"), out0);
+    const status = await journal_get_async(node, member, key, Buffer.byteLength(key), (0, convert_1.integer)(after, 0, 2 ** 64, "the after"), (0, convert_1.integer)(max, 0, 2 ** 64, "the maximum count"), out0);
     if (status !== 0)
         throw failure(status);
     return takeEntries(out0[0]);
@@ -1053,13 +1053,13 @@ function gossip_queue_notify(queue, other, tag) {
         throw failure(status, (0, exports.gossip_last_error)(status));
 }
 function gossip_queue_take(queue, max, timeoutMs) {
-    const status = queue_take_(queue, (0, convert_1.integer)(max, 0, 2 ** 64, "the max"), (0, convert_1.integer)((0, convert_1.millis)(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
+    const status = queue_take_(queue, (0, convert_1.integer)(max, 0, 2 ** 64, "the maximum count"), (0, convert_1.integer)((0, convert_1.millis)(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeEvents(out0[0]);
 }
 gossip_queue_take.poll = (queue, max, timeoutMs) => {
-    const status = queue_take_(queue, (0, convert_1.integer)(max, 0, 2 ** 64, "the max"), (0, convert_1.integer)((0, convert_1.millis)(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
+    const status = queue_take_(queue, (0, convert_1.integer)(max, 0, 2 ** 64, "the maximum count"), (0, convert_1.integer)((0, convert_1.millis)(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
     if (status === constants_1.ErrorCode.TIMEOUT)
         return undefined;
     if (status !== 0)
@@ -1069,7 +1069,7 @@ gossip_queue_take.poll = (queue, max, timeoutMs) => {
 const queue_take_async = (0, node_util_1.promisify)(queue_take_.async);
 gossip_queue_take.async = async (queue, max, timeoutMs) => {
     const out0 = new BigUint64Array(1);
-    const status = await queue_take_async(queue, (0, convert_1.integer)(max, 0, 2 ** 64, "the max"), (0, convert_1.integer)((0, convert_1.millis)(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
+    const status = await queue_take_async(queue, (0, convert_1.integer)(max, 0, 2 ** 64, "the maximum count"), (0, convert_1.integer)((0, convert_1.millis)(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
     if (status === constants_1.ErrorCode.TIMEOUT)
         return undefined;
     if (status !== 0)
@@ -1203,7 +1203,7 @@ function gossip_owners(node, key, count, tag, flags) {
     key = (0, convert_1.bytes)(key, "the key");
     if (tag !== undefined)
         tag = (0, convert_1.cString)(tag, "the tag");
-    const status = owners_(node, key, key.byteLength, (0, convert_1.integer)(count, 0, 2 ** 64, "the count"), tag, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), out0);
+    const status = owners_(node, key, key.byteLength, (0, convert_1.integer)(count, 0, 2 ** 64, "the owner count"), tag, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), out0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeMembers(out0[0]);
@@ -1212,7 +1212,7 @@ function gossip_owns(node, key, count, tag, flags) {
     key = (0, convert_1.bytes)(key, "the key");
     if (tag !== undefined)
         tag = (0, convert_1.cString)(tag, "the tag");
-    const status = owns_(node, key, key.byteLength, (0, convert_1.integer)(count, 0, 2 ** 64, "the count"), tag, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), out0);
+    const status = owns_(node, key, key.byteLength, (0, convert_1.integer)(count, 0, 2 ** 64, "the owner count"), tag, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), out0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return Number(out0[0]);
@@ -1220,7 +1220,7 @@ function gossip_owns(node, key, count, tag, flags) {
 function gossip_owners_check(node, count, tag, flags) {
     if (tag !== undefined)
         tag = (0, convert_1.cString)(tag, "the tag");
-    const status = owners_check_(node, (0, convert_1.integer)(count, 0, 2 ** 64, "the count"), tag, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), null, 0);
+    const status = owners_check_(node, (0, convert_1.integer)(count, 0, 2 ** 64, "the owner count"), tag, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), null, 0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
 }
@@ -1234,7 +1234,7 @@ function gossip_owners_queue(node, tag, queue, eventTag) {
 }
 function gossip_watch_leader(node, name, quorum, leaseMs) {
     name = (0, convert_1.utf8)(name, "the name");
-    const status = watch_leader_(node, name, Buffer.byteLength(name), (0, convert_1.integer)(quorum, 0, 2 ** 64, "the quorum"), (0, convert_1.integer)((0, convert_1.millis)(leaseMs, "the lease"), -(2 ** 31), 2 ** 31, "the lease"), out0, null, 0);
+    const status = watch_leader_(node, name, Buffer.byteLength(name), (0, convert_1.integer)(quorum, 0, 2 ** 64, "the quorum"), (0, convert_1.integer)((0, convert_1.millis)(leaseMs, "the lease in ms"), -(2 ** 31), 2 ** 31, "the lease in ms"), out0, null, 0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return Number(out0[0]);
@@ -1254,7 +1254,7 @@ function gossip_leader(node, name) {
 }
 function gossip_watch_job(node, name, quorum, leaseMs, watchdogMs, flags) {
     name = (0, convert_1.utf8)(name, "the name");
-    const status = watch_job_(node, name, Buffer.byteLength(name), (0, convert_1.integer)(quorum, 0, 2 ** 64, "the quorum"), (0, convert_1.integer)((0, convert_1.millis)(leaseMs, "the lease"), -(2 ** 31), 2 ** 31, "the lease"), (0, convert_1.integer)((0, convert_1.millis)(watchdogMs, "the watchdog"), -(2 ** 63), 2 ** 63, "the watchdog"), (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
+    const status = watch_job_(node, name, Buffer.byteLength(name), (0, convert_1.integer)(quorum, 0, 2 ** 64, "the quorum"), (0, convert_1.integer)((0, convert_1.millis)(leaseMs, "the lease in ms"), -(2 ** 31), 2 ** 31, "the lease in ms"), (0, convert_1.integer)((0, convert_1.millis)(watchdogMs, "the watchdog"), -(2 ** 63), 2 ** 63, "the watchdog"), (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return Number(out0[0]);

@@ -766,7 +766,7 @@ export function gossip_append(node: number, key: string, typeUrl: string,
   typeUrl = cString(typeUrl, "the type URL");
   value = bytes(value, "the value");
   const status: number = append_(node, key, Buffer.byteLength(key), typeUrl, value,
-    value.byteLength, integer(keep, 0, 2 ** 64, "the keep"), out0, null, 0);
+    value.byteLength, integer(keep, 0, 2 ** 64, "the journal size"), out0, null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return out0[0]!;
 }
@@ -777,7 +777,7 @@ export function gossip_append_plain(node: number, key: string,
   value = bytes(value, "the value");
   const status: number = append_plain_(node, key, Buffer.byteLength(key),
     integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), value, value.byteLength,
-    integer(keep, 0, 2 ** 64, "the keep"), out0, null, 0);
+    integer(keep, 0, 2 ** 64, "the journal size"), out0, null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return out0[0]!;
 }
@@ -787,7 +787,7 @@ export function gossip_journal_get(node: number, member: string, key: string,
   member = cString(member, "the member's id");
   key = utf8(key, "the key");
   const status: number = journal_get_(node, member, key, Buffer.byteLength(key),
-    integer(after, 0, 2 ** 64, "the after"), integer(max, 0, 2 ** 64, "the max"), out0);
+    integer(after, 0, 2 ** 64, "the after"), integer(max, 0, 2 ** 64, "the maximum count"), out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeEntries(out0[0]!);
 }
@@ -799,7 +799,7 @@ gossip_journal_get.async = async (node: number,
   member = cString(member, "the member's id");
   key = utf8(key, "the key");
   const status: number = await journal_get_async(node, member, key, Buffer.byteLength(key),
-    integer(after, 0, 2 ** 64, "the after"), integer(max, 0, 2 ** 64, "the max"), out0);
+    integer(after, 0, 2 ** 64, "the after"), integer(max, 0, 2 ** 64, "the maximum count"), out0);
   if (status !== 0) throw failure(status);
   return takeEntries(out0[0]!);
 };
@@ -945,13 +945,13 @@ export function gossip_queue_notify(queue: number, other: number, tag: number | 
 
 export function gossip_queue_take(queue: number, max: number | bigint,
     timeoutMs: number): records.Change[] {
-  const status: number = queue_take_(queue, integer(max, 0, 2 ** 64, "the max"),
+  const status: number = queue_take_(queue, integer(max, 0, 2 ** 64, "the maximum count"),
     integer(millis(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeEvents(out0[0]!);
 }
 gossip_queue_take.poll = (queue: number, max: number | bigint, timeoutMs: number) => {
-  const status: number = queue_take_(queue, integer(max, 0, 2 ** 64, "the max"),
+  const status: number = queue_take_(queue, integer(max, 0, 2 ** 64, "the maximum count"),
     integer(millis(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
   if (status === ErrorCode.TIMEOUT) return undefined;
   if (status !== 0) throw failure(status, gossip_last_error(status));
@@ -961,7 +961,8 @@ const queue_take_async = promisify(queue_take_.async);
 gossip_queue_take.async = async (queue: number,
     max: number | bigint, timeoutMs: number) => {
   const out0 = new BigUint64Array(1);
-  const status: number = await queue_take_async(queue, integer(max, 0, 2 ** 64, "the max"),
+  const status: number = await queue_take_async(queue,
+    integer(max, 0, 2 ** 64, "the maximum count"),
     integer(millis(timeoutMs, "the timeout"), -(2 ** 31), 2 ** 31, "the timeout"), out0);
   if (status === ErrorCode.TIMEOUT) return undefined;
   if (status !== 0) throw failure(status);
@@ -1107,7 +1108,8 @@ export function gossip_owners(node: number, key: string | Uint8Array,
   key = bytes(key, "the key");
   if (tag !== undefined) tag = cString(tag, "the tag");
   const status: number = owners_(node, key, key.byteLength,
-    integer(count, 0, 2 ** 64, "the count"), tag, integer(flags, 0, 2 ** 32, "the flags"), out0);
+    integer(count, 0, 2 ** 64, "the owner count"), tag, integer(flags, 0, 2 ** 32, "the flags"),
+    out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeMembers(out0[0]!);
 }
@@ -1116,8 +1118,9 @@ export function gossip_owns(node: number, key: string | Uint8Array,
     count: number | bigint, tag: string | undefined, flags: number | bigint): number {
   key = bytes(key, "the key");
   if (tag !== undefined) tag = cString(tag, "the tag");
-  const status: number = owns_(node, key, key.byteLength, integer(count, 0, 2 ** 64, "the count"),
-    tag, integer(flags, 0, 2 ** 32, "the flags"), out0);
+  const status: number = owns_(node, key, key.byteLength,
+    integer(count, 0, 2 ** 64, "the owner count"), tag, integer(flags, 0, 2 ** 32, "the flags"),
+    out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return Number(out0[0]!);
 }
@@ -1125,7 +1128,7 @@ export function gossip_owns(node: number, key: string | Uint8Array,
 export function gossip_owners_check(node: number, count: number | bigint,
     tag: string | undefined, flags: number | bigint): void {
   if (tag !== undefined) tag = cString(tag, "the tag");
-  const status: number = owners_check_(node, integer(count, 0, 2 ** 64, "the count"), tag,
+  const status: number = owners_check_(node, integer(count, 0, 2 ** 64, "the owner count"), tag,
     integer(flags, 0, 2 ** 32, "the flags"), null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
 }
@@ -1144,7 +1147,8 @@ export function gossip_watch_leader(node: number, name: string, quorum: number |
   name = utf8(name, "the name");
   const status: number = watch_leader_(node, name, Buffer.byteLength(name),
     integer(quorum, 0, 2 ** 64, "the quorum"),
-    integer(millis(leaseMs, "the lease"), -(2 ** 31), 2 ** 31, "the lease"), out0, null, 0);
+    integer(millis(leaseMs, "the lease in ms"), -(2 ** 31), 2 ** 31, "the lease in ms"), out0,
+    null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return Number(out0[0]!);
 }
@@ -1167,7 +1171,7 @@ export function gossip_watch_job(node: number, name: string, quorum: number | bi
   name = utf8(name, "the name");
   const status: number = watch_job_(node, name, Buffer.byteLength(name),
     integer(quorum, 0, 2 ** 64, "the quorum"),
-    integer(millis(leaseMs, "the lease"), -(2 ** 31), 2 ** 31, "the lease"),
+    integer(millis(leaseMs, "the lease in ms"), -(2 ** 31), 2 ** 31, "the lease in ms"),
     integer(millis(watchdogMs, "the watchdog"), -(2 ** 63), 2 ** 63, "the watchdog"),
     integer(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
