@@ -16,6 +16,8 @@ describes where the package looks for it.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from . import _error_classes, errors
 from ._constants import ConsensusChange, Kind, MemberStatus, Merge, NodeState, ViewChange
 from ._dispatch import Subscription
@@ -74,6 +76,9 @@ __all__ = [
     "settings",
     "version",
 ]
+if TYPE_CHECKING:
+    # Pyright would otherwise treat the error classes as private.
+    __all__ += _error_classes.__all__
 
 
 def __dir__() -> list[str]:

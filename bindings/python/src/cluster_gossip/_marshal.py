@@ -66,7 +66,8 @@ def c_tag(tag: str) -> bytes:
     """Like :func:`c_text`, with a hint for callers who pass a dict as in the ``tags`` setting."""
     if not isinstance(tag, str):
         raise TypeError(f'tag must be a str or None, not {tag!r:.100}: write it as "name=value"')
-    return c_text("the tag", tag)
+    # Applications call `owns` for each request, so the usual tag skips a function call.
+    return tag.encode() if tag.isascii() and "\0" not in tag else c_text("the tag", tag)
 
 
 def copy_bytes(data: Any, pointer: ctypes.c_void_p) -> bytes:

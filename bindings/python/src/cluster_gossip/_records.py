@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from typing import Any as AnyType
-from typing import Dict, List, NamedTuple, Optional, Type, TypeVar, Union
+from typing import TYPE_CHECKING, Dict, List, NamedTuple, Optional, Type, TypeVar, Union
 
 from . import _constants, _packed_members, errors
 from ._constants import ConsensusChange, Kind, MemberStatus, NodeState, ViewChange
@@ -29,9 +29,11 @@ Value = Union[
 ]
 #: Types of value in entries and changes. None for changes without an entry, and outside of views
 #: for a deleted entry.
-ReadValue = Union[
-    bytes, str, bool, int, float, Any, Dict[str, AnyType], List[AnyType], None
-]
+if TYPE_CHECKING:
+    # Only the application knows the type under a key. A union would reject `change.value["x"]`.
+    ReadValue = AnyType
+else:
+    ReadValue = Union[bytes, str, bool, int, float, Any, Dict[str, AnyType], List[AnyType], None]
 
 
 Plain = TypeVar("Plain")
@@ -60,9 +62,8 @@ class Entry(NamedTuple):
     #: Id of the owner, the member that writes the entry.
     member: str
     key: str
-    #: bytes, str, bool, int, float, Any, or for JSON a dict or list. Only the application knows
-    #: which, so type checkers accept any use; :meth:`as_type` checks the type at run time.
-    value: AnyType
+    #: bytes, str, bool, int, float, Any, or for JSON a dict or list.
+    value: ReadValue
     #: Type URL of the value; empty for plain bytes.
     type_url: str
     #: The value as bytes: plain bytes as they are, other values in their protobuf encoding.
@@ -144,7 +145,7 @@ class Change(NamedTuple):
     member: str
     #: Key of the entry. For a log line or warning, the part of the library that writes it.
     key: str
-    value: AnyType
+    value: ReadValue
     type_url: str
     raw: bytes
     seq: int

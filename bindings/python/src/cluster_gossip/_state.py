@@ -11,7 +11,7 @@ from ._constants import SUB_INITIAL, Kind, Merge
 from ._dispatch import Callback, Subscription
 from ._feeds import AsyncChanges, Changes
 from ._native import Key
-from ._records import Change, Entry, Value
+from ._records import Change, Entry, ReadValue, Value
 from ._subscriptions import Subscribing
 from ._times import Seconds, milliseconds
 from ._views import KeyView, PrefixView, SharedView, View
@@ -174,7 +174,7 @@ class State(Subscribing):
         return next(iter(_calls.gossip_get(self._id, None, key, _constants.GET_SHARED)), None)
 
     @overload
-    def shared_value(self, key: Key, default: None = None) -> AnyType: ...
+    def shared_value(self, key: Key, default: None = None) -> ReadValue: ...
 
     @overload
     def shared_value(self, key: Key, default: T) -> T: ...
@@ -210,7 +210,7 @@ class State(Subscribing):
 
     # ---- merged values
 
-    def merged(self, key: Key, merge: Merge) -> AnyType:
+    def merged(self, key: Key, merge: Merge) -> ReadValue:
         """Merges the values that all present members have under a key into one.
 
         Returns None if there is no result, as while the node is not synced. :meth:`merged_changes`

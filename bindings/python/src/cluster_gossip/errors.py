@@ -6,12 +6,17 @@ meaning, the subclass also derives from it, so ``except TimeoutError`` and ``exc
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from . import _constants, _error_classes, _loader
 from ._error_base import GossipError
 from ._error_classes import *
 
 # Without the subclasses: `import *` would hide the builtin TimeoutError.
 __all__ = ["GossipError", "make"]
+if TYPE_CHECKING:
+    # Pyright would otherwise treat the error classes as private.
+    __all__ += _error_classes.__all__
 
 # The library cannot know where a Python program should open its node.
 _FORKED = (
