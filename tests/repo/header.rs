@@ -163,6 +163,7 @@ fn header_constants_match_library() {
         ("GOSSIP_SUB_PREFIX", ffi::sub::GOSSIP_SUB_PREFIX),
         ("GOSSIP_SUB_VIEW", ffi::sub::GOSSIP_SUB_VIEW),
         ("GOSSIP_GET_SHARED", ffi::state::GOSSIP_GET_SHARED),
+        ("GOSSIP_GET_SYNCED", ffi::state::GOSSIP_GET_SYNCED),
         ("GOSSIP_SUB_SHARED", ffi::sub::GOSSIP_SUB_SHARED),
         ("GOSSIP_OWNERS_ZONES", ffi::owners::GOSSIP_OWNERS_ZONES),
         ("GOSSIP_WATCH_NEXT", ffi::watch::GOSSIP_WATCH_NEXT),
