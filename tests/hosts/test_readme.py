@@ -365,6 +365,7 @@ def test_roster_program_lists_both_workers(desk):
                 "bindings/cpp/cluster_gossip/*.hpp",
                 "src/**/*.rs",
                 "include/cluster_gossip.h",
+                "bindings/node/lib/**/*.d.ts",
             ]
         )
     ),
@@ -375,7 +376,7 @@ def test_api_table_names_exist_in_their_language(column, sources):
     if sources.startswith("include"):
         known = {name.removeprefix("gossip_") for name in known if name.lower()[:7] == "gossip_"}
     rows = [line.split("|")[2:-1] for line in prose(ROOT / "docs" / "api.md").splitlines()]
-    cells = " ".join(row[column] for row in rows if len(row) == len(LANGUAGES))
+    cells = " ".join(row[column] for row in rows if len(row) == max(map(len, rows)))
     names = set(re.findall(r"\w+", " ".join(re.findall(r"`(.*?)`", cells))))
     assert names and not names - known
 
