@@ -56,8 +56,9 @@ class Changes {
     filling;
     end;
     /** @internal */
-    constructor(subscribe, { signal } = {}, select = (batch) => batch) {
+    constructor(subscribe, options = {}, select = (batch) => batch) {
         this.select = select;
+        const { signal } = (0, convert_1.named)(options);
         abandoned.register(this, this.queue);
         subscribe(this.queue);
         this.abort = signal && (0, node_events_1.addAbortListener)(signal, () => this.close());

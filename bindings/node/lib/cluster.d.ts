@@ -29,8 +29,6 @@ export declare class AttachedNode extends State {
     readonly id: string;
     /** The address that this node advertised when it opened. Others can use it as a seed. */
     readonly address: string;
-    /** This node's member record, which includes its address and tags. */
-    get me(): Member;
     /** Lists the members, including this node. */
     members(options?: Pick<k.GetFlags, "departed">): Member[];
     /** Waits until `holders` (default: all members) have the write with this sequence number. */
@@ -42,17 +40,19 @@ export declare class AttachedNode extends State {
     /** Watches whether all members agree on a key's value or, without a key, on the topology. */
     consensus(key?: string, options?: ConsensusOptions): Consensus;
     /** Returns the `count` owners of a key, primary first. Throws `NOT_READY` until synced. */
-    owners(key: string | Uint8Array, { count, tag, zones }?: OwnerOptions): Member[];
+    owners(key: string | Uint8Array, how?: OwnerOptions): Member[];
     /** Whether this node is among the owners of a key. */
-    owns(key: string | Uint8Array, { count, tag, zones }?: OwnerOptions): boolean;
+    owns(key: string | Uint8Array, how?: OwnerOptions): boolean;
+    /** This node's rank among the owners of a key, starting at 1, or 0 if it is not an owner. */
+    ownerPlace(key: string | Uint8Array, how?: OwnerOptions): number;
     /** Subscribes to notifications that some keys may have new owners. */
     ownersChanges(options?: Abortable & {
         tag?: string;
     }): Changes;
     /** Bans a member ID for `duration` milliseconds, or until `unban`. */
-    ban(member: string, { reason, duration }?: {
-        reason?: string | undefined;
-        duration?: number | undefined;
+    ban(member: string, options?: {
+        reason?: string;
+        duration?: number;
     }): void;
     /** Lists the active bans. */
     bans(): Ban[];

@@ -49,10 +49,6 @@ class AttachedNode extends state_1.State {
     id = this.me.id;
     /** The address that this node advertised when it opened. Others can use it as a seed. */
     address = this.me.address;
-    /** This node's member record, which includes its address and tags. */
-    get me() {
-        return c.gossip_self(this.handle)[0];
-    }
     /** Lists the members, including this node. */
     members(options = {}) {
         return c.gossip_members_get(this.handle, k.getFlags(options));
@@ -62,7 +58,7 @@ class AttachedNode extends state_1.State {
         let { holders = "all" } = options;
         const ids = typeof holders === "object" ? (0, convert_1.cStrings)(holders, "a holder") : undefined;
         if (typeof holders === "number")
-            (0, convert_1.integer)(holders, 1, Infinity, "holders");
+            (0, convert_1.integer)(holders, 1, 2 ** 31, "holders");
         else
             holders = typeof holders === "string" ? (0, convert_1.choice)(k.Held, holders, "holders") : k.Held.all;
         return (0, wait_1.waitOnce)(c.gossip_watch_held(this.handle, seq, holders, ids), options);
@@ -78,20 +74,24 @@ class AttachedNode extends state_1.State {
         return new consensus_1.Consensus(this.handle, key, options);
     }
     /** Returns the `count` owners of a key, primary first. Throws `NOT_READY` until synced. */
-    owners(key, { count = 1, tag, zones } = {}) {
-        return c.gossip_owners(this.handle, key, count, tag, k.ownersFlags({ zones }));
+    owners(key, how = {}) {
+        return c.gossip_owners(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
     }
     /** Whether this node is among the owners of a key. */
-    owns(key, { count = 1, tag, zones } = {}) {
-        return c.gossip_owns(this.handle, key, count, tag, k.ownersFlags({ zones })) > 0;
+    owns(key, how = {}) {
+        return this.ownerPlace(key, how) > 0;
+    }
+    /** This node's rank among the owners of a key, starting at 1, or 0 if it is not an owner. */
+    ownerPlace(key, how = {}) {
+        return c.gossip_owns(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
     }
     /** Subscribes to notifications that some keys may have new owners. */
     ownersChanges(options = {}) {
         return new changes_1.Changes((to) => c.gossip_owners_queue(this.handle, options.tag, to, 0), options);
     }
     /** Bans a member ID for `duration` milliseconds, or until `unban`. */
-    ban(member, { reason = "", duration = 0 } = {}) {
-        c.gossip_ban_with(this.handle, member, reason, duration);
+    ban(member, options = {}) {
+        c.gossip_ban_with(this.handle, member, (0, convert_1.named)(options).reason ?? "", options.duration ?? 0);
     }
     /** Lists the active bans. */
     bans() {

@@ -61,7 +61,7 @@ function asText(name, value) {
     return pairs.map(([key, text]) => `${item(key, /[,=]/)}=${item(text)}`).join();
 }
 function asPairs(settings) {
-    const given = Object.entries(settings).filter(([, value]) => value != null);
+    const given = Object.entries((0, convert_1.named)(settings)).filter(([, value]) => value != null);
     return given.map(([name, value]) => [(0, exports.snakeCase)(name), asText(name, value)]);
 }
 function open(settings, { text, file, load, env }) {

@@ -18,7 +18,7 @@ export declare class Consensus {
     /** An entry with the agreed value, or undefined if the members disagree. */
     get entry(): Entry | undefined;
     /** Waits for agreement. With `next`, waits for an agreement that was not returned before. */
-    wait(options?: WaitOptions & {
+    wait(how?: WaitOptions & {
         next?: boolean;
     }): Promise<Entry>;
     /** Subscribes to agreement being reached, changed or lost. */

@@ -36,6 +36,7 @@ var __importStar = (this && this.__importStar) || (function () {
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Consensus = void 0;
 const changes_1 = require("./changes");
+const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
@@ -45,7 +46,7 @@ class Consensus {
     watch;
     /** @internal */
     constructor(node, key, options = {}) {
-        const { part, also = {}, minMembers = 0, tag } = options;
+        const { part, also = {}, minMembers = 0, tag } = (0, convert_1.named)(options);
         const field = typeof part === "function" ? "?" : part;
         this.watch = c.gossip_watch_consensus(node, key, field, minMembers, tag);
         try {
@@ -64,9 +65,9 @@ class Consensus {
         return c.gossip_watch_wait.poll(this.watch, k.WATCH_BRIEF, 0)?.[0];
     }
     /** Waits for agreement. With `next`, waits for an agreement that was not returned before. */
-    async wait(options = {}) {
-        const look = (flags) => c.gossip_watch_wait(this.watch, flags | k.watchFlags(options), 0);
-        return (await (0, wait_1.wait)(this.watch, options, look))[0];
+    async wait(how = {}) {
+        const look = (brief) => c.gossip_watch_wait(this.watch, brief | k.watchFlags(how), 0);
+        return (await (0, wait_1.wait)(this.watch, how, look))[0];
     }
     /** Subscribes to agreement being reached, changed or lost. */
     changes(options) {

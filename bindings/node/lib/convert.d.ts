@@ -10,3 +10,5 @@ export declare function integer<T extends Integer>(n: T, min: number, end: numbe
 export declare function millis(ms: number, label: string): number;
 export declare function choice<K extends string>(table: Record<K, number>, name: K, label: string): number;
 export declare function callable(value: unknown, label: string): void;
+/** Without this check, a positional argument as in `set(key, value, 5000)` would be ignored. */
+export declare const named: <T>(options: T) => T;

@@ -59,7 +59,7 @@ class Node extends cluster_1.AttachedNode {
         const advice = "open nodes on the main thread, and call Node.attach(node.handle) in workers";
         if (!node_worker_threads_1.isMainThread)
             throw new errors_1.GossipError("NOT_SUPPORTED", advice);
-        super((0, config_1.open)(settings, sources));
+        super((0, config_1.open)(settings, (0, convert_1.named)(sources)));
         openNodes.add(this.handle);
     }
     /** Gives a worker thread access to a node of the main thread. */

@@ -39,18 +39,18 @@ export declare class State extends Methods {
     /** Reads all shared values whose key starts with a prefix. */
     sharedEntries(prefix?: string): Entry[];
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
-    append(key: string, value: Value, { keep }?: {
-        keep?: number | undefined;
+    append(key: string, value: Value, options?: {
+        keep?: number;
     }): bigint;
     /** Reads up to `max` entries of a member's journal that follow the position `after`. */
-    readJournal(member: string, key: string, { after, max }?: {
-        after?: bigint | undefined;
-        max?: number | undefined;
+    readJournal(member: string, key: string, options?: {
+        after?: bigint;
+        max?: number;
     }): Promise<Entry[]>;
     /** Subscribes to events. */
     changes(filter?: Filter): Changes;
     /** Subscribes to entries being added, changed and removed, starting with the existing ones. */
-    view(filter: Omit<Filter, "kinds">): Changes;
+    view(filter?: Omit<Filter, "kinds">): Changes;
     /** Subscribes to a journal: its retained entries, `initial_done`, and then new entries. */
     follow(key: string, filter?: Omit<Filter, "kinds" | "key" | "prefix">): Changes;
     /** Aggregates all members' values under a key. Returns null if there is no result. */
@@ -64,5 +64,5 @@ export declare class State extends Methods {
 /** The type of a literal, so that the fallback `false` reads any boolean. */
 type Widened<T> = T extends object ? T : T extends {
     valueOf(): infer Base;
-} ? Base : T;
+} ? Base : Value;
 export {};

@@ -85,15 +85,16 @@ class State extends methods_1.Methods {
         return c.gossip_get(this.handle, undefined, prefix, k.GET_SHARED | k.GET_PREFIX);
     }
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
-    append(key, value, { keep = 0 } = {}) {
+    append(key, value, options = {}) {
+        const { keep = 0 } = (0, convert_1.named)(options);
         return value instanceof values_1.Any
             ? c.gossip_append(this.handle, key, value.typeUrl, value.value, keep)
             : c.gossip_append_plain(this.handle, key, ...(0, values_1.encode)(value), keep);
     }
     /** Reads up to `max` entries of a member's journal that follow the position `after`. */
-    async readJournal(member, key, { after = 0n, max = 1000 } = {}) {
-        // Only a read from a position can block.
-        const read = after ? c.gossip_journal_get.async : c.gossip_journal_get;
+    async readJournal(member, key, options = {}) {
+        const { after = 0n, max = 1000 } = (0, convert_1.named)(options);
+        const read = after ? c.gossip_journal_get.async : c.gossip_journal_get; // only resuming blocks
         return read(this.handle, member, key, after, max);
     }
     /** Subscribes to events. */
@@ -101,12 +102,12 @@ class State extends methods_1.Methods {
         return this.subscribe(filter);
     }
     /** Subscribes to entries being added, changed and removed, starting with the existing ones. */
-    view(filter) {
-        return this.subscribe({ ...filter, view: true }, (all) => all.filter((each) => each.view));
+    view(filter = {}) {
+        return this.subscribe({ ...(0, convert_1.named)(filter), view: true }, (all) => all.filter((it) => it.view));
     }
     /** Subscribes to a journal: its retained entries, `initial_done`, and then new entries. */
-    follow(key, filter) {
-        return this.subscribe({ initial: true, ...filter, key, kinds: ["appended"] });
+    follow(key, filter = {}) {
+        return this.subscribe({ initial: true, ...(0, convert_1.named)(filter), key, kinds: ["appended"] });
     }
     /** Aggregates all members' values under a key. Returns null if there is no result. */
     merged(key, merge) {
@@ -128,7 +129,7 @@ class State extends methods_1.Methods {
         });
     }
     subscribe(filter, select) {
-        const { kinds = ["entries"], prefix, key = prefix, member, after = {} } = filter;
+        const { kinds = ["entries"], prefix, key = prefix, member, after = {} } = (0, convert_1.named)(filter);
         if (prefix !== undefined && key !== prefix)
             (0, convert_1.invalid)("pass either key or prefix, not both");
         const mask = [kinds].flat().reduce((all, kind) => all | (0, convert_1.choice)(k.Kind, kind, "the kind"), 0);

@@ -113,10 +113,10 @@ function decode(kind, n, at, typeUrl, raw) {
     }
     return new Any(typeUrl, raw);
 }
-/** Returns the value if it has the type of `fallback`, and otherwise `fallback`. */
+/** Returns the value if it has the type of `fallback`, or else `fallback`. Null matches all. */
 function valueOr(value, fallback) {
     if (typeof fallback === "bigint" && Number.isInteger(value))
         return BigInt(value);
     const type = (of) => of instanceof Any || Object.prototype.toString.call(of);
-    return type(value) === type(fallback) ? value : fallback;
+    return type(value) === type(fallback ?? value) ? (value ?? fallback) : fallback;
 }

@@ -45,7 +45,7 @@ const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 /** Calls `look` after each event of the watch, until it no longer fails with `TIMEOUT`. */
 async function wait(watch, options, look) {
-    const timeout = Math.max(0, (0, convert_1.millis)(options.timeout ?? Infinity, "timeout"));
+    const timeout = Math.max(0, (0, convert_1.millis)((0, convert_1.named)(options).timeout ?? Infinity, "timeout"));
     options.signal?.throwIfAborted();
     const subscribe = (to) => c.gossip_watch_subscribe_queue(watch, k.EVENTS_WAIT, to, 0);
     const events = (0, errors_1.attempt)(() => new changes_1.Changes(subscribe, options), "CLOSED", "LEFT");

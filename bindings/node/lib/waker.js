@@ -38,23 +38,24 @@ exports.BATCH = void 0;
 exports.ready = ready;
 // Lets any number of readers wait for their queues on a single thread of libuv's pool.
 const c = __importStar(require("./generated/calls"));
-// Bounds how long a pending take delays process.exit() or worker.terminate().
+// Bounds how long a pending take delays worker.terminate(), which runs no exit handler.
 const SLICE_MS = 200;
 exports.BATCH = 256;
 const waiters = new Map();
-let shared;
+const shared = c.gossip_queue_new(0);
 let isPumping = false;
+process.on("exit", () => c.gossip_queue_wake(shared));
 /** Resolves when the queue has events or is freed. Keeps the process alive until then. */
 function ready(queue) {
-    c.gossip_queue_notify(queue, (shared ??= c.gossip_queue_new(0)), queue);
+    c.gossip_queue_notify(queue, shared, queue);
     const woken = new Promise((resolve) => waiters.set(queue, resolve));
     if (!isPumping)
-        void pump(shared);
+        void pump();
     return woken;
 }
-async function pump(queue) {
+async function pump() {
     for (isPumping = true; waiters.size > 0;) {
-        for (const { tag } of (await c.gossip_queue_take.async(queue, exports.BATCH, SLICE_MS)) ?? []) {
+        for (const { tag } of (await c.gossip_queue_take.async(shared, exports.BATCH, SLICE_MS)) ?? []) {
             waiters.get(tag)?.();
             waiters.delete(tag);
         }

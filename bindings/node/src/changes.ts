@@ -1,6 +1,6 @@
 import { addAbortListener } from "node:events";
 import { inspect } from "node:util";
-import { callable } from "./convert";
+import { callable, named } from "./convert";
 import { attempt, GossipError } from "./errors";
 import * as c from "./generated/calls";
 import { ErrorCode } from "./generated/constants";
@@ -28,9 +28,10 @@ export class Changes<T = Change> implements AsyncIterableIterator<T> {
   /** @internal */
   constructor(
     subscribe: (queue: number) => unknown,
-    { signal }: Abortable = {},
+    options: Abortable = {},
     private readonly select = (batch: Change[]) => batch as T[],
   ) {
+    const { signal } = named(options);
     abandoned.register(this, this.queue);
     subscribe(this.queue);
     this.abort = signal && addAbortListener(signal, () => this.close());

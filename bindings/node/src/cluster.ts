@@ -1,6 +1,6 @@
 import { type Abortable, Changes } from "./changes";
 import { Consensus, type ConsensusOptions } from "./consensus";
-import { choice, cStrings, integer } from "./convert";
+import { choice, cStrings, integer, named } from "./convert";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry, Member } from "./generated/records";
@@ -23,11 +23,6 @@ export class AttachedNode extends State {
   /** The address that this node advertised when it opened. Others can use it as a seed. */
   readonly address = this.me.address;
 
-  /** This node's member record, which includes its address and tags. */
-  get me(): Member {
-    return c.gossip_self(this.handle)[0] as Member;
-  }
-
   /** Lists the members, including this node. */
   members(options: Pick<k.GetFlags, "departed"> = {}): Member[] {
     return c.gossip_members_get(this.handle, k.getFlags(options));
@@ -37,7 +32,7 @@ export class AttachedNode extends State {
   async waitHeld(seq: bigint, options: WaitOptions & { holders?: Holders } = {}): Promise<void> {
     let { holders = "all" } = options;
     const ids = typeof holders === "object" ? cStrings(holders, "a holder") : undefined;
-    if (typeof holders === "number") integer(holders, 1, Infinity, "holders");
+    if (typeof holders === "number") integer(holders, 1, 2 ** 31, "holders");
     else holders = typeof holders === "string" ? choice(k.Held, holders, "holders") : k.Held.all;
     return waitOnce(c.gossip_watch_held(this.handle, seq, holders, ids), options);
   }
@@ -55,13 +50,18 @@ export class AttachedNode extends State {
   }
 
   /** Returns the `count` owners of a key, primary first. Throws `NOT_READY` until synced. */
-  owners(key: string | Uint8Array, { count = 1, tag, zones }: OwnerOptions = {}): Member[] {
-    return c.gossip_owners(this.handle, key, count, tag, k.ownersFlags({ zones }));
+  owners(key: string | Uint8Array, how: OwnerOptions = {}): Member[] {
+    return c.gossip_owners(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
   }
 
   /** Whether this node is among the owners of a key. */
-  owns(key: string | Uint8Array, { count = 1, tag, zones }: OwnerOptions = {}): boolean {
-    return c.gossip_owns(this.handle, key, count, tag, k.ownersFlags({ zones })) > 0;
+  owns(key: string | Uint8Array, how: OwnerOptions = {}): boolean {
+    return this.ownerPlace(key, how) > 0;
+  }
+
+  /** This node's rank among the owners of a key, starting at 1, or 0 if it is not an owner. */
+  ownerPlace(key: string | Uint8Array, how: OwnerOptions = {}): number {
+    return c.gossip_owns(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
   }
 
   /** Subscribes to notifications that some keys may have new owners. */
@@ -70,8 +70,8 @@ export class AttachedNode extends State {
   }
 
   /** Bans a member ID for `duration` milliseconds, or until `unban`. */
-  ban(member: string, { reason = "", duration = 0 } = {}): void {
-    c.gossip_ban_with(this.handle, member, reason, duration);
+  ban(member: string, options: { reason?: string; duration?: number } = {}): void {
+    c.gossip_ban_with(this.handle, member, named(options).reason ?? "", options.duration ?? 0);
   }
 
   /** Lists the active bans. */

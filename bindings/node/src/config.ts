@@ -1,5 +1,5 @@
 // Converts settings to the strings that the library parses.
-import { cStrings, invalid } from "./convert";
+import { cStrings, invalid, named } from "./convert";
 import * as c from "./generated/calls";
 import type { Settings } from "./generated/settings";
 
@@ -34,7 +34,7 @@ function asText(name: string, value: unknown): string {
 }
 
 export function asPairs(settings: object): [string, string][] {
-  const given = Object.entries(settings).filter(([, value]) => value != null);
+  const given = Object.entries(named(settings)).filter(([, value]) => value != null);
   return given.map(([name, value]) => [snakeCase(name), asText(name, value)]);
 }
 

@@ -1,4 +1,5 @@
 import { type Abortable, Changes, warn } from "./changes";
+import { named } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -23,7 +24,7 @@ export class Consensus {
 
   /** @internal */
   constructor(node: number, key: string | undefined, options: ConsensusOptions = {}) {
-    const { part, also = {}, minMembers = 0, tag } = options;
+    const { part, also = {}, minMembers = 0, tag } = named(options);
     const field = typeof part === "function" ? "?" : part;
     this.watch = c.gossip_watch_consensus(node, key, field, minMembers, tag);
     try {
@@ -41,10 +42,9 @@ export class Consensus {
   }
 
   /** Waits for agreement. With `next`, waits for an agreement that was not returned before. */
-  async wait(options: WaitOptions & { next?: boolean } = {}): Promise<Entry> {
-    const look = (flags: number) =>
-      c.gossip_watch_wait(this.watch, flags | k.watchFlags(options), 0);
-    return (await wait(this.watch, options, look))[0] as Entry;
+  async wait(how: WaitOptions & { next?: boolean } = {}): Promise<Entry> {
+    const look = (brief: number) => c.gossip_watch_wait(this.watch, brief | k.watchFlags(how), 0);
+    return (await wait(this.watch, how, look))[0] as Entry;
   }
 
   /** Subscribes to agreement being reached, changed or lost. */

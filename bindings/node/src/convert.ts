@@ -25,7 +25,8 @@ export const bytes = (value: string | Uint8Array, label: string): Uint8Array =>
 
 export function integer<T extends Integer>(n: T, min: number, end: number, label: string): T {
   if ((Number.isInteger(n) || typeof n === "bigint") && n >= min && n < end) return n;
-  return invalid(`${label} must be an integer in [${min}, ${end}), got ${inspect(n)}`);
+  const range = `${BigInt(min)} to ${BigInt(end) - 1n}`;
+  return invalid(`${label} must be an integer from ${range}, got ${inspect(n)}`);
 }
 
 /** Rounds away from zero, because a duration of 0 means "no limit". */
@@ -42,3 +43,7 @@ export function choice<K extends string>(table: Record<K, number>, name: K, labe
 export function callable(value: unknown, label: string): void {
   if (typeof value !== "function") invalid(`${label} must be a function, got ${inspect(value)}`);
 }
+
+/** Without this check, a positional argument as in `set(key, value, 5000)` would be ignored. */
+export const named = <T>(options: T): T =>
+  typeof options === "object" ? options : invalid(`expected an object, got ${typeof options}`);

@@ -1,7 +1,7 @@
 import { isMainThread } from "node:worker_threads";
 import { AttachedNode } from "./cluster";
 import { asPairs, open, snakeCase, type Sources } from "./config";
-import { cStrings } from "./convert";
+import { cStrings, named } from "./convert";
 import { attempt, GossipError, tolerate } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -25,7 +25,7 @@ export class Node extends AttachedNode {
     // worker.terminate() runs no hook, so a worker's node would stay a member and keep leading.
     const advice = "open nodes on the main thread, and call Node.attach(node.handle) in workers";
     if (!isMainThread) throw new GossipError("NOT_SUPPORTED", advice);
-    super(open(settings, sources));
+    super(open(settings, named(sources)));
     openNodes.add(this.handle);
   }
 

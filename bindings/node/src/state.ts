@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Abortable, Changes } from "./changes";
-import { callable, choice, invalid } from "./convert";
+import { callable, choice, invalid, named } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -75,16 +75,17 @@ export class State extends Methods {
   }
 
   /** Appends to a journal that retains `keep` entries, and returns the new position. */
-  append(key: string, value: Value, { keep = 0 } = {}): bigint {
+  append(key: string, value: Value, options: { keep?: number } = {}): bigint {
+    const { keep = 0 } = named(options);
     return value instanceof Any
       ? c.gossip_append(this.handle, key, value.typeUrl, value.value, keep)
       : c.gossip_append_plain(this.handle, key, ...encode(value), keep);
   }
 
   /** Reads up to `max` entries of a member's journal that follow the position `after`. */
-  async readJournal(member: string, key: string, { after = 0n, max = 1000 } = {}) {
-    // Only a read from a position can block.
-    const read = after ? c.gossip_journal_get.async : c.gossip_journal_get;
+  async readJournal(member: string, key: string, options: { after?: bigint; max?: number } = {}) {
+    const { after = 0n, max = 1000 } = named(options);
+    const read = after ? c.gossip_journal_get.async : c.gossip_journal_get; // only resuming blocks
     return read(this.handle, member, key, after, max);
   }
 
@@ -94,13 +95,13 @@ export class State extends Methods {
   }
 
   /** Subscribes to entries being added, changed and removed, starting with the existing ones. */
-  view(filter: Omit<Filter, "kinds">): Changes {
-    return this.subscribe({ ...filter, view: true }, (all) => all.filter((each) => each.view));
+  view(filter: Omit<Filter, "kinds"> = {}): Changes {
+    return this.subscribe({ ...named(filter), view: true }, (all) => all.filter((it) => it.view));
   }
 
   /** Subscribes to a journal: its retained entries, `initial_done`, and then new entries. */
-  follow(key: string, filter?: Omit<Filter, "kinds" | "key" | "prefix">): Changes {
-    return this.subscribe({ initial: true, ...filter, key, kinds: ["appended"] });
+  follow(key: string, filter: Omit<Filter, "kinds" | "key" | "prefix"> = {}): Changes {
+    return this.subscribe({ initial: true, ...named(filter), key, kinds: ["appended"] });
   }
 
   /** Aggregates all members' values under a key. Returns null if there is no result. */
@@ -126,7 +127,7 @@ export class State extends Methods {
   }
 
   private subscribe<T>(filter: Filter, select?: (batch: Change[]) => T[]): Changes<T> {
-    const { kinds = ["entries"], prefix, key = prefix, member, after = {} } = filter;
+    const { kinds = ["entries"], prefix, key = prefix, member, after = {} } = named(filter);
     if (prefix !== undefined && key !== prefix) invalid("pass either key or prefix, not both");
     const mask = [kinds].flat().reduce((all, kind) => all | choice(k.Kind, kind, "the kind"), 0);
     const flags = k.subFlags({ ...filter, prefix: prefix !== undefined });
@@ -138,4 +139,4 @@ export class State extends Methods {
 }
 
 /** The type of a literal, so that the fallback `false` reads any boolean. */
-type Widened<T> = T extends object ? T : T extends { valueOf(): infer Base } ? Base : T;
+type Widened<T> = T extends object ? T : T extends { valueOf(): infer Base } ? Base : Value;

@@ -65,9 +65,9 @@ export function decode(kind: number, n: bigint, at: number, typeUrl: string, raw
   return new Any(typeUrl, raw);
 }
 
-/** Returns the value if it has the type of `fallback`, and otherwise `fallback`. */
+/** Returns the value if it has the type of `fallback`, or else `fallback`. Null matches all. */
 export function valueOr<T extends Value>(value: Value | undefined, fallback: T): T {
   if (typeof fallback === "bigint" && Number.isInteger(value)) return BigInt(value as number) as T;
   const type = (of: unknown) => of instanceof Any || Object.prototype.toString.call(of);
-  return type(value) === type(fallback) ? (value as T) : fallback;
+  return type(value) === type(fallback ?? value) ? ((value ?? fallback) as T) : fallback;
 }

@@ -1,6 +1,6 @@
 // Turns the library's watches into promises.
 import { type Abortable, Changes } from "./changes";
-import { millis } from "./convert";
+import { millis, named } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -12,7 +12,7 @@ export interface WaitOptions extends Abortable {
 
 /** Calls `look` after each event of the watch, until it no longer fails with `TIMEOUT`. */
 export async function wait<T>(watch: number, options: WaitOptions, look: (flags: number) => T) {
-  const timeout = Math.max(0, millis(options.timeout ?? Infinity, "timeout"));
+  const timeout = Math.max(0, millis(named(options).timeout ?? Infinity, "timeout"));
   options.signal?.throwIfAborted();
   const subscribe = (to: number) => c.gossip_watch_subscribe_queue(watch, k.EVENTS_WAIT, to, 0);
   const events = attempt(() => new Changes(subscribe, options), "CLOSED", "LEFT");

@@ -33,6 +33,16 @@ test("arguments that would lose data are refused", async (t) => {
   assert.throws(() => node.changes({ key: "a", prefix: "b" }), INVALID);
 });
 
+test("a positional argument is not mistaken for options", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const calls = { set: ["k", 1, 5], share: ["k", 1, 5], append: ["k", 1, 5], get: ["a", "k"] };
+  Object.assign(calls, { owners: ["k", 2], ban: ["b", "why"], changes: ["k"], view: ["k"] });
+  Object.assign(calls, { waitSynced: [5], readJournal: ["a", "k", 1n], consensus: ["k", "1"] });
+  for (const [name, values] of Object.entries(calls)) {
+    await assert.rejects(async () => node[name](...values), /expected an object/, name);
+  }
+});
+
 test("sharedValue falls back unless the value has the fallback's type", async (t) => {
   const cluster = await start(t);
   const [node] = cluster.nodes;
@@ -50,6 +60,8 @@ test("sharedValue falls back unless the value has the fallback's type", async (t
     }
   }
   assert.equal(node.sharedValue("missing", 1), 1);
+  assert.equal(node.sharedValue("missing", null), null);
+  assert.deepEqual(node.sharedValue("k", null), { a: 1 });
   const isolated = cluster.add({ testCut: node.address, bootstrapTimeout: 0 });
   assert.throws(() => isolated.getShared("k"), { code: "NOT_READY", canRetry: true });
   assert.deepEqual(isolated.sharedValue("k", {}), {});
@@ -81,6 +93,8 @@ test("peers read acknowledged writes, journals and tags", async (t) => {
   a.reconfigure({ tags: { url: "/?a=b" } });
   await a.waitAnnounced();
   assert.deepEqual(b.members()[0].tags, { url: "/?a=b" });
+  const ranking = a.owners("k", { count: 2 }).map(({ id }) => id);
+  assert.equal(b.ownerPlace("k", { count: 2 }), ranking.indexOf(b.id) + 1);
   const changed = b.waitTopology(b.topology().version);
   assert.equal(await a.leave(), true);
   await changed;

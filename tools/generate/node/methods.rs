@@ -11,6 +11,8 @@ enum As {
     Is,
     /// The only item of a list, or `undefined`.
     First,
+    /// The item of a list that always has exactly one.
+    Only,
     Flag,
     Json,
     State,
@@ -19,6 +21,7 @@ enum As {
 
 /// The method, the C function with a constant for its last input if any, the result, and the docs.
 const METHODS: &[(&str, &str, As, &str)] = &[
+    ("get me", "self", As::Only, "This node's member record, with its address and tags."),
     ("get state", "state", As::State, "The node's lifecycle state."),
     ("get isSynced", "is_synced", As::Flag, "Whether the node has received the cluster's state."),
     ("getOwn", "get_own", As::First, "Reads one of this node's entries."),
@@ -102,6 +105,7 @@ impl As {
         match self {
             As::Is => value,
             As::First => format!("{value}[0]"),
+            As::Only => format!("{value}[0]!"),
             As::Flag => format!("{value} !== 0"),
             As::Json => format!("JSON.parse({value}.toString()) as unknown"),
             As::State => format!("k.NodeStateNames.get({value})!"),

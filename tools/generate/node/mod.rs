@@ -41,7 +41,8 @@ fn jsdoc(text: &str, indent: &str) -> String {
 
 /// `constants.ts`.
 pub fn constants(api: &Api) -> String {
-    let mut out = notice("src/ffi") + "\nexport const QUORUM_AUTO = 2n ** 64n - 1n;\n";
+    let mut out = notice("src/ffi") + "import { named } from \"../convert\";\n";
+    out += "\nexport const QUORUM_AUTO = 2n ** 64n - 1n;\n";
     for constant in enums::others(api, &ENUMS) {
         let name = constant.name.trim_start_matches("GOSSIP_");
         out += &format!("export const {name} = {};\n", constant.digits());
@@ -79,12 +80,13 @@ fn flags(api: &Api, name: &str) -> String {
     let (mut fields, mut bits) = (String::new(), Vec::new());
     for (option, constant) in family(api, name) {
         fields += &format!("{}  {option}?: boolean;\n", jsdoc(&constant.doc, "  "));
-        bits.push(format!("  (options.{option} ? {} : 0)", constant.digits()));
+        bits.push(format!("    (options.{option} ? {} : 0)", constant.digits()));
     }
     let (ty, function, bits) = (pascal(name), camel(name), bits.join(" |\n"));
     format!(
         "\nexport interface {ty}Flags {{\n{fields}}}\n\
-         export const {function}Flags = (options: {ty}Flags): number =>\n{bits};\n"
+         export const {function}Flags = (options: {ty}Flags): number => {{\n  \
+         named(options);\n  return (\n{bits}\n  );\n}};\n"
     )
 }
 

@@ -3,6 +3,8 @@ import { type WaitOptions } from "../wait";
 export declare class Methods {
     /** Identifies the node within this process, for `Node.attach`. */
     readonly handle: number;
+    /** This node's member record, with its address and tags. */
+    get me(): import("./records").Member;
     /** The node's lifecycle state. */
     get state(): "starting" | "joined" | "alone" | "leaving" | "left" | "banned" | "failed";
     /** Whether the node has received the cluster's state. */

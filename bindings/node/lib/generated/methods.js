@@ -46,6 +46,10 @@ class Methods {
     }
     /** Identifies the node within this process, for `Node.attach`. */
     handle;
+    /** This node's member record, with its address and tags. */
+    get me() {
+        return c.gossip_self(this.handle)[0];
+    }
     /** The node's lifecycle state. */
     get state() {
         return k.NodeStateNames.get(c.gossip_state(this.handle));

@@ -12,6 +12,11 @@ export class Methods {
   /** Identifies the node within this process, for `Node.attach`. */
   readonly handle: number;
 
+  /** This node's member record, with its address and tags. */
+  get me() {
+    return c.gossip_self(this.handle)[0]!;
+  }
+
   /** The node's lifecycle state. */
   get state() {
     return k.NodeStateNames.get(c.gossip_state(this.handle))!;
