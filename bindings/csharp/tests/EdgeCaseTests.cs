@@ -61,7 +61,10 @@ namespace ClusterGossip.Tests
             File.WriteAllText(path, "port: 80\ngossip:\n  name: loaded\n  zone: a\n");
             NodeSettings settings =
                 new NodeSettings(new NodeSettings { Zone = "b" }.Load(path, "gossip", "yaml"));
-            Check.Equal("loaded b", settings.Resolve("name") + " " + settings.Resolve("zone"));
+            settings.Bind = "127.0.0.1:0";
+            settings.Cluster = ClusterName;
+            using Node node = new Node(settings);
+            Check.Equal("loaded b", node.Setting("name") + " " + node.Setting("zone"));
         }
 
         private static string TablePath([CallerFilePath] string source = "") =>

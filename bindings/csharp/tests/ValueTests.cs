@@ -59,7 +59,7 @@ namespace ClusterGossip.Tests
             RoundTripsAloneAndNested(node, new Uri("http://example.org/"));
             RoundTrips(node, new List<decimal> { 1m / 3 }, new List<decimal>());
             RoundTrips(node, new List<ulong?> { ulong.MaxValue, null });
-            node.Share("key", new Dictionary<string, int[]> { ["a"] = new[] { 1, 2 } });
+            node.Share("key", new Dictionary<string, object> { ["a"] = new List<int> { 1, 2 } });
             Check.Equal(2, node.GetShared("key").As<Dictionary<string, List<int>>>()["a"][1]);
             Check.Equal(1e19, (double)new Entry("a", "key", 1e19).As<ulong>());
 #if NET
@@ -81,17 +81,22 @@ namespace ClusterGossip.Tests
 
         public void ValuesThatDoNotFitAreNotConverted()
         {
-            void Refused<T>(object value) => Check.Equal(GossipStatus.WrongType,
-                Check.Throws<GossipException>(() => new Entry("a", "key", value).As<T>()).Status);
+            Node node = Open();
+            void Refused<T>(object value)
+            {
+                node.SetValue("key", value);
+                Check.Equal(GossipStatus.WrongType,
+                    Check.Throws<GossipException>(() => node.GetOwn("key").As<T>()).Status);
+            }
             Refused<ulong>(2e19);
             Refused<DayOfWeek>(0.5);
             Refused<TimeSpan>("30");
             Refused<DateTimeOffset>("1.5");
-            Refused<int[]>(new[] { 0.5 });
+            Refused<int[]>(new List<double> { 0.5 });
             Refused<int[]>(new int?[] { null });
-            Refused<float[]>(new[] { 0.123456789012 });
-            Refused<List<string>>(new[] { 1 });
-            Refused<Dictionary<string, int>>(new[] { 1 });
+            Refused<float[]>(new List<double> { 0.123456789012 });
+            Refused<List<string>>(new List<int> { 1 });
+            Refused<Dictionary<string, int>>(new List<int> { 1 });
         }
 
         public void NumbersAreRefusedAndNotRounded()
