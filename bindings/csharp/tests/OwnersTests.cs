@@ -99,7 +99,7 @@ namespace ClusterGossip.Tests
             Node first = Open(Of(0));
             Node[] nodes = { first, Open(Of(1), first), Open(Of(2), first) };
             Until("all see all",
-                () => nodes.All(node => node.IsSynced && node.Members().Count == 3));
+                () => nodes.All(node => node.IsSynced && node.Owners("key", 3).Count == 3));
             return nodes;
         }
     }
