@@ -14,8 +14,8 @@ import os
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -28,16 +28,23 @@ ROWS = ["set, 64 bytes", "callback, per event of a burst", "remote set to callba
 WRITES, WARM_UP, GAP_SECONDS = 1000, 300, 0.003
 
 
-def latency(command: list[str]) -> float:
+def latencies() -> list[float]:
+    """Writes to one cluster per language in turn, so that noise affects all languages alike."""
     from cluster_gossip import Node
 
-    with Node(bind="127.0.0.1:0") as node, tempfile.TemporaryFile() as output:
-        with subprocess.Popen([*command, node.address, str(WRITES)], stdout=output) as member:
-            while member.poll() is None:
+    with ExitStack() as stack:
+        nodes = [stack.enter_context(Node(bind="127.0.0.1:0")) for _ in MEMBERS]
+        members = [
+            subprocess.Popen([*command, node.address, str(WRITES)], stdout=subprocess.PIPE)
+            for node, command in zip(nodes, MEMBERS.values())
+        ]
+        for member in members:
+            stack.callback(member.kill)
+        while any(member.poll() is None for member in members):
+            for node in nodes:
                 node.set("sent", time.monotonic_ns())
                 time.sleep(GAP_SECONDS)
-        output.seek(0)
-        return float(statistics.median(json.load(output)[WARM_UP:]))
+        return [statistics.median(json.loads(it.communicate()[0])[WARM_UP:]) for it in members]
 
 
 def main() -> None:
@@ -49,9 +56,9 @@ def main() -> None:
     sys.path.insert(0, os.environ["PYTHONPATH"])
     results: dict[str, list[list[float]]] = {name: [] for name in MEMBERS}
     for _ in range(rounds):
-        for name, command in MEMBERS.items():
+        for (name, command), latency in zip(MEMBERS.items(), latencies()):
             costs = json.loads(subprocess.check_output([*command, "", "2000"]))
-            results[name].append([*costs, latency(command)])
+            results[name].append([*costs, latency])
     print(f"{'microseconds':<32}", *(f"{name:>9}" for name in MEMBERS))
     for index, row in enumerate(ROWS):
         medians = (statistics.median(run[index] for run in runs) for runs in results.values())

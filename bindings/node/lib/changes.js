@@ -75,13 +75,11 @@ class Changes {
             throw new errors_1.GossipError("FAILED", end.text);
         return { done: true, value: undefined };
     }
-    // Waits even if events are pending, so that a busy subscription cannot starve the event loop.
     async fill() {
-        await (0, waker_1.ready)(this.queue);
+        const batch = await (0, waker_1.take)(this.queue);
         this.filling = undefined;
-        if (this.end)
+        if (this.end || !batch.length)
             return;
-        const batch = c.gossip_queue_take.poll(this.queue, waker_1.BATCH, 0) ?? [];
         if (batch.at(-1)?.kind === "closed")
             this.end = batch.pop();
         this.batch = this.select(batch);

@@ -32,12 +32,8 @@ export declare class State extends Methods {
     share(key: string, value: Value, options?: WriteOptions & k.ShareFlags): bigint;
     /** Writes a default, which loses to every real write or deletion. Works before the sync too. */
     shareDefault(key: string, value: Value): bigint;
-    /** Reads a shared value. Throws `NOT_READY` until the node is synced. */
-    getShared(key: string): Entry | undefined;
     /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
     sharedValue<T extends Value>(key: string, fallback: T): Widened<T>;
-    /** Reads all shared values whose key starts with a prefix. */
-    sharedEntries(prefix?: string): Entry[];
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
     append(key: string, value: Value, options?: {
         keep?: number;

@@ -72,17 +72,9 @@ class State extends methods_1.Methods {
     shareDefault(key, value) {
         return this.share(key, value, { default: true });
     }
-    /** Reads a shared value. Throws `NOT_READY` until the node is synced. */
-    getShared(key) {
-        return c.gossip_get(this.handle, undefined, key, k.GET_SHARED)[0];
-    }
     /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
     sharedValue(key, fallback) {
         return (0, values_1.valueOr)((0, errors_1.attempt)(() => this.getShared(key), "NOT_READY")?.value, fallback);
-    }
-    /** Reads all shared values whose key starts with a prefix. */
-    sharedEntries(prefix = "") {
-        return c.gossip_get(this.handle, undefined, prefix, k.GET_SHARED | k.GET_PREFIX);
     }
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
     append(key, value, options = {}) {

@@ -34,31 +34,45 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.BATCH = void 0;
-exports.ready = ready;
-// Lets any number of readers wait for their queues on a single thread of libuv's pool.
+exports.take = take;
+// Lets any number of readers wait on a single thread of libuv's pool. One reader, the holder,
+// blocks on its own queue. The other queues notify a shared queue, which notifies the holder's.
+const promises_1 = require("node:timers/promises");
+const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 // Bounds how long a pending take delays worker.terminate(), which runs no exit handler.
 const SLICE_MS = 200;
-exports.BATCH = 256;
+const BATCH = 256;
 const waiters = new Map();
 const shared = c.gossip_queue_new(0);
-let isPumping = false;
+let hasHolder = false;
 process.on("exit", () => c.gossip_queue_wake(shared));
-/** Resolves when the queue has events or is freed. Keeps the process alive until then. */
-function ready(queue) {
-    c.gossip_queue_notify(queue, shared, queue);
-    const woken = new Promise((resolve) => waiters.set(queue, resolve));
-    if (!isPumping)
-        void pump();
-    return woken;
-}
-async function pump() {
-    for (isPumping = true; waiters.size > 0;) {
-        for (const { tag } of (await c.gossip_queue_take.async(shared, exports.BATCH, SLICE_MS)) ?? []) {
-            waiters.get(tag)?.();
-            waiters.delete(tag);
-        }
+const poll = (queue) => (0, errors_1.attempt)(() => c.gossip_queue_take.poll(queue, BATCH, 0), "CLOSED");
+const withoutNotifications = (batch = []) => batch.filter((event) => event.tag === 0);
+// A reader that is busy or closed does not come back, so another must become the holder.
+const handOver = () => (0, promises_1.setImmediate)().then(() => hasHolder || waiters.values().next().value?.());
+/** Waits for events, and may return none. Always yields to the event loop, and keeps it alive. */
+async function take(queue) {
+    if (hasHolder) {
+        c.gossip_queue_notify(queue, shared, queue);
+        await new Promise((resolve) => waiters.set(queue, resolve));
+        waiters.delete(queue);
+        if (waiters.size)
+            void handOver();
+        return withoutNotifications(poll(queue));
     }
-    isPumping = false;
+    c.gossip_queue_notify(shared, queue, shared);
+    hasHolder = true;
+    const taken = c.gossip_queue_take.async(queue, BATCH, SLICE_MS);
+    const all = await taken.catch((error) => (0, errors_1.tolerate)(error, "CLOSED"));
+    const batch = withoutNotifications(all);
+    hasHolder = false;
+    if (batch.length !== all?.length)
+        poll(shared)?.forEach(({ tag }) => waiters.get(tag)?.());
+    // The holder gets events soonest, so an idle holder lets a reader that just got events take over.
+    if (!batch.length)
+        await (0, promises_1.setImmediate)();
+    if (waiters.size)
+        void handOver();
+    return batch;
 }

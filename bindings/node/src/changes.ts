@@ -5,7 +5,7 @@ import { attempt, GossipError } from "./errors";
 import * as c from "./generated/calls";
 import { ErrorCode } from "./generated/constants";
 import type { Change } from "./generated/records";
-import { BATCH, ready } from "./waker";
+import { take } from "./waker";
 
 export interface Abortable {
   signal?: AbortSignal;
@@ -47,12 +47,10 @@ export class Changes<T = Change> implements AsyncIterableIterator<T> {
     return { done: true, value: undefined };
   }
 
-  // Waits even if events are pending, so that a busy subscription cannot starve the event loop.
   private async fill(): Promise<void> {
-    await ready(this.queue);
+    const batch = await take(this.queue);
     this.filling = undefined;
-    if (this.end) return;
-    const batch = c.gossip_queue_take.poll(this.queue, BATCH, 0) ?? [];
+    if (this.end || !batch.length) return;
     if (batch.at(-1)?.kind === "closed") this.end = batch.pop();
     this.batch = this.select(batch);
   }

@@ -59,19 +59,9 @@ export class State extends Methods {
     return this.share(key, value, { default: true });
   }
 
-  /** Reads a shared value. Throws `NOT_READY` until the node is synced. */
-  getShared(key: string): Entry | undefined {
-    return c.gossip_get(this.handle, undefined, key, k.GET_SHARED)[0];
-  }
-
   /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
   sharedValue<T extends Value>(key: string, fallback: T): Widened<T> {
     return valueOr(attempt(() => this.getShared(key), "NOT_READY")?.value, fallback) as Widened<T>;
-  }
-
-  /** Reads all shared values whose key starts with a prefix. */
-  sharedEntries(prefix = ""): Entry[] {
-    return c.gossip_get(this.handle, undefined, prefix, k.GET_SHARED | k.GET_PREFIX);
   }
 
   /** Appends to a journal that retains `keep` entries, and returns the new position. */

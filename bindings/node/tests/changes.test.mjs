@@ -46,6 +46,27 @@ test("concurrent reads get each change once", async (t) => {
   );
 });
 
+test("no reader misses an event while others are busy, stuck or closed", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const count = async (key, pace) => {
+    let changes = node.changes({ key });
+    for (let n = 0; n < 60; n++) {
+      const pending = next(changes);
+      if (n % pace === 1) await sleep(1);
+      node.set(key, n);
+      assert.equal((await pending).value, n);
+      if (n % pace === 2) await Promise.all([next(changes), changes.close()]);
+      if (n % pace >= 2) changes = node.changes({ key });
+    }
+  };
+  const round = () => Promise.all([1, 2, 3, 5, 7].map((pace) => count(`k${pace}`, pace)));
+  node.changes().on(() => new Promise(() => {}));
+  await round();
+  const busy = node.changes({ prefix: "busy" }).on(({ key }) => node.set(key, 0));
+  for (let n = 0; n < 300; n++) node.set(`busy${n}`, 0);
+  await node.leading("job", { quorum: 0 }, () => busy.close());
+});
+
 test("a slow callback gets the latest value and survives its errors", async (t) => {
   const [node] = (await start(t)).nodes;
   const errors = [];

@@ -19,13 +19,28 @@ enum As {
     Text,
 }
 
-/// The method, the C function with a constant for its last input if any, the result, and the docs.
+/// The method, the C function, the result, and the docs.
+///
+/// The function's inputs become parameters, unless words after its name say otherwise. Each word is
+/// the input's own name, `parameter=default`, or a fixed expression.
 const METHODS: &[(&str, &str, As, &str)] = &[
     ("get me", "self", As::Only, "This node's member record, with its address and tags."),
     ("get state", "state", As::State, "The node's lifecycle state."),
     ("get isSynced", "is_synced", As::Flag, "Whether the node has received the cluster's state."),
     ("getOwn", "get_own", As::First, "Reads one of this node's entries."),
     ("delete", "delete_seq", As::Is, "Deletes one of this node's entries, or throws `NOT_FOUND`."),
+    (
+        "getShared",
+        "get undefined key k.GET_SHARED",
+        As::First,
+        "Reads a shared value. Throws `NOT_READY` until the node is synced.",
+    ),
+    (
+        "sharedEntries",
+        "get undefined prefix='' k.GET_SHARED|k.GET_PREFIX",
+        As::Is,
+        "Reads all shared values whose key starts with a prefix.",
+    ),
     ("unshare", "unshare", As::Is, "Deletes a shared value, or throws `NOT_FOUND`."),
     ("deleteJournal", "journal_delete_seq", As::Is, "Deletes one of this node's journals."),
     ("topology", "topology_get", As::Is, "Returns the current members as one versioned set."),
@@ -35,9 +50,9 @@ const METHODS: &[(&str, &str, As, &str)] = &[
     ("setStatistic", "statistic_set", As::Is, "Publishes an integer in this node's heartbeat."),
     ("deleteStatistic", "statistic_delete", As::Is, "Removes a statistic from the heartbeat."),
     ("describe", "describe", As::Text, "Returns a human-readable diagnostic report."),
-    ("metricsText", "metrics FORMAT_PROMETHEUS", As::Text, "Exports metrics for Prometheus."),
-    ("snapshot", "snapshot FORMAT_PROTOBUF", As::Is, "Exports the whole state as protobuf."),
-    ("snapshotJson", "snapshot FORMAT_JSON", As::Json, "Exports the whole state as parsed JSON."),
+    ("metricsText", "metrics k.FORMAT_PROMETHEUS", As::Text, "Exports metrics for Prometheus."),
+    ("snapshot", "snapshot k.FORMAT_PROTOBUF", As::Is, "Exports the whole state as protobuf."),
+    ("snapshotJson", "snapshot k.FORMAT_JSON", As::Json, "Exports the whole state as parsed JSON."),
     ("offsets", "offsets", As::Json, "Exports each member's replication offsets."),
 ];
 
@@ -73,15 +88,19 @@ export class Methods {
 ";
     let calls = calls::all(api);
     for &(name, target, result, doc) in METHODS {
-        let (function, constant) =
-            target.split_once(' ').map_or((target, None), |(f, c)| (f, Some(c)));
-        let function = format!("gossip_{function}");
+        let mut words = target.split(' ');
+        let function = format!("gossip_{}", words.next().expect("a function"));
         let call = calls.iter().find(|call| call.function.name == function).expect(&function);
-        let inputs = Marshalling::of(call).inputs;
-        let inputs = &inputs[1..inputs.len() - usize::from(constant.is_some())];
-        let typed: Vec<_> = inputs.iter().map(|(name, ty)| format!("{name}: {ty}")).collect();
-        let passed = inputs.iter().map(|(name, _)| format!(", {name}"));
-        let passed: String = passed.chain(constant.map(|name| format!(", k.{name}"))).collect();
+        let (mut typed, mut passed) = (Vec::new(), String::new());
+        for (input, ty) in &Marshalling::of(call).inputs[1..] {
+            let word = words.next().unwrap_or(input);
+            if word == input {
+                typed.push(format!("{input}: {ty}"));
+            } else if word.contains('=') {
+                typed.push(word.replace('=', " = "));
+            }
+            passed += &format!(", {}", word.split_once('=').map_or(word, |(name, _)| name));
+        }
         let value = result.applied_to(format!("c.{function}(this.handle{passed})"));
         out += &method(doc, &format!("{name}({})", typed.join(", ")), &value);
     }

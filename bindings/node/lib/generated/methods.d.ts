@@ -13,6 +13,10 @@ export declare class Methods {
     getOwn(key: string): import("./records").Entry | undefined;
     /** Deletes one of this node's entries, or throws `NOT_FOUND`. */
     delete(key: string): bigint;
+    /** Reads a shared value. Throws `NOT_READY` until the node is synced. */
+    getShared(key: string): import("./records").Entry | undefined;
+    /** Reads all shared values whose key starts with a prefix. */
+    sharedEntries(prefix?: string): import("./records").Entry[];
     /** Deletes a shared value, or throws `NOT_FOUND`. */
     unshare(key: string): bigint;
     /** Deletes one of this node's journals. */

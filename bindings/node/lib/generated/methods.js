@@ -66,6 +66,14 @@ class Methods {
     delete(key) {
         return c.gossip_delete_seq(this.handle, key);
     }
+    /** Reads a shared value. Throws `NOT_READY` until the node is synced. */
+    getShared(key) {
+        return c.gossip_get(this.handle, undefined, key, k.GET_SHARED)[0];
+    }
+    /** Reads all shared values whose key starts with a prefix. */
+    sharedEntries(prefix = '') {
+        return c.gossip_get(this.handle, undefined, prefix, k.GET_SHARED | k.GET_PREFIX);
+    }
     /** Deletes a shared value, or throws `NOT_FOUND`. */
     unshare(key) {
         return c.gossip_unshare(this.handle, key);
