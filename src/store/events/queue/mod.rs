@@ -95,7 +95,7 @@ impl Queue {
         if state.raised {
             signal.raise();
         }
-        state.signals.push(signal);
+        state.signals = state.signals.iter().cloned().chain([Arc::from(signal)]).collect();
     }
 
     /// Gives `other` one event `READY` with `tag` as soon as a take of this queue would return at
@@ -268,7 +268,7 @@ impl Queue {
         let now = state.answers_at_once();
         if now != state.raised {
             state.raised = now;
-            for signal in &state.signals {
+            for signal in state.signals.iter() {
                 if now {
                     signal.raise();
                 } else {
@@ -282,6 +282,8 @@ impl Queue {
     /// the request of [`Queue::notify`] if that is due.
     #[must_use]
     fn unlock(&self, mut state: MutexGuard<'_, State>) -> Option<Request> {
+        let rises = state.answers_at_once() && !std::mem::replace(&mut state.raised, true);
+        let signals = (rises && !state.signals.is_empty()).then(|| state.signals.clone());
         self.settle(&mut state);
         if !state.raised {
             return None;
@@ -291,6 +293,14 @@ impl Queue {
         drop(state);
         if is_waiting {
             self.changed.notify_all();
+        }
+        if let Some(signals) = signals {
+            signals.iter().for_each(|signal| signal.raise());
+            // A take may have emptied the queue, and cleared the signals before they were raised.
+            let state = self.state.lock();
+            if !state.raised {
+                signals.iter().for_each(|signal| signal.clear());
+            }
         }
         request
     }

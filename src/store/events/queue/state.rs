@@ -1,5 +1,7 @@
 //! What a queue's lock guards: the marks, the subscriptions, and whether a take would wait.
 
+use std::sync::Arc;
+
 use crate::collections::hash::HashMap;
 use crate::store::events::queue::mark::{MarkKind, MarkList, NIL, Slab};
 use crate::store::events::queue::notify::Request;
@@ -22,7 +24,7 @@ pub(super) struct State {
     pub(super) closed: bool,
     /// Whether the signals are raised.
     pub(super) raised: bool,
-    pub(super) signals: Vec<Box<dyn Signal>>,
+    pub(super) signals: Arc<[Arc<dyn Signal>]>,
     /// The queue to notify when this one becomes ready.
     pub(super) request: Option<Request>,
     /// The marks of `READY`, by tag.
@@ -44,7 +46,8 @@ pub(super) enum Wake {
 ///
 /// The signal is raised while a take would return at once: with events, a wake-up, or because the
 /// queue was closed. A raised signal may turn out to stand for no event; the take then waits.
-/// Called with the queue's lock held: it must be quick and must not call the queue.
+/// It may be called with the queue's lock held: it must be quick and must not call the queue.
+/// Concurrent offers and takes may raise or clear it twice in a row.
 pub trait Signal: Send + Sync {
     /// A take would return at once from now on.
     fn raise(&self);

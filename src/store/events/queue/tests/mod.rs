@@ -1222,6 +1222,25 @@ fn batch_of_one_life_wakes_the_host_at_its_end() {
     });
 }
 
+/// The take inside `raise` also shows that a woken reader does not have to wait for the lock.
+#[test]
+fn take_that_overtakes_its_signal_leaves_the_signal_cleared() {
+    struct Overtaken(std::sync::Weak<Queue>, Arc<AtomicBool>);
+    impl Signal for Overtaken {
+        fn raise(&self) {
+            assert!(self.0.upgrade().unwrap().take(0, None, &|| at(0)).is_err());
+            self.1.store(true, Ordering::SeqCst);
+        }
+        fn clear(&self) {
+            self.1.store(false, Ordering::SeqCst);
+        }
+    }
+    let (queue, raised) = (Queue::new(0), Arc::new(AtomicBool::new(false)));
+    queue.add_signal(Box::new(Overtaken(Arc::downgrade(&queue), raised.clone())));
+    queue.wake();
+    assert!(!raised.load(Ordering::SeqCst));
+}
+
 #[test]
 fn signals_follow_the_level() {
     struct Count(Arc<(AtomicBool, AtomicUsize)>);
