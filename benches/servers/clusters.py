@@ -1,4 +1,4 @@
-"""Starts the processes of one system on loopback, passes commands to them, and ends them."""
+"""Starts the processes of one system, passes commands to them, and ends them."""
 
 from __future__ import annotations
 
@@ -22,6 +22,17 @@ PATIENCE_S = 60.0
 
 class Failure(Exception):
     """A run has no valid figures."""
+
+
+@dataclass(frozen=True)
+class Route:
+    """The IP address that processes bind, and the address at which others reach them."""
+
+    bind: str
+    advertise: str
+
+
+LOOPBACK = Route("127.0.0.1", "127.0.0.1")
 
 
 class Member:
@@ -63,13 +74,14 @@ def server_program(name: str) -> str:
     return found
 
 
-def server_command(name: str, port: int, scratch: Path) -> list[str]:
+def server_command(name: str, host: str, port: int, scratch: Path) -> list[str]:
     """Neither server writes values to a disk, or drops a reader that is behind in a burst."""
     if name == "redis":
-        options = ["--bind", "127.0.0.1", "--port", str(port), "--save", "", "--dir", str(scratch)]
+        options = ["--bind", host, "--port", str(port), "--save", "", "--dir", str(scratch)]
+        options += ["--protected-mode", "no"]
         return [server_program(name), *options, "--client-output-buffer-limit", "pubsub 0 0 0"]
     settings = {
-        "listen": f"127.0.0.1:{port}",
+        "listen": f"{host}:{port}",
         "jetstream": {"store_dir": str(scratch)},
         "max_payload": 32 << 20,
         "max_pending": 1 << 30,
@@ -84,22 +96,22 @@ def end(process: subprocess.Popen[str]) -> None:
     process.communicate()
 
 
-def start_server(name: str, scratch: Path, stack: ExitStack) -> tuple[int, str]:
+def start_server(name: str, route: Route, scratch: Path, stack: ExitStack) -> tuple[int, str]:
     """Returns the process id and the address of a server that takes connections."""
     log = scratch / "server.log"
     ready = "Ready to accept connections" if name == "redis" else "Server is ready"
     # Redis cannot choose its port, and another program may take ours before the server binds it.
     for _ in range(3):
-        with socket.create_server(("127.0.0.1", 0)) as probe:
+        with socket.create_server((route.bind, 0)) as probe:
             port = probe.getsockname()[1]
         with log.open("w") as output:
-            command = server_command(name, port, scratch)
+            command = server_command(name, route.bind, port, scratch)
             server = subprocess.Popen(command, stdout=output, stderr=output, text=True)
         stack.callback(end, server)
         deadline = time.monotonic() + PATIENCE_S
         while server.poll() is None and time.monotonic() < deadline:
             if ready in log.read_text("utf-8"):
-                return server.pid, f"127.0.0.1:{port}"
+                return server.pid, f"{route.advertise}:{port}"
             time.sleep(0.02)
     raise Failure(f"{name}-server does not start:\n{log.read_text('utf-8')}")
 
@@ -111,14 +123,15 @@ def check_library(member: Member, library: Path) -> None:
 
 
 @contextmanager
-def running(system: System, count: int, size: int) -> Iterator[Cluster]:
+def running(system: System, count: int, size: int, route: Route = LOOPBACK) -> Iterator[Cluster]:
     """A writer and `count - 1` readers that listen to it, for values of `size` bytes."""
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-")))
         variables = environment(system, scratch)
+        variables.update(BENCH_BIND=route.bind, BENCH_ADVERTISE=route.advertise)
         pids, contact = [], ""
         if system.way in ("redis", "nats"):
-            pid, contact = start_server(system.way, scratch, stack)
+            pid, contact = start_server(system.way, route, scratch, stack)
             pids.append(pid)
 
         def start(name: str, address: str) -> Member:

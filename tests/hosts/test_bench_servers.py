@@ -80,6 +80,17 @@ def test_two_libraries_get_a_column_each(tmp_path):
     assert {name: len(rounds) for name, rounds in row["rounds"].items()} == dict.fromkeys(names, 2)
 
 
+def test_delayed_network_costs_each_system_its_hops():
+    command = [sys.executable, BENCH / "network.py", "20,3,4000,1", "--values=5", "--gap=5"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    rows = [line.split(" | ") for line in done.stdout.splitlines()[2:]]
+    medians = {row[4]: float(row[5].replace(",", "")) for row in rows}
+    assert list(medians) == STORES
+    # Lower bounds hold on any machine, and show that no system bypasses the delay.
+    assert medians["ours"] >= 10 and min(medians["Redis"], medians["NATS"]) >= 20
+
+
 def test_wrong_paths_are_refused_before_measuring(tmp_path):
     library = f"--library={ROOT / 'target/release'}"
     for options, text in (([library] * 2, "twice"), (["--json", tmp_path], "cannot be written")):

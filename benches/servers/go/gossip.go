@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"os"
 
 	"github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
@@ -23,7 +25,12 @@ type gossip struct {
 }
 
 func openGossip(id, seed string, byChannel bool) *gossip {
-	config := clustergossip.Config{"id": id, "bind": "127.0.0.1:0", "seeds": seed}
+	config := clustergossip.Config{
+		"id":        id,
+		"bind":      cmp.Or(os.Getenv("BENCH_BIND"), "127.0.0.1") + ":0",
+		"advertise": os.Getenv("BENCH_ADVERTISE"),
+		"seeds":     seed,
+	}
 	return &gossip{node: must(clustergossip.Open(config)), byChannel: byChannel}
 }
 
