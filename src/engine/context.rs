@@ -12,6 +12,7 @@ use crate::engine::address::state::Addresses;
 use crate::engine::effects::Effects;
 use crate::engine::link::outbox::{Form, Outbox, Target};
 use crate::engine::link::paths::address_token::AddressTokens;
+use crate::engine::link::pushes::Pushes;
 use crate::engine::link::sealing::Sealer;
 use crate::engine::link::sealing::forms::Forms;
 use crate::engine::link::silence::Silence;
@@ -66,6 +67,8 @@ pub(super) struct Context {
     pub addresses: Addresses,
     /// Packets to send.
     pub outbox: Outbox,
+    /// Entries that rumors have in flight.
+    pub pushes: Pushes,
     /// Seals and opens packets.
     pub sealer: Sealer,
     /// Whether anybody answers this node.

@@ -208,6 +208,7 @@ impl Engine {
             outbox: Outbox::new(cluster, identity.nonce, settings.max_packet),
             sealer: Sealer::new(&settings, cluster, identity.nonce),
             silence: Default::default(),
+            pushes: Default::default(),
             actions: VecDeque::new(),
             counters: Counters::default(),
             times: Times::default(),
@@ -294,6 +295,10 @@ impl Engine {
     /// Replaces the thresholds, before the first input. Only the simulator does so.
     pub fn set_tuning(&mut self, tuning: Tuning) {
         (self.cx.tuning, self.cx.members.shared_from) = (tuning, tuning.shared_claims_members);
+        if !tuning.reads_fragments {
+            self.update_contact(|contact| contact.versions.1 = packet::VERSION);
+            self.finish();
+        }
     }
 
     /// Starts a call at `now`. Late timers show that this process was paused. Note the pause before
@@ -604,7 +609,7 @@ fn first_claim(cx: &Context, identity: &Identity) -> Claim {
     let contact = cx.store.contacts.keep(Contact {
         life: identity.life(),
         address: identity.address,
-        versions: (packet::VERSION, packet::VERSION),
+        versions: (packet::VERSION, packet::VERSION_FRAGMENTS),
         tags: shared_tags(&cx.settings.published_tags()),
         name: cx.settings.name.as_str().into(),
         sealing: cx.settings.sealing(),

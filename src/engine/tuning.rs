@@ -36,9 +36,12 @@ pub struct Tuning {
     /// Number of times that the owner of arriving entries must change within the meter's window for
     /// load. A lower value saves packets sooner, and adds a collector's wait sooner. 1 or more.
     pub load_changes: u32,
-    /// Number of peers in its zone up to which a quiet owner sends an entry to each of them itself.
-    /// A hop costs a wake-up, which takes as long as sending about so many datagrams. Any value.
-    pub flat_peers: usize,
+    /// Maximum fanout of an entry rumor. The acknowledgements arrive together, and must fit the
+    /// default socket buffer of Linux. Any value.
+    pub fanout_max: usize,
+    /// Whether the node's record offers to receive fragments. If not, other members treat the node
+    /// like an older release. Any value.
+    pub reads_fragments: bool,
 
     /// Number of members up to which each new record gets a `PROVE`, because that is faster than
     /// vouching. Any value.
@@ -111,7 +114,8 @@ impl Default for Tuning {
             grouped_stage_peers: MANY_CHANGES,
             load_peers: 7,
             load_changes: 32,
-            flat_peers: 32,
+            fanout_max: 256,
+            reads_fragments: true,
             proven_members: SMALL_CLUSTER,
             proofs_at_once: MANY_CHANGES,
             proofs_per_round: 16,

@@ -17,6 +17,11 @@ pub struct Held {
 }
 
 impl Held {
+    /// Every number outside (from, to]. A log serves exactly that interval to such a receiver.
+    pub(crate) fn all_except(from: u64, to: u64) -> Held {
+        Held { watermark: from, above: vec![(to, u64::MAX)] }
+    }
+
     /// Whether `seq` is held.
     pub fn has(&self, seq: u64) -> bool {
         seq <= self.watermark || self.above.iter().any(|&(from, to)| seq > from && seq <= to)

@@ -23,6 +23,9 @@ use crate::model::LifeId;
 pub const MAGIC: u8 = 0xC6;
 /// Version of the wire format that this node writes and reads.
 pub const VERSION: u8 = 1;
+/// Highest version in the record of a member that reads `FRAGMENT`. It only adds frames, so packet
+/// headers still have [`VERSION`].
+pub const VERSION_FRAGMENTS: u8 = 2;
 /// Bytes before the first frame.
 pub const HEAD: usize = 28;
 

@@ -29,6 +29,11 @@ fn rare_frames() -> Coverage {
     let [owner, reader] = ["owner", "reader"].map(|id| world.start(id, &[strict], |_| ()));
     world.run(5 * SECOND);
 
+    world.cuts.one_way(owner, reader);
+    world.set(owner, "lost fragments", &noise(0, 4000), None);
+    world.cuts.heal();
+    world.run(SECOND);
+
     world.nodes[reader].tcp_blocked = true;
     world.set(owner, "in parts", &noise(0, 20_000), None);
     world.run(10 * SECOND);

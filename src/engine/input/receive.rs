@@ -18,7 +18,7 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::role::Relation;
 use crate::engine::membership::inform;
 use crate::engine::membership::merge::{self, MergeOutcome};
-use crate::engine::sync::{Sync, Touched, largest_read};
+use crate::engine::sync::{Sync, Touched, cancel_pushes, largest_read};
 use crate::engine::telemetry::metrics;
 use crate::engine::{Engine, Path};
 use crate::model::{LifeId, NodeState, SealMode, claim_rank};
@@ -28,6 +28,7 @@ use crate::wire::frame::{
 };
 use crate::wire::packet::{self, Reject, STRANGER_MAX};
 use crate::wire::sealed;
+use crate::wire::segment::Segment;
 
 impl Engine {
     /// Handles a packet.
@@ -308,28 +309,22 @@ impl Engine {
                 if lives == [cx.me()] {
                     self.copies.on_record_requested();
                 }
+                cancel_pushes(cx, life, &lives);
                 touched.requested.extend(lives);
             }
             Frame::Statement(statement) if self.revival.on_rows(cx, life, &statement.rows) => {}
             Frame::Statement(statement) => {
                 self.handle_statement((life, Relation::Member), statement)
             }
-            Frame::Segment(segment) => {
-                // A request for the rest would start an endless transfer beside the batches.
-                let is_small = sender.path == Path::Datagram && !segment.head.reset;
-                let is_enough = is_small && cx.pace.expects_batches(cx.now);
-                let owners = if is_enough { &mut touched.rumored } else { &mut touched.lives };
-                owners.push(segment.head.owner);
-                if self.sync.on_segment(cx, life, &segment) {
-                    self.sync.holes.on_segment(cx, life, &segment);
-                }
-            }
+            Frame::Segment(segment) => self.handle_segment(sender, &segment, touched),
             Frame::Part(part) => {
                 touched.lives.push(part.segment.head.owner);
                 self.sync.on_part(cx, life, &part);
             }
             Frame::Rumor(_)
             | Frame::Announcement(_)
+            | Frame::Fragment(_)
+            | Frame::FragmentNack(_)
             | Frame::Claims(_)
             | Frame::Batch(_)
             | Frame::BatchAck(_)
@@ -433,6 +428,19 @@ impl Engine {
             Frame::MembersRequest(_) => identify(cx, sender),
             _ => {} // `is_introduction` lets nothing else pass
         }
+    }
+
+    /// Handles `SEGMENT`. Its acknowledgement requests the remaining entries, unless that would
+    /// start an endless transfer beside batches or pushes that deliver the same entries.
+    fn handle_segment(&mut self, sender: Sender, segment: &Segment<'_>, touched: &mut Touched) {
+        let (cx, owner) = (&mut self.cx, segment.head.owner);
+        if self.sync.on_segment(cx, sender.life, segment) {
+            self.sync.holes.on_segment(cx, sender.life, segment);
+        }
+        let is_batched = sender.path == Path::Datagram && cx.pace.expects_batches(cx.now);
+        let was_pushed = cx.pushes.is_receiving(cx.now, owner) && !self.sync.has_gap(cx, owner);
+        let is_enough = !segment.head.reset && (is_batched || was_pushed);
+        if is_enough { &mut touched.rumored } else { &mut touched.lives }.push(owner);
     }
 
     /// Handles `STATEMENT`.
@@ -539,6 +547,7 @@ impl Engine {
 fn serves_flush(kind: u8) -> bool {
     use kind::{MEMBERS_REQUEST, READABLE, SALT, STATEMENT, TRANSFER_BEGIN, WITHHOLDING};
     matches!(kind, STATEMENT | TRANSFER_BEGIN | MEMBERS_REQUEST | WITHHOLDING | READABLE | SALT)
+        || kind == kind::FRAGMENT_NACK
 }
 
 /// Whether a sender that is not a member may send this kind of frame. Others are not decoded.
@@ -568,6 +577,7 @@ fn expects_answer(kind: u8) -> bool {
             | SEGMENT
             | PART
             | RUMOR
+            | FRAGMENT
             | BATCH
             | ANNOUNCEMENT
             | PING

@@ -35,9 +35,23 @@ pub(crate) struct Request {
     pub with_rows: bool,
 }
 
+/// What has started a transfer, and may extend it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Trigger {
+    /// The peer's row.
+    #[default]
+    Request,
+    /// A rumor. The peer may be getting the entries before and after these from other members.
+    Push,
+    /// A rumor, but the peer is missing earlier entries. Their repair waits for the end of this
+    /// transfer, so nothing extends it.
+    PushPastGap,
+}
+
 /// Entries of one owner that are under way to the peer.
 #[derive(Clone, Debug)]
 pub(crate) struct InFlight {
+    pub trigger: Trigger,
     /// First number.
     pub first: u64,
     /// Last number.
@@ -63,6 +77,10 @@ pub(crate) struct InFlight {
 }
 
 impl InFlight {
+    pub(crate) fn is_pushed(&self) -> bool {
+        self.trigger != Trigger::Request
+    }
+
     /// The first unacknowledged piece that went on a stream.
     pub(crate) fn streamed(&self) -> Option<Sent> {
         self.pieces.front().copied().or(self.oversized)
@@ -311,7 +329,9 @@ impl Peer {
     pub(crate) fn forget_committed(&mut self) {
         if let Some(recent) = self.recent_if_any() {
             recent.committed = Committed::default();
-            recent.in_flight = BTreeMap::new();
+            // A push may be newer than the digest that the peer has matched.
+            let flights = std::mem::take(&mut recent.in_flight).into_iter();
+            recent.in_flight = flights.filter(|(_, flight)| flight.is_pushed()).collect();
         }
     }
 
@@ -505,6 +525,7 @@ mod tests {
         assert_eq!(peer.recent().committed.get(LifeId(other)), Some(held(7)));
         let later = start + RECENT_KEPT;
         let flight = |until| InFlight {
+            trigger: Trigger::Request,
             oversized: None,
             first: 1,
             to: 2,

@@ -15,6 +15,9 @@ const BUSY_TIME: Duration = Duration::from_millis(20);
 /// Number of noted owners from which the quiet ones are removed. It trades memory against scans.
 const OWNERS_KEPT: usize = 256;
 
+/// Share of the bytes above the reserve that are left after a few rumors, but not during a burst.
+const QUIET_SHARE: f64 = 0.75;
+
 /// Bytes that may be sent now.
 #[derive(Debug)]
 pub(super) struct Budget {
@@ -45,9 +48,11 @@ impl Budget {
         is_allowed
     }
 
-    /// Whether nothing was spent lately.
-    pub(super) fn is_full(&mut self, now: Time) -> bool {
-        self.wait_for(now, self.reserve as usize).is_zero()
+    /// Bytes that may be spent on a wider tree. None during a burst, whose later rumors would have
+    /// to wait for them.
+    pub(super) fn spare(&mut self, now: Time) -> usize {
+        let spare = (self.reserve * QUIET_SHARE) as usize;
+        if self.wait_for(now, spare).is_zero() { spare } else { 0 }
     }
 
     /// Time until bytes can be spent without the reserve.

@@ -6,18 +6,22 @@
 //!    the silent member may have served only part of its range.
 //! 3. The later tries only query the silent member.
 //!
-//! Entries that do not fit a datagram are announced from the beginning, and fetched over a stream.
+//! Entries of any size are pushed while the push window has room ([`fanout`], [`push`]). Otherwise
+//! entries that exceed a datagram are announced from the beginning.
 
 use std::sync::Arc;
 
 use crate::engine::context::Context;
-use crate::engine::pace::timeouts::REQUEST_MIN;
+use crate::engine::link::outbox::Target;
+use crate::engine::pace::budgets::push::QUEUE_DELAY_MAX;
+use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload, Receipt};
-use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, RUMOR_HEAD_BYTES};
-use crate::engine::rumor::tree::{self, Branch};
+use crate::engine::rumor::push::{self, Span, Transport};
+use crate::engine::rumor::tree::{self, Branch, Shape, TREE_FANOUT};
+use crate::engine::rumor::{fanout, meters};
 use crate::engine::sync::Sync;
-use crate::model::{LifeId, RingRange};
+use crate::model::{Held, LifeId, RingRange};
 use crate::time::Time;
 use crate::wire::frame::{Announcement, Frame, Purpose, Rumor, Statement, kind};
 use crate::wire::segment;
@@ -25,14 +29,112 @@ use crate::wire::segment;
 /// Approximate cost of an announcement in bytes, with the row that answers it.
 const ANNOUNCEMENT_BYTES: usize = 120;
 
+/// An encoded segment, and the time that its ages refer to.
+type Timed = (Vec<u8>, Time);
+
+/// What the hops of a rumor send.
+#[derive(Debug)]
+enum Content {
+    /// An announcement.
+    Nothing,
+    /// A segment that fits a datagram.
+    Small(Timed),
+    /// A larger segment. It is kept only for fragments, because streams read the log.
+    Large(Option<Timed>),
+}
+
 /// Entries of an owner that go down the tree.
 #[derive(Debug)]
 pub(super) struct News {
-    pub owner: LifeId,
-    /// Number of the last entry. A member that holds it needs no rumor.
-    pub to: u64,
-    /// The encoded segment, and the time that its ages refer to. `None`: an announcement.
-    pub segment: Option<(Vec<u8>, Time)>,
+    /// A member that holds the last number needs no rumor.
+    span: Span,
+    content: Content,
+}
+
+impl News {
+    /// Only announces the entries of an owner up to a number.
+    pub(super) fn announced(owner: LifeId, to: u64) -> News {
+        News { span: Span { owner, after: to, to, bytes: 0 }, content: Content::Nothing }
+    }
+
+    /// Pushes a segment that fits a datagram.
+    pub(super) fn small(span: Span, segment: Timed) -> News {
+        News { span, content: Content::Small(segment) }
+    }
+
+    /// Pushes a larger segment, or announces it if the push window is full. A narrow tree may
+    /// overdraw the window, because its members would request the same bytes one RTT later.
+    pub(super) fn large(cx: &Context, span: Span, segment: Option<Timed>) -> News {
+        if cx.pushes.available() == 0 {
+            return News::announced(span.owner, span.to);
+        }
+        News { span, content: Content::Large(segment.filter(|_| span.bytes <= push::SEGMENT_MAX)) }
+    }
+
+    fn is_large(&self) -> bool {
+        matches!(self.content, Content::Large(_))
+    }
+
+    fn announcement(&self, range: RingRange) -> Announcement {
+        Announcement { range, owner: self.span.owner, to: self.span.to, pushed_after: None }
+    }
+
+    fn query(&self, cx: &Context) -> Frame<'static> {
+        let rows = cx.members.digest_rows(&[self.span.owner]);
+        Frame::Statement(Statement::of_rows(Purpose::Query, rows))
+    }
+
+    /// Sends a try of a large segment. Returns false if the peer must pull it.
+    fn send_large(&self, cx: &mut Context, to: Target, hop: &Hop, segment: Option<&Timed>) -> bool {
+        let (span, range) = (self.span, hop.range(cx).unwrap_or(RingRange::NONE));
+        if hop.tries > 0 {
+            let is_polled = push::poll(cx, to, span);
+            if is_polled {
+                cx.send(to, &self.query(cx));
+            }
+            return is_polled;
+        }
+        match (push::transport(cx, hop.peer, span), segment) {
+            (Some(Transport::Fragments), Some(segment)) => {
+                push::send_fragments(cx, to, span, &rumor(cx, range, segment))
+            }
+            (Some(Transport::Stream), _) => {
+                push::send_stream(cx, to, span, self.announcement(range))
+            }
+            _ => false,
+        }
+    }
+
+    /// The fanout of a push. `spare`: bytes that the rate limit has for a wider tree.
+    fn fanout(&self, cx: &Context, branch: Branch, spare: usize) -> usize {
+        let Span { owner, bytes, .. } = self.span;
+        let affordable =
+            push::affordable(cx, bytes).min(spare / self.size()).min(cx.tuning.fanout_max);
+        // With many writers, every member has work, and a narrow tree shares it best.
+        if affordable <= TREE_FANOUT || cx.pace.load.is_high(cx.now) {
+            return TREE_FANOUT;
+        }
+        let receivers = || tree::receivers(cx, branch).filter(|life| *life != owner);
+        let must_pull = |peer: &LifeId| push::transport(cx, *peer, self.span).is_none();
+        if self.is_large() && receivers().filter(must_pull).nth(cx.tuning.uploads).is_some() {
+            return TREE_FANOUT; // This node would refuse some of their requests.
+        }
+        let rtt = cx.members.usual_rtt(cx.me()).unwrap_or_default();
+        fanout::fastest(receivers().count(), bytes, rtt, affordable)
+    }
+}
+
+/// The body of a `RUMOR`. Its entries have aged while they waited here.
+fn rumor(cx: &Context, range: RingRange, (segment, at): &Timed) -> Vec<u8> {
+    Rumor::encode(range, &segment::aged(segment, cx.now.millis_since(*at)))
+}
+
+/// Notes that other members are about to receive a large value of an owner.
+fn note_spreading(cx: &mut Context, owner: LifeId, fanout: usize) {
+    if cx.members.contains(owner) {
+        let until = cx.now + cx.timeout(owner, Wait::Request) + cx.pushes.queue_allowance(cx.now);
+        cx.pushes.note_spreading(owner, until, fanout);
+    }
 }
 
 impl Payload for News {
@@ -41,75 +143,107 @@ impl Payload for News {
     }
 
     fn size(&self) -> usize {
-        self.segment.as_ref().map_or(ANNOUNCEMENT_BYTES, |(s, _)| s.len() + RUMOR_HEAD_BYTES)
+        match self.content {
+            Content::Small(_) => self.span.bytes + RUMOR_HEAD_BYTES,
+            // The push window limits the bytes of large segments, and hops never repeat them.
+            Content::Large(_) | Content::Nothing => ANNOUNCEMENT_BYTES,
+        }
     }
 
     fn encode(&self, cx: &Context, hop: &Hop) -> Encoded {
         let range = hop.range(cx).unwrap_or(RingRange::NONE);
-        let frame = match &self.segment {
-            _ if hop.tries >= BRANCH_TRIES => {
-                let rows = cx.members.digest_rows(&[self.owner]);
-                Frame::Statement(Statement::of_rows(Purpose::Query, rows))
-            }
-            Some((segment, at)) => {
-                // The entries have aged while they waited here for an acknowledgement.
-                let aged = segment::aged(segment, cx.now.millis_since(*at));
-                return (kind::RUMOR, Rumor::encode(range, &aged));
-            }
-            None => Frame::Announcement(Announcement { range, owner: self.owner, to: self.to }),
+        let frame = match &self.content {
+            _ if hop.tries >= BRANCH_TRIES => self.query(cx),
+            Content::Small(segment) => return (kind::RUMOR, rumor(cx, range, segment)),
+            _ => Frame::Announcement(self.announcement(range)),
         };
         (frame.kind(), frame.encode())
     }
 
+    fn send(&self, cx: &mut Context, to: Target, hop: &Hop) {
+        match &self.content {
+            Content::Large(segment) if self.send_large(cx, to, hop, segment.as_ref()) => return,
+            Content::Small(_) if hop.tries == 0 => push::track(cx, hop.peer, self.span, 1, None),
+            _ => {}
+        }
+        let (kind, body) = self.encode(cx, hop);
+        cx.send_encoded(to, kind, &body);
+    }
+
+    fn shape(&self, cx: &mut Context, branch: Branch, spare: usize) -> Shape {
+        let owner = self.span.owner;
+        let fanout = match self.content {
+            Content::Nothing => TREE_FANOUT,
+            _ => self.fanout(cx, branch, spare),
+        };
+        if self.is_large() {
+            note_spreading(cx, owner, fanout);
+        }
+        // Entries follow a large value down its tree. If they overtook it, members would see a gap
+        // and request a second copy.
+        match cx.pushes.spreading(cx.now, owner) {
+            Some(ahead) => Shape { fanout: fanout.min(ahead), stable_for: Some(owner) },
+            None => Shape { fanout, stable_for: None },
+        }
+    }
+
     fn receipt(&self, cx: &mut Context, hop: &Hop) -> Receipt {
-        let now = cx.now;
-        if peer_holds(cx, hop.peer, self.owner, self.to) {
+        let (now, Span { owner, to, .. }) = (cx.now, self.span);
+        if peer_holds(cx, hop.peer, owner, to) {
             return Receipt::Acknowledged;
         }
         // Each try may wait in a queue.
-        let earliest = hop.sent + cx.pace.backlog(now) * (hop.tries as u32 + 1);
-        if earliest > now {
-            return Receipt::Expected(earliest);
+        let queued = cx.pace.backlog(now).max(cx.pushes.queue_allowance(now));
+        let mut earliest = hop.sent + queued * (hop.tries as u32 + 1);
+        if self.is_large() && hop.tries > 0 {
+            earliest += QUEUE_DELAY_MAX; // A needless take-over would send the value twice.
         }
-        let peer = cx.members.get(hop.peer).filter(|m| m.is_present());
-        let flight = peer.and_then(|m| m.peer.recent().in_flight.get(&self.owner));
-        if let Some(flight) = flight.filter(|flight| flight.until > now) {
+        if earliest > now {
+            return Receipt::Expected(earliest.min(now + cx.pace.backlog(now).max(REQUEST_MIN)));
+        }
+        if let Some(peer) = cx.members.get(hop.peer).filter(|m| m.is_present())
+&& let Some(flight) = peer.peer.recent().in_flight.get(&owner)
+&& flight.until > now
+// Unlike a requested transfer, a push does not show that the peer is alive.
+&& (!flight.is_pushed() || self.is_large() && peer.peer.contact().heard > hop.sent)
+        {
             // The peer has stated what it lacks, and sync is sending that.
             return Receipt::Expected(flight.until.min(now + REQUEST_MIN));
         }
         // An overloaded node reads too few rumors to notice the load, but its hops fail.
         cx.pace.load.note_strain(now);
-        meters::note_load(cx, self.owner);
+        meters::note_load(cx, owner);
         Receipt::Missing
     }
 
     fn owner(&self) -> Option<LifeId> {
-        Some(self.owner)
-    }
-
-    fn is_urgent(&self) -> bool {
-        self.segment.is_some()
+        Some(self.span.owner)
     }
 
     fn substitute(&self) -> Option<Arc<dyn Payload>> {
-        Some(Arc::new(News { segment: None, ..*self }))
+        Some(Arc::new(News::announced(self.span.owner, self.span.to)))
     }
 }
 
-/// Handles `RUMOR`: applies the entries and passes them on within the range.
+/// Handles `RUMOR`: applies the entries and passes them on within the range. `is_large`: it has
+/// arrived in fragments.
 pub(super) fn on_rumor(
     cx: &mut Context,
     hops: &mut Hops,
     sync: &mut Sync,
     sender: LifeId,
-    rumor: &Rumor<'_>,
+    (rumor, is_large): (&Rumor<'_>, bool),
 ) {
     let (head, range) = (rumor.segment.head, rumor.range);
     if head.owner == cx.me() {
         return;
     }
     let is_news = sync.on_segment(cx, sender, &rumor.segment);
-    if is_news {
+    cx.pushes.note_rumor(head.owner, cx.now + REQUEST_MIN);
+    let bytes = rumor.segment.bytes();
+    if is_large {
+        note_spreading(cx, head.owner, TREE_FANOUT);
+    } else if is_news {
         meters::note_load(cx, head.owner);
     }
     sync.note_gap(cx, sender, head.owner, head.from);
@@ -117,8 +251,13 @@ pub(super) fn on_rumor(
         return;
     }
     if is_news {
-        let segment = Some((rumor.segment.bytes().to_vec(), cx.began));
-        let news = News { owner: head.owner, to: head.to, segment };
+        let span = Span { owner: head.owner, after: head.from, to: head.to, bytes: bytes.len() };
+        let segment = (bytes.to_vec(), cx.began);
+        let news = if is_large {
+            News::large(cx, span, Some(segment))
+        } else {
+            News::small(span, segment)
+        };
         hops.spread(cx, Branch::Local(range), Arc::new(news));
     } else if holds(cx, head.owner, head.to) {
         // The entries came on another path, so other members of the range may still lack them.
@@ -135,7 +274,7 @@ pub(super) fn on_announcement(
     sender: LifeId,
     announcement: Announcement,
 ) {
-    let Announcement { range, owner, to } = announcement;
+    let Announcement { range, owner, to, .. } = announcement;
     if owner == cx.me() {
         return;
     }
@@ -152,6 +291,24 @@ pub(super) fn on_announcement(
     }
 }
 
+/// Passes on an announcement whose entries have arrived. Entries that were pushed to this node are
+/// new, so they are pushed on. Otherwise the range may already have them.
+pub(super) fn pass_on(cx: &mut Context, hops: &mut Hops, announcement: Announcement) {
+    let Announcement { range, owner, to, pushed_after } = announcement;
+    let news = match pushed_after.zip(cx.members.get(owner)) {
+        Some((after, member)) => {
+            let segment = member
+                .log
+                .segment_of(owner, to, push::SEGMENT_MAX, cx.now)
+                .filter(|_| after + 1 == to);
+            let bytes = member.log.missing_bytes(&Held::all_except(after, to), usize::MAX);
+            News::large(cx, Span { owner, after, to, bytes }, segment.map(|bytes| (bytes, cx.now)))
+        }
+        None => News::announced(owner, to),
+    };
+    hops.spread(cx, Branch::Local(range), Arc::new(news));
+}
+
 /// Notes a rumor. Returns false if it had come before with the same range.
 fn is_first(hops: &mut Hops, owner: LifeId, to: u64, range: RingRange) -> bool {
     hops.is_first(Kind::Entries, (owner, to, range.from, range.to))
@@ -164,7 +321,7 @@ pub(super) fn announce(
     (owner, to): (LifeId, u64),
     branch: Branch,
 ) {
-    hops.spread(cx, branch, Arc::new(News { owner, to, segment: None }));
+    hops.spread(cx, branch, Arc::new(News::announced(owner, to)));
 }
 
 /// Whether this node holds a number of an owner.

@@ -17,10 +17,11 @@ use std::time::Duration;
 use crate::collections::hash::{HashMap, HashState};
 use crate::collections::recent::Recent;
 use crate::engine::context::Context;
+use crate::engine::link::outbox::Target;
 use crate::engine::rumor::budget::Budget;
 use crate::engine::rumor::collector::Choice;
 use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, POLICIES, Policy, Submission};
-use crate::engine::rumor::tree::{self, Branch, TREE_FANOUT};
+use crate::engine::rumor::tree::{self, Branch, Shape, TREE_FANOUT};
 use crate::model::{LifeId, MemberStatus, RingRange};
 use crate::time::Time;
 
@@ -49,6 +50,12 @@ pub(super) trait Payload: Debug + Send + Sync {
     /// The frame for the present try of a hop.
     fn encode(&self, cx: &Context, hop: &Hop) -> Encoded;
 
+    /// Sends the present try of a hop.
+    fn send(&self, cx: &mut Context, to: Target, hop: &Hop) {
+        let (kind, body) = self.encode(cx, hop);
+        cx.send_encoded(to, kind, &body);
+    }
+
     /// Looks whether the statements of the peer acknowledge a hop that is due.
     fn receipt(&self, _cx: &mut Context, _hop: &Hop) -> Receipt {
         Receipt::Missing
@@ -62,9 +69,9 @@ pub(super) trait Payload: Debug + Send + Sync {
         None
     }
 
-    /// Whether hosts wait for it, so that its origin may save them the hops of a tree.
-    fn is_urgent(&self) -> bool {
-        false
+    /// The tree for a branch. `spare`: bytes that the budget has for a wider one.
+    fn shape(&self, _cx: &mut Context, _branch: Branch, _spare: usize) -> Shape {
+        Shape::NARROW
     }
 
     /// A cheaper payload for a take-over, because most of the branch may have this one already.
@@ -200,31 +207,23 @@ impl Hops {
         failed: &[LifeId],
     ) -> Option<Vec<Started>> {
         let (kind, owner) = (payload.kind(), payload.owner());
-        let fanout = self.fanout(cx, branch, &*payload);
+        let spare = self.lane(kind).budget.spare(cx.now);
+        let shape = payload.shape(cx, branch, spare);
         let mut parts =
-            tree::split(cx, branch, fanout, |life| Some(life) == owner || failed.contains(&life));
+            tree::split(cx, branch, shape, |life| Some(life) == owner || failed.contains(&life));
         if !kind.policy().reaches_suspects {
             // The tree picks a suspect only if all members of its part are suspects.
             parts.retain(|(peer, _)| {
                 cx.members.claim(*peer).is_some_and(|c| !c.status.is_accused())
             });
         }
-        let cost = payload.size() * fanout;
+        let cost = payload.size() * shape.fanout;
         if !parts.is_empty() && !self.lane(kind).budget.spend(cx.now, owner, cost) {
             cx.counters.rumors_held_back += 1;
             return None;
         }
         let start = |(peer, part)| self.start(cx, (peer, Some(part)), payload.clone(), failed);
         Some(parts.into_iter().map(start).collect())
-    }
-
-    /// Number of parts of a branch. A busy origin lets a tree share its work.
-    fn fanout(&mut self, cx: &Context, branch: Branch, payload: &dyn Payload) -> usize {
-        let may_be_flat = branch == Branch::Root
-            && payload.is_urgent()
-            && cx.pace.load.repair_delay(cx.now).is_zero()
-            && self.lane(payload.kind()).budget.is_full(cx.now);
-        may_be_flat.then(|| tree::flat_fanout(cx)).flatten().unwrap_or(TREE_FANOUT)
     }
 
     /// Sends a payload to the collector, and returns that member. Sends nothing if it is this node.
@@ -466,14 +465,14 @@ impl Hops {
 /// Sends the present try of a hop. Returns when its acknowledgement is due.
 fn transmit(cx: &mut Context, hop: &Hop) -> Time {
     if let Some(to) = cx.members.target(hop.peer) {
-        let (kind, body) = hop.payload.encode(cx, hop);
-        cx.send_encoded(to, kind, &body);
+        hop.payload.send(cx, to, hop);
     }
     cx.now + hop.timeout(cx)
 }
 
 /// Notes that a member has not acknowledged in time, so that trees have it as a leaf.
 pub(super) fn note_late(cx: &mut Context, peer: LifeId) {
+    cx.pushes.release(peer);
     if let Some(member) = cx.members.get_mut(peer) {
         member.peer.contact_mut().missed_ack = true;
     }

@@ -19,12 +19,14 @@ mod budget;
 mod claims;
 mod collector;
 mod entries;
+mod fanout;
 mod flight;
 mod groups;
 mod hops;
 mod meters;
 mod own;
 mod policy;
+mod push;
 mod records;
 pub(in crate::engine) mod tree;
 mod window;
@@ -32,11 +34,12 @@ mod window;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::link::fragments::{Reassembly, Received};
 use crate::engine::sync::{Sync, Touched};
 use crate::engine::timers::Timer;
 use crate::model::{ClaimRank, LifeId, RingRange};
 use crate::time::Time;
-use crate::wire::frame::Frame;
+use crate::wire::frame::{Fragment, Frame};
 use batches::BatchRumors;
 use claims::ClaimRumors;
 use groups::GroupRumors;
@@ -53,6 +56,7 @@ pub(in crate::engine) struct Rumors {
     batches: BatchRumors,
     claims: ClaimRumors,
     groups: GroupRumors,
+    reassembly: Reassembly,
 }
 
 impl Rumors {
@@ -64,6 +68,7 @@ impl Rumors {
             batches: BatchRumors::new(),
             claims: ClaimRumors::new(),
             groups: GroupRumors::new(now),
+            reassembly: Reassembly::default(),
         }
     }
 
@@ -79,10 +84,16 @@ impl Rumors {
         match frame {
             Frame::Rumor(rumor) => {
                 touched.rumored.push(rumor.segment.head.owner);
-                entries::on_rumor(cx, hops, sync, sender, &rumor);
+                entries::on_rumor(cx, hops, sync, sender, (&rumor, false));
             }
+            Frame::Fragment(fragment) => self.on_fragment(cx, sync, (sender, &fragment), touched),
+            Frame::FragmentNack(nack) => push::on_nack(cx, sender, nack),
             Frame::Announcement(announcement) => {
-                touched.lives.push(announcement.owner);
+                // Pushed entries need no request.
+                match announcement.pushed_after {
+                    Some(_) => touched.rumored.push(announcement.owner),
+                    None => touched.lives.push(announcement.owner),
+                }
                 entries::on_announcement(cx, hops, sync, sender, announcement);
             }
             Frame::Claims(claims) => {
@@ -96,6 +107,32 @@ impl Rumors {
         }
     }
 
+    /// Handles `FRAGMENT`, and the rumor that it completes.
+    fn on_fragment(
+        &mut self,
+        cx: &mut Context,
+        sync: &mut Sync,
+        (sender, fragment): (LifeId, &Fragment<'_>),
+        touched: &mut Touched,
+    ) {
+        let Some(to) = cx.members.target(sender) else { return };
+        let rtt = cx.members.rtt(sender).unwrap_or_default();
+        match self.reassembly.receive(cx.now, (sender, rtt), fragment) {
+            Received::Nothing => {}
+            Received::Nack(nack) => cx.send(to, &Frame::FragmentNack(nack)),
+            Received::Frame(frame, began) => match Frame::decode(frame[0], &frame[1..]) {
+                Ok(Frame::Rumor(rumor)) => {
+                    let packet_began = std::mem::replace(&mut cx.began, began);
+                    touched.rumored.push(rumor.segment.head.owner);
+                    entries::on_rumor(cx, &mut self.hops, sync, sender, (&rumor, true));
+                    cx.began = packet_began;
+                }
+                Ok(_) => {} // Later versions may fragment other frames.
+                Err(_) => cx.counters.dropped_malformed += 1,
+            },
+        }
+    }
+
     /// Sends the new entries of this node.
     pub(super) fn on_local_entries(&mut self, cx: &mut Context) {
         self.own.on_written(cx, &mut Ways { hops: &mut self.hops, batches: &mut self.batches });
@@ -104,7 +141,7 @@ impl Rumors {
     /// Passes on the announcements that have waited for entries of an owner.
     pub(super) fn on_entries_arrived(&mut self, cx: &mut Context, sync: &mut Sync, owner: LifeId) {
         for news in sync.take_announced(cx, owner) {
-            entries::announce(cx, &mut self.hops, (owner, news.to), Branch::Local(news.range));
+            entries::pass_on(cx, &mut self.hops, news);
         }
     }
 
@@ -158,7 +195,7 @@ impl Rumors {
             self.own.resume(at);
         }
         let due = [self.own.due(), self.batches.due(), self.claims.due(), self.groups.due()];
-        cx.timers.set(Timer::Rumor, due.into_iter().fold(Time::NEVER, Time::min));
+        cx.timers.set(Timer::Rumor, due.into_iter().fold(self.reassembly.due(), Time::min));
         cx.timers.set(Timer::Hop, self.hops.next_timeout());
     }
 
@@ -168,6 +205,11 @@ impl Rumors {
         self.batches.send(cx, &mut self.hops);
         self.claims.send(cx, &mut self.hops, COALESCE_TIME);
         self.groups.send(cx, &mut self.hops);
+        for (sender, nack) in self.reassembly.take_due(cx.now) {
+            if let Some(to) = cx.members.target(sender) {
+                cx.send(to, &Frame::FragmentNack(nack));
+            }
+        }
     }
 
     /// Checks the hops that are due, and collects the submissions that no collector has taken.
@@ -190,6 +232,7 @@ impl Rumors {
     pub(super) fn prune(&mut self, now: Time) {
         self.claims.prune(now);
         self.hops.prune();
+        self.reassembly.prune(now);
     }
 
     /// Checks the table of hops. For the simulator.

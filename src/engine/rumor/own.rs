@@ -10,11 +10,13 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
 use crate::engine::pace::flood::WAITING_BYTES_MAX;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::batches::{self, BatchRumors};
 use crate::engine::rumor::entries::{self, News};
 use crate::engine::rumor::hops::{Hops, Payload};
 use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
+use crate::engine::rumor::push::Span;
 use crate::engine::rumor::tree::Branch;
 use crate::engine::rumor::window::{self, Window};
 use crate::model::Held;
@@ -28,6 +30,9 @@ const COALESCE_FACTOR_MAX: u32 = 16;
 /// Maximum number of segments sent at one time. They hold a little more than may wait without a
 /// flood, so that a smaller burst leaves at once.
 const SEGMENTS_MAX: usize = 64;
+
+/// Bytes of waiting entries that make a bulk write: enough to fill a stream message.
+const BULK_BYTES: usize = 256 << 10;
 
 /// The ways on which entries leave.
 pub(super) struct Ways<'a> {
@@ -44,12 +49,23 @@ pub(super) struct OwnEntries {
     last: Time,
     due: Time,
     window: Window,
+    /// When the last rumor was started.
+    started: Time,
+    /// Large entries are announced until this time.
+    bulk_until: Time,
 }
 
 impl OwnEntries {
     /// No entry yet.
     pub(super) fn new(now: Time) -> OwnEntries {
-        OwnEntries { sent: 0, last: now, due: Time::NEVER, window: Window::default() }
+        OwnEntries {
+            sent: 0,
+            last: now,
+            due: Time::NEVER,
+            window: Window::default(),
+            started: now,
+            bulk_until: now,
+        }
     }
 
     /// When entries are due.
@@ -118,6 +134,10 @@ impl OwnEntries {
             cx.counters.rumors_held_back += 1;
             self.hold_back(cx, ways, until);
             return false;
+        } else if self.awaits_window(cx) {
+            cx.counters.rumors_held_back += 1;
+            self.due = cx.now + window::LOOK_INTERVAL;
+            return false;
         } else {
             let receiver = Receiver {
                 held: &held,
@@ -143,17 +163,50 @@ impl OwnEntries {
             ways.batches.submit(cx, ways.hops, &segment, to);
             return true;
         }
-        let news = News { owner: me, to, segment: fits.then_some((segment, cx.now)) };
+        let span = Span { owner: me, after: self.sent, to, bytes: segment.len() };
+        let news = if fits {
+            News::small(span, (segment, cx.now))
+        } else if self.is_bulk(cx, to) {
+            News::announced(me, to)
+        } else {
+            News::large(cx, span, Some((segment, cx.now)))
+        };
         let size = news.size();
         let Some(started) = ways.hops.spread(cx, Branch::Root, Arc::new(news)) else {
             let wait = ways.hops.budget_wait(cx.now, Kind::Entries, size);
             self.hold_back(cx, ways, cx.now + wait.max(COALESCE_TIME));
             return false;
         };
-        self.sent = to;
+        (self.sent, self.started) = (to, cx.now);
         cx.counters.rumors_started += 1;
         self.window.add(cx, to, started);
         true
+    }
+
+    /// Whether more than a datagram of entries waits for room in the push window. Newer values
+    /// replace them meanwhile, so a slow link carries fewer versions instead of older ones.
+    fn awaits_window(&self, cx: &Context) -> bool {
+        // If the other members respond promptly, one slow member has filled the window.
+        let patience = || cx.timeout(cx.me(), Wait::Request) + cx.pushes.queue_allowance(cx.now);
+        let waiting = || cx.members.local().log.missing_bytes(&self.held(), BULK_BYTES);
+        cx.pushes.available() == 0
+            && cx.is_staying()
+            && cx.pace.flood.next_cut().is_none()
+            && !batches::are_on(cx)
+            && cx.now < self.started + patience()
+            && (rumor_room(cx)..BULK_BYTES).contains(&waiting())
+    }
+
+    /// Whether the entries up to `to` belong to a bulk write. Members pull those in large messages,
+    /// and skip the values that are overwritten meanwhile.
+    fn is_bulk(&mut self, cx: &Context, to: u64) -> bool {
+        let (log, sent) = (&cx.members.local().log, Held { watermark: to, above: Vec::new() });
+        let is_behind = || log.missing_bytes(&sent, BULK_BYTES) >= BULK_BYTES;
+        if cx.pace.flood.next_cut().is_some() || cx.pushes.available() == 0 || is_behind() {
+            // The pulls also deliver the next entries, so a push would duplicate them.
+            self.bulk_until = cx.now + cx.timeout(cx.me(), Wait::Request);
+        }
+        cx.now < self.bulk_until
     }
 
     /// What members hold when all rumors so far have arrived.

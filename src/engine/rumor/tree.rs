@@ -10,7 +10,7 @@ use crate::engine::members::ring::Ring;
 use crate::engine::members::zones::ZoneId;
 use crate::model::{LifeId, RingRange};
 
-/// Number of parts into which a hop splits its range. With more of them the tree is flatter and
+/// Minimum number of parts into which a hop splits its range. With more, the tree is flatter and
 /// faster, and the burst of each hop larger. With 4, five hops reach 1,000 members.
 pub(in crate::engine) const TREE_FANOUT: usize = 4;
 
@@ -45,21 +45,32 @@ impl Branch {
     }
 }
 
-/// Number of parts with which the origin reaches each member of its zone itself. `None` if they are
-/// too many, or if one does not answer this node: others may still reach it.
-pub(super) fn flat_fanout(cx: &Context) -> Option<usize> {
-    let ring = cx.members.local_ring().filter(|ring| ring.len() <= cx.tuning.flat_peers + 1)?;
-    let peers = || ring.iter().filter(|life| **life != cx.me());
-    let is_responsive = |life: &LifeId| cx.members.get(*life).is_some_and(|m| m.is_responsive());
-    peers().all(is_responsive).then(|| peers().count().max(TREE_FANOUT))
+/// How a branch is split.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Shape {
+    /// Approximate number of parts.
+    pub fanout: usize,
+    /// Picks the same relays for each rumor of this owner instead of random ones, so that large
+    /// values arrive in order and reuse their connections.
+    pub stable_for: Option<LifeId>,
 }
 
-/// Splits a branch into about `fanout` parts, each with the member that is to serve it. Members for
-/// which `without` holds serve none.
+impl Shape {
+    /// The tree that shares the work best.
+    pub(super) const NARROW: Shape = Shape { fanout: TREE_FANOUT, stable_for: None };
+}
+
+/// The other members of this node's zone in a branch.
+pub(super) fn receivers(cx: &Context, branch: Branch) -> impl Iterator<Item = LifeId> {
+    members_in(cx.members.local_ring(), branch.range(cx)).filter(|life| *life != cx.me())
+}
+
+/// Splits a branch into parts, each with the member that is to serve it. Members for which
+/// `without` holds serve none.
 pub(super) fn split(
     cx: &mut Context,
     branch: Branch,
-    fanout: usize,
+    shape: Shape,
     without: impl Fn(LifeId) -> bool,
 ) -> Vec<(LifeId, Branch)> {
     let own = cx.members.zone(cx.me());
@@ -71,11 +82,11 @@ pub(super) fn split(
     let mut hops = Vec::new();
     for zone in remote {
         let members = servers_in(cx.members.ring_of(zone), branch.range(cx), &without);
-        let server = pick_server(cx, &members);
+        let server = pick_server(cx, &members, shape);
         hops.extend(server.map(|peer| (peer, Branch::Remote(zone))));
     }
     if !matches!(branch, Branch::Remote(_)) {
-        split_range(cx, (own, branch.range(cx)), fanout, without, &mut hops);
+        split_range(cx, (own, branch.range(cx)), shape, without, &mut hops);
     }
     hops
 }
@@ -86,7 +97,7 @@ pub(super) fn split(
 fn split_range(
     cx: &mut Context,
     (zone, range): (ZoneId, RingRange),
-    fanout: usize,
+    shape: Shape,
     without: impl Fn(LifeId) -> bool,
     hops: &mut Vec<(LifeId, Branch)>,
 ) {
@@ -95,14 +106,21 @@ fn split_range(
         if range.contains(place) { range.without(place) } else { [range, RingRange::NONE] };
     let pieces = ranges.map(|range| (range, servers_in(ring, range, &without)));
     let total: usize = pieces.iter().map(|(_, members)| members.len()).sum();
-    for (range, members) in pieces {
-        let parts = (fanout * members.len()).div_ceil(total.max(1)).min(members.len());
+    for (range, mut members) in pieces {
+        // A wide tree has parts with one member. A member that does not respond to this node joins
+        // its neighbor's part instead, because the neighbor may still reach it.
+        let is_responsive =
+            |life: &LifeId| cx.members.get(*life).is_some_and(|m| m.is_responsive());
+        if shape.fanout > TREE_FANOUT && members.iter().any(is_responsive) {
+            members.retain(is_responsive);
+        }
+        let parts = (shape.fanout * members.len()).div_ceil(total.max(1)).min(members.len());
         let mut from = range.from;
         for part in 0..parts {
             let piece = &members[part * members.len() / parts..(part + 1) * members.len() / parts];
             let Some(last) = piece.last() else { continue };
             let to = if part + 1 == parts { range.to } else { cx.members.ring.place(*last) };
-            if let Some(peer) = pick_server(cx, piece) {
+            if let Some(peer) = pick_server(cx, piece, shape) {
                 hops.push((peer, Branch::Local(RingRange { from, to })));
             }
             from = to;
@@ -111,11 +129,15 @@ fn split_range(
 }
 
 /// A random member, and a responsive one if there is one, so that a dead member costs no time.
-fn pick_server(cx: &mut Context, lives: &[LifeId]) -> Option<LifeId> {
+fn pick_server(cx: &mut Context, lives: &[LifeId], shape: Shape) -> Option<LifeId> {
     if lives.is_empty() {
         return None;
     }
-    let (start, members) = (cx.rng.random_range(0..lives.len()), &cx.members);
+    let start = match shape.stable_for {
+        Some(owner) => (owner.0 % lives.len() as u64) as usize,
+        None => cx.rng.random_range(0..lives.len()),
+    };
+    let members = &cx.members;
     let mut order = lives[start..].iter().chain(&lives[..start]);
     // In a surge, newcomers know only a part of their range.
     let is_established =

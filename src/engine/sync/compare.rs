@@ -9,7 +9,7 @@ use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::paths::watch::Sent;
-use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, has_passed};
+use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, Trigger, has_passed};
 use crate::engine::members::role::Relation;
 use crate::engine::membership::changes;
 use crate::engine::membership::{follow, orphans, pieces, refute};
@@ -213,6 +213,7 @@ fn commit(cx: &mut Context, (sender, relation): (LifeId, Relation), row: &Digest
     // Skip owners without any entries, here and at the peer.
     let is_empty = row.held == Held::default()
         && cx.members.get(row.nonce).is_none_or(|m| *m.log.held() == row.held);
+    cx.pushes.on_row(cx.now, sender, row.nonce, &row.held);
     let now = cx.now;
     let Some(member) = cx.members.get_mut(sender) else { return };
     let recent = member.peer.recent_mut();
@@ -255,7 +256,8 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     let is_complete = has_part
         || has_passed(row, flight.first, reset_floor) && has_passed(row, flight.to, reset_floor);
     // A reset starts again when the floor rises, and drops what was sent before.
-    let is_void = row.reset.is_some() && row.floor > flight.floor;
+    let is_void = row.reset.is_some() && row.floor > flight.floor
+        || flight.is_pushed() && (row.reset.is_some() || row.held.watermark < flight.floor);
     let has_arrived = |piece: &Sent| is_complete || piece.has_arrived(row);
     let arrived = flight.pieces.iter().filter(|piece| has_arrived(piece));
     let fast = arrived.filter(|piece| now.since(piece.at) < ACKED_FAST_MAX);
@@ -263,6 +265,11 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
         (recent.acked_fast + fast.map(|piece| piece.bytes).sum::<usize>()).min(WINDOW_MAX);
     let arrived = flight.pieces.iter().filter(|piece| has_arrived(piece));
     let bytes: usize = arrived.clone().map(|piece| piece.bytes).sum();
+    if flight.is_pushed()
+        && arrived.clone().any(|piece| row.held.watermark < piece.to && row.held.has(piece.to))
+    {
+        flight.trigger = Trigger::PushPastGap;
+    }
     let sent = arrived.map(|piece| piece.at).min();
     let large = flight.large.len();
     let oversized = flight.oversized.take_if(|piece| has_arrived(piece));

@@ -250,7 +250,13 @@ impl Sync {
         if is_comparison && is_outdated && cx.settings.rumors {
             offer(cx, to, &plan.send);
         } else {
-            self.uploads.send_missing(cx, sender, plan.send);
+            // The peer has probably received a pushed value since it wrote its row.
+            let may_wait = is_comparison && relation == Relation::Member;
+            let is_pushed =
+                |owner: &LifeId| may_wait && cx.pushes.spreading(cx.now, *owner).is_some();
+            let (pushed, missing): (Vec<_>, _) = plan.send.into_iter().partition(is_pushed);
+            offer(cx, to, &pushed);
+            self.uploads.send_missing(cx, sender, missing);
         }
         let found = Found {
             lacking: plan.request,

@@ -13,7 +13,7 @@ use crate::engine::context::Context;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::sync::requests::Requests;
 use crate::engine::timers::Timer;
-use crate::model::{Held, LifeId, RingRange};
+use crate::model::{Held, LifeId};
 use crate::time::Time;
 use crate::wire::frame::{Announcement, Purpose};
 
@@ -41,8 +41,8 @@ struct Gap {
     below: u64,
     peer: LifeId,
     tries: u32,
-    /// The range in which to announce the entries when they have arrived.
-    pass_on: Option<RingRange>,
+    /// The announcement to pass on when the entries have arrived.
+    pass_on: Option<Announcement>,
 }
 
 impl Gap {
@@ -73,6 +73,13 @@ impl Gaps {
         self.queue.iter().any(|gap| gap.owner == owner && gap.is_open(held))
     }
 
+    /// Whether announced entries of an owner are missing, and must be requested.
+    pub(super) fn is_announced(&self, owner: LifeId, held: &Held) -> bool {
+        let mut announced = self.announced.iter().filter_map(|gap| gap.pass_on);
+        announced
+            .any(|news| news.owner == owner && news.pushed_after.is_none() && !held.has(news.to))
+    }
+
     /// Notes the gap below the entries of a rumor, if there is one.
     pub(super) fn add_below(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId, below: u64) {
         let is_missing = cx.members.get(owner).is_some_and(|m| m.log.held().watermark < below);
@@ -86,7 +93,7 @@ impl Gaps {
     pub(super) fn add_announced(&mut self, cx: &mut Context, peer: LifeId, news: Announcement) {
         if self.announced.len() < GAPS_MAX {
             let gap = Gap::new(cx.now + cx.timeout(peer, Wait::Answer), peer, news.owner, news.to);
-            self.add(cx, Gap { pass_on: Some(news.range), ..gap });
+            self.add(cx, Gap { pass_on: Some(news), ..gap });
         }
     }
 
@@ -97,9 +104,9 @@ impl Gaps {
             && let Some(held) = cx.members.get(owner).map(|m| m.log.held())
         {
             self.announced.retain(|gap| {
-                let range = gap.pass_on.filter(|_| gap.owner == owner && !gap.is_open(held));
-                arrived.extend(range.map(|range| Announcement { range, owner, to: gap.below }));
-                range.is_none()
+                let news = gap.pass_on.filter(|_| gap.owner == owner && !gap.is_open(held));
+                arrived.extend(news);
+                news.is_none()
             });
             self.schedule(cx);
         }
@@ -196,14 +203,18 @@ mod tests {
     use crate::engine::sync::apply::apply;
     use crate::engine::testing::{START, engine, record};
     use crate::engine::tuning::Tuning;
-    use crate::model::MemberStatus;
+    use crate::model::{MemberStatus, RingRange};
     use crate::wire::segment::{Segment, SegmentBuilder};
 
     const OWNER: LifeId = LifeId(2);
     const PEER: LifeId = LifeId(3);
     const OTHER: LifeId = LifeId(4);
-    const NEWS: Announcement =
-        Announcement { range: RingRange { from: 1, to: 9 }, owner: OWNER, to: 7 };
+    const NEWS: Announcement = Announcement {
+        range: RingRange { from: 1, to: 9 },
+        owner: OWNER,
+        to: 7,
+        pushed_after: None,
+    };
 
     fn announced() -> (Engine, Gaps) {
         let (mut engine, mut gaps) = (engine(Settings::default()), Gaps::default());

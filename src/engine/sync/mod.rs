@@ -19,6 +19,7 @@ mod offers;
 mod own_content;
 pub(in crate::engine) mod own_numbers;
 mod passes;
+mod push;
 mod ranges;
 mod refused;
 mod repair;
@@ -42,6 +43,7 @@ use exchange::Exchange;
 use gaps::Gaps;
 use holes::Holes;
 use offers::Offers;
+pub(in crate::engine) use push::{cancel_pushes, may_push, push};
 use refused::Refusals;
 use requests::Requests;
 pub use send::largest_read;
@@ -233,6 +235,16 @@ impl Sync {
     /// Notes a gap below the entries of a rumor.
     pub(super) fn note_gap(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId, below: u64) {
         self.gaps.add_below(cx, peer, owner, below);
+    }
+
+    /// Whether this node knows of missing entries of an owner that no rumor will deliver.
+    pub(super) fn has_gap(&self, cx: &Context, owner: LifeId) -> bool {
+        cx.members.get(owner).is_none_or(|member| {
+            let held = member.log.held();
+            !held.above.is_empty()
+                || held.watermark < member.log.floor()
+                || self.gaps.is_announced(owner, held)
+        })
     }
 
     /// Fetches announced entries that this node lacks.

@@ -12,10 +12,11 @@ use crate::engine::link::outbox::Target;
 use crate::engine::link::paths::smaller;
 use crate::engine::log::Log;
 use crate::engine::log::serve::{Piece, Receiver};
+use crate::engine::members::member::Member;
 use crate::engine::members::peer::{InFlight, LargeLost, PeerRecent};
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::sync::passes::Passes;
-use crate::model::LifeId;
+use crate::model::{Held, LifeId};
 use crate::time::Time;
 use crate::wire::frame::Frame;
 use crate::wire::segment::SEGMENT_MAX;
@@ -90,19 +91,31 @@ pub(super) struct Uploads {
 type Source<'a> = (LifeId, Option<&'a Log>);
 
 /// The stream to one peer.
-struct Stream {
+pub(super) struct Stream {
     to: Target,
     /// Bytes that may still be sent.
-    window: usize,
+    pub window: usize,
     /// Size of a message.
-    message: usize,
+    pub message: usize,
     /// Frames gathered for the next message, and their size.
-    frames: Vec<(u8, Vec<u8>)>,
+    pub frames: Vec<(u8, Vec<u8>)>,
     bytes: usize,
 }
 
 impl Stream {
-    fn add(&mut self, cx: &mut Context, piece: Piece) {
+    /// An empty message to a member, with what is left of that member's window.
+    pub(super) fn to(cx: &Context, member: &Member) -> Stream {
+        let recent = member.peer.recent();
+        let window = WINDOW_MAX.min(WINDOW_MIN + recent.acked_fast);
+        let window = window.saturating_sub(member.peer.streaming(cx.now));
+        let message = match recent.rate {
+            0 => MESSAGE_MAX,
+            rate => rate.clamp(MESSAGE_MIN, MESSAGE_MAX),
+        };
+        Stream { to: member.claim.target(), window, message, frames: Vec::new(), bytes: 0 }
+    }
+
+    pub(super) fn add(&mut self, cx: &mut Context, piece: Piece) {
         self.window = self.window.saturating_sub(piece.body.len());
         self.bytes += piece.body.len();
         self.frames.push((piece.kind, piece.body));
@@ -111,7 +124,7 @@ impl Stream {
         }
     }
 
-    fn flush(&mut self, cx: &mut Context) {
+    pub(super) fn flush(&mut self, cx: &mut Context) {
         if !self.frames.is_empty() {
             cx.send_message(self.to, &self.frames);
             self.frames.clear();
@@ -133,21 +146,16 @@ impl Uploads {
     /// Sends a peer the entries that it lacks, also those of owners in its backlog. Small logs go
     /// first.
     pub(super) fn send_missing(&mut self, cx: &mut Context, peer: LifeId, owners: Vec<LifeId>) {
+        poll_overdue(cx, peer, &owners);
         let mut sized = missing(cx, peer, owners);
         // An owner whose entries never end would take the whole window each time.
         sized.sort_by_key(|(_, owner)| self.passes.began(peer, *owner));
         self.hand_on_place(cx, peer);
         let Some(partner) = cx.members.get(peer).filter(|_| !sized.is_empty()) else { return };
         let to = partner.claim.target();
-        let window = WINDOW_MAX.min(WINDOW_MIN + partner.peer.recent().acked_fast);
-        let window = window.saturating_sub(partner.peer.streaming(cx.now));
-        let message = match partner.peer.recent().rate {
-            0 => MESSAGE_MAX,
-            rate => rate.clamp(MESSAGE_MIN, MESSAGE_MAX),
-        };
         let lacks_streams = cx.outbox.paths.lacks_streams(peer);
         let mut datagram_bytes = 0;
-        let mut stream = Stream { to, window, message, frames: Vec::new(), bytes: 0 };
+        let mut stream = Stream::to(cx, partner);
         let mut waiting = Vec::new();
         for (size, owner) in sized {
             let flight = cx.members.get(peer).and_then(|p| p.peer.recent().in_flight.get(&owner));
@@ -241,12 +249,12 @@ fn missing(cx: &mut Context, peer: LifeId, mut owners: Vec<LifeId>) -> Vec<(usiz
     let may_go = |owner: &LifeId| {
         *owner != peer
             && match recent.in_flight.get(owner).filter(|f| f.until > cx.now) {
-                Some(flight) => !flight.pieces.is_empty(),
+                Some(flight) => !flight.pieces.is_empty() && !flight.is_pushed(),
                 None => recent.brake.allows(cx.now, *owner, || need(cx, recent, *owner)),
             }
     };
     let size = |owner: LifeId| {
-        let theirs = recent.committed.get(owner)?;
+        let theirs = expected(cx, peer, owner)?;
         let log = &cx.members.get(owner)?.log;
         let is_repair = owner == cx.me() && recent.resets.contains_key(&owner);
         let size = if is_repair {
@@ -259,6 +267,31 @@ fn missing(cx: &mut Context, peer: LifeId, mut owners: Vec<LifeId>) -> Vec<(usiz
     let mut sized: Vec<_> = owners.into_iter().filter(may_go).filter_map(size).collect();
     sized.sort_unstable();
     sized
+}
+
+/// What a peer will hold of an owner once the fragments in flight have arrived.
+fn expected(cx: &Context, peer: LifeId, owner: LifeId) -> Option<Held> {
+    let mut held = cx.members.get(peer)?.peer.recent().committed.get(owner)?;
+    if held.watermark >= cx.members.get(owner)?.log.floor() {
+        let pushes =
+            cx.pushes.to(peer).filter(|(of, _, push)| *of == owner && push.fragments.is_some());
+        pushes.for_each(|(_, to, push)| _ = held.add(push.after, to));
+    }
+    Some(held)
+}
+
+/// Asks a peer about overdue fragments of owners whose entries it has requested. Otherwise lost
+/// fragments would block the repair after their rumor has given up.
+fn poll_overdue(cx: &mut Context, peer: LifeId, owners: &[LifeId]) {
+    let overdue = cx
+        .pushes
+        .to(peer)
+        .filter(|(owner, _, push)| owners.contains(owner) && push.due + REQUEST_MIN <= cx.now);
+    let polls: Vec<_> =
+        overdue.filter_map(|(_, _, push)| Some(push.fragments.as_ref()?.poll(cx.now))).collect();
+    if let Some(to) = cx.members.target(peer) {
+        polls.into_iter().for_each(|poll| cx.send(to, &Frame::Fragment(poll)));
+    }
 }
 
 /// Hash of what a peer lacks of an owner. Entries that leave it the same were sent in vain.
@@ -381,16 +414,28 @@ fn send_stream(cx: &mut Context, peer: LifeId, source: Source<'_>, stream: &mut 
     has_more
 }
 
-fn new_flight(cx: &Context, peer: LifeId, owner: LifeId, until: Time) -> InFlight {
+pub(super) fn new_flight(cx: &Context, peer: LifeId, owner: LifeId, until: Time) -> InFlight {
     let stated = cx
         .members
         .get(peer)
         .and_then(|m| m.peer.recent().resets.get(&owner))
         .map(|(_, floor)| *floor);
     let floor = stated.or_else(|| cx.members.get(owner).map(|m| m.log.floor())).unwrap_or(0);
-    let (pieces, large) = Default::default();
+    let (pieces, large, trigger) = Default::default();
     let (first, to, after, part, reset_floor) = Default::default();
-    InFlight { first, to, after, part, floor, reset_floor, until, pieces, large, oversized: None }
+    InFlight {
+        trigger,
+        first,
+        to,
+        after,
+        part,
+        floor,
+        reset_floor,
+        until,
+        pieces,
+        large,
+        oversized: None,
+    }
 }
 
 /// The next entries for the peer after those under way, in about `room` bytes. `cuts`: larger
@@ -403,7 +448,7 @@ fn next_piece(
     (room, cuts): (usize, bool),
 ) -> Option<Piece> {
     let recent = cx.members.get(peer)?.peer.recent();
-    let theirs = recent.committed.get(owner)?;
+    let theirs = expected(cx, peer, owner)?;
     let log = &cx.members.get(owner)?.log;
     let (reset, floor) =
         recent.resets.get(&owner).map_or((None, 0), |(pos, floor)| (Some(*pos), *floor));
@@ -431,9 +476,7 @@ fn redirect(cx: &mut Context, peer: LifeId, to: Target, owners: &[LifeId]) {
     cx.counters.uploads_refused += 1;
     let newest =
         owners.iter().filter_map(|o| cx.members.get(*o)).map(|m| m.position()).max().unwrap_or(0);
-    let holds = |m: &crate::engine::members::member::Member| {
-        m.peer.contact().proven >= newest && m.claim.nonce != peer
-    };
+    let holds = |m: &Member| m.peer.contact().proven >= newest && m.claim.nonce != peer;
     let others = cx.members.pick_peers(&mut cx.rng, 2, holds);
     let other = others.into_iter().find(|life| *life != peer).unwrap_or_default();
     cx.send(to, &Frame::Busy(other));

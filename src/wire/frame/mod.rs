@@ -6,6 +6,7 @@
 
 mod content;
 mod copy;
+mod fragment;
 mod join;
 mod lease;
 mod part;
@@ -23,6 +24,7 @@ mod vouch;
 
 pub use content::{Buckets, ContentQuery, ContentRow, ContentRows};
 pub use copy::{CopyStep, Salt};
+pub use fragment::{FRAGMENT_HEAD, FRAGMENTED_MAX, FRAGMENTS_MAX, Fragment, FragmentNack};
 pub use join::{Challenge, Join, Observe};
 pub use lease::{Lease, LeaseAnswer, LeaseStep, LeaseVerdict};
 pub use part::{PART_HEAD, Part};
@@ -119,6 +121,8 @@ frames! {
     49 VOTED_LEASE "voted_lease" "A `LEASE` with the voter configuration of an automatic quorum.",
     50 VOTERS "voters" "Exchanges the voter configuration of an election.",
     51 BOOTSTRAP_VOTE "bootstrap_vote" "An unsynced member states whether its group may bootstrap.",
+    52 FRAGMENT "fragment" "A part of a frame that is too large for one datagram.",
+    53 FRAGMENT_NACK "fragment_nack" "Lists the missing fragments of a frame.",
 }
 
 /// A decoded frame.
@@ -220,6 +224,10 @@ pub enum Frame<'a> {
     Voters(Box<VotersUpdate>),
     /// See [`kind::BOOTSTRAP_VOTE`].
     BootstrapVote(BootstrapVote),
+    /// See [`kind::FRAGMENT`].
+    Fragment(Fragment<'a>),
+    /// See [`kind::FRAGMENT_NACK`].
+    FragmentNack(FragmentNack),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -283,6 +291,8 @@ impl<'a> Frame<'a> {
             kind::VOTED_LEASE => Frame::VotedLease(Box::new(VotedLease::read(r)?)),
             kind::VOTERS => Frame::Voters(Box::new(VotersUpdate::read(r)?)),
             kind::BOOTSTRAP_VOTE => Frame::BootstrapVote(BootstrapVote::read(r)?),
+            kind::FRAGMENT => Frame::Fragment(Fragment::read(r)?),
+            kind::FRAGMENT_NACK => Frame::FragmentNack(FragmentNack::read(r)?),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -337,6 +347,8 @@ impl<'a> Frame<'a> {
             Frame::VotedLease(_) => kind::VOTED_LEASE,
             Frame::Voters(_) => kind::VOTERS,
             Frame::BootstrapVote(_) => kind::BOOTSTRAP_VOTE,
+            Frame::Fragment(_) => kind::FRAGMENT,
+            Frame::FragmentNack(_) => kind::FRAGMENT_NACK,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -407,6 +419,8 @@ impl<'a> Frame<'a> {
             Frame::VotedLease(lease) => lease.put(&mut out),
             Frame::Voters(update) => update.put(&mut out),
             Frame::BootstrapVote(vote) => vote.put(&mut out),
+            Frame::Fragment(fragment) => fragment.put(&mut out),
+            Frame::FragmentNack(nack) => nack.put(&mut out),
             Frame::Withholding => out.push(0), // flags of later versions
             Frame::Unknown(_) => {}
         }

@@ -65,17 +65,22 @@ pub struct Announcement {
     pub owner: LifeId,
     /// Number of the last of them.
     pub to: u64,
+    /// Set if the sender is pushing the entries after this number on a stream.
+    pub pushed_after: Option<u64>,
 }
 
 impl Announcement {
     pub(super) fn read(r: &mut Reader<'_>) -> Decoded<Announcement> {
-        Ok(Announcement { range: read_range(r)?, owner: r.life()?, to: r.varint()? })
+        let (range, owner, to) = (read_range(r)?, r.life()?, r.varint()?);
+        let pushed_after = r.varint().ok().filter(|after| *after < to);
+        Ok(Announcement { range, owner, to, pushed_after })
     }
 
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         put_range(self.range, out);
         out.extend_from_slice(&self.owner.to_le_bytes());
         out.put_varint(self.to);
+        self.pushed_after.into_iter().for_each(|after| out.put_varint(after));
     }
 }
 

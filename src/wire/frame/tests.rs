@@ -253,12 +253,20 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
             within_ms
         })),
         any::<u32>().prop_map(Frame::Nack),
+        any::<(u32, u8, u64)>().prop_map(|(id, round, missing)| Frame::FragmentNack(
+            FragmentNack { id, round, missing }
+        )),
         accusation.clone().prop_map(Frame::SuspectQuery),
         accusation.prop_map(Frame::SuspectVote),
         (range(), vec(record(), 0..5))
             .prop_map(|(range, records)| Frame::Claims(Claims { range, records })),
         (range(), any::<(u64, u64)>()).prop_map(|(range, (owner, to))| Frame::Announcement(
-            Announcement { range, owner: LifeId(owner), to }
+            Announcement {
+                range,
+                owner: LifeId(owner),
+                to,
+                pushed_after: (to % 2 == 1).then_some(to / 2)
+            }
         )),
         life().prop_map(Frame::Busy),
         (6u32..=8, vec(any::<u32>(), 256))
@@ -408,7 +416,7 @@ fn samples() -> Vec<Frame<'static>> {
         Frame::SuspectQuery(accusation),
         Frame::SuspectVote(accusation),
         Frame::Claims(Claims { range, records: vec![record(MemberStatus::Suspect)] }),
-        Frame::Announcement(Announcement { range, owner: LifeId(7), to: 320 }),
+        Frame::Announcement(Announcement { range, owner: LifeId(7), to: 320, pushed_after: None }),
         Frame::Busy(LifeId(8)),
         Frame::Buckets(Buckets((0..64).collect())),
         Frame::Content(ContentQuery {

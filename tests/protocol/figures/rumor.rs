@@ -76,7 +76,7 @@ fn rumor_to_thousand_members_takes_few_more_hops() {
 
 #[test]
 #[ignore = "slow"]
-fn value_above_packet_size_is_announced_and_fetched() {
+fn value_above_packet_size_arrives_despite_loss() {
     figures::check(9, |seed, figures| {
         for (size, limit) in [(5_000, 60 * MS), (100_000, 150 * MS), (1 << 20, SECOND)] {
             let f = spread(seed, 30, size, lossy(0.05), 0.0, 7);

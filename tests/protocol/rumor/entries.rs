@@ -42,9 +42,12 @@ fn quiet_owner_sends_a_small_entry_to_each_member_of_a_small_cluster() {
         assert_eq!(world.sum("frames_sent_rumor") - before, 19, "seed {seed}");
         assert_eq!(hops_of_owner(&mut world, 1000), 19, "seed {seed}");
         world.cuts.one_way(0, 7);
+        world.cuts.one_way(7, 0);
         hops_of_owner(&mut world, 100);
-        assert!(hops_of_owner(&mut world, 100) <= 5, "seed {seed}: a member does not answer");
-        assert!(hops_of_owner(&mut at_rest(seed, Network::default(), 40), 100) <= 5, "seed {seed}");
+        world.set(0, "relayed", b"v", None);
+        world.run(20 * MS);
+        assert!(has(&world, 7, "m0", "relayed"), "seed {seed}");
+        assert_eq!(hops_of_owner(&mut world, 100), 18, "seed {seed}: a member does not answer");
     }
 }
 

@@ -2,5 +2,6 @@
 
 pub(crate) mod batches;
 pub(crate) mod entries;
+mod push;
 mod without_sync;
 pub(crate) mod zones;

@@ -46,8 +46,12 @@ fn zones_of_open_nodes_count_at_once() {
             let settings = Arc::new(Settings { zone, ..(*world.nodes[n].settings).clone() });
             world.call(n, |engine, now| engine.reconfigure(now, settings));
         }
+        let before = world.nodes[0].metric("frames_sent_rumor");
         let spread = must(1, measure::spread(&mut world, 0, 1024));
-        assert_eq!(time(&spread) < 83 * MS, has_zones, "{:?}", time(&spread));
+        // With zones, the owner sends to its 19 neighbors and to one member of each other zone.
+        let copies = world.nodes[0].metric("frames_sent_rumor") - before;
+        assert_eq!(copies <= 21, has_zones, "{copies} copies");
+        assert!(time(&spread) < 83 * MS, "{:?}", time(&spread));
     }
     assert_eq!(world.violations, [""; 0]);
 }

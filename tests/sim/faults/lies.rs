@@ -95,9 +95,12 @@ impl Lie {
                 };
                 raw(&Frame::Statement(Statement::of_rows(Purpose::Inform, vec![row])))
             }
-            Lie::Announcement(to) => {
-                raw(&Frame::Announcement(Announcement { range: RingRange::NONE, owner, to }))
-            }
+            Lie::Announcement(to) => raw(&Frame::Announcement(Announcement {
+                range: RingRange::NONE,
+                owner,
+                to,
+                pushed_after: None,
+            })),
         }
     }
 }

@@ -194,7 +194,12 @@ impl Script<'_> {
             kind::STATEMENT => Frame::Statement(self.statement()),
             kind::ANNOUNCEMENT => {
                 let (range, owner, to) = (self.range(), self.life(), self.number());
-                Frame::Announcement(Announcement { range, owner, to })
+                Frame::Announcement(Announcement {
+                    range,
+                    owner,
+                    to,
+                    pushed_after: (to % 2 == 1).then_some(to / 2),
+                })
             }
             kind::BUSY => Frame::Busy(self.life()),
             kind::BUCKETS => Frame::Buckets(Buckets(vec![self.byte().into(); 64])),

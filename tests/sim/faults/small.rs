@@ -51,7 +51,8 @@ pub fn tuning(seed: u64) -> Tuning {
         watched_suspects: draw(real.watched_suspects, 1..=3),
         observers_served: draw(real.observers_served, 0..=1),
         shared_claims_members: draw(real.shared_claims_members, 0..=8),
-        flat_peers: draw(real.flat_peers, 0..=8),
+        fanout_max: draw(real.fanout_max, 0..=8),
         grouped_stage_peers: draw(real.grouped_stage_peers, 2..=6),
+        reads_fragments: draw(1, 0..=3) > 0,
     }
 }

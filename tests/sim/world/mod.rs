@@ -31,7 +31,7 @@ use rand::{Rng, SeedableRng};
 
 use agenda::{Agenda, SimEvent};
 pub use balancer::{Balancer, Balancers};
-pub use network::{Cuts, Dns, Jitter, Latency, Network};
+pub use network::{Cuts, Dns, Jitter, Latency, Network, Uplink};
 use pairs::Pairs;
 use process::SOCKET_BUFFER;
 pub use process::{Disk, SimNode, Start};
@@ -157,6 +157,7 @@ pub struct World {
     taken: HashMap<SocketAddr, Time>,
     /// Arrival of the last message between two addresses.
     streams: HashMap<(SocketAddr, SocketAddr), Time>,
+    uplinks: HashMap<usize, network::Backlog>,
     agenda: Agenda,
     out: Outgoing,
 }
@@ -201,6 +202,7 @@ impl World {
             astray: HashMap::new(),
             taken: HashMap::new(),
             streams: HashMap::new(),
+            uplinks: HashMap::new(),
             agenda: Agenda::default(),
             out: Outgoing::default(),
         }
@@ -370,7 +372,13 @@ impl World {
             self.send_message((sender, from), (to, target), (way, vanishes), bytes);
             return;
         }
-        if !passes || vanishes || self.net.loss > 0.0 && self.rng.random_bool(self.net.loss) {
+        let queued = self.uplink_delay(sender, bytes.len(), false);
+        way += queued.unwrap_or_default();
+        if !passes
+            || vanishes
+            || queued.is_none()
+            || self.net.loss > 0.0 && self.rng.random_bool(self.net.loss)
+        {
             self.traffic.lost += 1;
             self.agenda.give_back(bytes);
             return;
@@ -388,6 +396,12 @@ impl World {
             bytes[bit / 8] ^= 1 << (bit % 8);
         }
         self.agenda.add(self.now + way, SimEvent::Datagram { to, from, bytes });
+    }
+
+    /// Time that a packet spends on its sender's uplink; `None` if it is dropped there.
+    fn uplink_delay(&mut self, sender: usize, bytes: usize, is_stream: bool) -> Option<Duration> {
+        let Some(link) = self.net.uplink else { return Some(Duration::ZERO) };
+        self.uplinks.entry(sender).or_default().add(self.now, link, bytes, is_stream)
     }
 
     /// Sends a message to the node `target`, if it is reached. `vanishes`: the network drops its
@@ -418,7 +432,8 @@ impl World {
             return self.fail(sender, to, Duration::from_secs(5), failure);
         }
         let length = Duration::from_secs_f64(bytes.len() as f64 / self.net.bandwidth);
-        let mut at = self.now + way * 3 + length;
+        let queued = self.uplink_delay(sender, bytes.len(), true).unwrap_or_default();
+        let mut at = self.now + way * 3 + length + queued;
         if self.net.shared {
             let taken = self.taken.entry(to).or_insert(START);
             at = at.max(*taken + length);

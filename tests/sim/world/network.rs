@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use cluster_gossip::time::Time;
 use rand::Rng;
 use rand::rngs::SmallRng;
 
@@ -115,6 +116,47 @@ pub struct Network {
     /// message has all of it. If shared, messages that are still under way when their sender ends
     /// are lost.
     pub shared: bool,
+    /// The link through which each host sends. `None`: it is infinitely fast.
+    pub uplink: Option<Uplink>,
+}
+
+/// A bottleneck that all packets of one host share.
+#[derive(Clone, Copy, Debug)]
+pub struct Uplink {
+    /// Bytes per second.
+    pub rate: f64,
+    /// Length of its queue. Datagrams that do not fit are dropped. Streams wait at the sender
+    /// instead, and keep the queue half full.
+    pub queue: Duration,
+}
+
+/// The times at which an uplink has sent all of its datagrams, and all of its traffic.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Backlog {
+    datagrams: Time,
+    all: Time,
+}
+
+impl Backlog {
+    /// Queues a packet. Returns the time until it has been sent, or `None` if it is dropped.
+    pub(super) fn add(
+        &mut self,
+        now: Time,
+        link: Uplink,
+        bytes: usize,
+        is_stream: bool,
+    ) -> Option<Duration> {
+        let length = Duration::from_secs_f64(bytes as f64 / link.rate);
+        let start = self.datagrams.max(self.all.clamp(now, now + link.queue / 2));
+        if !is_stream {
+            if start > now + link.queue {
+                return None;
+            }
+            self.datagrams = start + length;
+        }
+        self.all = self.all.max(now) + length;
+        Some(if is_stream { self.all } else { self.datagrams }.since(now))
+    }
 }
 
 impl Default for Network {
@@ -129,6 +171,7 @@ impl Default for Network {
             attacked: 0.0,
             bandwidth: 100e6,
             shared: false,
+            uplink: None,
         }
     }
 }

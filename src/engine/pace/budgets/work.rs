@@ -3,7 +3,7 @@
 
 use crate::wire::codec::{Decoded, Malformed};
 use crate::wire::compress;
-use crate::wire::frame::Frame;
+use crate::wire::frame::{FRAGMENTED_MAX, Frame};
 
 /// Cost of a frame besides that of its bytes, in bytes. It stands for decoding and dispatch, so
 /// that a message of empty frames is not free.
@@ -58,6 +58,9 @@ impl WorkBudget {
             Frame::Statement(statement) if statement.range.is_some() => {
                 size + members / MEMBERS_PER_BYTE
             }
+            // The first fragment allocates the whole frame.
+            Frame::Fragment(fragment) => fragment.size.into(),
+            Frame::FragmentNack(_) => FRAGMENTED_MAX,
             _ => size,
         };
         self.cost = self.cost.checked_sub(cost + FRAME_COST).ok_or(Malformed)?;

@@ -32,14 +32,15 @@ use crate::runtime::net::stats::Stats;
 use crate::runtime::net::tasks::Tasks;
 pub(crate) use inbound::{Host, Inbound};
 
-/// Maximum number of parallel uploads, connecting included.
-const UPLOADS: usize = 4;
+/// Maximum number of parallel uploads, connecting included. The engine limits the bytes in flight.
+/// This limit bounds file descriptors, and lets a push reach all of its receivers at once.
+const UPLOADS: usize = 64;
 /// Maximum number of queued messages.
 const QUEUED_MESSAGES: usize = 4096;
 /// Interval of reports that a message makes progress, while it is under way.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of idle connections kept for a next message.
-const KEPT: usize = 16;
+const KEPT: usize = UPLOADS;
 
 /// Bounds, which tests lower.
 #[derive(Clone, Copy, Debug)]

@@ -1,0 +1,120 @@
+//! Pushes entries that exceed a datagram to one member: in fragments if they are few, and otherwise
+//! on a stream, which has congestion control.
+
+use crate::engine::context::Context;
+use crate::engine::link::fragments::Outgoing;
+use crate::engine::link::outbox::Target;
+use crate::engine::link::pushes::Push;
+use crate::engine::pace::timeouts::Wait;
+use crate::engine::rumor::policy::RUMOR_HEAD_BYTES;
+use crate::engine::sync;
+use crate::model::LifeId;
+use crate::wire::frame::{Announcement, FRAGMENTED_MAX, FragmentNack, Frame, kind};
+use crate::wire::packet::VERSION_FRAGMENTS;
+
+/// Maximum size in bytes of a segment that is sent in fragments.
+pub(super) const SEGMENT_MAX: usize = FRAGMENTED_MAX - RUMOR_HEAD_BYTES;
+
+/// Maximum bytes in flight to a member for it to get fragments. They must fit its socket buffer.
+const PEER_BYTES_MAX: usize = 64 << 10;
+
+/// Maximum bytes of the datagrams of one rumor. They must fit this node's socket buffer.
+const BURST_MAX: usize = 512 << 10;
+
+/// Maximum number of streams for one rumor: as many connections as the runtime keeps open.
+const STREAMS_MAX: usize = 64;
+
+/// Round trips that a stream may need without congestion, for its handshake and slow start.
+const STREAM_ROUND_TRIPS: u32 = 5;
+
+/// The sequence numbers (after, to] of an owner, and the size of their entries in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Span {
+    pub owner: LifeId,
+    pub after: u64,
+    pub to: u64,
+    pub bytes: usize,
+}
+
+/// How a member can receive a push.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Transport {
+    Fragments,
+    Stream,
+}
+
+/// The number of copies that the push window and the sockets allow now.
+pub(super) fn affordable(cx: &Context, bytes: usize) -> usize {
+    let sockets = if bytes <= SEGMENT_MAX { BURST_MAX / bytes.max(1) } else { STREAMS_MAX };
+    sockets.min(cx.pushes.available() / bytes.max(1))
+}
+
+/// The transport to a member. `None`: it gets an announcement, and pulls at its own pace.
+pub(super) fn transport(cx: &Context, peer: LifeId, span: Span) -> Option<Transport> {
+    let member = cx.members.get(peer).filter(|member| member.is_responsive())?;
+    let wait = cx.timeout(peer, Wait::Hop) + cx.pushes.queue_allowance(cx.now);
+    if cx.pushes.is_congested(cx.now, peer, wait) {
+        return None;
+    }
+    // A transfer that is in progress may already have these entries.
+    let flight = member.peer.recent().in_flight.get(&span.owner);
+    let is_transferring = flight.is_some_and(|flight| flight.until > cx.now);
+    let in_flight: usize = cx.pushes.to(peer).map(|(_, _, push)| push.bytes).sum();
+    let fits = span.bytes <= SEGMENT_MAX && in_flight + span.bytes <= PEER_BYTES_MAX;
+    if fits && !is_transferring && member.claim.versions.1 >= VERSION_FRAGMENTS {
+        return Some(Transport::Fragments);
+    }
+    sync::may_push(cx, peer, (span.owner, span.after), span.bytes).then_some(Transport::Stream)
+}
+
+/// Sends the body of a `RUMOR` in fragments. Returns whether it did.
+pub(super) fn send_fragments(cx: &mut Context, to: Target, span: Span, rumor: &[u8]) -> bool {
+    let room = cx.outbox.room().min(cx.outbox.room_to(to.nonce));
+    let Some(frame) = Outgoing::new(cx.now, kind::RUMOR, rumor, room) else { return false };
+    frame.fragments(cx.now, u64::MAX).for_each(|fragment| cx.send(to, &Frame::Fragment(fragment)));
+    track(cx, to.nonce, span, 1, Some(frame));
+    true
+}
+
+/// Sends an announcement together with its entries on a stream. Returns whether it did.
+pub(super) fn send_stream(cx: &mut Context, to: Target, span: Span, news: Announcement) -> bool {
+    let is_sent = sync::push(cx, to, span.after, news);
+    if is_sent {
+        track(cx, to.nonce, span, STREAM_ROUND_TRIPS, None);
+    }
+    is_sent
+}
+
+/// Charges a push to the window.
+pub(super) fn track(
+    cx: &mut Context,
+    peer: LifeId,
+    Span { owner, after, to, bytes }: Span,
+    round_trips: u32,
+    fragments: Option<Outgoing>,
+) {
+    if fragments.is_none() && !cx.members.get(peer).is_some_and(|member| member.is_responsive()) {
+        return; // Its silence says nothing about this node's link.
+    }
+    let due = cx.now + cx.members.rtt(peer).unwrap_or_default() * round_trips;
+    cx.pushes.add((peer, owner, to), Push { after, bytes, due, fragments });
+}
+
+/// Asks a member which fragments of a push it is missing. Returns false if it was sent none.
+pub(super) fn poll(cx: &mut Context, to: Target, span: Span) -> bool {
+    let push = cx.pushes.to(to.nonce).find(|(owner, to, _)| (*owner, *to) == (span.owner, span.to));
+    let poll = push.and_then(|(_, _, push)| Some(push.fragments.as_ref()?.poll(cx.now)));
+    poll.map(|poll| cx.send(to, &Frame::Fragment(poll))).is_some()
+}
+
+/// Handles `FRAGMENT_NACK`: retransmits the missing fragments, or leaves the entries to sync.
+pub(super) fn on_nack(cx: &mut Context, sender: LifeId, nack: FragmentNack) {
+    let Some(to) = cx.members.target(sender) else { return };
+    let Some(push) = cx.pushes.fragmented(sender, nack.id) else { return };
+    let Some(mut frame) = push.fragments.take() else { return };
+    let Some(missing) = frame.on_nack(nack) else { return };
+    let bodies: Vec<_> =
+        frame.fragments(cx.now, missing).map(|part| Frame::Fragment(part).encode()).collect();
+    push.fragments = Some(frame);
+    bodies.iter().for_each(|body| cx.send_encoded(to, kind::FRAGMENT, body));
+}

@@ -1,0 +1,93 @@
+//! Transfers that a rumor starts without a request. They use the same frames, window and failure
+//! handling as requested transfers, so members of every release accept them.
+
+use crate::engine::context::Context;
+use crate::engine::link::outbox::Target;
+use crate::engine::log::serve::Receiver;
+use crate::engine::members::member::{ESTABLISHED_AFTER, Member};
+use crate::engine::members::peer::Trigger;
+use crate::engine::sync::send::{STREAM_TIMEOUT, Stream, new_flight};
+use crate::model::{Held, JoinStage, LifeId};
+use crate::wire::frame::{Announcement, Frame};
+
+/// Whether a peer can take `bytes` of an owner's entries after the number `after` on a stream.
+pub(in crate::engine) fn may_push(
+    cx: &Context,
+    peer: LifeId,
+    (owner, after): (LifeId, u64),
+    bytes: usize,
+) -> bool {
+    let (Some(receiver), Some(writer)) = (cx.members.get(peer), cx.members.get(owner)) else {
+        return false;
+    };
+    let recent = receiver.peer.recent();
+    // A peer drops the entries of an unknown owner, and those that must wait for a reset.
+    let is_old = |member: &Member| cx.now.since(member.claim.since) >= ESTABLISHED_AFTER;
+    let accepts = match recent.committed.watermark(owner) {
+        Some(watermark) => watermark >= writer.log.floor() && !recent.resets.contains_key(&owner),
+        None => receiver.peer.contact().proven > 0 || is_old(receiver) && is_old(writer),
+    };
+    let flight = recent.in_flight.get(&owner).filter(|flight| flight.until > cx.now);
+    let is_next = flight.is_none_or(|flight| match flight.trigger {
+        Trigger::Request => !flight.pieces.is_empty() && flight.after == after,
+        Trigger::Push => flight.to <= after,
+        Trigger::PushPastGap => false,
+    });
+    accepts
+        && is_next
+        && after >= writer.log.floor()
+        && receiver.claim.stage == JoinStage::Synced
+        && !cx.outbox.paths.lacks_streams(peer)
+        && bytes <= Stream::to(cx, receiver).window
+}
+
+/// Sends an announcement, and its entries after the number `after`. Returns whether it did.
+pub(in crate::engine) fn push(
+    cx: &mut Context,
+    to: Target,
+    after: u64,
+    news: Announcement,
+) -> bool {
+    let (now, peer, owner) = (cx.now, to.nonce, news.owner);
+    let (Some(receiver), Some(writer)) = (cx.members.get(peer), cx.members.get(owner)) else {
+        return false;
+    };
+    let mut stream = Stream::to(cx, receiver);
+    let open = receiver.peer.recent().in_flight.get(&owner).filter(|flight| flight.until > now);
+    let mut flight = open.cloned().unwrap_or_else(|| new_flight(cx, peer, owner, now));
+    let held = &Held::all_except(after, news.to);
+    let next = |after, part| {
+        let receiver = Receiver { held, reset: None, after, part, cuts: true, is_observer: false };
+        writer.log.piece_for(owner, receiver, stream.message, now)
+    };
+    let mut pieces = Vec::new();
+    while let Some(piece) = next(flight.after, flight.part) {
+        let sent = flight.add(&piece, now);
+        flight.pieces.push_back(sent);
+        pieces.push(piece);
+    }
+    let Some(receiver) = cx.members.get_mut(peer).filter(|_| !pieces.is_empty()) else {
+        return false;
+    };
+    (flight.trigger, flight.until) = (Trigger::Push, now + STREAM_TIMEOUT);
+    let begin = Frame::TransferBegin(owner, flight.to);
+    receiver.peer.recent_mut().in_flight.insert(owner, flight);
+    // The datagram shows early whether the peer is alive. The copy on the stream ensures that a
+    // peer that acknowledges the entries also knows the range that it must serve.
+    let announcement = Frame::Announcement(Announcement { pushed_after: Some(after), ..news });
+    cx.send(to, &announcement);
+    cx.send(to, &begin);
+    stream.frames.push((announcement.kind(), announcement.encode()));
+    cx.counters.segments_sent += pieces.len() as u64;
+    pieces.into_iter().for_each(|piece| stream.add(cx, piece));
+    stream.flush(cx);
+    cx.outbox.paths.watch.on_sent(now, peer);
+    true
+}
+
+/// Handles a peer's request for member records. It has dropped what was pushed of these owners.
+pub(in crate::engine) fn cancel_pushes(cx: &mut Context, peer: LifeId, owners: &[LifeId]) {
+    if let Some(recent) = cx.members.get_mut(peer).and_then(|m| m.peer.recent_if_any()) {
+        recent.in_flight.retain(|owner, flight| !flight.is_pushed() || !owners.contains(owner));
+    }
+}
