@@ -2,7 +2,7 @@
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
-	docs dist dist-test \
+	docs dist dist-test test-native test-windows \
 	bench-apart bench-costs bench-discovery bench-jobs bench-servers plots \
 	sim-large soak sim-soak sim-small sim-workloads sim-elections sim-coverage mutants model-check
 
@@ -10,6 +10,16 @@
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
 
 PREFIX ?= /usr/local
+
+# The file that cargo builds, and the name by which programs load it.
+SYSTEM := $(shell uname -s 2>/dev/null)
+ifeq ($(SYSTEM),Darwin)
+SHARED = libcluster_gossip.dylib
+SONAME = libcluster_gossip.1.dylib
+else
+SHARED = libcluster_gossip.so
+SONAME = libcluster_gossip.so.1
+endif
 
 help:
 	@echo "Cluster Gossip. The targets:"
@@ -21,29 +31,43 @@ demo: ## Sets the machine up, builds, and runs one program per language as a clu
 	@python3 examples/demo/run.py
 
 test: ## Sets the machine up, builds, and runs the tests that each change must pass; `tools/test.py NAME...` runs some.
+ifeq ($(SYSTEM),Darwin)
+	@$(MAKE) --no-print-directory test-native
+else
 	@tools/setup.sh build
 	@tools/test.py
+endif
 
 test-all: ## The same with all slow tests: long seeds, figures, fuzzing, valgrind, ASan, the browser, old members.
 	@tools/setup.sh build
 	@tools/test.py --all
+
+test-windows: ## Builds for Windows, and runs the C, Python, Go and C# suites and the CLI under Wine, with Linux members.
+	@tools/setup.sh windows
+	@$(MAKE) --no-print-directory build
+	@tests/platforms/run.sh wine
+
+test-native: ## Runs the portable part of these suites on this system. On macOS, `make test` does this.
+	@tools/setup.sh native
+	@$(MAKE) --no-print-directory build
+	@PATH="$$(tools/dotnet.sh --root):$$PATH" build/venv-native/bin/python -m pytest tests/platforms/test_suites.py tests/platforms/test_cli.py
 
 test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK. Not part of `make test-all`.
 	@tools/setup.sh test
 	@$(MAKE) --no-print-directory library
 	@bindings/csharp/test-dotnet.sh
 
-build: ## Builds the libraries and the command in target/release: libcluster_gossip.so.1, .a and cluster-gossip.
+build: ## Builds the libraries and the command in target/release.
 	@packaging/check-rust.sh
 	@# With the example, the library has the same features as in `make library`, and is reused.
 	cargo build --release --locked --lib --bins --example demo
-	@ln -sfn libcluster_gossip.so target/release/libcluster_gossip.so.1
+	@ln -sfn $(SHARED) target/release/$(SONAME)
 
 library: ## Builds the libraries alone, as the tests and the demo use them.
 	@# Building an example too makes cargo resolve the same features as for tests and examples.
 	@# Otherwise each of them would rebuild the library.
 	cargo build --release --locked --lib --example demo
-	@ln -sfn libcluster_gossip.so target/release/libcluster_gossip.so.1
+	@ln -sfn $(SHARED) target/release/$(SONAME)
 
 check: ## Type-checks the library (TARGETS="aarch64-apple-darwin ...": for these platforms).
 ifdef TARGETS
@@ -72,13 +96,13 @@ ifndef BENCH
 	cargo bench --locked --bench abi -- --json $(CURDIR)/build/bench/abi.json
 	@$(MAKE) --no-print-directory bench-costs
 	@$(MAKE) --no-print-directory bench-discovery
-	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 python3 bindings/python/bench.py --json build/bench/python.json
+	CLUSTER_GOSSIP_LIBRARY=target/release/$(SONAME) python3 bindings/python/bench.py --json build/bench/python.json
 	benches/node/run.py
 	bindings/go/repo-go run -C bindings/go ./bench --json $(CURDIR)/build/bench/go.json
 	bindings/go/repo-go build -C bindings/go/protoactor -o $(CURDIR)/build/protoactor/ ./bench ./example
 	build/protoactor/bench build/protoactor/example
 	bindings/csharp/build.sh bench
-	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 \
+	CLUSTER_GOSSIP_LIBRARY=target/release/$(SONAME) \
 		tools/dotnet.sh build/csharp/bench.exe --json build/bench/csharp.json
 	@$(MAKE) --no-print-directory bench-jobs
 endif
@@ -106,7 +130,7 @@ bench-apart: ## Compares with Proto.Actor and zenoh, with one process for each m
 	@tools/setup.sh bench
 	@$(MAKE) --no-print-directory library
 	bindings/go/repo-go build -C bindings/go/protoactor -o $(CURDIR)/build/protoactor/ ./bench/member
-	CLUSTER_GOSSIP_LIBRARY=target/release/libcluster_gossip.so.1 PYTHONPATH=bindings/python/src \
+	CLUSTER_GOSSIP_LIBRARY=target/release/$(SONAME) PYTHONPATH=bindings/python/src \
 		unshare --map-root-user --net build/venv-bench/bin/python benches/processes/run.py $(MEMBERS)
 
 ROUNDS ?= 20
@@ -184,7 +208,7 @@ BUILT = target/release
 
 install: ## Installs the command, libraries, headers, pkg-config and CMake files under PREFIX (/usr/local); DESTDIR is honoured.
 	@# Does not call cargo in a built tree, because root often has none.
-	@test -e "$(BUILT)/libcluster_gossip.so" -a -e "$(BUILT)/cluster-gossip" || $(MAKE) --no-print-directory build
+	@test -e "$(BUILT)/$(SHARED)" -a -e "$(BUILT)/cluster-gossip" || $(MAKE) --no-print-directory build
 	@DESTDIR="$(DESTDIR)" packaging/install.sh "$(abspath $(patsubst ~/%,$(HOME)/%,$(PREFIX)))" "$(BUILT)"
 
 docs: ## Sets the machine up, builds the documentation site in build/docs/site, and checks its links.

@@ -14,6 +14,8 @@ fn main() {
             // By default it would be the path at which the library was built.
             let name = "@rpath/libcluster_gossip.1.dylib";
             println!("cargo:rustc-cdylib-link-arg=-Wl,-install_name,{name}");
+            // Package managers and code signing need room for longer load commands.
+            println!("cargo:rustc-cdylib-link-arg=-Wl,-headerpad_max_install_names");
         }
         _ => {}
     }

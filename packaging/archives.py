@@ -62,7 +62,7 @@ def install(platform: Platform, folder: Path, prefix: str, libdir: str = "") -> 
         *("bindings/cpp/install.sh", prefix, platform.folder / platform.shared),
         DESTDIR=str(root),
         LIBDIR=libdir,
-        STRIP=platform.binutils + "strip",
+        STRIP=platform.repack_strip,
     )
     folder.parent.mkdir(parents=True, exist_ok=True)
     shutil.move(str(root) + prefix, folder)

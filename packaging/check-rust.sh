@@ -16,7 +16,8 @@ if ! command -v "$cargo" >/dev/null; then
 fi
 have=$("$cargo" --version)
 have=$(echo "$have" | sed 's/^cargo \([0-9.]*\).*/\1/')
-if [ "$(printf '%s\n' "$wanted" "$have" | sort -V | head -n 1)" != "$wanted" ]; then
+oldest=$(printf '%s\n' "$wanted" "$have" | sort -t. -k1,1n -k2,2n -k3,3n | head -n 1)
+if [ "$oldest" != "$wanted" ]; then
     echo "Cluster Gossip needs Rust $wanted or later, and $(command -v "$cargo") is $have." >&2
     echo "Run 'rustup update stable', or install Rust from https://rustup.rs." >&2
     exit 1

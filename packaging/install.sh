@@ -10,11 +10,13 @@ libdir=${LIBDIR:-$prefix/lib}
 # Other users must be able to read what root installs.
 umask 022
 
-"$(dirname "$0")/../bindings/cpp/install.sh" "$prefix" "$built/libcluster_gossip.so"
+system=linux extension=so
+[ "$(uname -s)" != Darwin ] || system=darwin extension=dylib
+"$(dirname "$0")/../bindings/cpp/install.sh" "$prefix" "$built/libcluster_gossip.$extension"
 
 # The names under which the Go package looks for the static library (bindings/go/link.go).
 processor=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
-ln -sf libcluster_gossip.a "$to$libdir/libcluster_gossip_linux_$processor.a"
+ln -sf libcluster_gossip.a "$to$libdir/libcluster_gossip_${system}_$processor.a"
 if ldd --version 2>&1 | grep -q musl; then
     ln -sf libcluster_gossip.a "$to$libdir/libcluster_gossip_linux_${processor}_musl.a"
 fi

@@ -1,6 +1,7 @@
 """Builds the libraries and the command for each platform, and checks what can be checked here.
 
 Zig is the C compiler and linker for Linux, because it links for any version of glibc and for musl.
+It also links for macOS without Apple's SDK.
 """
 
 from __future__ import annotations
@@ -11,7 +12,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from platforms import GLIBC, ROOT, WORK, Platform, output, run
+import macho
+from platforms import GLIBC, IS_MAC, MACOS, ROOT, WORK, Platform, output, run
 
 # Libraries that each system of the platform has. libgcc_s is not among them, because musl systems
 # often lack it.
@@ -31,31 +33,36 @@ def build(platform: Platform) -> None:
     """Builds for the platform and puts the files into its folder, without debug information."""
     cargo = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo"))
     # Panic messages name source files. They must not depend on the machine.
-    flags = [f"--remap-path-prefix={cargo}=/cargo"]
+    flags = [f"--remap-path-prefix={cargo}=/cargo", f"--remap-path-prefix={ROOT}/build=/build"]
     command, target = "zigbuild", platform.target
     if "musl" in target:
         # By default rustc makes no shared library for musl.
         flags.append("-Ctarget-feature=-crt-static")
-    elif platform.is_windows:
+    elif platform.is_windows or platform.is_macos and IS_MAC:
         command = "build"
-    else:
+    elif not platform.is_macos:
         target += f".{GLIBC}"
     built = WORK / "target"
     run(
-        *("cargo", command, "--release", "--locked"),
+        *("tools/cross-cargo.sh", target, command, "--release", "--locked"),
         *("--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"),
-        *("--target", target, "--target-dir", built),
+        *("--target-dir", built),
         CARGO_ENCODED_RUSTFLAGS="\x1f".join(flags),
         CARGO_INCREMENTAL="0",
         CARGO_PROFILE_RELEASE_DEBUG="0",
         # Packages are built once, so the time for LTO does not matter here.
         CARGO_PROFILE_RELEASE_LTO="thin",
         CARGO_PROFILE_RELEASE_STRIP="symbols",
+        MACOSX_DEPLOYMENT_TARGET=f"{MACOS}.0",
     )
     platform.folder.mkdir(parents=True, exist_ok=True)
     made = built / platform.target / "release"
     strip = platform.binutils + "strip"
     for file in (platform.folder / platform.shared, platform.command):
+        if platform.is_macos:
+            # rustc has stripped and signed it.
+            shutil.copy(made / file.name, file)
+            continue
         run(strip, "--strip-unneeded", "-o", file, made / file.name)
         if "musl" in platform.target:
             # The name of musl on Alpine, and for auditwheel. Zig knows it as libc.so, which on
@@ -66,7 +73,9 @@ def build(platform: Platform) -> None:
     if platform.is_windows:
         shutil.copy(made / "libcluster_gossip.dll.a", platform.folder)
         remove_bitcode(static, platform.binutils + "ar")
-    run(strip, "--strip-debug", static)
+    run(strip, "-S", static)
+    if platform.is_macos and not IS_MAC:
+        macho.link(platform, header_functions())
 
 
 def remove_bitcode(library: Path, archiver: str) -> None:
@@ -82,7 +91,10 @@ def check(platform: Platform) -> None:
     """Checks that library and command load on every system of the platform."""
     library = platform.folder / platform.shared
     for file in (library, platform.command):
-        wrong = check_dll(file) if platform.is_windows else check_elf(file, platform.target)
+        if platform.is_macos:
+            wrong = macho.check(file, platform)
+        else:
+            wrong = check_dll(file) if platform.is_windows else check_elf(file, platform.target)
         if file == library:
             wrong += check_library(file, platform)
         if str(Path.home()).encode() in file.read_bytes():
@@ -119,6 +131,8 @@ def check_dll(file: Path) -> list[str]:
 
 def check_library(library: Path, platform: Platform) -> list[str]:
     """Returns what programs would miss in the shared library."""
+    if platform.is_macos:
+        return macho.check(library, platform) + compare_exports(macho.exports(library))
     if platform.is_windows:
         text = output("x86_64-w64-mingw32-objdump", "--private-headers", library)
         names = text.split("[Ordinal/Name Pointer] Table", 1)[-1]
@@ -132,10 +146,14 @@ def check_library(library: Path, platform: Platform) -> list[str]:
     return wrong + compare_exports(re.findall(r"(?:GLOBAL|WEAK) +DEFAULT +\d+ (\w+)", text))
 
 
-def compare_exports(exported: list[str]) -> list[str]:
-    """Compares with the functions of the header, of which the C++ binding has a generated list."""
+def header_functions() -> set[str]:
+    """The functions of the header, of which the C++ binding has a generated list."""
     generated = ROOT / "bindings" / "cpp" / "cluster_gossip" / "functions.h"
-    expected = set(re.findall(r"X\((gossip_\w+)\)", generated.read_text()))
+    return set(re.findall(r"X\((gossip_\w+)\)", generated.read_text()))
+
+
+def compare_exports(exported: list[str]) -> list[str]:
+    expected = header_functions()
     wrong = []
     if missing := expected - set(exported):
         wrong.append(f"does not export {', '.join(sorted(missing))}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import subprocess
+import sys
 import sysconfig
 from pathlib import Path
 from typing import NamedTuple
@@ -17,6 +18,10 @@ WORK = ROOT / "build" / "dist"
 LIBRARIES = WORK / "libraries"
 # The oldest C library that the packages support. Zig's linker takes its symbol versions.
 GLIBC = "2.17"
+# The oldest major version of macOS that the packages support.
+MACOS = 11
+IS_MAC = sys.platform == "darwin"
+MACOS_BINUTILS = "" if IS_MAC else "llvm-"
 
 
 class Platform(NamedTuple):
@@ -47,6 +52,15 @@ class Platform(NamedTuple):
     @property
     def is_windows(self) -> bool:
         return "windows" in self.target
+
+    @property
+    def is_macos(self) -> bool:
+        return "darwin" in self.target
+
+    @property
+    def repack_strip(self) -> str:
+        """The STRIP for installers. Stripping again could invalidate a macOS code signature."""
+        return "true" if self.is_macos else self.binutils + "strip"
 
 
 ALL_PLATFORMS = [
@@ -80,6 +94,24 @@ ALL_PLATFORMS = [
         nuget="linux-musl-x64",
     ),
     Platform(
+        name="macos-arm64",
+        target="aarch64-apple-darwin",
+        shared="libcluster_gossip.dylib",
+        binutils=MACOS_BINUTILS,
+        wheel=f"macosx_{MACOS}_0_arm64",
+        go="darwin_arm64",
+        nuget="osx-arm64",
+    ),
+    Platform(
+        name="macos-x86_64",
+        target="x86_64-apple-darwin",
+        shared="libcluster_gossip.dylib",
+        binutils=MACOS_BINUTILS,
+        wheel=f"macosx_{MACOS}_0_x86_64",
+        go="darwin_amd64",
+        nuget="osx-x64",
+    ),
+    Platform(
         name="windows-x86_64",
         target="x86_64-pc-windows-gnu",
         shared="cluster_gossip.dll",
@@ -94,7 +126,8 @@ ALL_PLATFORMS = [
 def this_platform() -> Platform:
     musl = "musl-" if "musl" in (sysconfig.get_config_var("HOST_GNU_TYPE") or "") else ""
     system = os.uname()
-    return platform_named(f"{system.sysname.lower()}-{musl}{system.machine}")
+    name = "macos" if IS_MAC else system.sysname.lower()
+    return platform_named(f"{name}-{musl}{system.machine}")
 
 
 def platform_named(name: str) -> Platform:

@@ -45,10 +45,10 @@ def build_wheel(platform: Platform, package: Path) -> None:
         CLUSTER_GOSSIP_COMMAND=str(platform.command),
         CLUSTER_GOSSIP_WHEEL_PLATFORM=platform.wheel,
         CLUSTER_GOSSIP_SBOM=str(SBOM),
-        STRIP=platform.binutils + "strip",
+        STRIP=platform.repack_strip,
     )
     (wheel,) = DIST.glob(f"*-{platform.wheel}.whl")
-    if platform.is_windows:
+    if platform.is_windows or platform.is_macos:
         return
     # auditwheel knows which libraries and symbols each Linux has that a tag promises.
     report = output(sys.executable, "-m", "auditwheel", "show", wheel)

@@ -230,24 +230,8 @@ def run_c_tests(root: Path, compiler: str, emulator: Command) -> None:
 
 def wine() -> Command:
     """Returns the command that runs a program for Windows."""
-    prefix = WORK / "wine"
-    command = ["env", f"WINEPREFIX={prefix}", "WINEDEBUG=-all", "/usr/lib/wine/wine64"]
-    system = prefix / "drive_c" / "windows" / "system32"
-    if not (system / "bcryptprimitives.dll").exists():
-        run(*command, "wineboot", "--init")
-        # Rust and Go get random numbers from this library of Windows, which wine 8 lacks.
-        source = WORK / "bcryptprimitives.c"
-        source.write_text("""
-            #include <windows.h>
-            BOOLEAN NTAPI SystemFunction036(PVOID, ULONG);
-            __declspec(dllexport) BOOL WINAPI ProcessPrng(PBYTE bytes, SIZE_T count)
-            {
-                return SystemFunction036(bytes, (ULONG)count);
-            }
-        """)
-        library = system / "bcryptprimitives.dll"
-        run("x86_64-w64-mingw32-gcc", "-shared", source, "-o", library, "-ladvapi32")
-    return command
+    run("tools/wine.sh", "--prepare")
+    return [str(ROOT / "tools" / "wine.sh")]
 
 
 # ---- Python

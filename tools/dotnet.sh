@@ -8,7 +8,12 @@ if [[ ! -x $installed/dotnet ]]; then
     echo "the .NET SDK is missing: tools/setup.sh test installs it" >&2
     exit 1
 fi
-dotnet=$(readlink -f "$installed/dotnet")
+# Older versions of macOS have no `readlink -f`.
+dotnet=$installed/dotnet
+while [[ -L $dotnet ]]; do
+    link=$(readlink "$dotnet")
+    dotnet=$(cd -P "${dotnet%/*}" && cd -P "$(dirname "$link")" && pwd)/${link##*/}
+done
 if [[ ${1:-} == --root ]]; then
     dirname "$dotnet"
     exit

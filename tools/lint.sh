@@ -39,6 +39,7 @@ check "rustfmt of the model" cargo fmt --check --manifest-path tests/model/Cargo
 check clippy cargo clippy --workspace --locked --all-targets \
     ${TEST_ALL:+--features gossip-generate/proto} -- -D warnings
 if [[ ${TEST_ALL:-} ]]; then
+    check workflows build/actionlint/bin/actionlint -shellcheck build/venv/bin/shellcheck
     # As dependants build it: without the C interface, which other packages of the workspace enable.
     check "library alone" cargo clippy --locked --package cluster-gossip --lib -- -D warnings
     # With this path set, nothing builds libFuzzer. It need not exist, because clippy links nothing.

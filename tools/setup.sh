@@ -2,6 +2,7 @@
 # Installs the tools that a make target needs: tools/setup.sh SUITE
 #
 # The suites are build, demo, test, test-all, bench, lint, cargo, docs, check, dist and dist-test.
+# `windows` and `native` are for make test-windows and test-native.
 # `cargo` is for make deny and fuzz, and `check` for the platforms in TARGETS. For dist and
 # dist-test, NEEDS has the words for what the chosen packages or ways need.
 #
@@ -12,6 +13,7 @@
 # - Node.js: the one in the PATH if it is new enough, otherwise installed into build/node. npm
 #   packages go into node_modules. The suite `node` installs only these two.
 # - Rust: only checked. `dist` adds the standard libraries of other platforms with rustup.
+#   If it lacks the macOS or Windows targets, a second toolchain goes into build/rust-cross.
 # - Python tools: installed into build/venv, and for some suites into build/venv-NAME.
 # - promtool: the one in the PATH, otherwise Debian's, as build/promtool.
 # - nats-server: built from its Go module, into build/nats.
@@ -37,7 +39,7 @@ test-all        | valgrind libc6-dbg    | command -v valgrind && valgrind --erro
 test-all cargo  | xz-utils              | command -v xz
 test-all        | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
 test-all        | libclang-dev          | ls -d /usr/lib/clang/*/include
-test bench      | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
+test bench windows | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
 test-all bench  | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
 test            | procps                | command -v pgrep
 test-all        | chromium              | command -v chromium
@@ -46,7 +48,8 @@ test-all        | bubblewrap            | command -v bwrap
 test-all        | python3               | test -x /usr/bin/python3
 test-all        | systemd               | command -v systemd-analyze
 aarch64-unknown-linux-gnu | binutils-aarch64-linux-gnu | command -v aarch64-linux-gnu-strip
-x86_64-pc-windows-gnu wine | gcc-mingw-w64-x86-64-win32 | command -v x86_64-w64-mingw32-gcc
+aarch64-apple-darwin x86_64-apple-darwin | llvm | type otool || type llvm-objdump llvm-strip
+x86_64-pc-windows-gnu wine windows | gcc-mingw-w64-x86-64-win32 | type x86_64-w64-mingw32-gcc
 dist dist-test  | git                   | command -v git
 dist-test       | pkg-config            | command -v pkg-config
 cmake vcpkg     | cmake ninja-build     | type cmake ninja
@@ -54,26 +57,27 @@ vcpkg           | curl zip unzip        | type curl zip unzip
 qemu            | qemu-user-static      | command -v qemu-aarch64-static
 qemu            | libc6-arm64-cross     | test -e /usr/aarch64-linux-gnu/lib/libc.so.6
 musl            | musl-tools            | command -v musl-gcc
-wine            | wine64                | test -e /usr/lib/wine/wine64
+wine windows    | wine64                | test -e /usr/lib/wine/wine64
 TABLE
 }
 
 suite=${1:-}
 case $suite in
 build | demo | test | test-all | bench | lint | cargo | node | docs | check | dist | dist-test) ;;
+windows | native) ;;
 *)
-    echo "usage: tools/setup.sh build|demo|test|test-all|bench|lint|cargo|node|docs|check|dist|dist-test" >&2
+    echo "usage: tools/setup.sh SUITE; its first lines name the suites" >&2
     exit 2
     ;;
 esac
 
-# is_for SUITE...: succeeds if one of them is being set up. test-all needs all that test needs.
+# is_for SUITE...: succeeds if one of them is being set up. test-all includes test and windows.
 is_for() {
     local word
     for word in "$suite" ${NEEDS:-}; do
         [[ " $* " != *" $word "* ]] || return 0
     done
-    [[ $suite == test-all && " $* " == *" test "* ]]
+    [[ $suite == test-all && (" $* " == *" test "* || " $* " == *" windows "*) ]]
 }
 
 say() { printf '%s\n' "setup: $*"; }
@@ -83,7 +87,7 @@ fail() {
 }
 
 # at_least WANTED HAVE: succeeds if version HAVE is WANTED or later
-at_least() { [[ $(printf '%s\n' "$1" "$2" | sort -V | head -n 1) == "$1" ]]; }
+at_least() { [[ $(printf '%s\n' "$1" "$2" | sort -t. -k1,1n -k2,2n -k3,3n | head -n 1) == "$1" ]]; }
 
 # apt-get, which waits while another program holds one of its locks. Its own option for that covers
 # only the lock of dpkg.
@@ -227,7 +231,7 @@ python_tools() {
     local stamp log=build/setup-pip.log
     # Everything on which the environment depends. A change rebuilds it.
     stamp=$(
-        readlink -f "$(command -v python3)"
+        python3 -c 'import os, sys; print(os.path.realpath(sys.executable))'
         python3 --version
         cat "$2"
     )
@@ -244,7 +248,8 @@ python_tools() {
     printf '%s\n' "$stamp" >"$1/stamp"
 }
 case $suite in
-test | test-all | lint | cargo) python_tools build/venv tools/requirements.txt ;;
+test | test-all | lint | cargo | windows) python_tools build/venv tools/requirements.txt ;;
+native) python_tools build/venv-native tests/platforms/requirements.txt ;;
 bench) python_tools build/venv-bench benches/processes/requirements.txt ;;
 docs) python_tools build/venv-docs tools/requirements-docs.txt ;;
 esac
@@ -298,12 +303,21 @@ npm_packages() {
 }
 if is_for node demo test bench lint; then
     # ESLint needs a newer version than the binding does.
-    if ! at_least v20.19 "$(node --version 2>/dev/null)" || ! command -v npm >/dev/null; then
+    if ! at_least 20.19 "$(node --version 2>/dev/null | tr -d v)" ||
+        ! command -v npm >/dev/null; then
         conda_tools build/node "nodejs 22.*"
     fi
     is_for dist dist-test || npm_packages .
     ! is_for test-all || npm_packages tools/pm2
 fi
+
+if is_for windows; then
+    conda_tools build/dns "consul 1.*" "coredns 1.*"
+    conda_tools build/windows-tools --windows "python 3.12.*" "dotnet-runtime 10.*"
+    # These packages are pure Python, so the Windows interpreter can import them too.
+    python_tools build/venv-native tests/platforms/requirements.txt
+fi
+! is_for lint test-all || conda_tools build/actionlint --no-deps "actionlint 1.*"
 
 ! is_for bench || conda_tools build/etcd "etcd 3.4.*"
 
@@ -344,11 +358,18 @@ fi
 
 targets=
 case $suite in
+windows | test-all) targets=x86_64-pc-windows-gnu ;;
 check) targets=${TARGETS:-} ;;
 dist) targets=$(tr ' ' '\n' <<<"${NEEDS:-}" | sed -n '/-/p') ;;
 esac
 for target in $targets; do
     [[ ! -d $(rustc --print target-libdir --target "$target") ]] || continue
+    if [[ $suite != check && $target =~ apple-darwin|windows-gnu ]]; then
+        host=$(rustc --print host-tuple)
+        conda_tools build/rust-cross --no-deps \
+            rust{,-src,-std-"$host",-std-{aarch64,x86_64}-apple-darwin}" ==1.94.0"
+        continue
+    fi
     say "adding Rust's standard library for $target"
     rustup target add "$target" ||
         fail "Rust's standard library for $target is missing, and rustup cannot add it." \

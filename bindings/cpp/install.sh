@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs libraries, headers, pkg-config and CMake files for C and C++: install.sh PREFIX [LIBRARY]
-# DESTDIR is prepended to every path that it writes. LIBRARY: target/release/libcluster_gossip.so.
+# DESTDIR is prepended to every path that it writes. LIBRARY: the .so or .dylib in target/release.
 # The static library beside LIBRARY is installed too. Removes debug information if there is a strip
 # (STRIP names another one). LIBDIR is the folder for libraries, PREFIX/lib by default.
 set -eu
@@ -12,7 +12,9 @@ if [ $# -lt 1 ] || [ $# -gt 2 ]; then
     exit 2
 fi
 prefix=$1
-library=${2:-$root/target/release/libcluster_gossip.so}
+extension=so
+[ "$(uname -s)" != Darwin ] || extension=dylib
+library=${2:-$root/target/release/libcluster_gossip.$extension}
 case $prefix in
     /*) ;;
     *) echo "$0: PREFIX must be an absolute path" >&2; exit 2 ;;
@@ -26,14 +28,27 @@ fi
 libdir=${LIBDIR:-$prefix/lib}
 includedir=$prefix/include
 to=${DESTDIR:-}
+# The library decides, because packages for macOS are built on Linux.
+case $library in
+    *.dylib)
+        file=libcluster_gossip.$version.dylib soname=libcluster_gossip.1.dylib
+        plain=libcluster_gossip.dylib static=$(dirname "$library")/libcluster_gossip.a
+        # The install name starts with @rpath, so programs need a search path.
+        strip_shared=-x libs='-Wl,-rpath,${libdir}' static_libs=
+        ;;
+    *)
+        file=libcluster_gossip.so.$version soname=libcluster_gossip.so.1
+        plain=libcluster_gossip.so static=${library%.so*}.a
+        strip_shared=--strip-unneeded libs=-pthread static_libs='-lutil -lrt -lpthread -lm -ldl -lc'
+        ;;
+esac
 
 install -d "$to$libdir/pkgconfig" "$to$libdir/cmake/cluster_gossip" "$to$includedir/cluster_gossip"
-install -m 755 "$library" "$to$libdir/libcluster_gossip.so.$version"
+install -m 755 "$library" "$to$libdir/$file"
 if [ -n "$(find -H "$root/include/cluster_gossip.h" -newer "$library")" ]; then
     echo "$0: $library is older than include/cluster_gossip.h and may lack functions;" \
         "run make build and install again" >&2
 fi
-static=${library%.so*}.a
 [ ! -f "$static" ] || install -m 644 "$static" "$to$libdir/libcluster_gossip.a"
 if command -v "${STRIP:-strip}" >/dev/null; then
     without_debug_information() {
@@ -41,14 +56,14 @@ if command -v "${STRIP:-strip}" >/dev/null; then
             echo "$0: ${STRIP:-strip} failed, so $2 keeps its debug information;" \
                 "STRIP names another strip" >&2
     }
-    without_debug_information --strip-unneeded "$to$libdir/libcluster_gossip.so.$version"
-    [ ! -f "$static" ] || without_debug_information --strip-debug "$to$libdir/libcluster_gossip.a"
+    without_debug_information "$strip_shared" "$to$libdir/$file"
+    [ ! -f "$static" ] || without_debug_information -S "$to$libdir/libcluster_gossip.a"
 else
     echo "$0: there is no ${STRIP:-strip}, so the libraries keep their debug information" >&2
 fi
 # Programs load the library by its SONAME. The linker looks for the plain name.
-ln -sf "libcluster_gossip.so.$version" "$to$libdir/libcluster_gossip.so.1"
-ln -sf libcluster_gossip.so.1 "$to$libdir/libcluster_gossip.so"
+ln -sf "$file" "$to$libdir/$soname"
+ln -sf "$soname" "$to$libdir/$plain"
 install -m 644 "$root/include/cluster_gossip.h" "$here/cluster_gossip.hpp" "$to$includedir"
 install -m 644 "$here"/cluster_gossip/*.h "$here"/cluster_gossip/*.hpp \
     "$to$includedir/cluster_gossip"
@@ -57,6 +72,7 @@ install -m 644 "$here"/cluster_gossip/*.h "$here"/cluster_gossip/*.hpp \
 up=$(printf '%s\n' "${libdir#"$prefix"/}" | sed 's|[^/][^/]*|..|g')
 fill() {
     sed -e "s|@PREFIX@|$prefix|g" -e "s|@LIBDIR@|$libdir|g" -e "s|@INCLUDEDIR@|$includedir|g" \
+        -e "s|@LIBS@|$libs|g" -e "s|@STATIC_LIBS@|$static_libs|g" \
         -e "s|@VERSION@|$version|g" -e "s|@UP@|$up|g" "$1" >"$2"
 }
 fill "$here/cluster_gossip.pc.in" "$to$libdir/pkgconfig/cluster_gossip.pc"

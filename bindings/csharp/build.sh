@@ -17,9 +17,11 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 out=build/csharp
 sdk=$(tools/dotnet.sh --root)
-roslyn=$(printf '%s\n' "$sdk"/sdk/*/Roslyn/bincore/csc.dll | sort -V | tail -n 1)
+versions() { (cd "$1" && printf '%s\n' [0-9]*) | sort -t. -k1,1n -k2,2n -k3,3n; }
+roslyn=$sdk/sdk/$(versions "$sdk/sdk" | tail -n 1)/Roslyn/bincore/csc.dll
 # .NET 8 has the oldest assemblies that the binding supports; an SDK without them has its own.
-framework=$(printf '%s\n' "$sdk"/packs/Microsoft.NETCore.App.Ref/*/ref/net* | sort -V | head -n 1)
+packs=$sdk/packs/Microsoft.NETCore.App.Ref
+framework=$(echo "$packs/$(versions "$packs" | awk '$0 + 0 >= 8 && !seen++')"/ref/net*)
 version=${framework##*/net}
 flags=(-nologo -noconfig -nostdlib -deterministic -optimize -debug:portable -unsafe -warn:4
     -warnaserror -langversion:8.0 -d:TRACE)
@@ -31,7 +33,14 @@ mono=(-r:/usr/lib/mono/4.5/{mscorlib,System,System.Core}.dll)
 
 csc() { tools/dotnet.sh exec "$roslyn" "${flags[@]}" "$@"; }
 
-sources() { find "$@" -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' | LC_ALL=C sort; }
+# Fills the array `files`. The bash of macOS has no mapfile.
+find_sources() {
+    local file
+    files=()
+    while IFS= read -r file; do
+        files+=("$file")
+    done < <(find "$@" -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' | LC_ALL=C sort)
+}
 
 # is_new FILE SOURCE...: whether nothing has changed since the file was built
 is_new() {
@@ -44,7 +53,7 @@ assembly() {
     mkdir -p "$1"
     ! is_new "$1/$2.dll" "bindings/csharp/$2" || return 0
     local files
-    mapfile -t files < <(sources "bindings/csharp/$2")
+    find_sources "bindings/csharp/$2"
     # A running program has mapped the old file, so do not write into it.
     rm -f "$1/$2.dll"
     csc -target:library -nullable:enable "-doc:$1/$2.xml" "-out:$1/$2.dll" "${@:3}" "${files[@]}"
@@ -53,7 +62,7 @@ assembly() {
 # program DIRECTORY NAME SOURCES FLAG...
 program() {
     local files
-    mapfile -t files < <(sources $3)
+    find_sources $3
     ! is_new "$1/$2.exe" $3 "$1/ClusterGossip.dll" || return 0
     rm -f "$1/$2.exe"
     csc "-r:$1/ClusterGossip.dll" "-out:$1/$2.exe" "${@:4}" "${files[@]}"
@@ -107,7 +116,7 @@ protoactor() {
         # Later compilers allow what it does with references only in unsafe code.
         sed -i 's/public ref struct ParseContext/public unsafe ref struct ParseContext/' \
             "$from/csharp/ParseContext.cs"
-        mapfile -t files < <(sources "$from/csharp")
+        find_sources "$from/csharp"
         csc -target:library -warnaserror- -warn:0 "-out:$google" "${net[@]}" \
             -d:GOOGLE_PROTOBUF_SUPPORT_FAST_STRING,NET5_0 "${files[@]}"
     fi

@@ -9,6 +9,6 @@ root=$(cd "$here/../.." && pwd)
 library=${1:-$root/target/release/libcluster_gossip.a}
 to=$here/lib/libcluster_gossip_$(go env GOOS)_$(go env GOARCH).a
 # Remove the debug information. It is most of the library, and Go programs are linked without it.
-strip --strip-debug -o "$to" "$library"
+strip -S -o "$to" "$library"
 cp "$root/include/cluster_gossip.h" "$here/lib/"
 echo "$to"

@@ -30,6 +30,23 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 NAMES = {"macosx": "libcluster_gossip.dylib", "win": "cluster_gossip.dll"}
 COMMAND = "cluster-gossip.exe" if sys.platform == "win32" else "cluster-gossip"
 
+# The oldest macOS that rustc builds for, by architecture.
+MACOS_OLDEST = {"arm64": (11, 0), "x86_64": (10, 12)}
+
+
+def local_tag() -> str:
+    """Returns the platform tag of a library that is built on this machine."""
+    platform = sysconfig.get_platform()
+    if not platform.startswith("macosx"):
+        return platform.replace("-", "_").replace(".", "_")
+    # The interpreter may be universal, or built for another version of macOS than the library.
+    machine = platform.rpartition("-")[2]
+    machine = machine if machine in MACOS_OLDEST else os.uname().machine
+    wanted = re.findall(r"\d+", os.environ.get("MACOSX_DEPLOYMENT_TARGET", "") + ".0.0")
+    major, minor = max((int(wanted[0]), int(wanted[1])), MACOS_OLDEST[machine])
+    # Since macOS 11, pip accepts only the minor version 0.
+    return f"macosx_{major}_{minor if major == 10 else 0}_{machine}"
+
 
 class NativeLibraryHook(BuildHookInterface):  # type: ignore[type-arg]
     """Called by hatchling for wheels."""
@@ -41,9 +58,7 @@ class NativeLibraryHook(BuildHookInterface):  # type: ignore[type-arg]
         if version == "editable" and (named or is_binding_alone):
             # The package finds the library through CLUSTER_GOSSIP_LIBRARY or by name.
             return
-        platform = os.environ.get("CLUSTER_GOSSIP_WHEEL_PLATFORM")
-        if not platform:
-            platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
+        platform = os.environ.get("CLUSTER_GOSSIP_WHEEL_PLATFORM") or local_tag()
         names = [name for system, name in NAMES.items() if platform.startswith(system)]
         name = names[0] if names else "libcluster_gossip.so"
         # Removed when the build ends.
@@ -126,8 +141,22 @@ class NativeLibraryHook(BuildHookInterface):  # type: ignore[type-arg]
         command += ["--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"]
         # The wheel is for this machine.
         variables = {key: text for key, text in os.environ.items() if key != "CARGO_BUILD_TARGET"}
-        if subprocess.run(command, cwd=repository, env=variables).returncode != 0:
-            self._fail("Cluster Gossip could not be built: see the output of cargo above.")
+        toolchain = subprocess.run([cargo, "-vV"], cwd=repository, capture_output=True).stdout
+        if re.search(rb"host: .*-musl", toolchain):
+            # By default, rustup's toolchain links musl statically and skips the shared library.
+            variables["RUSTFLAGS"] = (
+                variables.get("RUSTFLAGS", "") + " -Ctarget-feature=-crt-static"
+            )
+        mac = re.search(rb"host: (\w+)-apple-darwin", toolchain)
+        if mac and not local_tag().endswith(mac[1].decode().replace("aarch64", "arm64")):
+            self._fail(
+                f"Rust builds for {mac[1].decode()}, but this Python needs {local_tag()}.\n"
+                "Use a Python and a Rust toolchain of the same architecture."
+            )
+        # One at a time, because with MSVC both write cluster_gossip.pdb.
+        for kind in ("--lib", "--bins"):
+            if subprocess.run([*command, kind], cwd=repository, env=variables).returncode != 0:
+                self._fail("Cluster Gossip could not be built: see the output of cargo above.")
 
     def _without_debug_information(self, library: Path) -> Path:
         """Copies a file without debug information, which is nine tenths of it."""
@@ -145,7 +174,8 @@ class NativeLibraryHook(BuildHookInterface):  # type: ignore[type-arg]
                 "strip."
             )
             return library
-        return copy
+        # STRIP=true writes nothing.
+        return copy if copy.is_file() else library
 
     def _fail(self, text: str) -> NoReturn:
         """Ends the build with a message instead of a stack trace."""

@@ -168,14 +168,15 @@ static int64_t now_ms(void) {
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* Counts until the time is over or a signal in `ends` arrives. The signals are blocked. */
-static int count(gossip_node node, double seconds, const sigset_t *ends) {
+/* Counts until the time is over or SIGINT or SIGTERM is pending. Both are blocked. */
+static int count(gossip_node node, double seconds) {
     char message[GOSSIP_ERRBUF];
     const int64_t end = now_ms() + (int64_t)(seconds * 1000);
     int64_t counter = 0, next = now_ms();
     while (next < end) {
         int64_t pause;
         struct timespec wait;
+        sigset_t pending;
         const gossip_status status =
             gossip_set_int(node, "demo:counter", GOSSIP_NUL, ++counter, message, sizeof message);
         if (status != GOSSIP_OK) return complain("setting demo:counter", status, message);
@@ -184,7 +185,9 @@ static int count(gossip_node node, double seconds, const sigset_t *ends) {
         if (pause < 0) pause = 0;
         wait.tv_sec = (time_t)(pause / 1000);
         wait.tv_nsec = (long)(pause % 1000) * 1000000;
-        if (sigtimedwait(ends, NULL, &wait) >= 0) break;
+        nanosleep(&wait, NULL);
+        sigpending(&pending);
+        if (sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM)) break;
     }
     return 1;
 }
@@ -211,7 +214,7 @@ int main(int argc, char **argv) {
     good = status == GOSSIP_OK || complain("subscribing", status, "");
     good = good && greet(node, options.language);
     good = good && (options.print_address == NULL || write_address(node, options.print_address));
-    good = good && count(node, options.seconds, &ends);
+    good = good && count(node, options.seconds);
 
     /* Leaves first, so that the other members do not have to detect a crash. A timeout is no error
      * here, because the others may have left already. */

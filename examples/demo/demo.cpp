@@ -17,6 +17,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <thread>
 
 #include <signal.h>
 
@@ -84,7 +85,7 @@ private:
     std::map<std::string, member> members_;
 };
 
-// Blocks SIGINT and SIGTERM and waits for them, so that the demo can leave the cluster first.
+// Blocks SIGINT and SIGTERM and polls for them, so that the demo can leave the cluster first.
 class ending {
 public:
     ending() {
@@ -96,11 +97,10 @@ public:
 
     // Returns true if a signal arrived before that time.
     bool comes_until(steady_clock::time_point time) const {
-        const auto wait = std::max<std::chrono::nanoseconds>(time - steady_clock::now(), 0ns);
-        timespec limit{};
-        limit.tv_sec = static_cast<time_t>(wait / 1s);
-        limit.tv_nsec = static_cast<long>((wait % 1s).count());
-        return sigtimedwait(&signals_, nullptr, &limit) >= 0;
+        std::this_thread::sleep_until(time);
+        sigset_t pending;
+        sigpending(&pending);
+        return sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM);
     }
 
 private:

@@ -23,9 +23,8 @@ try:
 except ImportError:
     # Not installed: use the package and the library of this repository.
     sys.path.insert(0, str(ROOT / "bindings" / "python" / "src"))
-    os.environ.setdefault(
-        "CLUSTER_GOSSIP_LIBRARY", str(ROOT / "target" / "release" / "libcluster_gossip.so.1")
-    )
+    NAME = "libcluster_gossip.dylib" if sys.platform == "darwin" else "libcluster_gossip.so"
+    os.environ.setdefault("CLUSTER_GOSSIP_LIBRARY", str(ROOT / "target" / "release" / NAME))
 from cluster_gossip import Change, GossipError, Kind, MemberStatus, Node  # noqa: E402
 
 TICK = 0.25

@@ -23,6 +23,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 WORK = ROOT / "build" / "demo"
+LIBRARY = "libcluster_gossip.dylib" if sys.platform == "darwin" else "libcluster_gossip.so"
 # Timeouts for opening the first node and for leaving. Both need far less.
 START_SECONDS = 60
 LEAVE_SECONDS = 60
@@ -47,6 +48,7 @@ class Program:
             self.process = subprocess.Popen(
                 shlex.split(language.run) + arguments,
                 cwd=ROOT,
+                env={**os.environ, "CLUSTER_GOSSIP_LIBRARY": f"{ROOT}/target/release/{LIBRARY}"},
                 stdin=subprocess.DEVNULL,
                 stdout=out,
                 stderr=err,

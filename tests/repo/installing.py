@@ -82,3 +82,32 @@ def test_a_part_is_for_one_platform_by_default() -> None:
     status, needs = run(sys.executable, "packaging/dist.py", "--needs", "python")
     assert (status, len(needs.split())) == (0, 2)
     assert needs.startswith(os.uname().machine)
+
+
+@pytest.mark.parametrize(
+    ("python", "target", "tag"),
+    [("14.5-arm64", "", "11_0_arm64"), ("10.9-universal2", "14.5", "14_0_x86_64")],
+)
+def test_macos_wheel_tag_is_valid(python: str, target: str, tag: str) -> None:
+    code = (
+        "import hatch_build, os, types; os.uname = lambda: types.SimpleNamespace(machine='x86_64');"
+        "print(hatch_build.local_tag())"
+    )
+    variables = {"_PYTHON_HOST_PLATFORM": f"macosx-{python}", "MACOSX_DEPLOYMENT_TARGET": target}
+    result = run(sys.executable, "-c", code, PYTHONPATH="bindings/python", **variables)
+    assert result == (0, f"macosx_{tag}")
+
+
+def test_make_install_uses_the_file_names_of_macos(tmp_path: Path) -> None:
+    uname, lib = tmp_path / "uname", tmp_path / "prefix/lib"
+    uname.write_text('#!/bin/sh\n[ "$1" = -m ] && echo arm64 || echo Darwin\n')
+    uname.chmod(0o755)
+    for name in ("libcluster_gossip.dylib", "libcluster_gossip.a", "cluster-gossip"):
+        (tmp_path / name).write_text(name)
+    command = ("make", "install", f"BUILT={tmp_path}", f"PREFIX={lib.parent}")
+    status, said = run(*command, PATH=f"{tmp_path}:{os.environ['PATH']}", STRIP="true")
+    assert status == 0, said
+    assert (lib / "libcluster_gossip.1.dylib").read_text() == "libcluster_gossip.dylib"
+    assert (lib / "libcluster_gossip_darwin_arm64.a").read_text() == "libcluster_gossip.a"
+    flags = (lib / "pkgconfig/cluster_gossip.pc").read_text()
+    assert "-rpath" in flags and "-lrt" not in flags

@@ -21,7 +21,11 @@
 #include "functions.h"
 
 /* The library that is loaded if neither a path nor the environment variable names a file. */
+#ifdef __APPLE__
+#define CLUSTER_GOSSIP_DL_SONAME "libcluster_gossip.1.dylib"
+#else
 #define CLUSTER_GOSSIP_DL_SONAME "libcluster_gossip.so.1"
+#endif
 /* The environment variable that names the file of the library. */
 #define CLUSTER_GOSSIP_DL_VARIABLE "CLUSTER_GOSSIP_LIBRARY"
 /* Size in bytes of a buffer for messages of cluster_gossip_dl_open. Holds two paths of usual
