@@ -205,13 +205,17 @@ func takenRange(t *testing.T) string {
 }
 
 func TestErrorsHaveTheCauseOfTheSystem(t *testing.T) {
+	inUse := syscall.EADDRINUSE
+	if runtime.GOOS == "windows" {
+		inUse = 10048 // WSAEADDRINUSE
+	}
 	_, err := cg.Open(cg.Config{"bind": open(t, nil).Address()})
 	fails(t, "a port in use", err, cg.ErrBind)
-	if number := syscall.Errno(0); !errors.Is(err, syscall.EADDRINUSE) || !errors.As(err, &number) {
+	if number := syscall.Errno(0); !errors.Is(err, inUse) || !errors.As(err, &number) {
 		t.Errorf("a port in use: %v", err)
 	}
 	_, err = cg.Open(cg.Config{"bind": takenRange(t)})
-	if !errors.Is(err, syscall.EADDRINUSE) {
+	if !errors.Is(err, inUse) {
 		t.Errorf("a range in use: %v", err)
 	}
 	_, err = cg.Open(cg.Config{"bind": "127.0.0.1:0", "keys_file": filepath.Join(t.TempDir(), "no")})

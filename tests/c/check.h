@@ -11,9 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+#ifndef _WIN32
+#include <sys/wait.h>
+#endif
 
 #include "cluster_gossip.h"
 
@@ -163,6 +165,7 @@ static inline void check_pause(void) {
         check_holds;                                                                  \
     }))
 
+#ifndef _WIN32
 /* Waits for a process and returns its exit status, or the negative number of the signal that
  * killed it. Kills it after PATIENCE_MS. */
 static inline int check_ended(pid_t pid) {
@@ -178,6 +181,7 @@ static inline int check_ended(pid_t pid) {
     }
     return WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status);
 }
+#endif
 
 /* ---- nodes ---- */
 

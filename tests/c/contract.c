@@ -90,7 +90,7 @@ static int has_value(gossip_config config, const char *name, const char *wanted)
 TEST(text_file_and_variables_are_laid_over_each_other) {
     static const char text[] = "id = \"file\" # quoted\nname = file\n";
     static const char variables[] = "PATH=/bin\0CLUSTER_GOSSIP_NAME=given";
-    char message[GOSSIP_ERRBUF], path[] = "/tmp/gossip-settings-XXXXXX";
+    char message[GOSSIP_ERRBUF], path[] = "gossip-settings-XXXXXX";
     gossip_config config = {0};
     gossip_status status;
     const int file = mkstemp(path);

@@ -1,7 +1,9 @@
 /* Tests of queues: which events arrive, in which order, how often, and how a take waits and
  * ends. */
 #include <fcntl.h>
+#ifdef __linux__
 #include <poll.h>
+#endif
 #include <pthread.h>
 
 #include "packed.h"
@@ -55,11 +57,14 @@ static int key_number(const gossip_event *event) {
     return key != NULL && strncmp(key, "t:", 2) == 0 ? atoi(key + 2) : -1;
 }
 
+/* Only Linux has gossip_queue_fd. */
+#ifdef __linux__
 static int readable(gossip_queue queue) {
     struct pollfd waited = {-1, POLLIN, 0};
     if (gossip_queue_fd(queue, &waited.fd) != GOSSIP_OK) return -1;
     return poll(&waited, 1, 0);
 }
+#endif
 
 TEST(a_million_sets_of_100_keys_are_100_events_for_a_sleeper) {
     const size_t sets = check_scaled(1000000);
@@ -300,6 +305,7 @@ TEST(changes_of_a_key_come_in_order_once_and_get_is_as_new) {
 
 /* ---- waits ---- */
 
+#ifdef __linux__
 TEST(the_fd_is_readable_as_long_as_there_is_something) {
     const gossip_node node = open_node("events", NULL, NULL);
     gossip_queue queue = {0};
@@ -364,6 +370,7 @@ TEST(one_fd_serves_the_queues_that_notify_its_queue) {
     CHECK_OK(gossip_queue_free(all));
     CHECK_OK(gossip_queue_free(busy));
 }
+#endif
 
 typedef struct taking {
     gossip_queue queue;
@@ -400,9 +407,13 @@ TEST(a_wake_before_a_take_is_not_lost) {
     gossip_events *events = NULL;
     CHECK_OK(gossip_queue_new(0, &queue));
     CHECK_OK(gossip_queue_wake(queue));
+#ifdef __linux__
     CHECK_EQ(readable(queue), 1);
+#endif
     CHECK_STATUS(gossip_queue_take(queue, 1, -1, &events), GOSSIP_ERR_INTERRUPTED);
+#ifdef __linux__
     CHECK_EQ(readable(queue), 0);
+#endif
     CHECK_STATUS(gossip_queue_take(queue, 1, 20, &events), GOSSIP_ERR_TIMEOUT);
     CHECK_OK(gossip_queue_free(queue));
 }
@@ -698,8 +709,10 @@ int main(void) {
     RUN(filters_choose_by_kind_member_and_key);
     RUN(an_expired_entry_is_told_as_deleted);
     RUN(changes_of_a_key_come_in_order_once_and_get_is_as_new);
+#ifdef __linux__
     RUN(the_fd_is_readable_as_long_as_there_is_something);
     RUN(one_fd_serves_the_queues_that_notify_its_queue);
+#endif
     RUN(a_second_taker_is_busy_and_wake_ends_the_first);
     RUN(a_wake_before_a_take_is_not_lost);
     RUN(freeing_a_queue_ends_its_take_and_its_subscriptions);

@@ -45,6 +45,8 @@ def builds(everything: bool) -> list[Step]:
         Step("build-asan", "tests/c/run.sh asan build", "setup build", computes=True),
         Step("build-fuzz", "tools/fuzz.sh build", "setup", computes=True),
         Step("build-releases", f"{PYTHON} tests/compat/checkout.py", "setup", computes=True),
+        Step("build-cli", "make build", "build", computes=True, holds="release"),
+        Step("build-windows", "tests/platforms/run.sh build", "setup", computes=True),
         Step("build-bindgen", f"{BINDGEN} --no-run", "setup", computes=True),
     ]
 
@@ -123,6 +125,8 @@ def suites(everything: bool) -> list[Step]:
         python("bench-servers", "tests/hosts/test_bench_servers.py", "setup build build-csharp"),
         python("generic-ffi", "tests/hosts/test_generic_ffi.py"),
         Step("install", "tests/hosts/install.sh", "build-hosts build-rust", closing_line),
+        Step("windows", "tests/platforms/run.sh wine", "build-cli build-windows", pytest),
+        Step("platforms", "tests/platforms/run.sh linux", "setup build-cli", pytest),
         Step("bindgen", BINDGEN, "build build-bindgen", cargo),
         Step("model", "tests/model/run.sh", "setup", closing_line, computes=True),
         Step("fuzz", "tools/fuzz.sh 300", "build-fuzz", closing_line, computes=True),

@@ -187,7 +187,8 @@ namespace ClusterGossip.Tests
             Check.Contains("GossipLibraryException", text);
             Check.Contains("/no/such/library.so", text);
             Check.Contains("CLUSTER_GOSSIP_LIBRARY", text);
-            Check.Contains("is a directory", new Child("open", Environment("/tmp")).End());
+            text = new Child("open", Environment(Path.GetTempPath())).End();
+            Check.Contains("is a directory", text);
         }
 
         public void LibraryOfAnotherAbiVersionIsRefusedWithBothNumbers()
@@ -247,7 +248,7 @@ namespace ClusterGossip.Tests
             Check.Contains("is already loaded", text);
             string again = Path.Combine(Path.GetDirectoryName(path), ".", Path.GetFileName(path));
             text = new Child("load", Environment(path), path, again).End();
-            Check.Equal("loaded " + GossipLibrary.Version, text.Split('\n')[1]);
+            Check.Equal("loaded " + GossipLibrary.Version, text.Split('\n')[1].TrimEnd());
         }
 
         public void LibraryBesideTheProgramIsFound()

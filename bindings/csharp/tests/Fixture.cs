@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.IO;
 using System.Linq;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
@@ -187,7 +188,9 @@ namespace ClusterGossip.Tests
             string[] arguments)
         {
             // The runtime and its options, up to the name of the program.
-            string[] command = File.ReadAllText("/proc/self/cmdline").Split('\0');
+            string[] command = RuntimeInformation.IsOSPlatform(OSPlatform.Linux)
+                ? File.ReadAllText("/proc/self/cmdline").Split('\0')
+                : new[] { "dotnet", "ClusterGossip.Tests.exe" };
             int program = Array.FindIndex(command,
                 word => word.EndsWith("ClusterGossip.Tests.exe", StringComparison.Ordinal));
             command[program] = Path.Combine(folder, Path.GetFileName(command[program]));

@@ -20,7 +20,7 @@ namespace ClusterGossip.Tests
     /// <summary>
     /// Runs all public methods without parameters of all classes whose names end with Tests, each
     /// on a new object. The last line is "N passed, N failed, N skipped". Arguments are parts of
-    /// test names; without arguments, all tests run.
+    /// test names; without arguments, all tests run. -PART excludes tests.
     /// </summary>
     internal static class Runner
     {
@@ -82,9 +82,12 @@ namespace ClusterGossip.Tests
 
         private static bool Wanted(MethodInfo test, string[] parts)
         {
-            return parts.Length == 0
-                || parts.Any(
-                    part => Name(test).IndexOf(part, StringComparison.OrdinalIgnoreCase) >= 0);
+            bool Matches(string part) =>
+                Name(test).IndexOf(part.TrimStart('-'), StringComparison.OrdinalIgnoreCase) >= 0;
+            ILookup<bool, string> excludes =
+                parts.ToLookup(part => part.StartsWith("-", StringComparison.Ordinal));
+            return !excludes[true].Any(Matches)
+                && (!excludes[false].Any() || excludes[false].Any(Matches));
         }
 
         private static string Name(MethodInfo test)

@@ -608,9 +608,8 @@ def test_async_wait_that_succeeded_does_not_look_again(
 def test_async_wait_ends_when_the_node_is_closed(node: Node) -> None:
     async def main() -> None:
         waiting = asyncio.ensure_future(node.wait_for_members_async(5))
-        selector = asyncio.get_running_loop()._selector  # type: ignore[attr-defined]
-        while not waiting.done() and not selector.get_map():
-            await asyncio.sleep(0)
+        await asyncio.sleep(0)
+        assert not waiting.done()
         await node.aclose()
         # A node leaves the cluster before it closes. The wait may see either of the two first.
         with pytest.raises((cg.LeftError, cg.ClosedError)):

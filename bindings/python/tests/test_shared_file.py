@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import fcntl
 import json
 import os
 import random
@@ -104,6 +103,8 @@ def test_eight_workers_killed_200_times_lose_no_saved_write(tmp_path: Path) -> N
 
 @pytest.mark.slow
 def test_stuck_lock_fails_the_save_but_not_the_open(open_node: Open, tmp_path: Path) -> None:
+    import fcntl
+
     with open(tmp_path / "shared.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         node = open_node(shared_file=str(tmp_path / "shared"))
@@ -117,6 +118,8 @@ def test_stuck_lock_fails_the_save_but_not_the_open(open_node: Open, tmp_path: P
 def test_stuck_lock_loses_no_write_of_a_stopping_node(
     open_node: Open, tmp_path: Path, stop: str
 ) -> None:
+    import fcntl
+
     path = str(tmp_path / "shared")
     with open(tmp_path / "shared.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

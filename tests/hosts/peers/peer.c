@@ -664,19 +664,24 @@ static gossip_status run(const word *words, int words_count)
 
 int main(void)
 {
-    char *line = NULL, *answer = NULL;
-    size_t capacity = 0, len = 0;
+    char *line = NULL;
+    size_t capacity = 0;
     word words[MOST_WORDS];
+    /* Buffers each answer. Windows has no open_memstream. */
+    if ((out = tmpfile()) == NULL) return 1;
     while (getline(&line, &capacity, stdin) > 0) {
-        out = open_memstream(&answer, &len);
+        rewind(out);
         const int count = split(line, words);
         const gossip_status status = run(words, count);
-        fclose(out);
-        if (status != GOSSIP_OK) printf("error %s\n", gossip_status_name(status));
-        else puts(len != 0 ? answer : "ok");
+        long len = ftell(out);
+        rewind(out);
+        if (status != GOSSIP_OK) printf("error %s", gossip_status_name(status));
+        else if (len == 0) printf("ok");
+        else while (len-- > 0) putchar(getc(out));
+        putchar('\n');
         fflush(stdout);
-        free(answer);
     }
+    fclose(out);
     free(line);
     return 0;
 }
