@@ -1,4 +1,4 @@
-# Checks of every change. Jobs only call make targets, so that everybody can run the same at home.
+# Checks of every change. Most jobs call make targets, so that everybody can run the same at home.
 name: ci
 
 on:
@@ -38,6 +38,60 @@ jobs:
       - if: failure()
         uses: actions/upload-artifact@v4
         with: {name: test-logs, path: build/test-logs}
+
+  dotnet:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container:
+      image: rust:1-trixie
+    steps:
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$PWD"
+      - run: rustup component add clippy rustfmt
+      - run: make test-dotnet
+
+  macos:
+    strategy:
+      fail-fast: false
+      matrix: {runner: [macos-15, macos-15-intel]}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
+      - run: make test-native
+      - run: make demo
+      - name: Install, and link with pkg-config
+        run: |
+          make install PREFIX="$RUNNER_TEMP/prefix"
+          PKG_CONFIG_PATH="$RUNNER_TEMP/prefix/lib/pkgconfig" pkg-config --cflags --libs \
+            cluster_gossip | xargs cc tests/c/header_alone.c -o build/installed
+          build/installed
+      - run: cmake -B build/cmake && cmake --build build/cmake
+      - run: python -m pip install .
+      - run: python -c "import cluster_gossip; cluster_gossip.Node(bind='127.0.0.1:0').close()"
+
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 60
+    env: {RUSTUP_TOOLCHAIN: stable-x86_64-pc-windows-msvc}
+    steps:
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
+      # This also builds the library and the CLI in target/release.
+      - run: python -m pip install . -r tests/platforms/requirements.txt
+      - run: python -c "import cluster_gossip; cluster_gossip.Node(bind='127.0.0.1:0').close()"
+      - run: python -m pytest tests/platforms/test_suites.py tests/platforms/test_cli.py
+      # The C suite and cgo need GCC, so this step covers Microsoft's compiler.
+      - name: Compile and run a C program with MSVC
+        shell: cmd
+        working-directory: target/release
+        run: |
+          for /f "delims=" %%i in ('vswhere -latest -property installationPath') do set "VS=%%i"
+          call "%VS%\VC\Auxiliary\Build\vcvars64.bat" || exit /b 1
+          cl /std:c11 /I..\..\include ..\..\tests\c\header_alone.c cluster_gossip.dll.lib || exit /b 1
+          header_alone.exe
 
   msrv:
     runs-on: ubuntu-24.04
