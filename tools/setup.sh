@@ -316,6 +316,8 @@ if is_for windows; then
     conda_tools build/windows-tools --windows "python 3.12.*" "dotnet-runtime 10.*"
     # These packages are pure Python, so the Windows interpreter can import them too.
     python_tools build/venv-native tests/platforms/requirements.txt
+    (cd build/windows-tools/Lib/site-packages &&
+        echo ../../../venv-native/lib/*/site-packages >tests.pth)
 fi
 ! is_for lint test-all || conda_tools build/actionlint --no-deps "actionlint 1.*"
 

@@ -49,14 +49,11 @@ def command(*words: str | Path) -> list[str]:
 
 
 def environment() -> dict[str, str]:
-    imports = [ROOT / "bindings/python/src"]
-    if IS_WINE:
-        imports += ROOT.glob("build/venv-native/lib/*/site-packages")
     ours = ("CLUSTER_GOSSIP_", "TEST_ALL", "PYTEST_")
     return {
         **{name: value for name, value in os.environ.items() if not name.startswith(ours)},
         "CLUSTER_GOSSIP_LIBRARY": native(LIBRARY),
-        "PYTHONPATH": (";" if IS_WINDOWS else ":").join(map(native, imports)),
+        "PYTHONPATH": native(ROOT / "bindings/python/src"),
         "PYTHONUTF8": "1",
         # Shortens the C stress loops, because threads and sockets are slow under Wine.
         "GOSSIP_TEST_DIVISOR": "20" if IS_WINE else "1",

@@ -45,9 +45,10 @@ namespace ClusterGossip.Tests
         public void ErrorsNameTheirSource()
         {
             string path = Saved($"cluster={ClusterName}\ngossip_fanout=many\n");
-            Check.Contains(path, Refusal(() => Node.FromFile(path)));
+            string escaped = path.Replace(@"\", @"\\");
+            Check.Contains(escaped, Refusal(() => Node.FromFile(path)));
             Check.Contains("line 2", Refusal(() => Node.FromFile(path)));
-            Check.Contains(path + "x", Refusal(() => Node.FromFile(path + "x")));
+            Check.Contains(escaped + "x", Refusal(() => Node.FromFile(path + "x")));
             Check.Throws<ArgumentNullException>(() => Node.FromFile(null));
             WithVariables(
                 () => Check.Contains("CLUSTER_GOSSIP_SEDS", Refusal(() => Node.FromEnvironment())),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import timedelta
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Any
 
 import pytest
@@ -27,7 +27,7 @@ from conftest import Open, until
         (timedelta(seconds=1.5), "1500ms"),
         (timedelta(days=1), "86400000ms"),
         (timedelta(microseconds=2500), "2.500ms"),
-        (Path("/a/b"), "/a/b"),
+        (PurePosixPath("/a/b"), "/a/b"),
         (["10.0.0.1:4711", "[::1]:4711"], "10.0.0.1:4711,[::1]:4711"),
         (("a",), "a"),
         ([], ""),
