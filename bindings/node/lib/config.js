@@ -49,7 +49,7 @@ function asText(name, value) {
     if (isScalar(value))
         return String(value);
     // A Promise or URL has no entries, so it would silently clear the setting.
-    const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
+    const type = (0, convert_1.typeOf)(value);
     if (!/^(Array|Set|Map|Object)$/.test(type))
         (0, convert_1.invalid)(`setting ${name} cannot be a ${type}`);
     const item = (text, separator = /,/) => isScalar(text) && !separator.test(String(text))
@@ -72,7 +72,7 @@ function open(settings, { text, file, load, env }) {
         if (file !== undefined)
             c.gossip_config_read_file(config, file);
         if (load)
-            c.gossip_config_load(config, load.path, load.section ?? "", load.format ?? "");
+            c.gossip_config_load(config, (0, convert_1.named)(load).path, load.section ?? "", load.format ?? "");
         const variables = Object.entries(env ? process.env : {}).map((pair) => pair.join("="));
         if (env)
             c.gossip_config_read_env(config, (0, convert_1.cStrings)(variables, "the environment"));

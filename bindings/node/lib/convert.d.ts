@@ -2,7 +2,7 @@
 import type { Integer } from "./generated/calls";
 export declare function invalid(message: string): never;
 export declare function utf8(value: unknown, label: string): string;
-export declare function cString(value: string, label: string): string;
+export declare const cString: (value: string, label: string) => string;
 export declare const cStrings: (values: readonly string[], label: string) => string;
 export declare const bytes: (value: string | Uint8Array, label: string) => Uint8Array;
 export declare function integer<T extends Integer>(n: T, min: number, end: number, label: string): T;
@@ -10,5 +10,6 @@ export declare function integer<T extends Integer>(n: T, min: number, end: numbe
 export declare function millis(ms: number, label: string): number;
 export declare function choice<K extends string>(table: Record<K, number>, name: K, label: string): number;
 export declare function callable(value: unknown, label: string): void;
-/** Without this check, a positional argument as in `set(key, value, 5000)` would be ignored. */
-export declare const named: <T>(options: T) => T;
+export declare const typeOf: (of: unknown) => string;
+/** Rejects what would be read as no options, as in `set(key, 1, 5000)` or `waitSynced(signal)`. */
+export declare const named: <T>(it: T) => T;

@@ -20,12 +20,12 @@ export interface Lead {
     readonly reportProgress: () => void;
 }
 export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
-/** Runs a job until it is over, or for one term if `single`. Returns its last term's result. */
-export declare function campaign<T>(node: number, name: string, options: Campaign, work: Work<T>): Promise<{
-    value?: T;
-} | undefined>;
 type Campaign = LeaderOptions & {
     once?: boolean;
     single?: boolean;
 };
+/** Runs a job until it is over, or for one term if `single`. Returns its last term's result. */
+export declare function campaign<T>(node: number, name: string, how: Campaign, work: Work<T>): Promise<{
+    value?: T;
+} | undefined>;
 export {};

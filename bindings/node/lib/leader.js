@@ -43,11 +43,11 @@ const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const wait_1 = require("./wait");
 /** Runs a job until it is over, or for one term if `single`. Returns its last term's result. */
-async function campaign(node, name, options, work) {
-    const { quorum = "auto", lease = 0, watchdog = 0, timeout, signal } = options;
+async function campaign(node, name, how, work) {
+    const { quorum = "auto", lease = 0, watchdog = 0, timeout, signal, single = how.once } = how;
     (0, convert_1.callable)(work, "the work");
     const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-    const job = c.gossip_watch_job(node, name, votes, lease, watchdog, k.jobFlags(options));
+    const job = c.gossip_watch_job(node, name, votes, lease, watchdog, k.jobFlags(how));
     const nextTerm = () => (0, wait_1.wait)(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
     let abort, term, last;
     try {
@@ -58,14 +58,12 @@ async function campaign(node, name, options, work) {
             last = {};
             try {
                 last.value = await work(lead);
-                if (options.single)
+                if (single)
                     break;
             }
             catch (error) {
-                if (options.single)
-                    throw error;
                 const isCanceled = !lead.remaining() && error?.name === "AbortError";
-                if (!isCanceled && !c.gossip_term_failed(job, term, String(error)))
+                if (single || (!isCanceled && !c.gossip_term_failed(job, term, String(error))))
                     throw error;
             }
             finally {

@@ -84,14 +84,14 @@ class Node extends cluster_1.AttachedNode {
     }
     /** Runs `work` once, unless another member leads. Resolves to whether it ran. */
     async runIfElected(name, options, work) {
-        const ran = await (0, leader_1.campaign)(this.handle, name, { ...options, once: true, single: true }, work);
+        const ran = await (0, leader_1.campaign)(this.handle, name, { ...(0, convert_1.named)(options), once: true }, work);
         if (!ran)
             options.signal?.throwIfAborted();
         return ran !== undefined;
     }
     /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
     async leading(name, options, work) {
-        const ran = await (0, leader_1.campaign)(this.handle, name, { ...options, single: true }, work);
+        const ran = await (0, leader_1.campaign)(this.handle, name, { ...(0, convert_1.named)(options), single: true }, work);
         if (ran)
             return ran.value;
         options.signal?.throwIfAborted();

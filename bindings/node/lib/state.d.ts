@@ -22,6 +22,7 @@ export interface Filter extends Abortable, Omit<k.SubFlags, "prefix"> {
 }
 /** Entries, shared values, journals, and subscriptions to them. */
 export declare class State extends Methods {
+    private lastRead;
     /** Writes one of this node's entries. Returns its sequence number, for `waitHeld`. */
     set(key: string, value: Value, options?: WriteOptions): bigint;
     /** Reads the entries under a key, by member ID. */

@@ -45,6 +45,7 @@ const methods_1 = require("./generated/methods");
 const values_1 = require("./values");
 /** Entries, shared values, journals, and subscriptions to them. */
 class State extends methods_1.Methods {
+    lastRead = Promise.resolve([]);
     /** Writes one of this node's entries. Returns its sequence number, for `waitHeld`. */
     set(key, value, options = {}) {
         const [ttl, flags] = [options.ttl ?? 0, k.setFlags(options)];
@@ -86,8 +87,11 @@ class State extends methods_1.Methods {
     /** Reads up to `max` entries of a member's journal that follow the position `after`. */
     async readJournal(member, key, options = {}) {
         const { after = 0n, max = 1000 } = (0, convert_1.named)(options);
-        const read = after ? c.gossip_journal_get.async : c.gossip_journal_get; // only resuming blocks
-        return read(this.handle, member, key, after, max);
+        if (!after)
+            return c.gossip_journal_get(this.handle, member, key, after, max);
+        // Resuming can block. One read at a time leaves the thread pool and koffi free for events.
+        const read = () => c.gossip_journal_get.async(this.handle, member, key, after, max);
+        return (this.lastRead = this.lastRead.then(read, read));
     }
     /** Subscribes to events. */
     changes(filter = {}) {
@@ -111,10 +115,10 @@ class State extends methods_1.Methods {
         return new changes_1.Changes((queue) => c.gossip_merge_queue(this.handle, key, rule, queue, 0), options);
     }
     /** Subscribes to a custom aggregate of the entries under a key, and skips unchanged results. */
-    fold(key, fold, options) {
+    fold(key, fold, options = {}) {
         (0, convert_1.callable)(fold, "the fold");
         let last = [];
-        return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
+        return this.subscribe({ ...(0, convert_1.named)(options), key, view: true, kinds: ["synced"] }, () => {
             const entries = (0, errors_1.attempt)(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
             const result = entries ? [fold(entries)] : last;
             return (0, node_util_1.isDeepStrictEqual)(result, last) ? [] : [...(last = result)];
@@ -126,8 +130,8 @@ class State extends methods_1.Methods {
             (0, convert_1.invalid)("pass either key or prefix, not both");
         const mask = [kinds].flat().reduce((all, kind) => all | (0, convert_1.choice)(k.Kind, kind, "the kind"), 0);
         const flags = k.subFlags({ ...filter, prefix: prefix !== undefined });
-        const positions = Object.entries(after).reduce((all, [id, at]) => `${all}${at} ${id}\n`, "");
-        const subscribe = (to) => c.gossip_subscribe_queue_with(this.handle, mask, member, key, flags, positions, to, 0);
+        const lines = Object.entries((0, convert_1.named)(after)).map(([id, at]) => `${at} ${id}\n`);
+        const subscribe = (to) => c.gossip_subscribe_queue_with(this.handle, mask, member, key, flags, lines.join(""), to, 0);
         return new changes_1.Changes(subscribe, filter, select);
     }
 }

@@ -72,6 +72,6 @@ exports.Cluster = Cluster;
 async function waitUntil(condition, { timeout = 60_000 } = {}) {
     for (const end = performance.now() + timeout; !(await condition()); await (0, promises_1.setTimeout)(10)) {
         if (performance.now() > end)
-            throw new index_1.GossipError("TIMEOUT", `still false: ${String(condition)}`);
+            throw new index_1.GossipError("TIMEOUT", `unmet: ${String(condition)}`);
     }
 }

@@ -82,10 +82,10 @@ function encode(value) {
         (0, convert_1.invalid)(`${(0, node_util_1.inspect)(value)} cannot be stored as a value`);
     return [k.VALUE_JSON, JSON.stringify(value, lossless)];
 }
-/** JSON.stringify would silently turn NaN into null, and a Map, Set or Promise into {}. */
+/** JSON.stringify would silently turn NaN into null, and a Map, Error or Promise into {}. */
 function lossless(_key, value) {
-    const isNumber = typeof value === "number";
-    const isLost = isNumber ? !Number.isFinite(value) : Symbol.toStringTag in Object(value);
+    const isOpaque = Symbol.toStringTag in Object(value) || /Error|RegExp/.test((0, convert_1.typeOf)(value));
+    const isLost = typeof value === "number" ? !Number.isFinite(value) : isOpaque;
     return isLost ? (0, convert_1.invalid)(`${(0, node_util_1.inspect)(value, { depth: 0 })} cannot be stored as JSON`) : value;
 }
 const narrow = (n) => Number.isSafeInteger(Number(n)) ? Number(n) : n;
@@ -117,6 +117,6 @@ function decode(kind, n, at, typeUrl, raw) {
 function valueOr(value, fallback) {
     if (typeof fallback === "bigint" && Number.isInteger(value))
         return BigInt(value);
-    const type = (of) => of instanceof Any || Object.prototype.toString.call(of);
+    const type = (of) => of instanceof Any || (0, convert_1.typeOf)(of);
     return type(value) === type(fallback ?? value) ? (value ?? fallback) : fallback;
 }

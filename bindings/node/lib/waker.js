@@ -63,8 +63,9 @@ async function take(queue) {
     }
     c.gossip_queue_notify(shared, queue, shared);
     hasHolder = true;
-    const taken = c.gossip_queue_take.async(queue, BATCH, SLICE_MS);
-    const all = await taken.catch((error) => (0, errors_1.tolerate)(error, "CLOSED"));
+    const all = await c.gossip_queue_take.async(queue, BATCH, SLICE_MS).catch((error) => 
+    // koffi refuses the call while too many are pending, including those of other packages.
+    error instanceof errors_1.GossipError ? (0, errors_1.tolerate)(error, "CLOSED") : (0, promises_1.setImmediate)(poll(queue)));
     const batch = withoutNotifications(all);
     hasHolder = false;
     if (batch.length !== all?.length)

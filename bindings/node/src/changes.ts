@@ -14,7 +14,6 @@ export interface Abortable {
 // A reader that waits is reachable from the waker, so only abandoned subscriptions are collected.
 const free = (queue: number) => attempt(() => c.gossip_queue_free(queue), "CLOSED");
 const abandoned = new FinalizationRegistry(free);
-
 export const warn = (error: unknown): void => process.emitWarning(inspect(error), "GossipWarning");
 
 /** A subscription. It ends with `close`, `break`, its signal, or its node. */

@@ -1,5 +1,5 @@
 // Converts settings to the strings that the library parses.
-import { cStrings, invalid, named } from "./convert";
+import { cStrings, invalid, named, typeOf } from "./convert";
 import * as c from "./generated/calls";
 import type { Settings } from "./generated/settings";
 
@@ -15,14 +15,13 @@ export interface Sources {
 }
 
 export const snakeCase = (name: string): string => name.replace(/[A-Z]/g, "_$&").toLowerCase();
-
 const isScalar = (value: unknown) => ["string", "number", "bigint"].includes(typeof value);
 
 function asText(name: string, value: unknown): string {
   if (typeof value === "boolean") return value ? "on" : "off";
   if (isScalar(value)) return String(value);
   // A Promise or URL has no entries, so it would silently clear the setting.
-  const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const type = typeOf(value);
   if (!/^(Array|Set|Map|Object)$/.test(type)) invalid(`setting ${name} cannot be a ${type}`);
   const item = (text: unknown, separator = /,/) =>
     isScalar(text) && !separator.test(String(text))
@@ -43,7 +42,7 @@ export function open(settings: Settings, { text, file, load, env }: Sources): nu
   try {
     if (text !== undefined) c.gossip_config_read_text(config, text);
     if (file !== undefined) c.gossip_config_read_file(config, file);
-    if (load) c.gossip_config_load(config, load.path, load.section ?? "", load.format ?? "");
+    if (load) c.gossip_config_load(config, named(load).path, load.section ?? "", load.format ?? "");
     const variables = Object.entries(env ? process.env : {}).map((pair) => pair.join("="));
     if (env) c.gossip_config_read_env(config, cStrings(variables, "the environment"));
     for (const [name, value] of asPairs(settings)) c.gossip_config_set(config, name, value);

@@ -13,13 +13,10 @@ export function utf8(value: unknown, label: string): string {
   return value.isWellFormed() ? value : invalid(`${label} contains a lone surrogate`);
 }
 
-export function cString(value: string, label: string): string {
-  return utf8(value, label).includes("\0") ? invalid(`${label} contains a zero byte`) : value;
-}
-
+export const cString = (value: string, label: string): string =>
+  utf8(value, label).includes("\0") ? invalid(`${label} contains a zero byte`) : value;
 export const cStrings = (values: readonly string[], label: string): string =>
   values.map((value) => `${cString(value, label)}\0`).join("");
-
 export const bytes = (value: string | Uint8Array, label: string): Uint8Array =>
   ArrayBuffer.isView(value) ? value : Buffer.from(utf8(value, label));
 
@@ -44,6 +41,8 @@ export function callable(value: unknown, label: string): void {
   if (typeof value !== "function") invalid(`${label} must be a function, got ${inspect(value)}`);
 }
 
-/** Without this check, a positional argument as in `set(key, value, 5000)` would be ignored. */
-export const named = <T>(options: T): T =>
-  typeof options === "object" ? options : invalid(`expected an object, got ${typeof options}`);
+export const typeOf = (of: unknown): string => Object.prototype.toString.call(of).slice(8, -1);
+
+/** Rejects what would be read as no options, as in `set(key, 1, 5000)` or `waitSynced(signal)`. */
+export const named = <T>(it: T): T =>
+  /Object|AbortController/.test(typeOf(it)) ? it : invalid(`expected an object, got ${typeOf(it)}`);

@@ -28,13 +28,14 @@ export interface Lead {
 }
 
 export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
+type Campaign = LeaderOptions & { once?: boolean; single?: boolean };
 
 /** Runs a job until it is over, or for one term if `single`. Returns its last term's result. */
-export async function campaign<T>(node: number, name: string, options: Campaign, work: Work<T>) {
-  const { quorum = "auto", lease = 0, watchdog = 0, timeout, signal } = options;
+export async function campaign<T>(node: number, name: string, how: Campaign, work: Work<T>) {
+  const { quorum = "auto", lease = 0, watchdog = 0, timeout, signal, single = how.once } = how;
   callable(work, "the work");
   const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-  const job = c.gossip_watch_job(node, name, votes, lease, watchdog, k.jobFlags(options));
+  const job = c.gossip_watch_job(node, name, votes, lease, watchdog, k.jobFlags(how));
   const nextTerm = () => wait(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
   let abort, term, last: { value?: T } | undefined;
   try {
@@ -45,11 +46,10 @@ export async function campaign<T>(node: number, name: string, options: Campaign,
       last = {};
       try {
         last.value = await work(lead);
-        if (options.single) break;
+        if (single) break;
       } catch (error) {
-        if (options.single) throw error;
         const isCanceled = !lead.remaining() && (error as Error | null)?.name === "AbortError";
-        if (!isCanceled && !c.gossip_term_failed(job, term, String(error))) throw error;
+        if (single || (!isCanceled && !c.gossip_term_failed(job, term, String(error)))) throw error;
       } finally {
         ended.abort();
       }
@@ -60,8 +60,6 @@ export async function campaign<T>(node: number, name: string, options: Campaign,
     c.gossip_watch_free(job);
   }
 }
-
-type Campaign = LeaderOptions & { once?: boolean; single?: boolean };
 
 function guardedLead(node: number, job: number, term: bigint, ended: AbortController): Lead {
   const remaining = () => {

@@ -56,14 +56,14 @@ export class Node extends AttachedNode {
 
   /** Runs `work` once, unless another member leads. Resolves to whether it ran. */
   async runIfElected(name: string, options: LeaderOptions, work: Work): Promise<boolean> {
-    const ran = await campaign(this.handle, name, { ...options, once: true, single: true }, work);
+    const ran = await campaign(this.handle, name, { ...named(options), once: true }, work);
     if (!ran) options.signal?.throwIfAborted();
     return ran !== undefined;
   }
 
   /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
   async leading<T>(name: string, options: LeaderOptions, work: Work<T>): Promise<T> {
-    const ran = await campaign(this.handle, name, { ...options, single: true }, work);
+    const ran = await campaign(this.handle, name, { ...named(options), single: true }, work);
     if (ran) return ran.value as T;
     options.signal?.throwIfAborted();
     throw c.failure(this.closed ? k.ErrorCode.CLOSED : k.ErrorCode.LEFT);

@@ -27,6 +27,8 @@ export interface Filter extends Abortable, Omit<k.SubFlags, "prefix"> {
 
 /** Entries, shared values, journals, and subscriptions to them. */
 export class State extends Methods {
+  private lastRead = Promise.resolve<Entry[]>([]);
+
   /** Writes one of this node's entries. Returns its sequence number, for `waitHeld`. */
   set(key: string, value: Value, options: WriteOptions = {}): bigint {
     const [ttl, flags] = [options.ttl ?? 0, k.setFlags(options)];
@@ -75,8 +77,10 @@ export class State extends Methods {
   /** Reads up to `max` entries of a member's journal that follow the position `after`. */
   async readJournal(member: string, key: string, options: { after?: bigint; max?: number } = {}) {
     const { after = 0n, max = 1000 } = named(options);
-    const read = after ? c.gossip_journal_get.async : c.gossip_journal_get; // only resuming blocks
-    return read(this.handle, member, key, after, max);
+    if (!after) return c.gossip_journal_get(this.handle, member, key, after, max);
+    // Resuming can block. One read at a time leaves the thread pool and koffi free for events.
+    const read = () => c.gossip_journal_get.async(this.handle, member, key, after, max);
+    return (this.lastRead = this.lastRead.then(read, read));
   }
 
   /** Subscribes to events. */
@@ -106,10 +110,10 @@ export class State extends Methods {
   }
 
   /** Subscribes to a custom aggregate of the entries under a key, and skips unchanged results. */
-  fold<T>(key: string, fold: (entries: Map<string, Entry>) => T, options?: Abortable): Changes<T> {
+  fold<T>(key: string, fold: (entries: Map<string, Entry>) => T, options: Abortable = {}) {
     callable(fold, "the fold");
     let last: T[] = [];
-    return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
+    return this.subscribe({ ...named(options), key, view: true, kinds: ["synced"] }, () => {
       const entries = attempt(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
       const result = entries ? [fold(entries)] : last;
       return isDeepStrictEqual(result, last) ? [] : [...(last = result)];
@@ -121,9 +125,9 @@ export class State extends Methods {
     if (prefix !== undefined && key !== prefix) invalid("pass either key or prefix, not both");
     const mask = [kinds].flat().reduce((all, kind) => all | choice(k.Kind, kind, "the kind"), 0);
     const flags = k.subFlags({ ...filter, prefix: prefix !== undefined });
-    const positions = Object.entries(after).reduce((all, [id, at]) => `${all}${at} ${id}\n`, "");
+    const lines = Object.entries(named(after)).map(([id, at]) => `${at} ${id}\n`);
     const subscribe = (to: number) =>
-      c.gossip_subscribe_queue_with(this.handle, mask, member, key, flags, positions, to, 0);
+      c.gossip_subscribe_queue_with(this.handle, mask, member, key, flags, lines.join(""), to, 0);
     return new Changes(subscribe, filter, select);
   }
 }

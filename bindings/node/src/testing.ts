@@ -73,7 +73,6 @@ export class Cluster {
 /** Polls `condition` until it is truthy. Rejects with `TIMEOUT` after `timeout` milliseconds. */
 export async function waitUntil(condition: () => unknown, { timeout = 60_000 } = {}) {
   for (const end = performance.now() + timeout; !(await condition()); await sleep(10)) {
-    if (performance.now() > end)
-      throw new GossipError("TIMEOUT", `still false: ${String(condition)}`);
+    if (performance.now() > end) throw new GossipError("TIMEOUT", `unmet: ${String(condition)}`);
   }
 }

@@ -1,6 +1,6 @@
 // Converts between JavaScript values and the library's value kinds.
 import { inspect, types } from "node:util";
-import { integer, invalid } from "./convert";
+import { integer, invalid, typeOf } from "./convert";
 import * as k from "./generated/constants";
 
 /** An object is a `Uint8Array`, an `Any`, a `Double`, or else stored as JSON. */
@@ -39,10 +39,10 @@ export function encode(value: Value): [kind: number, data: string | Uint8Array] 
   return [k.VALUE_JSON, JSON.stringify(value, lossless)];
 }
 
-/** JSON.stringify would silently turn NaN into null, and a Map, Set or Promise into {}. */
+/** JSON.stringify would silently turn NaN into null, and a Map, Error or Promise into {}. */
 function lossless(_key: string, value: unknown): unknown {
-  const isNumber = typeof value === "number";
-  const isLost = isNumber ? !Number.isFinite(value) : Symbol.toStringTag in Object(value);
+  const isOpaque = Symbol.toStringTag in Object(value) || /Error|RegExp/.test(typeOf(value));
+  const isLost = typeof value === "number" ? !Number.isFinite(value) : isOpaque;
   return isLost ? invalid(`${inspect(value, { depth: 0 })} cannot be stored as JSON`) : value;
 }
 
@@ -68,6 +68,6 @@ export function decode(kind: number, n: bigint, at: number, typeUrl: string, raw
 /** Returns the value if it has the type of `fallback`, or else `fallback`. Null matches all. */
 export function valueOr<T extends Value>(value: Value | undefined, fallback: T): T {
   if (typeof fallback === "bigint" && Number.isInteger(value)) return BigInt(value as number) as T;
-  const type = (of: unknown) => of instanceof Any || Object.prototype.toString.call(of);
+  const type = (of: unknown) => of instanceof Any || typeOf(of);
   return type(value) === type(fallback ?? value) ? ((value ?? fallback) as T) : fallback;
 }

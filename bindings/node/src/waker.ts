@@ -1,7 +1,7 @@
 // Lets any number of readers wait on a single thread of libuv's pool. One reader, the holder,
 // blocks on its own queue. The other queues notify a shared queue, which notifies the holder's.
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { attempt, tolerate } from "./errors";
+import { attempt, GossipError, tolerate } from "./errors";
 import * as c from "./generated/calls";
 import type { Change } from "./generated/records";
 
@@ -30,8 +30,10 @@ export async function take(queue: number): Promise<Change[]> {
   }
   c.gossip_queue_notify(shared, queue, shared);
   hasHolder = true;
-  const taken = c.gossip_queue_take.async(queue, BATCH, SLICE_MS);
-  const all = await taken.catch((error) => tolerate(error, "CLOSED"));
+  const all = await c.gossip_queue_take.async(queue, BATCH, SLICE_MS).catch((error) =>
+    // koffi refuses the call while too many are pending, including those of other packages.
+    error instanceof GossipError ? tolerate(error, "CLOSED") : nextTurn(poll(queue)),
+  );
   const batch = withoutNotifications(all);
   hasHolder = false;
   if (batch.length !== all?.length) poll(shared)?.forEach(({ tag }) => waiters.get(tag)?.());

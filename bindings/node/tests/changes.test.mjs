@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
 import { waitUntil } from "cluster-gossip/testing";
+import { library } from "../lib/library.js";
 import { next, start } from "./support.mjs";
 
 test("a view follows an entry until its member leaves", async (t) => {
@@ -137,4 +139,24 @@ test("a logger gets log lines and warnings", async (t) => {
   node.set("k", 0.5);
   node.merged("k", "sum");
   await waitUntil(() => levels.size === 2);
+});
+
+test("concurrent journal reads all succeed, even after a failed one", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const after = node.append("j", 1);
+  node.append("j", 2);
+  await assert.rejects(node.readJournal(node.id, "j", { after, max: -1 }));
+  const reads = Array.from({ length: 300 }, () => node.readJournal(node.id, "j", { after }));
+  for (const [entry] of await Promise.all(reads)) assert.equal(entry.value, 2);
+});
+
+test("a subscription survives koffi's limit on pending calls", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const changes = node.changes({ key: "k" });
+  const call = promisify(library.func("uint32_t gossip_abi_version()").async);
+  const calls = Promise.allSettled(Array.from({ length: 300 }, () => call()));
+  const change = next(changes);
+  assert.equal((await calls).at(-1).status, "rejected");
+  node.set("k", 1);
+  assert.equal((await change).value, 1);
 });

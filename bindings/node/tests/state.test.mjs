@@ -136,3 +136,22 @@ test("the package has the library's version", () => {
   const manifest = readFileSync(new URL("../../../package.json", import.meta.url));
   assert.equal(JSON.parse(manifest).version, version);
 });
+
+test("objects whose content would be ignored are rejected", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const [signal, work] = [AbortSignal.abort(), () => {}];
+  const calls = [
+    () => node.reconfigure(Promise.resolve({ weight: 0 })),
+    () => node.waitSynced(signal),
+    () => node.changes(["members"]),
+    () => node.follow("j", { after: 1n }),
+    () => node.follow("j", { after: new Map([[node.id, 1n]]) }),
+    () => node.fold("k", work, signal),
+    () => node.leading("job", signal, work),
+    () => node.runIfElected("job", signal, work),
+    () => node.runAsLeader("job", signal, assert.fail),
+    () => node.set("k", { error: new Error("lost") }),
+    () => node.set("k", /lost/),
+  ];
+  for (const call of calls) await assert.rejects(async () => call(), INVALID, String(call));
+});
