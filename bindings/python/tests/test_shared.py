@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import queue
+from http import HTTPStatus
 from typing import Any
 
 import cluster_gossip as cg
@@ -112,6 +113,14 @@ def test_wrong_arguments_change_nothing(open_node: Open) -> None:
     with pytest.raises(cg.InvalidArgumentError, match="member"):
         node.changes(shared=True, member="other")
     assert not node.shared_entries()
+
+
+def test_shared_value_reads_an_enum(node: Node) -> None:
+    node.share("status", HTTPStatus.GONE)
+    assert node.shared_value("status", HTTPStatus.OK) is HTTPStatus.GONE
+    for unknown in (7, "text"):
+        node.share("status", unknown)
+        assert node.shared_value("status", HTTPStatus.OK) is HTTPStatus.OK
 
 
 def test_shared_value_has_the_type_of_its_default(node: Node) -> None:

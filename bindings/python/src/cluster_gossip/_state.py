@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from enum import Enum
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional, Tuple, TypeVar, Union, overload
 
@@ -184,10 +185,16 @@ class State(Subscribing):
 
         Returns ``default`` if the key has no value, the value has another type, or the node is not
         synced yet. Numbers convert as in :meth:`Entry.as_type`. None accepts a value of any type.
+        An enum is looked up by value.
         """
         try:
             if (entry := self.get_shared(key)) is None:
                 return default
+            if isinstance(default, Enum):
+                try:
+                    return type(default)(entry.as_type(type(default.value)))
+                except ValueError:
+                    return default  # for example, a member that a newer version has added
             return entry.value if default is None else entry.as_type(type(default))
         except (errors.NotReadyError, errors.WrongTypeError):
             return default
