@@ -246,6 +246,29 @@ fn observer_that_reaches_only_a_second_roster_is_excluded_and_drops_nobody() {
 }
 
 #[test]
+fn observer_follows_a_voter_that_has_missed_its_admission() {
+    for seed in seeds(3) {
+        let mut cluster = Cluster::new(seed, 1, RosterRule::Majority);
+        let client = cluster.join(&[0], |settings| settings.observer = true);
+        cluster.run(2 * SECOND);
+        let voter = cluster.join(&[0], |_| ());
+        let life = cluster.world.nodes[voter].nonce;
+        let has_applied =
+            |world: &World| world.nodes[0].store.entry("cluster:vote", life).is_some();
+        assert!(cluster.world.run_until(SECOND, MS / 10, has_applied), "seed {seed}");
+        cluster.world.partition(&[voter]);
+        cluster.run(300 * MS);
+        assert_eq!(cluster.list(client), [0, voter], "seed {seed}");
+        cluster.world.kill(0);
+        cluster.world.heal();
+        cluster.run(20 * SECOND);
+        let next = cluster.join(&[voter], |_| ());
+        cluster.run(20 * SECOND);
+        assert_eq!(cluster.members(), [voter, next], "seed {seed}");
+    }
+}
+
+#[test]
 fn observer_follows_a_cluster_that_restarts_at_its_addresses() {
     for seed in seeds(3) {
         let mut cluster = Cluster::new(seed, 2, RosterRule::Majority);

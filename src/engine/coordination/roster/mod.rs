@@ -211,7 +211,9 @@ impl Roster {
                     Ordering::Less => true,
                     Ordering::Equal => own.version.epoch < roll.version.epoch,
                     Ordering::Greater => {
-                        is_stranded = own.lives.iter().any(|life| !self.peers.has_ended(cx, *life));
+                        // A voter joins a later roster if it has never learned of its admission.
+                        let mut absent = own.lives.iter().filter(|life| !roll.has(**life));
+                        is_stranded = absent.any(|life| !self.peers.has_ended(cx, *life));
                         !is_stranded
                     }
                 }
