@@ -97,7 +97,16 @@ fn peers<'a>(world: &'a World, node: &'a SimNode) -> impl Iterator<Item = &'a Si
 /// member, or if a seed is synced and `bootstrap_timeout` has not passed.
 pub fn synced(world: &World, node: usize, floor: &Versions) -> Result<(), String> {
     let node = &world.nodes[node];
-    let lacking = floor.iter().find(|(key, wanted)| !has_reached(world, node, key, **wanted));
+    // A node that has banned a value's holder receives the value, but must not show it.
+    let is_withheld = |key: &str, wanted: Version| {
+        node.store.shared_copies(key).iter().any(|copy| {
+            carried_rank(copy, world.now).is_some_and(|rank| (rank.0, rank.1) >= wanted)
+                && node.store.members.get(copy.head().life.nonce).is_some_and(|m| m.banned)
+        })
+    };
+    let lacking = floor.iter().find(|(key, wanted)| {
+        !has_reached(world, node, key, **wanted) && !is_withheld(key, **wanted)
+    });
     let Some((key, _)) = lacking else { return Ok(()) };
     let (age, timeout) = (world.now.since(node.started), node.settings.bootstrap_timeout);
     let seeds = node.settings.seeds.iter().filter_map(|seed| world.at(seed.parse().ok()?));
