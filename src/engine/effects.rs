@@ -40,6 +40,8 @@ pub(super) enum Effect {
     Synced,
     /// This node is not synced, and has been equal to this peer.
     Equal(Equality),
+    /// A member has joined through this node, and needs its first comparison.
+    Admitted { life: LifeId, is_newcomer: bool },
     /// An accusation counts only if the member does not answer a probe.
     NeedsProof(Box<Record>),
     /// A record that this member has sent counts only if its life confirms it.

@@ -386,6 +386,12 @@ impl Engine {
                 Effect::Equal(equality) => {
                     self.readiness.on_equal(cx, &mut self.joining, &mut self.sync, equality)
                 }
+                Effect::Admitted { life, is_newcomer } => {
+                    self.sync.request(cx, life);
+                    if is_newcomer {
+                        self.sync.send_all_rows(cx, life);
+                    }
+                }
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),
                 Effect::NeedsConfirmation(record, sender, source) => {
                     self.joining.challenge(cx, &record, sender, source)

@@ -132,7 +132,7 @@ impl Engine {
             }
             Timer::Beacon => self.beacons.on_timeout(cx),
             Timer::Remember => self.remembering.on_timeout(cx),
-            Timer::Admission => self.joining.newcomers.on_timeout(cx, &mut self.sync),
+            Timer::Admission => self.joining.newcomers.on_timeout(cx),
             Timer::Delivery => self.deliveries.on_timeout(cx),
             Timer::Announcement => self.announcement.on_timeout(cx),
             Timer::Leave => self.advance_leaving(),

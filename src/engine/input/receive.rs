@@ -301,7 +301,7 @@ impl Engine {
         match frame {
             Frame::Join(join) => {
                 let from = Target { address: sender.address, nonce: life };
-                self.joining.on_join(cx, &mut self.sync, from, join);
+                self.joining.on_join(cx, from, join);
             }
             Frame::Challenge(challenge) => self.handle_challenge(sender, challenge),
             Frame::Members(records) => self.handle_records(life, records, touched),
@@ -384,7 +384,7 @@ impl Engine {
         match frame {
             Frame::Join(join) => {
                 let from = Target { address: sender.address, nonce: life };
-                self.joining.on_join(cx, &mut self.sync, from, join);
+                self.joining.on_join(cx, from, join);
             }
             Frame::Challenge(challenge) => self.handle_challenge(sender, challenge),
             Frame::Observe(request) => self.handle_observe(sender, request),

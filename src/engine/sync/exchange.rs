@@ -219,6 +219,9 @@ impl Sync {
         if let Some(request) = &request {
             let (sent, is_equal) = (request.sent, equal_at.is_some());
             cx.effects.push(Effect::Answered { peer: sender, sent, is_equal });
+            if is_equal {
+                self.holes.on_equal(sender, sent);
+            }
         }
         if let Some(position) = equal_at {
             self.on_equal(cx, (sender, relation), position);
@@ -240,7 +243,7 @@ impl Sync {
             return;
         }
         if relation == Relation::Member && !cx.store.is_synced() {
-            self.holes.on_rows(sender, &statement.rows);
+            self.holes.on_rows(sender, &statement, request.as_ref().map(|r| r.sent));
             self.coverage = Coverage::of(cx, sender, &statement, is_explained);
         }
         let is_comparison = statement.digest.is_some() || statement.range.is_some();
@@ -436,7 +439,6 @@ impl Sync {
             follow::agree_on_all(cx);
             follow::on_caught_up(cx);
         } else if !cx.store.is_synced() {
-            self.holes.on_equal(peer);
             cx.effects.push(Effect::Equal(Equality { peer, position }));
         }
         cx.effects.push(Effect::Stated(peer));

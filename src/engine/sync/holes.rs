@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::model::LifeId;
 use crate::time::Time;
-use crate::wire::frame::{DigestRow, Purpose};
+use crate::wire::frame::{Purpose, Statement};
 use crate::wire::segment::Segment;
 
 /// Maximum wait for a supplier's row, because the link to it may have failed. Other members have
@@ -23,6 +23,9 @@ const ROW_TIMEOUT: Duration = Duration::from_secs(5);
 struct Hole {
     supplier: LifeId,
     received: Time,
+    /// The end of the segment. A row below it was sent earlier, and the segment has overtaken it.
+    end: u64,
+    is_queried: bool,
     /// The last number that the supplier has stated since then.
     goal: Option<u64>,
 }
@@ -49,33 +52,51 @@ impl Holes {
     /// member has a value, and later holes only delay updates.
     pub(crate) fn on_segment(&mut self, cx: &Context, supplier: LifeId, segment: &Segment<'_>) {
         let head = &segment.head;
+        let is_queried = self.0.get(&head.owner).is_some_and(|hole| hole.is_queried);
         if !cx.store.is_synced()
             && (segment.entries().count() as u64) < head.to - head.from
             && !self.0.get(&head.owner).is_some_and(|hole| hole.is_filled(cx, head.owner))
         {
-            self.0.insert(head.owner, Hole { supplier, received: cx.now, goal: None });
+            self.0.insert(
+                head.owner,
+                Hole { supplier, received: cx.now, end: head.to, is_queried, goal: None },
+            );
         }
     }
 
-    /// Notes what a member states that it holds.
-    pub(super) fn on_rows(&mut self, sender: LifeId, rows: &[DigestRow]) {
-        for row in rows {
-            if let Some(hole) = self.0.get_mut(&row.nonce).filter(|hole| hole.supplier == sender) {
+    /// Notes what a member states that it holds. Only answers count, because a statement that the
+    /// supplier has sent on its own may be older than the overwrite. `requested`: when this node
+    /// sent the request that the statement answers.
+    pub(super) fn on_rows(
+        &mut self,
+        sender: LifeId,
+        statement: &Statement,
+        requested: Option<Time>,
+    ) {
+        let may_answer_query = statement.purpose == Purpose::Inform && statement.range.is_none();
+        for row in &statement.rows {
+            if let Some(hole) = self.0.get_mut(&row.nonce).filter(|hole| hole.supplier == sender)
+                && hole.end <= row.held.end()
+                && (requested >= Some(hole.received) || hole.is_queried && may_answer_query)
+            {
                 hole.goal = Some(hole.goal.unwrap_or(u64::MAX).min(row.held.end()));
             }
         }
     }
 
-    /// Notes that this node holds everything that a peer holds.
-    pub(super) fn on_equal(&mut self, peer: LifeId) {
-        let supplied = self.0.values_mut().filter(|hole| hole.supplier == peer);
+    /// Notes that this node holds everything that a peer has held after the time `requested`.
+    pub(super) fn on_equal(&mut self, peer: LifeId, requested: Time) {
+        let supplied =
+            self.0.values_mut().filter(|hole| hole.supplier == peer && hole.received <= requested);
         supplied.for_each(|hole| hole.goal = Some(0));
     }
 
     /// Returns whether no hole is left, and otherwise queries the suppliers.
     pub(crate) fn settle(&mut self, cx: &mut Context) -> bool {
         let mut open: BTreeMap<LifeId, Vec<LifeId>> = BTreeMap::new();
-        for (owner, hole) in self.0.iter().filter(|(owner, hole)| hole.is_awaited(cx, **owner)) {
+        for (owner, hole) in self.0.iter_mut().filter(|(owner, hole)| hole.is_awaited(cx, **owner))
+        {
+            hole.is_queried = true;
             open.entry(hole.supplier).or_default().push(*owner);
         }
         for (supplier, owners) in &open {

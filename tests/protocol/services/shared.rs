@@ -136,6 +136,22 @@ fn comparison_from_before_the_end_of_a_handoff_makes_nobody_synced() {
     }
 }
 
+/// The join itself starts the handoff, so a late answer to it must not make the member synced.
+#[test]
+fn restarted_member_is_synced_only_with_the_values_of_its_former_instance() {
+    for seed in seeds(200) {
+        let mut world = at_rest(seed, Network::default(), 2);
+        (0..4).for_each(|n| share(&mut world, 1, &format!("k{n}"), &"v".repeat(600)));
+        world.run(100 * MS);
+        world.set(0, "large", &[1; 1000], None);
+        world.kill(1);
+        (world.net.reorder, world.net.reorder_by, world.net.loss) = (0.5, 20 * MS, 0.1);
+        let node = world.start("m1", &[0], |_| ());
+        let is_synced = world.run_until(30 * SECOND, MS, |w| w.nodes[node].store.is_synced());
+        assert!(is_synced && read(&world, node) == read(&world, 0), "seed {seed}");
+    }
+}
+
 /// The newcomer may hold the suspect dead, and would then never get its entries.
 #[test]
 fn suspect_carrier_is_replaced_only_when_a_member_comes() {

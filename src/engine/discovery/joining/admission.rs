@@ -11,7 +11,6 @@ use crate::engine::effects::Effect;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::inform;
 use crate::engine::membership::{merge, removal};
-use crate::engine::sync::Sync;
 use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
@@ -32,15 +31,10 @@ pub(crate) struct Newcomers {
 
 impl Newcomers {
     /// Admits the sender of a proven `JOIN`, now or later.
-    pub(in crate::engine::discovery) fn add(
-        &mut self,
-        cx: &mut Context,
-        sync: &mut Sync,
-        record: Record,
-    ) {
+    pub(in crate::engine::discovery) fn add(&mut self, cx: &mut Context, record: Record) {
         let is_busy = cx.pace.queues_newcomers(cx.now) || !self.waiting.is_empty();
         if !is_busy || !is_new(cx, &record) {
-            return admit(cx, sync, record);
+            return admit(cx, record);
         }
         // A newcomer repeats its `JOIN`, so one without room comes again.
         if self.waiting.len() < cx.settings.max_members {
@@ -52,13 +46,13 @@ impl Newcomers {
     }
 
     /// Admits the next newcomer that no other seed has admitted, and that has not left.
-    pub(crate) fn on_timeout(&mut self, cx: &mut Context, sync: &mut Sync) {
+    pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
         while let Some((mut record, at)) = self.pop() {
             // A newcomer that does not repeat its `JOIN` may have crashed.
             let is_fresh = cx.now.since(at) < cx.settings.join_retry_max * 2;
             if is_fresh && cx.is_staying() && is_new(cx, &record) {
                 record.age_ms = record.age_ms.saturating_add(cx.now.millis_since(at));
-                admit(cx, sync, record);
+                admit(cx, record);
                 break;
             }
         }
@@ -92,7 +86,7 @@ fn turn(cx: &Context, life: LifeId) -> u64 {
 }
 
 /// Merges the record of a joining member, and sends it the data for its first comparison.
-fn admit(cx: &mut Context, sync: &mut Sync, record: Record) {
+fn admit(cx: &mut Context, record: Record) {
     let (life, address) = (record.nonce, record.address);
     let is_newcomer = !cx.members.contains(life);
     if record.status.is_present() {
@@ -114,8 +108,7 @@ fn admit(cx: &mut Context, sync: &mut Sync, record: Record) {
         cx.effects.push(Effect::Announce(life));
     }
     inform::send_records(cx, to, &[cx.me()]);
-    sync.request(cx, life);
-    if is_newcomer {
-        sync.send_all_rows(cx, life);
-    }
+    // The comparison must include what this join causes. For example, a restarted member replaces
+    // its former instance, and this node reports a pending handoff of that instance's values.
+    cx.effects.push(Effect::Admitted { life, is_newcomer });
 }

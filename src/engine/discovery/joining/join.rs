@@ -28,7 +28,6 @@ use crate::engine::membership::local;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::removal::latest_life;
 use crate::engine::pace::repeat_guard::RepeatKey;
-use crate::engine::sync::Sync;
 use crate::error::Status;
 use crate::model::{LifeId, MemberStatus, NodeState};
 use crate::time::Time;
@@ -121,7 +120,7 @@ impl Joining {
     }
 
     /// Handles `JOIN`: challenges an unproven newcomer, admits a proven one.
-    pub(crate) fn on_join(&mut self, cx: &mut Context, sync: &mut Sync, from: Target, join: Join) {
+    pub(crate) fn on_join(&mut self, cx: &mut Context, from: Target, join: Join) {
         let sender = from.nonce;
         cx.counters.joins_received += 1;
         let has_left = join.record.status == MemberStatus::Left;
@@ -157,7 +156,7 @@ impl Joining {
             cx.effects.push(Effect::Proven(Box::new(Proven { record, proof, source, senders })));
             return;
         }
-        self.newcomers.add(cx, sync, join.record);
+        self.newcomers.add(cx, join.record);
     }
 
     /// Challenges a life to confirm `record`, which `sender` has sent: it answers with a `JOIN`.
