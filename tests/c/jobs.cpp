@@ -293,6 +293,8 @@ TEST(items_of_temporary_results_stay_valid) {
     const auto reusing = std::pair(other.try_self(), other.try_get("x"));
     CHECK(owner.id() == "a" && leader.id() == "a" && first.key() == "k" && flag.key() == "flag");
     CHECK(changed && changed->key() == "k");
+    CHECK((&**node.try_leader("cron"))->id() == (&owner)->id());
+    CHECK((&**node.try_get_shared("flag"))->key() == "flag");
     const auto large = flag.try_as<std::uint64_t>();
     CHECK(large && *large == 10'000'000'000'000'000'000U);
 }

@@ -149,6 +149,8 @@ public:
     }
 
     const gossip_entry *raw() const noexcept { return raw_; }
+    /// Allows `use(&*node.get_own(key))`. Valid until the end of the expression.
+    const entry *operator&() const && noexcept { return this; }
 
 private:
     const gossip_entry *raw_;
@@ -195,6 +197,8 @@ public:
     }
 
     const gossip_member *raw() const noexcept { return raw_; }
+    /// Allows `use(&*node.leader(name))`. Valid until the end of the expression.
+    const member *operator&() const && noexcept { return this; }
 
 private:
     std::string_view tag_name(std::size_t index) const noexcept {
