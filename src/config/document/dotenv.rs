@@ -3,6 +3,7 @@
 //! The format has no standard, and each library rejects lines that another accepts. So other lines
 //! are never an error here. They are parsed only to skip multi-line values and to expand `${NAME}`.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use zeroize::Zeroizing;
@@ -18,19 +19,22 @@ const EXPANSION_MAX: usize = 16 << 20;
 
 /// Returns a map of settings, with variables expanded. Ignores the `skipped` settings.
 pub(super) fn parse(text: &str, environment: Variables, skipped: &[&str]) -> Result<Node> {
-    let (lines, mut rest, mut expansion) = (Lines::of(text), text, 0);
+    let (lines, mut rest, expansion) = (Lines::of(text), text, Cell::new(0usize));
     let mut defined = BTreeMap::<&str, Option<Zeroizing<String>>>::new();
     let mut settings = BTreeMap::new();
     while !rest.is_empty() {
         let line = lines.at(text.len() - rest.len());
         let Some((name, written)) = next_assignment(&mut rest) else { continue };
         let lookup = |name: &str| {
-            environment(name).or_else(|| Some(defined.get(name)?.as_ref()?.to_string()))
+            let earlier = || Some(defined.get(name)?.as_ref()?.to_string());
+            let value: String = environment(name).or_else(earlier)?;
+            // Counted here, because a value that turns out to be invalid has cost time too.
+            expansion.set(expansion.get() + value.len());
+            Some(value)
         };
         let value = written.and_then(|(quote, text)| evaluate(quote, text, &lookup));
         let content = value.as_ref().map_or("", |value| value.as_str());
-        expansion += content.len();
-        if expansion > EXPANSION_MAX {
+        if expansion.get() > EXPANSION_MAX {
             let why = format!("variables expand to more than {} MiB", EXPANSION_MAX >> 20);
             return Err(error_at(line, why));
         }

@@ -16,6 +16,7 @@ pub use format::ConfigFormat;
 use tree::{Entry, Node, Value, error_at};
 
 use super::text::names::{bad, named, setting};
+use super::text::tags;
 use super::text::value::{Variables, has_placeholder};
 use super::{Config, shown_name};
 use crate::error::{Error, Result};
@@ -72,8 +73,15 @@ impl Config {
             if self.skipped.contains(&name) || matches!(*node.value, Value::Null) {
                 continue;
             }
-            let text = value::text(row, node, variables)
-                .map_err(|why| error_at(node.line, format!("{name}: the value {why}")))?;
+            let invalid = |why| error_at(node.line, format!("{name}: the value {why}"));
+            let mut text = value::text(row, node, variables).map_err(invalid)?;
+            if name == "tags" && file.format == ConfigFormat::Dotenv {
+                // The variable must mean the same as when a shell or Docker exports it.
+                let mut warnings = Vec::new();
+                text = tags::read(&text, &mut warnings).map_err(invalid)?.into();
+                let place = format!("{}: line {}", file.name, node.line);
+                self.warnings.extend(warnings.iter().map(|warning| format!("{place}: {warning}")));
+            }
             self.set(name, &text).map_err(located)?;
             if name != "tags" && has_placeholder(row, &text) {
                 self.warnings.push(format!(

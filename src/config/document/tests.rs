@@ -92,6 +92,31 @@ fn strings_are_literal_except_for_variables() {
 }
 
 #[test]
+fn yaml_brackets_need_no_indentation() {
+    let text = "a: [\nx,\n'y'\n]\ng:\n  tags: {\n    role: 'web'\n  }\n  zone: eu";
+    let config = load(Yaml, "g", text).unwrap();
+    assert_eq!(config.get("tags").unwrap(), "role=web");
+    assert_eq!(config.get("zone").unwrap(), "eu");
+    assert!(load(Yaml, "g", "g:\n  seeds: ['a:1',\n  zone: eu").is_err());
+}
+
+#[test]
+fn dotenv_tags_have_the_syntax_of_the_variable() {
+    for tags in ["a:b,c:d", "\"a=b c=d\"", "a=\"b\",c=d"] {
+        let config = load(Dotenv, "", &format!("CLUSTER_GOSSIP_TAGS={tags}")).unwrap();
+        assert_eq!(config.get("tags").unwrap(), "a=b,c=d", "{tags}");
+    }
+}
+
+#[test]
+fn dotted_keys_in_inline_tables_do_not_overflow_a_small_stack() {
+    let text = format!("a={}1{}", format!("{{{}a=", "a.".repeat(60)).repeat(60), "}".repeat(60));
+    let thread = std::thread::Builder::new().stack_size(128 << 10);
+    let check = move || assert!(load(Toml, "", &text).unwrap_err().message().contains("nested"));
+    thread.spawn(check).unwrap().join().unwrap();
+}
+
+#[test]
 fn errors_name_the_line_and_hide_keys() {
     for (format, section, text, cause) in [
         (Yaml, "g", "g:\n  bootstrap_timeout: 30", "30 has no unit"),
@@ -137,6 +162,7 @@ fn nesting_and_expansion_are_limited() {
         (Yaml, aliases("[*]"), "nested"),
         (Yaml, aliases("[*, *, *]"), "aliases expand"),
         (Dotenv, format!("A={}\n{}", "x".repeat(60_000), "B=$A\n".repeat(300)), "variables expand"),
+        (Dotenv, format!("A={}\n{}", "x".repeat(60_000), "B=$A$A\n".repeat(300)), "expand to"),
     ] {
         let error = load(format, "", &text).unwrap_err();
         assert!(error.message().contains(cause), "{format:?}: {error}");

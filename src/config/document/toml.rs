@@ -1,18 +1,44 @@
 //! Converts TOML to a tree.
 
 use ::toml::de::{DeTable, DeValue};
+use toml_parser::Source;
+use toml_parser::lexer::TokenKind;
 
 use super::tree::{Lines, Node, Value, check_depth, error_at};
 use crate::error::Result;
 
 pub(super) fn parse(text: &str) -> Result<Node> {
     let lines = Lines::of(text);
+    check_nesting(text, &lines)?;
     let table = DeTable::parse(text).map_err(|error| {
         // The error's `Display` quotes the line, which may contain a secret.
         let line = lines.at(error.span().map_or(0, |span| span.start));
         error_at(line, format!("invalid TOML: {}", error.message()))
     })?;
     convert(&DeValue::Table(table.into_inner()), 0, &lines, 0)
+}
+
+/// The parser limits brackets and dotted keys separately, so `{a.a.a = {a.a.a = ...}}` can be
+/// thousands of levels deep. Dropping such a table would overflow a small stack.
+fn check_nesting(text: &str, lines: &Lines) -> Result<()> {
+    let (mut open, mut depth) = (Vec::<usize>::new(), 0);
+    for token in Source::new(text).lex() {
+        match token.kind() {
+            TokenKind::Dot => depth += 1,
+            TokenKind::LeftSquareBracket | TokenKind::LeftCurlyBracket => {
+                depth += 1;
+                open.push(depth);
+            }
+            TokenKind::RightSquareBracket | TokenKind::RightCurlyBracket => {
+                depth = open.pop().map_or(0, |inside| inside - 1);
+            }
+            TokenKind::Comma => depth = open.last().copied().unwrap_or(0),
+            TokenKind::Newline if open.is_empty() => depth = 0,
+            _ => continue,
+        }
+        check_depth(depth, lines.at(token.span().start()))?;
+    }
+    Ok(())
 }
 
 fn convert(value: &DeValue, offset: usize, lines: &Lines, depth: usize) -> Result<Node> {

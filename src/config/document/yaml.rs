@@ -15,6 +15,9 @@ const EXPANSION_MAX: usize = 16 << 20;
 /// Bytes that each value counts towards [`EXPANSION_MAX`], in addition to its text.
 const VALUE_OVERHEAD: usize = 16;
 
+/// Maximum total size in bytes that [`indent_flow_lines`] parses. It starts over for each space.
+const REPARSE_MAX: usize = 8 << 20;
+
 /// The dimensions that a value would have with its aliases expanded.
 #[derive(Clone, Copy)]
 struct Extent {
@@ -42,7 +45,8 @@ struct Builder {
 
 pub(super) fn parse(text: &str) -> Result<Vec<Node>> {
     let mut builder = Builder::default();
-    for event in Parser::new_from_str(text) {
+    let text = indent_flow_lines(text);
+    for event in Parser::new_from_str(&text) {
         let (event, span) = event.map_err(|error| {
             error_at(error.marker().line(), format!("invalid YAML: {}", error.info()))
         })?;
@@ -50,6 +54,24 @@ pub(super) fn parse(text: &str) -> Result<Vec<Node>> {
     }
     builder.documents.retain(|document| !matches!(*document.value, Value::Null));
     Ok(builder.documents)
+}
+
+/// Indents the lines inside `[...]` and `{...}` that the parser rejects as indented too little.
+///
+/// YAML 1.2 forbids a closing bracket directly below its key, but libyaml accepts it, so it is
+/// common. The parser reports these errors only inside brackets, where indentation has no meaning.
+fn indent_flow_lines(text: &str) -> String {
+    const ERRORS: [&str; 2] = ["invalid indentation", "invalid indentation in flow construct"];
+    let (mut text, mut parsed) = (text.replace("\r\n", "\n").replace('\r', "\n"), 0);
+    while parsed < REPARSE_MAX {
+        let error = Parser::new_from_str(&text).find_map(|event| event.err());
+        let Some(error) = error.filter(|error| ERRORS.contains(&error.info())) else { break };
+        let before = text.split_inclusive('\n').take(error.marker().line().saturating_sub(1));
+        let start: usize = before.map(str::len).sum();
+        text.insert(start, ' ');
+        parsed += text.len();
+    }
+    text
 }
 
 impl Builder {

@@ -9,7 +9,7 @@ mod lines;
 mod lint;
 mod literal;
 pub(super) mod names;
-mod tags;
+pub(super) mod tags;
 pub(super) mod value;
 
 use std::collections::BTreeMap;

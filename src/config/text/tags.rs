@@ -7,7 +7,7 @@ use crate::seal::key::has_key;
 
 /// The tags in the form `name=value,name=value`. Leaves an item that is no tag to the setting,
 /// which refuses it.
-pub(super) fn read(text: &str, warnings: &mut Vec<String>) -> Parsed<String> {
+pub(crate) fn read(text: &str, warnings: &mut Vec<String>) -> Parsed<String> {
     if has_misplaced_keys(text) {
         return Err("contains an encryption key, which all members would see".into());
     }
