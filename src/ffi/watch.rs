@@ -220,6 +220,7 @@ unsafe fn holders(count: i32, members: *const c_void, len: usize) -> Result<Hold
             Ok(Holders::Members(ids.split('\0').map(str::to_owned).collect()))
         }
         Some(_) => Err(invalid("with member ids, holders must be GOSSIP_HELD_ALL")),
+        None if text.is_empty() => Err(invalid("the list of holders is empty; name a member")),
         None => Err(invalid("each member id must end with a NUL, which counts in members_len")),
     }
 }

@@ -60,7 +60,7 @@ class AttachedNode extends state_1.State {
         if (typeof holders === "number")
             (0, convert_1.integer)(holders, 1, 2 ** 31, "holders");
         else
-            holders = typeof holders === "string" ? (0, convert_1.choice)(k.Held, holders, "holders") : k.Held.all;
+            holders = typeof holders === "object" ? k.Held.all : (0, convert_1.choice)(k.Held, holders, "holders");
         return (0, wait_1.waitOnce)(c.gossip_watch_held(this.handle, seq, holders, ids), options);
     }
     /** Waits for a roster whose version is not `after`. Rejects with `EXCLUDED` after a removal. */

@@ -33,7 +33,7 @@ export class AttachedNode extends State {
     let { holders = "all" } = options;
     const ids = typeof holders === "object" ? cStrings(holders, "a holder") : undefined;
     if (typeof holders === "number") integer(holders, 1, 2 ** 31, "holders");
-    else holders = typeof holders === "string" ? choice(k.Held, holders, "holders") : k.Held.all;
+    else holders = typeof holders === "object" ? k.Held.all : choice(k.Held, holders, "holders");
     return waitOnce(c.gossip_watch_held(this.handle, seq, holders, ids), options);
   }
 

@@ -26,7 +26,7 @@ test("arguments that would lose data are refused", async (t) => {
   }
   for (const key of [undefined, 1, "\ud800"]) assert.throws(() => node.get(key), INVALID);
   for (const ttl of ["1s", NaN, Infinity]) assert.throws(() => node.set("k", 1, { ttl }), INVALID);
-  for (const holders of [0, -1, [], "most", 1.5]) {
+  for (const holders of [0, -1, [], "most", 1.5, true]) {
     await assert.rejects(node.waitHeld(node.set("k", 1), { holders }), INVALID);
   }
   assert.throws(() => node.merged("k", "toString"), /one of union, max/);
