@@ -32,6 +32,11 @@ impl Held {
         self.above.last().map_or(self.watermark, |&(_, to)| to)
     }
 
+    /// Whether there is no room for another gap.
+    pub(crate) fn is_full(&self) -> bool {
+        self.above.len() >= INTERVALS_MAX
+    }
+
     /// Adds the interval (from, to]. Returns false, and changes nothing, if that would make one gap
     /// too many.
     pub fn add(&mut self, from: u64, to: u64) -> bool {

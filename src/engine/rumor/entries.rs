@@ -202,10 +202,10 @@ impl Payload for News {
             return Receipt::Expected(earliest.min(now + cx.pace.backlog(now).max(REQUEST_MIN)));
         }
         if let Some(peer) = cx.members.get(hop.peer).filter(|m| m.is_present())
-&& let Some(flight) = peer.peer.recent().in_flight.get(&owner)
-&& flight.until > now
-// Unlike a requested transfer, a push does not show that the peer is alive.
-&& (!flight.is_pushed() || self.is_large() && peer.peer.contact().heard > hop.sent)
+            && let Some(flight) = peer.peer.recent().in_flight.get(&owner)
+            && flight.until > now
+            // Unlike a requested transfer, a push does not show that the peer is alive.
+            && (!flight.is_pushed() || self.is_large() && peer.peer.contact().heard > hop.sent)
         {
             // The peer has stated what it lacks, and sync is sending that.
             return Receipt::Expected(flight.until.min(now + REQUEST_MIN));

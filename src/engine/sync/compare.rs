@@ -255,9 +255,12 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     let has_part = flight.after < flight.to && end.has_arrived(row);
     let is_complete = has_part
         || has_passed(row, flight.first, reset_floor) && has_passed(row, flight.to, reset_floor);
+    // Such a peer may never acknowledge a push, which would block its repair until the timeout.
+    let needs_repair =
+        row.reset.is_some() || row.held.watermark < flight.floor || row.held.is_full();
     // A reset starts again when the floor rises, and drops what was sent before.
-    let is_void = row.reset.is_some() && row.floor > flight.floor
-        || flight.is_pushed() && (row.reset.is_some() || row.held.watermark < flight.floor);
+    let is_void =
+        row.reset.is_some() && row.floor > flight.floor || flight.is_pushed() && needs_repair;
     let has_arrived = |piece: &Sent| is_complete || piece.has_arrived(row);
     let arrived = flight.pieces.iter().filter(|piece| has_arrived(piece));
     let fast = arrived.filter(|piece| now.since(piece.at) < ACKED_FAST_MAX);

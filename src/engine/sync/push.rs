@@ -35,6 +35,7 @@ pub(in crate::engine) fn may_push(
     });
     accepts
         && is_next
+        && !recent.committed.get(owner).is_some_and(|held| held.is_full())
         && after >= writer.log.floor()
         && receiver.claim.stage == JoinStage::Synced
         && !cx.outbox.paths.lacks_streams(peer)

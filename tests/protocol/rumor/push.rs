@@ -147,6 +147,27 @@ fn endless_pushes_do_not_starve_an_earlier_entry() {
     }
 }
 
+/// The receivers cannot record the pushed number, so they never acknowledge it.
+#[test]
+fn push_to_a_member_with_too_many_gaps_does_not_block_their_repair() {
+    for seed in seeds(2) {
+        let mut world = cluster(seed, (4, 0), 200 * MS);
+        for n in 0..41 {
+            world.net.loss = if n % 2 == 0 { 1.0 } else { 0.0 };
+            world.set(0, &format!("s{n}"), b"v", None);
+            world.run(2 * MS);
+        }
+        world.net.loss = 0.0;
+        world.set(0, "large", &noise(0, 20_000), None);
+        world.run(2 * MS);
+        // The retransmissions are lost too, which leaves the gaps to anti-entropy.
+        world.net.loss = 1.0;
+        world.run(900 * MS);
+        world.net.loss = 0.0;
+        assert!(world.run_until(2 * SECOND, 50 * MS, |w| w.converged()), "seed {seed}");
+    }
+}
+
 #[test]
 fn fragments_that_exceed_the_path_mtu_are_repaired() {
     for seed in seeds(2) {
