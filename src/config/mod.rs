@@ -66,7 +66,8 @@ const NAME_SHOWN_MAX: usize = 40;
 #[derive(Clone, Default)]
 #[must_use]
 pub struct Config {
-    settings: Settings,
+    /// Boxed, because reading a text keeps several copies, and C threads may have small stacks.
+    settings: Box<Settings>,
     /// Names of settings that were set, so that a profile leaves them alone.
     given: BTreeSet<&'static str>,
     /// Doubts about the texts that were read.
@@ -133,7 +134,7 @@ impl Config {
     /// `BadSetting`, naming the settings and their values.
     #[doc(hidden)]
     pub fn settings(&self) -> Result<Settings> {
-        let mut checked = self.settings.clone();
+        let mut checked = Settings::clone(&self.settings);
         // Typed values pass through the same text as all others, so that the same bounds hold.
         for row in ROWS {
             // It may be a secret.

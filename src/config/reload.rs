@@ -23,7 +23,7 @@ pub struct Reloaded {
 pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloaded> {
     let given = config.settings()?;
     // The profile is not live, so the defaults that it chooses stay too.
-    let mut wanted = config.clone().profile(settings.profile).settings;
+    let mut wanted = *config.clone().profile(settings.profile).settings;
     wanted.profile = given.profile;
     // The keys follow the file that the node has opened, or stay until it opens one.
     if !settings.keys_file.is_empty() || !wanted.keys_file.is_empty() {
