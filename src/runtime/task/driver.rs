@@ -141,7 +141,8 @@ impl Driver {
         // Before timers and new entries, because answers and signs of load may wait in the socket.
         let until = if core.backlog_since.is_some() { now + CATCH_UP_TIME } else { now };
         // Not without a cause: if the host has closed the socket, its number may name another file.
-        if cause.is_readable || core.backlog_since.is_some() {
+        // On Windows, only a read rearms the socket, so one missed event would leave the node deaf.
+        if cfg!(windows) || cause.is_readable || core.backlog_since.is_some() {
             more |= self.receive(core, buffer, now, more);
         }
         // Streams and results of connections have a quota for each turn, so they end the wait.
