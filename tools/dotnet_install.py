@@ -24,6 +24,8 @@ PACKS = re.compile(
 
 def link(place, target):
     place.parent.mkdir(exist_ok=True)
+    # A retry finds the links of the attempt that crashed.
+    place.unlink(missing_ok=True)
     place.symlink_to(os.path.relpath(target, place.parent))
 
 

@@ -224,6 +224,8 @@ fi
 # Tests and packages need .NET 8, the oldest supported version, which an installed SDK lacks.
 if is_for test dotnet && [[ -d build/dotnet/sdk && ! -d build/dotnet/net8 ]]; then
     dotnet_get net8
+    [[ -d build/dotnet/net8 ]] ||
+        fail ".NET 8 could not be installed (the whole output: build/setup-dotnet.log)"
 fi
 
 # python_tools FOLDER REQUIREMENTS: makes a Python environment, unless it is there
