@@ -94,7 +94,7 @@ BREAKS = {
     ),
     "C# package": (
         "hold csharp]",
-        "SyncTimeout.set",
+        "Enabled.set",
         (
             "bindings/csharp/ClusterGossip.Extensions.Hosting/GossipHostOptions.cs",
             "get; set;",
