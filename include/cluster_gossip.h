@@ -1749,8 +1749,8 @@ gossip_status gossip_wait_held(gossip_node node,
 
 /* ---- owners: which members a key belongs to ---- */
 
-// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further
-// owner while another one has fewer, and a member left.
+// Flag of gossip_owners and gossip_owns: spread the owners evenly over the zones that still
+// have unused members.
 #define GOSSIP_OWNERS_ZONES 0x1u
 
 // Reads the owners of a key, the first one first. Nodes that see the same members get the same

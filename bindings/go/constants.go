@@ -166,8 +166,8 @@ const watchNext = C.GOSSIP_WATCH_NEXT
 // all calls of a loop but the last.
 const watchBrief = C.GOSSIP_WATCH_BRIEF
 
-// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further owner
-// while another one has fewer, and a member left.
+// Flag of gossip_owners and gossip_owns: spread the owners evenly over the zones that still have
+// unused members.
 const ownersZones = C.GOSSIP_OWNERS_ZONES
 
 // Code of GOSSIP_EVENT_LEADER: this node leads.

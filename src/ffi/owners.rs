@@ -16,8 +16,8 @@ use crate::runtime::host::clock;
 use crate::store::events::hub::Filter;
 use crate::store::members::owners::Choice;
 
-/// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further
-/// owner while another one has fewer, and a member left.
+/// Flag of gossip_owners and gossip_owns: spread the owners evenly over the zones that still
+/// have unused members.
 pub const GOSSIP_OWNERS_ZONES: u32 = 1u32;
 
 /// # Safety

@@ -188,8 +188,8 @@ namespace ClusterGossip.Interop
         internal const int WatchBrief = 2;
 
         /// <summary>
-        /// Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a
-        /// further owner while another one has fewer, and a member left.
+        /// Flag of gossip_owners and gossip_owns: spread the owners evenly over the zones that
+        /// still have unused members.
         /// </summary>
         internal const uint OwnersZones = 0x1;
 

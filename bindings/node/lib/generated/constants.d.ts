@@ -200,8 +200,8 @@ export interface JobFlags {
 export declare const jobFlags: (options: JobFlags) => number;
 export interface OwnersFlags {
     /**
-     * Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further
-     * owner while another one has fewer, and a member left.
+     * Flag of gossip_owners and gossip_owns: spread the owners evenly over the zones that still have
+     * unused members.
      */
     zones?: boolean;
 }

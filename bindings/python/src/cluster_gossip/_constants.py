@@ -181,8 +181,8 @@ WATCH_NEXT = 1
 #: Flag for gossip_watch_wait: does not explain a timeout, which takes long in a large cluster. For
 #: all calls of a loop but the last.
 WATCH_BRIEF = 2
-#: Flag of gossip_owners and gossip_owns: spread the owners over zones. No zone gets a further owner
-#: while another one has fewer, and a member left.
+#: Flag of gossip_owners and gossip_owns: spread the owners evenly over the zones that still have
+#: unused members.
 OWNERS_ZONES = 0x1
 #: Code of GOSSIP_EVENT_LEADER: this node leads.
 LEADER_BEGUN = 1
