@@ -1,12 +1,14 @@
 //! Events as lines for people, or as JSON.
 
+use std::io::{IsTerminal, stdout};
+use std::sync::LazyLock;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use cluster_gossip::{Entry, Event, MemberStatus};
 use serde_json::{Value, json};
 
 use crate::directory::Directory;
-use crate::output::{entry_json, member_json, show};
+use crate::output::{entry_json, member_json, show, show_typed};
 use crate::text::{escape, json_text};
 
 /// `None` for events that say nothing to people.
@@ -83,6 +85,13 @@ pub fn json(directory: &Directory, event: &Event) -> Option<Value> {
     Some(object)
 }
 
+/// The value of an event. Strings are quoted only on a terminal, because scripts parse the lines.
+pub fn shown_value(entry: &Entry) -> String {
+    static IS_TERMINAL: LazyLock<bool> = LazyLock::new(|| stdout().is_terminal());
+    let format = if *IS_TERMINAL { show_typed } else { show };
+    format(entry.value().as_ref())
+}
+
 /// An event for people, without a time.
 pub fn text(directory: &Directory, event: &Event) -> Option<String> {
     let word = word(event)?;
@@ -92,7 +101,7 @@ pub fn text(directory: &Directory, event: &Event) -> Option<String> {
     let owner = event.member().map(|member| directory.label_as(member.id(), member.name()));
     Some(match event {
         Event::Warning(error) => format!("{word}: {}", escape(error.message())),
-        Event::EntryChanged(entry) => format!("{} {}", about(entry), show(entry.value().as_ref())),
+        Event::EntryChanged(entry) => format!("{} {}", about(entry), shown_value(entry)),
         Event::EntryDeleted(entry) => match entry.member_status() {
             status if status.is_present() => about(entry),
             MemberStatus::Left => format!("{} (its writer has left)", about(entry)),

@@ -108,6 +108,32 @@ pub fn show(value: Option<&Value>) -> String {
     }
 }
 
+/// Like [`show`], but quotes a string that could be mistaken for another type, such as `"true"`,
+/// or whose ends would be invisible.
+pub fn show_typed(value: Option<&Value>) -> String {
+    let is_unclear = |text: &str| {
+        apparent_type(text).is_some()
+            || text.is_empty()
+            || text.trim() != text
+            || text.starts_with(['"', '('])
+    };
+    match value {
+        Some(Value::Text(text)) if is_unclear(text) => json_text(&json!(text)),
+        _ => show(value),
+    }
+}
+
+/// The type that a string looks like, unless it looks like a string.
+pub fn apparent_type(text: &str) -> Option<&'static str> {
+    let is_json = || serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
+    match text {
+        "true" | "false" => Some("bool"),
+        _ if text.parse::<i64>().is_ok() => Some("int"),
+        _ if text.parse::<f64>().is_ok() => Some("double"),
+        _ => is_json().then_some("json"),
+    }
+}
+
 /// The word for a number that JSON lacks, as protobuf's JSON and JavaScript spell it.
 fn non_finite(value: f64) -> Option<&'static str> {
     match value {
@@ -118,7 +144,7 @@ fn non_finite(value: f64) -> Option<&'static str> {
 }
 
 /// The type of a value, which distinguishes the number NaN from the text "NaN".
-fn type_word(value: &Value) -> &'static str {
+pub fn type_word(value: &Value) -> &'static str {
     match value {
         Value::Text(_) => "text",
         Value::Json(_) => "json",
@@ -164,6 +190,7 @@ pub fn entry_json(directory: &Directory, entry: &Entry) -> serde_json::Value {
         "type": value.as_ref().map(type_word),
         "seq": entry.seq(),
         "age": age(entry).as_secs_f64(),
+        "ttl": entry.ttl().map(|ttl| ttl.as_secs_f64()),
     })
 }
 
@@ -265,6 +292,15 @@ mod tests {
         let value = Value::Json(r#"{"a":[1,null]}"#.into());
         assert_eq!(show(Some(&value)), r#"{"a":[1,null]}"#);
         assert_eq!(value_json(Some(&value)), json!({ "a": [1, null] }));
+    }
+
+    #[test]
+    fn string_that_looks_like_another_type_is_quoted() {
+        for text in ["true", "7", "0.5", "[1]", "null", "", "a ", "(deleted)"] {
+            assert_eq!(show_typed(Some(&text.into())), format!("\"{text}\""));
+        }
+        assert_eq!(show_typed(Some(&"10.0.0.5:80".into())), "10.0.0.5:80");
+        assert_eq!(show_typed(Some(&true.into())), "true");
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::model::MemberStatus;
 use crate::runtime::api::value::Value;
 use crate::store::entries::entry::EntryView;
+use crate::time::Time;
 
 /// An entry of a member, as it stood when it was read. Cheap to clone.
 ///
@@ -89,6 +90,14 @@ impl Entry {
     pub fn delay(&self) -> Duration {
         let head = self.view.entry.head();
         head.received.since(head.written())
+    }
+
+    /// Remaining time to live (TTL) when the entry was read; `None` if it does not expire or has
+    /// no value.
+    pub fn ttl(&self) -> Option<Duration> {
+        let head = self.view.entry.head();
+        let expires = head.expires != Time::NEVER && !head.deleted;
+        expires.then(|| head.expires.since(self.view.read_at))
     }
 
     /// Whether entries before this one are missing, because they have left their journal or never
