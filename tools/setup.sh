@@ -287,6 +287,7 @@ docs)
 esac
 if is_for test-all; then
     conda_tools build/compose "docker-compose 5.*"
+    conda_tools build/nginx "nginx 1.*" "jq 1.*"
 fi
 
 # npm_packages FOLDER: installs the packages of a lock file, unless they are there

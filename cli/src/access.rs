@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Config, ErrorKind, Node, NodeState, cluster_name};
 
 use crate::failure::{Failure, Outcome};
-use crate::guest::{self, Guest, given_seeds, with_any_port};
+use crate::guest::{self, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
 use crate::no_access::explain;
 use crate::options::Access;
 use crate::output::{note, time};
@@ -85,6 +85,21 @@ pub fn member(access: &Access) -> Outcome<Node> {
     open(access, config, spare.as_deref())
 }
 
+/// Opens a member for one command. Its tag lets handlers ignore its arrival and departure.
+pub fn transient_member(access: &Access) -> Outcome<Node> {
+    let Guest { config, spare, .. } = member_settings(access)?;
+    open(access, config.tag(TRANSIENT_TAG, "1"), spare.as_deref())
+}
+
+/// Leaves, and allows `timeout` for handing off more writes than `leave_timeout` is meant for.
+pub fn flush_and_leave(node: &Node, timeout: Duration) -> cluster_gossip::Result<()> {
+    /// The upper bound of `leave_timeout`.
+    const TIMEOUT_MAX: Duration = Duration::from_secs(600);
+
+    node.reconfigure("leave_timeout", &format!("{}ms", timeout.min(TIMEOUT_MAX).as_millis()))?;
+    node.leave(None)
+}
+
 /// Opens a member that uses the service's `shared_file`, as one more worker of the service would.
 pub fn saving_member(access: &Access) -> Outcome<Node> {
     let mut service = sources::read_leniently(access, &[])?;
@@ -95,7 +110,7 @@ pub fn saving_member(access: &Access) -> Outcome<Node> {
         return Err(Failure::Usage(text.into()));
     }
     let Guest { config, spare, .. } = member_settings(access)?;
-    open(access, config.shared_file(path), spare.as_deref())
+    open(access, config.shared_file(path).tag(TRANSIENT_TAG, "1"), spare.as_deref())
 }
 
 /// Opens a member that stays. With a `bind` of its own it may be the first of the seeds, which

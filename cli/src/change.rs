@@ -1,18 +1,17 @@
 //! Commands that change the state. Only members can do that, so they join as one, and leave again.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use cluster_gossip::{BanOptions, EventKinds, Node, Value};
+use cluster_gossip::{BanOptions, EventKinds, Node};
 use serde_json::json;
-use signal_hook::consts::{SIGINT, SIGTERM};
 
-use crate::access::{member, witness};
+use crate::access::{member, transient_member, witness};
 use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
-use crate::options::{Kind, Options, duration, positive_duration};
+use crate::input::Input;
+use crate::interrupt::Interrupt;
+use crate::options::{Options, duration, positive_duration};
 use crate::output::{Output, ban_text};
 use crate::text::escape;
 
@@ -34,12 +33,8 @@ pub struct Target {
 pub struct NewEntry {
     /// Key of the entry.
     pub key: String,
-    /// Value to write, parsed according to --type.
-    #[arg(allow_hyphen_values = true)]
-    pub value: String,
-    /// Type of the value, as applications will read it.
-    #[arg(short = 't', long = "type", value_enum, default_value = "text")]
-    pub kind: Kind,
+    #[command(flatten)]
+    pub input: Input,
     /// Exit after this duration, such as 90s or 1h.
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     pub time: Option<Duration>,
@@ -58,34 +53,18 @@ pub struct NewBan {
     pub time: Option<Duration>,
 }
 
-/// Reads an argument as a value of a type.
-pub fn value(kind: Kind, text: &str) -> Outcome<Value> {
-    let wrong = |what| Failure::Usage(format!("{text:?} is not {what}"));
-    Ok(match kind {
-        Kind::Text => Value::from(text),
-        Kind::Bytes => Value::Bytes(text.as_bytes().to_vec()),
-        Kind::Int => Value::Int(text.parse().map_err(|_| wrong("a whole number"))?),
-        Kind::Double => Value::Double(text.parse().map_err(|_| wrong("a number"))?),
-        Kind::Bool => Value::Bool(text.parse().map_err(|_| wrong("true or false"))?),
-    })
-}
-
 /// Sets an entry and keeps it until the time is over or a signal arrives.
 pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
-    let value = value(entry.kind, &entry.value)?;
+    let value = entry.input.read()?;
     let node = member(&options.access)?;
     // Before this, a signal ends the command at once.
-    let is_over = Arc::new(AtomicBool::new(false));
-    for signal in [SIGINT, SIGTERM] {
-        signal_hook::flag::register(signal, is_over.clone())
-            .map_err(|e| Failure::Other(e.to_string()))?;
-    }
+    let interrupt = Interrupt::catch()?;
     node.set(&entry.key, value)?;
     let key = escape(&entry.key);
     let text = format!("{key} is set by member {} until this command exits", node.id());
     out.result(&text, &json!({ "member": node.id(), "key": entry.key }))?;
     let start = Instant::now();
-    while !is_over.load(Ordering::Relaxed) && entry.time.is_none_or(|time| start.elapsed() < time) {
+    while !interrupt.is_received() && entry.time.is_none_or(|time| start.elapsed() < time) {
         std::thread::sleep(LOOK_INTERVAL);
     }
     Ok(node.leave(None)?)
@@ -151,7 +130,7 @@ fn ban_options(ban: &NewBan) -> BanOptions {
 /// Changes a ban as a member. `witness` confirms that the cluster has kept the change after this
 /// member has left.
 fn publish_ban(options: &Options, witness: &Node, id: &str, ban: Option<&NewBan>) -> Outcome {
-    let node = member(&options.access)?;
+    let node = transient_member(&options.access)?;
     let start = Instant::now();
     match ban {
         Some(ban) => node.ban_with(id, ban_options(ban))?,

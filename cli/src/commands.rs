@@ -8,9 +8,11 @@ use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 
 use crate::agent::Agent;
+use crate::backup::{Restore, Save};
 use crate::change::{NewBan, NewEntry, Target};
+use crate::journals::{Append, ReadJournal};
 use crate::lead::Job;
-use crate::look::Selection;
+use crate::look::{Get, Selection};
 use crate::members::MemberFilter;
 use crate::options::Options;
 use crate::owners::Question;
@@ -53,7 +55,7 @@ pub enum Command {
     /// List members, sorted by name.
     Members(MemberFilter),
     /// Print entries or shared values.
-    Get(Selection),
+    Get(Get),
     /// Print entries, then stream entry changes and membership events.
     Watch {
         #[command(flatten)]
@@ -86,8 +88,8 @@ pub enum Command {
     Metrics,
     /// Export the members' entries as protobuf or JSON. Shared values are not included.
     ///
-    /// The protobuf message is `cluster.gossip.GossipState`. To export shared values, use
-    /// `cluster-gossip get --shared --json`.
+    /// The protobuf message is `cluster.gossip.GossipState`. A snapshot cannot be restored. To save
+    /// shared values, use `cluster-gossip backup`.
     Snapshot {
         /// Output file. Defaults to standard output.
         file: Option<PathBuf>,
@@ -109,6 +111,22 @@ pub enum Command {
         #[command(flatten)]
         saving: Saving,
     },
+    /// Save the shared values, with their types and TTLs, as a JSON file.
+    Backup(Save),
+    /// Write the shared values of a backup to the cluster.
+    ///
+    /// The whole file is validated first, so a bad file changes nothing. Values in the backup
+    /// replace newer values. Other keys are kept unless you pass --prune.
+    Restore(Restore),
+    /// Append a message to a journal, which every member retains.
+    ///
+    /// Succeeds once a majority of the members has the message. New readers get it for half of
+    /// departed_grace after the CLI exits, which is 5 minutes by default.
+    Append(Append),
+    /// Print or follow the messages of a journal, oldest first.
+    Journal(ReadJournal),
+    /// List the journals that have messages.
+    Journals,
     /// Run a program on only one host at a time, using leader election.
     ///
     /// The program runs while this process is the leader. If the lease is not renewed, the

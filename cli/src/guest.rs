@@ -5,7 +5,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use cluster_gossip::{Config, ErrorKind, Node};
+use cluster_gossip::{Config, ErrorKind, Member, Node};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
@@ -14,6 +14,14 @@ use crate::sources::{self, has_keys, is_option};
 /// The settings that make a service what it is, besides the port of `bind`.
 const IDENTITY: [&str; 8] =
     ["id", "name", "tags", "zone", "weight", "advertise", "state_file", "shared_file"];
+
+/// The tag of a member that joins for one command, such as `share`.
+pub const TRANSIENT_TAG: &str = "cluster.cli";
+
+/// Whether a member has joined for one command.
+pub fn is_transient(member: &Member) -> bool {
+    member.tags().contains_key(TRANSIENT_TAG)
+}
 
 /// The settings of a visit.
 pub struct Guest {

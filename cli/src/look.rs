@@ -4,7 +4,7 @@ use std::io::{IsTerminal, stdout};
 use std::path::Path;
 
 use clap::Args;
-use cluster_gossip::{Entry, Event, EventKinds, Filter, Node, Query};
+use cluster_gossip::{Entry, Event, EventKinds, Filter, Node, Query, Value};
 use serde_json::json;
 
 use crate::access::observer;
@@ -14,13 +14,14 @@ use crate::failure::{Failure, Outcome};
 use crate::members::order;
 use crate::options::Options;
 use crate::output::{
-    Output, accusation_json, age, ban_json, ban_text, entry_json, member_json, note, show, time,
+    Output, accusation_json, age, ban_json, ban_text, entry_json, member_json, note, show,
+    show_typed, time, type_word,
 };
 use crate::text::{escape_metrics, json_text};
 use crate::versions::Versions;
 
 /// Which entries.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub struct Selection {
     /// Key to select. Defaults to all keys.
     pub key: Option<String>,
@@ -36,6 +37,22 @@ pub struct Selection {
     /// Select shared values instead of entries. Each is shown with its last writer.
     #[arg(long, conflicts_with = "member")]
     pub shared: bool,
+}
+
+/// The arguments of `get`.
+#[derive(Args, Debug)]
+pub struct Get {
+    #[command(flatten)]
+    selection: Selection,
+    /// Print only the values, one per line.
+    ///
+    /// A KEY with --shared or --member selects a single value, which is printed byte for byte,
+    /// without a line feed.
+    #[arg(long)]
+    raw: bool,
+    /// Add the columns TYPE and TTL. This is the default on a terminal.
+    #[arg(long, conflicts_with = "raw")]
+    detailed: bool,
 }
 
 /// The id of the member whose entries are selected.
@@ -59,7 +76,9 @@ fn select(node: &Node, selection: &Selection, owner: Option<&str>) -> Outcome<Ve
 }
 
 /// Prints entries or shared values.
-pub fn get(options: &Options, out: &mut Output, selection: &Selection) -> Outcome {
+pub fn get(options: &Options, out: &mut Output, args: &Get) -> Outcome {
+    out.check_raw(args.raw)?;
+    let selection = &args.selection;
     let node = observer(&options.access)?;
     let directory = Directory::read(&node)?;
     let owner = match owner(&directory, selection) {
@@ -74,20 +93,81 @@ pub fn get(options: &Options, out: &mut Output, selection: &Selection) -> Outcom
         out.json(&entries.iter().map(|entry| entry_json(&directory, entry)).collect())?;
     } else if !entries.is_empty() {
         entries.sort_by_cached_key(|e| (order(e.key()), order(directory.name(e.member()))));
-        let row = |entry: &Entry| {
-            let value = show(entry.value().as_ref());
-            [directory.label(entry.member()), entry.key().to_owned(), time(age(entry)), value]
-        };
-        let rows: Vec<_> = entries.iter().map(row).collect();
-        let who = if selection.shared { "WRITER" } else { "MEMBER" };
-        out.table([who, "KEY", "AGE", "VALUE"], &rows)?;
+        print_entries(out, &directory, args, &entries)?;
     }
     match owner {
         _ if !entries.is_empty() => Ok(()),
         Some(id) if !directory.has(&id) => Err(Failure::NotFound(nobody(&id))),
-        _ if selection.shared => Err(Failure::NotFound("no such shared value".into())),
-        _ => Err(Failure::NotFound("no such entry".into())),
+        _ => Err(Failure::NotFound(nothing_found(&node, selection))),
     }
+}
+
+fn print_entries(
+    out: &mut Output,
+    directory: &Directory,
+    args: &Get,
+    entries: &[Entry],
+) -> Outcome {
+    let Selection { key, prefix, member, shared, .. } = &args.selection;
+    if args.raw {
+        let is_single = key.is_some() && !prefix && (*shared || member.is_some());
+        let print = if is_single { Output::raw } else { Output::raw_line };
+        return entries.iter().try_for_each(|entry| print(out, entry.value()));
+    }
+    let who = if *shared { "WRITER" } else { "MEMBER" };
+    let basics = |e: &Entry| (directory.label(e.member()), e.key().to_owned(), time(age(e)));
+    if args.detailed || out.is_terminal() {
+        let row = |entry: &Entry| {
+            let ((member, key, age), value) = (basics(entry), entry.value());
+            let kind = value.as_ref().map_or("-", type_word).to_owned();
+            [
+                member,
+                key,
+                kind,
+                age,
+                entry.ttl().map_or("-".into(), time),
+                show_typed(value.as_ref()),
+            ]
+        };
+        let rows: Vec<_> = entries.iter().map(row).collect();
+        return out.table([who, "KEY", "TYPE", "AGE", "TTL", "VALUE"], &rows);
+    }
+    // Scripts parse these columns, so they cannot change.
+    let row = |entry: &Entry| {
+        let (member, key, age) = basics(entry);
+        [member, key, age, show(entry.value().as_ref())]
+    };
+    out.table([who, "KEY", "AGE", "VALUE"], &entries.iter().map(row).collect::<Vec<_>>())?;
+    let looks_boolean = |value: Value| matches!(value.as_text(), Some("true" | "false"));
+    if let Some(entry) = entries.iter().find(|entry| entry.value().is_some_and(looks_boolean)) {
+        note(&format!("note: {:?} is text, not a bool; --detailed shows the types", entry.key()));
+    }
+    Ok(())
+}
+
+/// The message for an empty result, with the option or command that would find something.
+fn nothing_found(node: &Node, selection: &Selection) -> String {
+    let finds = |shared, prefix| {
+        let other = Selection { shared, prefix, ..selection.clone() };
+        select(node, &other, None).is_ok_and(|entries| !entries.is_empty())
+    };
+    let is_journal = |key: &String| {
+        let first = node.changes(Filter::journal(key)).ok().and_then(|mut changes| changes.next());
+        matches!(first, Some(Event::Appended(_)))
+    };
+    let &Selection { shared, prefix, .. } = selection;
+    let hint = match shared {
+        false if finds(true, prefix) => "\nA shared value matches: add --shared.",
+        true if finds(false, prefix) => "\nAn entry matches: omit --shared.",
+        _ if finds(shared, prefix) => "\nAnother member's entry matches: omit --member.",
+        _ if selection.key.as_ref().is_some_and(is_journal) => {
+            "\nA journal has this key: use the `journal` command."
+        }
+        _ if finds(shared, true) => "\nLonger keys match: add --prefix.",
+        false if finds(true, true) => "\nLonger shared keys match: add --shared --prefix.",
+        _ => "",
+    };
+    format!("no such {}{hint}", if shared { "shared value" } else { "entry" })
 }
 
 /// Prints entries and then each change. An entry goes and returns with its owner.
@@ -171,7 +251,7 @@ pub fn metrics(options: &Options, out: &mut Output) -> Outcome {
     out.json(&serde_json::Value::Object(all.collect()))
 }
 
-/// Writes the whole state.
+/// Exports the members' entries.
 pub fn snapshot(options: &Options, out: &mut Output, file: Option<&Path>) -> Outcome {
     let node = observer(&options.access)?;
     let state = if out.is_json() {
@@ -182,6 +262,9 @@ pub fn snapshot(options: &Options, out: &mut Output, file: Option<&Path>) -> Out
     } else {
         node.snapshot()?
     };
+    if node.get_shared_prefix("").is_ok_and(|values| !values.is_empty()) && file.is_some() {
+        note("note: a snapshot does not include shared values; use `backup` to save them");
+    }
     match file {
         None if !out.is_json() && stdout().is_terminal() => {
             note("escaping binary output for the terminal; pass a FILE, or use --json");

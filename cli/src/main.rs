@@ -7,6 +7,7 @@
 mod access;
 mod activity;
 mod agent;
+mod backup;
 mod change;
 mod check;
 mod commands;
@@ -15,8 +16,14 @@ mod elections;
 mod events;
 mod failure;
 mod guest;
+mod handoff;
+mod input;
+mod interrupt;
+mod journals;
+mod json_value;
 mod lead;
 mod look;
+mod man;
 mod members;
 mod no_access;
 mod options;
@@ -25,6 +32,7 @@ mod owners;
 mod progress;
 mod serve;
 mod share;
+mod shell;
 mod sources;
 mod stderr;
 #[cfg(unix)]
@@ -69,9 +77,16 @@ fn parse() -> Result<Cli, clap::Error> {
 
 fn run(Cli { options, command }: &Cli) -> Outcome {
     let mut out = Output::new(options.json);
+    // These commands install their own signal handlers.
+    if !matches!(
+        command,
+        Command::Agent(_) | Command::Lead(_) | Command::Serve { .. } | Command::Top
+    ) {
+        interrupt::emulate_default_as_init()?;
+    }
     match command {
         Command::Members(filter) => members::members(options, &mut out, filter),
-        Command::Get(selection) => look::get(options, &mut out, selection),
+        Command::Get(args) => look::get(options, &mut out, args),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
         Command::Owners(question) => owners::owners(options, &mut out, question),
         Command::Leader { name } => elections::leader(options, &mut out, name),
@@ -84,6 +99,11 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Set(entry) => change::set(options, &mut out, entry),
         Command::Share(new) => share::share(options, &mut out, new),
         Command::Unshare { key, saving } => share::unshare(options, &mut out, key, *saving),
+        Command::Backup(args) => backup::save(options, &mut out, args),
+        Command::Restore(args) => backup::restore(options, &mut out, args),
+        Command::Append(args) => journals::append(options, &mut out, args),
+        Command::Journal(args) => journals::read(options, &mut out, args),
+        Command::Journals => journals::list(options, &mut out),
         Command::Lead(job) => lead::run(options, job),
         Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
         Command::Unban(target) => change::ban(options, &mut out, target, None),
@@ -99,9 +119,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
             out.bytes(&script)
         }
         Command::Man => {
-            let mut page = Vec::new();
-            clap_mangen::Man::new(Cli::command()).render(&mut page).map_err(Failure::output)?;
-            out.bytes(&page)
+            out.bytes(man::render(&Cli::command()).map_err(Failure::output)?.as_bytes())
         }
     }
 }

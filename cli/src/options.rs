@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 use cluster_gossip::Config;
 
 /// The options that every subcommand accepts.
@@ -11,7 +11,7 @@ use cluster_gossip::Config;
 pub struct Options {
     #[command(flatten)]
     pub access: Access,
-    /// Print JSON. `watch`, `agent` and `lead` print one value per line.
+    /// Print JSON. Streaming commands, such as `watch`, print one value per line.
     #[arg(long, global = true)]
     pub json: bool,
 }
@@ -66,17 +66,6 @@ pub fn duration(text: &str) -> Result<Duration, String> {
 /// Like [`duration`], but rejects zero.
 pub fn positive_duration(text: &str) -> Result<Duration, String> {
     Some(duration(text)?).filter(|time| !time.is_zero()).ok_or("must be greater than 0".into())
-}
-
-/// Type of a value.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub enum Kind {
-    Text,
-    Int,
-    Double,
-    Bool,
-    /// Raw bytes.
-    Bytes,
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Output as text for people, or as JSON.
 
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
 use base64::Engine;
@@ -54,6 +54,34 @@ impl Output {
         out.write_all(bytes).and_then(|()| out.flush()).map_err(Failure::output)
     }
 
+    /// Whether a person is reading the output, so that its layout need not be stable.
+    pub fn is_terminal(&self) -> bool {
+        self.out.is_terminal()
+    }
+
+    /// Rejects `--raw` with `--json`. clap misses conflicts with options before the subcommand.
+    pub fn check_raw(&self, is_raw: bool) -> Outcome {
+        if is_raw && self.is_json {
+            return Err(Failure::Usage("--raw cannot be used with --json".into()));
+        }
+        Ok(())
+    }
+
+    /// Writes exactly the bytes of a value. A terminal gets an escaped line instead.
+    pub fn raw(&mut self, value: Option<Value>) -> Outcome {
+        if self.is_terminal() { self.raw_line(value) } else { self.bytes(&raw_bytes(value)) }
+    }
+
+    /// Like [`Output::raw`], followed by a line feed.
+    pub fn raw_line(&mut self, value: Option<Value>) -> Outcome {
+        let mut bytes = raw_bytes(value);
+        if self.is_terminal() {
+            return self.line(&String::from_utf8_lossy(&bytes));
+        }
+        bytes.push(b'\n');
+        self.bytes(&bytes)
+    }
+
     /// Writes a value as one line of JSON.
     pub fn json(&mut self, value: &serde_json::Value) -> Outcome {
         self.line(&json_text(value))
@@ -85,6 +113,21 @@ impl Output {
         }
         self.bytes(text.as_bytes())
     }
+}
+
+/// A value without quotes or escapes, in the form that `--file` reads.
+pub fn raw_bytes(value: Option<Value>) -> Vec<u8> {
+    match value {
+        None => Vec::new(),
+        Some(Value::Text(text) | Value::Json(text)) => text.into_bytes(),
+        Some(Value::Bytes(bytes) | Value::Message { bytes, .. }) => bytes,
+        scalar => show(scalar.as_ref()).into_bytes(),
+    }
+}
+
+/// A count with its noun: `1 key`, `2 keys`.
+pub fn count_of(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// A value for people. Control characters are escaped, because they could change the terminal.

@@ -2,8 +2,12 @@
 
 #[path = "command/agent.rs"]
 mod agent;
+#[path = "command/backup.rs"]
+mod backup;
 #[path = "command/guests.rs"]
 mod guests;
+#[path = "command/handlers.rs"]
+mod handlers;
 #[cfg(target_os = "linux")]
 #[path = "command/lead.rs"]
 mod lead;
@@ -13,6 +17,8 @@ mod leaders;
 mod looks;
 #[path = "command/owners.rs"]
 mod owners;
+#[path = "command/scripts.rs"]
+mod scripts;
 #[path = "command/shared.rs"]
 mod shared;
 #[path = "command/versions.rs"]

@@ -1,4 +1,4 @@
-"""Runs the agent examples of docs/command.md as they stand.
+"""Runs the CLI examples of the manual and the nginx recipe as they stand.
 
 They use fixed ports, so they run in a network namespace that has only a loopback interface.
 """
@@ -9,9 +9,11 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
+import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -19,9 +21,14 @@ import pytest
 from driver import LIMIT_SECONDS, ROOT, until
 from netns import lab
 
-PAGE = (ROOT / "docs" / "command.md").read_text(encoding="utf-8")
-BLOCKS = dict(re.findall(r"^```\w+ run=(\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
-ENVIRONMENT = {**os.environ, "PATH": f"{ROOT / 'target' / 'debug'}:{os.environ['PATH']}"}
+PROGRAMS = [str(ROOT / name) for name in ("target/debug", "build/nginx/sbin", "build/nginx/bin")]
+ENVIRONMENT = {**os.environ, "PATH": ":".join([*PROGRAMS, os.environ["PATH"]])}
+
+
+def blocks_of(page: str) -> dict[str, str]:
+    text = (ROOT / page).read_text(encoding="utf-8")
+    found = re.findall(r"^ *```\w+ run=(\S+)\n(.*?)^ *```$", text, re.MULTILINE | re.DOTALL)
+    return {name: textwrap.dedent(code) for name, code in found}
 
 
 class Host:
@@ -62,6 +69,13 @@ def end(process: subprocess.Popen[bytes], number: int = signal.SIGKILL) -> None:
         os.killpg(process.pid, number)
 
 
+def children(pid: int) -> list[str]:
+    tasks = Path(f"/proc/{pid}/task").glob("*/children")
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return [child for task in tasks for child in task.read_text().split()]
+    return ["a thread has just ended"]
+
+
 @pytest.fixture
 def host(tmp_path: Path) -> Iterator[Host]:
     if reason := lab.why_not():
@@ -72,7 +86,7 @@ def host(tmp_path: Path) -> Iterator[Host]:
 
 @pytest.mark.slow
 def test_blocks_of_the_page_work(host: Host) -> None:
-    blocks = dict(BLOCKS)
+    blocks = blocks_of("docs/command.md")
     host.start("seed", blocks.pop("seed"))
     host.expect("seed", ":4711")
     second = host.start("second", blocks.pop("second"))
@@ -100,7 +114,17 @@ def test_blocks_of_the_page_work(host: Host) -> None:
     host.expect("changes.jsonl", '"deleted"')
     changes = map(json.loads, (host.folder / "changes.jsonl").read_text().splitlines())
     assert [change["entry"]["value"] for change in changes] == ["http://10.0.0.5:8080", None]
+
+    host.run(blocks.pop("values"))
+    assert (host.folder / "routes.json").read_text() == '{"eu": 2}'
+    assert host.run(blocks.pop("journals")).endswith("\nshop 1.4\ncart 2.0\ncart 2.1\n")
     assert blocks == {}
+
+    blocks = blocks_of("docs/backup.md")
+    assert host.run(blocks["backup"]).endswith(" 2 unchanged\n")
+    (host.folder / "example.json").write_text(blocks["file"])
+    restored = host.run("cluster-gossip -a 127.0.0.1 restore example.json --resume-ttl")
+    assert "3 created, 0 updated" in restored
 
 
 @pytest.mark.slow
@@ -109,14 +133,74 @@ def test_first_process_collects_orphans_and_leaves_on_sigterm(host: Host) -> Non
     outer = host.start("log", f"exec unshare --pid --fork --kill-child {agent}")
     host.expect("orphan", "\n")
 
-    def children(pid: int) -> list[str]:
-        tasks = Path(f"/proc/{pid}/task").glob("*/children")
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            return [child for task in tasks for child in task.read_text().split()]
-        return ["a thread has just ended"]
-
     first = int(children(outer.pid)[0])
     until("no child is left", lambda: not children(first))
     os.kill(first, signal.SIGTERM)
     assert outer.wait(LIMIT_SECONDS) == 0
     host.expect("log", "state: left")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "status"), [("watch", 143), ("journal log --follow", 143), ("set k v", 0)]
+)
+def test_command_as_pid_1_exits_on_sigterm(host: Host, command: str, status: int) -> None:
+    host.start("seed", "cluster-gossip agent --set k=v")
+    host.expect("seed", "started")
+    cli = "cluster-gossip -a 127.0.0.1"
+    host.run(f"{cli} append log hello")
+    outer = host.start("log", f"exec unshare --pid --fork --kill-child {cli} {command} 2>&1")
+    host.expect("log", "\n")
+    os.kill(int(children(outer.pid)[0]), signal.SIGTERM)
+    assert outer.wait(LIMIT_SECONDS) == status
+
+
+@pytest.mark.slow
+def test_nginx_follows_its_backends(host: Host) -> None:
+    # As root, nginx would switch to a user and group that this system may not have.
+    host.enter += ["unshare", "--map-user=1000", "--map-group=1000"]
+    shutil.copytree(ROOT / "examples/nginx", host.folder, dirs_exist_ok=True)
+    blocks = blocks_of("examples/nginx/README.md")
+    client = "import urllib.request as r; [r.urlopen('http://127.0.0.1:8080/') for _ in range(6)]"
+
+    def start_backend(port: int) -> subprocess.Popen[bytes]:
+        script = blocks["backend"].replace("8001", str(port))
+        return host.start(f"agent-{port}", f"exec 2>>{port}.log\n{script}")
+
+    def serving() -> set[int]:
+        logs = list(host.folder.glob("80*.log"))
+        for log in logs:
+            log.write_text("")
+        if host.start("client", f'python3 -c "{client}"').wait(LIMIT_SECONDS) != 0:
+            return set()
+        return {int(log.stem) for log in logs if "GET /" in log.read_text()}
+
+    def expect_backends(*ports: int) -> None:
+        lines = "".join(f"server 127.0.0.1:{port};\n" for port in ports)
+        until(
+            f"the file has {ports}", lambda: (host.folder / "upstreams.conf").read_text() == lines
+        )
+        until(f"nginx uses {ports}", lambda: serving() == set(ports))
+
+    host.start("nginx", blocks["nginx"])
+    host.expect("nginx.pid", "\n")
+    host.start("agent", f"exec 2>errors\n{blocks['agent']}")
+    host.expect("errors", "no backends")
+    backends = {port: start_backend(port) for port in (8001, 8002, 8003)}
+    host.expect("upstreams.conf", "server")
+    for value in ("127.0.0.1:8009; }", "127.0.0.1:99999"):
+        host.start("bad", f"cluster-gossip -a 127.0.0.1 set web/address '{value}'")
+        host.expect("errors", value)
+    expect_backends(8001, 8002, 8003)
+
+    host.run(blocks["drain"])
+    expect_backends(8002, 8003)
+    end(backends[8002])
+    expect_backends(8003)
+    host.run("cluster-gossip -a 127.0.0.1 unshare web/drain/127.0.0.1:8001")
+    expect_backends(8001, 8003)
+
+    # Only the server crashes, and its agent must notice that.
+    subshell = children(backends[8003].pid)[0]
+    os.kill(int(children(int(subshell))[0]), signal.SIGKILL)
+    expect_backends(8001)

@@ -1,19 +1,22 @@
-//! Publishes entries from lines of JSON on the standard input.
+//! Publishes entries, shared values and journal messages from lines of JSON on the standard input.
 
 use std::io::{self, BufRead, Read};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use cluster_gossip::{ErrorKind, Node, SetOptions, Value};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::log::Notes;
+use crate::json_value;
 
 /// Maximum length of a line in bytes: four times the default of `max_value_size`, for escapes.
 const LINE_MAX: u64 = 64 << 20;
+
+/// How long a shared value waits for the agent to be synced: three times `bootstrap_timeout`'s
+/// default. The wait must end, or the agent would not notice that its input has closed.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 
 const FORM: &str = r#"write one object in each line, as {"key":"load","value":0.7}"#;
 
@@ -27,15 +30,10 @@ struct Line {
     kind: Option<String>,
     /// In seconds.
     ttl: Option<f64>,
-}
-
-/// Bytes or a message, as the command prints them.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Binary {
-    base64: String,
-    #[serde(rename = "type")]
-    type_url: Option<String>,
+    #[serde(default)]
+    shared: bool,
+    #[serde(default)]
+    journal: bool,
 }
 
 /// Starts a thread that ends with the input. A bad line causes a warning and changes nothing.
@@ -81,7 +79,17 @@ fn publish(node: &Node, line: &[u8]) -> Result<(), String> {
             .map_err(|_| "ttl must be a non-negative number of seconds")?;
         options = options.ttl(ttl);
     }
+    if line.journal && (line.shared || line.ttl.is_some()) {
+        return Err("a journal message cannot be shared or have a ttl".into());
+    }
+    if line.shared {
+        node.wait_synced(Some(SYNC_TIMEOUT)).map_err(|e| e.message().to_owned())?;
+    }
     let result = match value(line.value.get(), line.kind.as_deref())? {
+        Some(value) if line.shared => node.share_with(&line.key, value, options),
+        None if line.shared => node.unshare(&line.key),
+        Some(value) if line.journal => node.append(&line.key, value, 0),
+        None if line.journal => node.delete_journal_seq(&line.key),
         Some(value) => node.set_with(&line.key, value, options),
         None => node.delete(&line.key),
     };
@@ -102,28 +110,7 @@ fn value(json: &str, kind: Option<&str>) -> Result<Option<Value>, String> {
         (None, _) if json.contains(['.', 'e', 'E']) => "double",
         (None, _) => "int",
     };
-    let binary = || {
-        let Binary { base64, type_url } = serde_json::from_str(json).ok()?;
-        Some((type_url, STANDARD.decode(base64).ok()?))
-    };
-    let (value, form) = match kind {
-        "text" => (serde_json::from_str(json).ok().map(Value::Text), "a valid Unicode string"),
-        "bool" => (json.parse().ok().map(Value::Bool), "true or false"),
-        "int" => (json.parse().ok().map(Value::Int), "a signed integer of at most 64 bits"),
-        // The quotes are those of "NaN" and "Infinity".
-        "double" => (json.trim_matches('"').parse().ok().map(Value::Double), "a number"),
-        "json" => return Ok(Some(Value::Json(json.to_owned()))),
-        "bytes" => (binary().map(|(_, bytes)| Value::Bytes(bytes)), r#"{"base64":"..."}"#),
-        "message" => (
-            binary().and_then(|(url, bytes)| Some(Value::Message { type_url: url?, bytes })),
-            r#"{"type":"URL","base64":"..."}"#,
-        ),
-        _ => {
-            let types = "text int double bool json bytes message";
-            return Err(format!("unknown type {kind:?}; use one of: {types}"));
-        }
-    };
-    value.map(Some).ok_or_else(|| format!("a value of type {kind} must be {form}"))
+    json_value::parse(json, kind).map(Some)
 }
 
 #[cfg(test)]

@@ -8,9 +8,10 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Changes, Event, Filter, Node};
+use cluster_gossip::{Event, Node};
 use serde_json::{Value, json};
 
+use super::feed::{Feed, Update};
 use super::signals::LOOK_INTERVAL;
 use crate::directory::Directory;
 use crate::events::{self, now};
@@ -60,10 +61,9 @@ pub struct Log {
 
 impl Log {
     /// Prints who this member is, and then all events until the node is closed.
-    pub fn start(node: &Node, filter: Filter, is_json: bool) -> Outcome<Log> {
+    pub fn start(node: &Node, feed: Feed, is_json: bool) -> Outcome<Log> {
         let (sender, waiting) = sync_channel(NOTES_MAX);
         let notes = Notes { sender, lost: Arc::default() };
-        let changes = node.changes(filter)?;
         // The event is not repeated for a subscription that comes after it.
         let was_synced = node.wait_synced(Some(Duration::ZERO)).is_ok();
         let directory = Directory::read(node)?;
@@ -75,7 +75,7 @@ impl Log {
         let (out, lost) = (Output::new(is_json), notes.lost.clone());
         let printer = Printer { out, directory, waiting, lost, was_synced, has_failed: false };
         let thread = std::thread::spawn(move || {
-            if printer.run(changes).is_err() {
+            if printer.run(feed).is_err() {
                 note("standard output is closed, so the agent is leaving");
             }
         });
@@ -109,10 +109,10 @@ struct Printer {
 
 impl Printer {
     /// Fails only if the reader has ended.
-    fn run(mut self, mut changes: Changes) -> Outcome {
+    fn run(mut self, mut feed: Feed) -> Outcome {
         self.print_notes()?;
-        while !changes.has_ended() {
-            let event = changes.next_timeout(LOOK_INTERVAL);
+        while !feed.has_ended() {
+            let event = feed.next_timeout(LOOK_INTERVAL);
             self.print_notes()?;
             if let Some(event) = event {
                 self.print_event(&event)?;
@@ -136,7 +136,7 @@ impl Printer {
         }
     }
 
-    fn print_event(&mut self, event: &Event) -> Outcome {
+    fn print_event(&mut self, Update { event, is_shared }: &Update) -> Outcome {
         self.directory.follow(event);
         let is_json = self.out.is_json();
         let own = match event {
@@ -154,9 +154,11 @@ impl Printer {
                 own_event("log", text, json!({ "level": level.to_string() }))
             }
             _ => {
-                return match events::line(&self.directory, is_json, event) {
+                let format = if *is_shared { events::shared_line } else { events::line };
+                let mark = if *is_shared { " (shared)" } else { "" };
+                return match format(&self.directory, is_json, event) {
                     Some(line) if is_json || event.entry().is_none() => self.print(&line),
-                    Some(line) => self.print(&clip(&line, TEXT_MAX)),
+                    Some(line) => self.print(&(clip(&line, TEXT_MAX) + mark)),
                     None => Ok(()),
                 };
             }

@@ -3,13 +3,14 @@
 //! The main thread only follows signals and the node's state. Output, input and commands can block,
 //! so each has a thread of its own.
 
-mod children;
+mod feed;
 mod input;
 mod log;
 mod on_change;
 mod options;
 mod settings;
 mod signals;
+mod snapshot;
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -18,6 +19,7 @@ use cluster_gossip::{EventKinds, Node, NodeState};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
+use feed::Feed;
 use log::Log;
 use on_change::OnChange;
 pub use options::Agent;
@@ -32,7 +34,7 @@ pub fn run(options: &Options, agent: &Agent) -> Outcome {
     signals.ends_at_once.store(false, Ordering::SeqCst);
     let node = settings.open()?;
     let kinds = EventKinds::NODE_STATE | EventKinds::SYNCED | EventKinds::WARNING | EventKinds::LOG;
-    let log = Log::start(&node, agent.filter(kinds), options.json)?;
+    let log = Log::start(&node, Feed::open(&node, agent, kinds)?, options.json)?;
     let mut on_change = None;
     let outcome = begin(&node, agent, &log).and_then(|started| {
         on_change = started;
@@ -95,7 +97,7 @@ fn supervise(
         if got_sighup {
             settings.reload(node, &log.notes);
         }
-        children::reap();
+        crate::shell::reap();
         std::thread::sleep(LOOK_INTERVAL);
     };
     log.notes.add("stopping", why, serde_json::json!({}));

@@ -8,7 +8,7 @@ use cluster_gossip::{EventKinds, Filter};
 use crate::options::duration;
 
 /// The options of `agent`.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub struct Agent {
     /// Publish a string entry while the agent runs. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = key_and_value)]
@@ -16,7 +16,8 @@ pub struct Agent {
     /// Publish entries from JSON lines on standard input, and leave when the input closes.
     ///
     /// Each line is an object such as {"key":"load","value":0.7}. A null value deletes the entry.
-    /// The optional fields are "type", and "ttl" in seconds.
+    /// The optional fields are "type", and "ttl" in seconds. With "shared":true the line writes a
+    /// shared value, and with "journal":true it appends to a journal.
     #[arg(long)]
     pub(super) stdin: bool,
     /// Run a shell command on every change, with the change as a JSON line on standard input.
@@ -26,15 +27,41 @@ pub struct Agent {
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     #[arg(requires = "on_change")]
     pub(super) on_change_timeout: Duration,
+    /// Run --on-change once for all pending changes, with one JSON line for each.
+    ///
+    /// Implies --mark-initial and --ignore-cli.
+    #[arg(long, group = "batching", requires = "on_change")]
+    pub(super) batch: bool,
+    /// Run --on-change with the whole selected state as a JSON document, whenever it has changed.
+    ///
+    /// The first run waits until the agent is synced. A failed run is retried.
+    #[arg(long, group = "batching", requires = "on_change", conflicts_with = "journals")]
+    pub(super) snapshot: bool,
+    /// With --batch or --snapshot, collect further changes for this long before each run.
+    #[arg(long, value_name = "TIME", default_value = "200ms", value_parser = duration)]
+    #[arg(requires = "batching")]
+    pub(super) batch_wait: Duration,
+    /// Start --on-change once the agent is synced, and end the initial state with `initial_done`.
+    #[arg(long, requires = "on_change")]
+    mark_initial: bool,
+    /// Do not run --on-change when a short-lived command such as `share` joins or leaves.
+    #[arg(long, requires = "on_change")]
+    ignore_cli: bool,
+    /// Also log shared values, and run --on-change for them.
+    #[arg(long)]
+    pub(super) shared: bool,
+    /// Also log journal messages, and run --on-change for them.
+    #[arg(long)]
+    pub(super) journals: bool,
     /// Log only entries with this key, and run --on-change only for them.
     #[arg(long, group = "selection")]
     pub(super) key: Option<String>,
     /// Like --key, for all keys that start with PREFIX.
     #[arg(long, group = "selection")]
     pub(super) prefix: Option<String>,
-    /// Do not log entries, and run --on-change only for membership events.
+    /// Do not log entries, or run --on-change for them.
     #[arg(long, group = "selection")]
-    no_entries: bool,
+    pub(super) no_entries: bool,
 }
 
 fn key_and_value(text: &str) -> Result<(String, String), &'static str> {
@@ -46,12 +73,31 @@ impl Agent {
     /// Selects the events of `kinds`, of members and of the chosen entries.
     pub(super) fn filter(&self, kinds: EventKinds) -> Filter {
         let kinds = kinds | EventKinds::MEMBERS;
-        let view = Filter::new(kinds | EventKinds::ENTRIES).view();
-        match (&self.key, &self.prefix) {
-            _ if self.no_entries => Filter::new(kinds).initial(),
-            (Some(key), _) => view.key(key),
-            (_, Some(prefix)) => view.prefix(prefix),
-            _ => view,
+        if self.no_entries {
+            return Filter::new(kinds).initial();
         }
+        self.select_keys(Filter::new(kinds | EventKinds::ENTRIES).view())
+    }
+
+    /// Applies `--key` or `--prefix`.
+    pub(super) fn select_keys(&self, filter: Filter) -> Filter {
+        match (&self.key, &self.prefix) {
+            (Some(key), _) => filter.key(key),
+            (_, Some(prefix)) => filter.prefix(prefix),
+            _ => filter,
+        }
+    }
+
+    /// Whether `--on-change` runs for membership changes.
+    pub(super) fn handles_members(&self) -> bool {
+        self.key.is_none() && self.prefix.is_none()
+    }
+
+    pub(super) fn marks_initial(&self) -> bool {
+        self.mark_initial || self.batch || self.snapshot
+    }
+
+    pub(super) fn ignores_cli(&self) -> bool {
+        self.ignore_cli || self.batch || self.snapshot
     }
 }

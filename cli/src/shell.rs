@@ -1,11 +1,11 @@
-//! Child processes: the shell of `--on-change`, and the orphans that process 1 inherits.
+//! Child processes: the shell of a handler, and the orphans that process 1 inherits.
 
-use std::io;
-use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
+use std::io::{self, Write};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::signals::LOOK_INTERVAL;
+use crate::interrupt::POLL_INTERVAL;
 
 /// Time between SIGTERM and SIGKILL.
 #[cfg(unix)]
@@ -36,13 +36,14 @@ pub struct Shell {
 }
 
 impl Shell {
-    /// Returns the shell and its standard input.
-    pub fn start(line: &str) -> io::Result<(Shell, ChildStdin)> {
+    /// Starts a [`command`] with `input` on its standard input.
+    pub fn start(command: &mut Command, input: Vec<u8>) -> io::Result<Shell> {
         let _alone = CHILDREN.lock().unwrap_or_else(PoisonError::into_inner);
-        // The agent's standard output has only events, because programs read it.
-        let mut child = command(line).stdin(Stdio::piped()).stdout(io::stderr()).spawn()?;
-        let input = child.stdin.take().expect("the input is a pipe");
-        Ok((Shell { child, _alone }, input))
+        let mut shell = Shell { child: command.stdin(Stdio::piped()).spawn()?, _alone };
+        let mut pipe = shell.child.stdin.take().expect("the input is a pipe");
+        // The write blocks or fails if the command does not read, which is not an error.
+        std::thread::Builder::new().spawn(move || drop(pipe.write_all(&input)))?;
+        Ok(shell)
     }
 
     /// Waits for the end of the shell. `None` if `gives_up` came first.
@@ -53,7 +54,7 @@ impl Shell {
                 None if !gives_up() => {}
                 status => return Ok(status),
             }
-            std::thread::sleep((start.elapsed() / 8).clamp(PAUSE_MIN, LOOK_INTERVAL));
+            std::thread::sleep((start.elapsed() / 8).clamp(PAUSE_MIN, POLL_INTERVAL));
         }
     }
 
@@ -87,8 +88,20 @@ impl Drop for Shell {
     }
 }
 
+/// Describes an unsuccessful exit, as the end of a sentence that starts with "the command".
+pub fn check(status: ExitStatus) -> Result<(), String> {
+    match status.code() {
+        Some(0) => Ok(()),
+        Some(126) => Err("exited with status 126: not executable".into()),
+        Some(127) => Err("exited with status 127: not found".into()),
+        Some(code) => Err(format!("exited with status {code}")),
+        None => Err(format!("was terminated by {status}")),
+    }
+}
+
+/// Runs `line` in the platform's shell.
 #[cfg(unix)]
-fn command(line: &str) -> Command {
+pub fn command(line: &str) -> Command {
     use std::os::unix::process::CommandExt;
 
     let mut command = Command::new("/bin/sh");
@@ -98,7 +111,7 @@ fn command(line: &str) -> Command {
 }
 
 #[cfg(windows)]
-fn command(line: &str) -> Command {
+pub fn command(line: &str) -> Command {
     use std::os::windows::process::CommandExt;
 
     let mut command = Command::new("cmd");

@@ -1,0 +1,229 @@
+//! Values to write, from an argument, a file or standard input.
+
+use std::borrow::Cow;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+
+use clap::{Args, ValueEnum};
+use cluster_gossip::Value;
+use serde::de::IgnoredAny;
+
+use crate::failure::{Failure, Outcome};
+use crate::interrupt::{Interrupt, POLL_INTERVAL};
+use crate::output::{apparent_type, note};
+use crate::text::clip;
+
+/// Maximum size in bytes of a file or a line, so that an endless input cannot exhaust memory.
+const SIZE_MAX: u64 = 1 << 30;
+
+/// Number of lines that are read ahead of the network.
+const READ_AHEAD: usize = 64;
+
+/// Type of a value.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Kind {
+    Text,
+    Int,
+    Double,
+    Bool,
+    /// A JSON document.
+    Json,
+    /// Raw bytes.
+    Bytes,
+}
+
+/// The options that give a value its type.
+#[derive(Args, Clone, Debug)]
+pub struct ValueType {
+    // Not a default value of clap, because an explicit `--type text` silences a hint.
+    #[arg(help = "Type of the value, as applications will read it [default: text]")]
+    #[arg(short = 't', long = "type", value_enum, value_name = "TYPE")]
+    kind: Option<Kind>,
+    /// The value is an encoded protobuf message, such as type.googleapis.com/shop.Order.
+    #[arg(long, value_name = "URL", conflicts_with = "kind")]
+    type_url: Option<String>,
+}
+
+impl ValueType {
+    /// Converts input to a value. Strings and binary values keep every byte.
+    pub fn parse(&self, bytes: Vec<u8>) -> Result<Value, String> {
+        if let Some(type_url) = self.type_url.clone() {
+            return Ok(Value::Message { type_url, bytes });
+        }
+        match self.kind.unwrap_or(Kind::Text) {
+            Kind::Bytes => Ok(Value::Bytes(bytes)),
+            Kind::Text => String::from_utf8(bytes)
+                .map(Value::Text)
+                .map_err(|_| "the value is not UTF-8; convert it, or use --type bytes".into()),
+            Kind::Int => scalar(&bytes, "a whole number").map(Value::Int),
+            Kind::Double => scalar(&bytes, "a number").map(Value::Double),
+            Kind::Bool => scalar(&bytes, "true or false").map(Value::Bool),
+            Kind::Json => {
+                let text = decode(&bytes)?;
+                serde_json::from_str::<IgnoredAny>(&text)
+                    .map_err(|e| format!("{:?} is not valid JSON: {e}", clip(&text, 40)))?;
+                Ok(Value::Json(text.trim().to_owned()))
+            }
+        }
+    }
+}
+
+fn scalar<T: std::str::FromStr>(bytes: &[u8], expected: &str) -> Result<T, String> {
+    let text = decode(bytes)?;
+    text.trim().parse().map_err(|_| format!("{:?} is not {expected}", clip(text.trim(), 40)))
+}
+
+/// Decodes UTF-8 with an optional byte order mark, or the UTF-16 that Windows PowerShell writes.
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
+        let (pairs, []) = bytes.as_chunks() else { return None };
+        String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok()
+    };
+    let text = match bytes {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes).map(Cow::Owned),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes).map(Cow::Owned),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => str::from_utf8(rest).ok().map(Cow::Borrowed),
+    };
+    text.ok_or_else(|| "the content is not UTF-8 or UTF-16 text".into())
+}
+
+/// Whether a path argument stands for standard input or output.
+pub fn is_standard_stream(path: &Path) -> bool {
+    path == Path::new("-")
+}
+
+/// An error about the content of a file or of standard input.
+pub fn invalid(path: &Path, why: impl std::fmt::Display) -> Failure {
+    let name = if is_standard_stream(path) { Path::new("standard input") } else { path };
+    Failure::Usage(format!("{}: {why}", name.display()))
+}
+
+fn open(path: &Path) -> Outcome<Box<dyn Read + Send>> {
+    if is_standard_stream(path) {
+        return Ok(Box::new(io::stdin()));
+    }
+    Ok(Box::new(File::open(path).map_err(|e| invalid(path, e))?))
+}
+
+fn check_size(read: io::Result<usize>) -> Result<usize, String> {
+    match read.map_err(|e| e.to_string())? {
+        size if size as u64 == SIZE_MAX => Err("the input must be smaller than 1 GiB".into()),
+        size => Ok(size),
+    }
+}
+
+/// Reads a whole file, or standard input for `-`.
+pub fn read_all(path: &Path) -> Outcome<Vec<u8>> {
+    let mut bytes = Vec::new();
+    check_size(open(path)?.take(SIZE_MAX).read_to_end(&mut bytes)).map_err(|e| invalid(path, e))?;
+    Ok(bytes)
+}
+
+/// The arguments that provide one value.
+#[derive(Args, Debug)]
+pub struct Input {
+    /// The value, parsed according to --type.
+    #[arg(allow_hyphen_values = true, required_unless_present = "file")]
+    value: Option<String>,
+    /// Read the value from a file, or from standard input if FILE is `-`.
+    #[arg(long, conflicts_with = "value")]
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    value_type: ValueType,
+}
+
+impl Input {
+    pub fn read(&self) -> Outcome<Value> {
+        match &self.file {
+            Some(path) => self.value_type.parse(read_all(path)?).map_err(|e| invalid(path, e)),
+            None => {
+                let text = self.value.clone().unwrap_or_default();
+                if self.value_type.kind.is_none() && self.value_type.type_url.is_none() {
+                    hint_at_intent(&text);
+                }
+                self.value_type.parse(text.into_bytes()).map_err(Failure::Usage)
+            }
+        }
+    }
+}
+
+/// An argument is always a literal string, which surprises users who expect type inference, or the
+/// `-` and `@FILE` of other tools.
+fn hint_at_intent(text: &str) {
+    let option = match (apparent_type(text), text.strip_prefix('@')) {
+        (Some(kind), _) => format!("--type {kind}"),
+        (_, Some(path)) if Path::new(path).is_file() => format!("--file {path}"),
+        _ if text == "-" => "--file -".to_owned(),
+        _ => return,
+    };
+    note(&format!(
+        "note: the value is the string {:?}. Did you mean {option}? --type text hides this note.",
+        clip(text, 40)
+    ));
+}
+
+/// The arguments that provide one message, or a stream of messages.
+#[derive(Args, Debug)]
+pub struct MessageInput {
+    #[command(flatten)]
+    input: Input,
+    /// Treat each non-empty line of --file as a message, and publish it as soon as it is read.
+    #[arg(long, requires = "file", conflicts_with = "value")]
+    lines: bool,
+}
+
+impl MessageInput {
+    /// Starts reading. A missing file or an invalid single value fails here, before any join.
+    pub fn open(&self) -> Outcome<Messages> {
+        let (sender, receiver) = sync_channel(READ_AHEAD);
+        let Some(path) = self.input.file.clone().filter(|_| self.lines) else {
+            sender.send(Ok(self.input.read()?)).expect("the receiver exists");
+            return Ok(Messages(receiver));
+        };
+        let (mut reader, value_type) =
+            (BufReader::new(open(&path)?), self.input.value_type.clone());
+        // A blocked read must not keep the command from reacting to a signal.
+        std::thread::spawn(move || {
+            let lines = std::iter::from_fn(|| read_line(&mut reader).transpose()).zip(1_u64..);
+            let mut lines = lines.filter(|(line, _)| !line.as_ref().is_ok_and(Vec::is_empty));
+            lines.try_for_each(|(line, number)| {
+                let value = line.and_then(|line| value_type.parse(line));
+                sender.send(value.map_err(|why| invalid(&path, format!("line {number}: {why}"))))
+            })
+        });
+        Ok(Messages(receiver))
+    }
+}
+
+/// The next line without its LF or CRLF; `None` at the end of the input.
+fn read_line(reader: &mut impl BufRead) -> Result<Option<Vec<u8>>, String> {
+    let mut line = Vec::new();
+    let size = check_size(reader.take(SIZE_MAX).read_until(b'\n', &mut line))?;
+    if line.pop_if(|byte| *byte == b'\n').is_some() {
+        line.pop_if(|byte| *byte == b'\r');
+    }
+    Ok((size > 0).then_some(line))
+}
+
+/// The messages of a [`MessageInput`].
+pub struct Messages(Receiver<Outcome<Value>>);
+
+impl Messages {
+    /// Publishes messages until the input ends, one fails, or a signal arrives. Returns the count.
+    pub fn publish(self, mut publish: impl FnMut(Value) -> Outcome) -> Outcome<u64> {
+        let (interrupt, mut count) = (Interrupt::catch()?, 0);
+        while !interrupt.is_received() {
+            match self.0.recv_timeout(POLL_INTERVAL) {
+                Ok(value) => {
+                    publish(value?)?;
+                    count += 1;
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return Ok(count),
+            }
+        }
+        Err(Failure::Other(format!("interrupted before the end of the input, at message {count}")))
+    }
+}

@@ -1,0 +1,29 @@
+#!/bin/sh
+# Handler for `cluster-gossip agent --snapshot --shared --prefix web/`. Writes one `server` line per
+# backend to FILE, and reloads nginx.
+#
+# Usage: update-upstreams.sh FILE [NGINX OPTION]...
+set -eu
+file=$1
+shift
+
+# Any member can publish any value, so only IPV4:PORT may reach the configuration.
+servers=$(jq -r '
+    def is_address:
+        type == "string" and test("\\A([0-9]{1,3}[.]){3}[0-9]{1,3}:[1-9][0-9]{0,4}\\z")
+        and ([splits("[.:]") | tonumber] | (.[:4] | max) < 256 and .[4] < 65536);
+    [.entries[] | select(.key == "web/address") | .value]
+    - [.shared[] | select(.value == true) | .key | ltrimstr("web/drain/")]
+    | unique[]
+    | if is_address then "server \(.);" else {ignored_address: .} | debug | empty end')
+
+# An empty list often means that this agent is partitioned, while the backends still work.
+if [ -z "$servers" ]; then
+    echo "no backends found; keeping $file" >&2
+    exit 0
+fi
+
+printf '%s\n' "$servers" >"$file.new"
+mv "$file.new" "$file"
+# This fails if nginx is not running or its configuration is invalid. The agent then retries.
+nginx "$@" -s reload
