@@ -41,8 +41,8 @@
  *   A callback that changes the mode must restore it.
  * - Exit: on Linux and macOS, a node that is open at exit announces its departure, after your exit
  *   handlers and static destructors; on Linux also at quick_exit. Your threads get no error from
- *   that. The exit then waits up to leave_timeout for the flush of shared values, journals and
- *   bans, and writes a warning to standard error if it fails.
+ *   that. The exit then waits up to leave_timeout for the flush of shared values, journals,
+ *   bans and messages, and writes a warning to standard error if it fails.
  *   Only gossip_leave waits for acknowledgements and repeats a lost notice. The other members
  *   see a crash after _exit, abort or a fatal signal, and on Windows: call gossip_leave first.
  * - Memory: a call that needs much memory for your data returns GOSSIP_ERR_NO_RESOURCES if the
@@ -126,6 +126,8 @@
 #define GOSSIP_ERR_EXCLUDED -28
 // The node is not synced yet, or knows fewer owners than owners_min; try again later.
 #define GOSSIP_ERR_NOT_READY -29
+// The handler of the request returned an error.
+#define GOSSIP_ERR_REQUEST_FAILED -30
 
 #ifdef __cplusplus
 extern "C" {
@@ -436,6 +438,14 @@ gossip_status gossip_config_load(gossip_config config,
 // Value of `wait`: all present members have seen the weight, tags and name that the node had when
 // the watch began. To drain a node, set its weight to 0 and wait for this.
 #define GOSSIP_WAIT_ANNOUNCED 10
+// Value of `wait`: at most `number` bytes of messages are unacknowledged. With 0: every message
+// sent before the watch began is acknowledged, or was dropped for a departed or stalled receiver.
+#define GOSSIP_WAIT_SENT 7
+// Value of `wait`: the node is synced, and its peers know every listener that it had when the
+// watch began. A peer that is 250 ms late is skipped until it catches up.
+#define GOSSIP_WAIT_LISTENING 9
+// Value of `wait`: the send buffer has room for a value of `number` bytes.
+#define GOSSIP_WAIT_SEND_ROOM 11
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 // Waits for a look-up only if the setting `bind` has a host name.
@@ -1387,6 +1397,10 @@ gossip_status gossip_queue_free(gossip_queue queue);
 #define GOSSIP_EVENT_ENTRY_DELETED 0x2u
 // A member's entry exceeds the limits of this node and is not stored here; the text says why.
 #define GOSSIP_EVENT_ENTRY_REFUSED 0x4u
+// A message, which only listeners get. Its entry has the sender, the topic as its key, and the
+// value. The sequence number is the id of a request, or 0. An entry with the gap flag has no
+// value, and means that messages of this sender may be missing here.
+#define GOSSIP_EVENT_MESSAGE 0x8u
 // A member has joined. Comes before its first entry.
 #define GOSSIP_EVENT_MEMBER_JOINED 0x10u
 // A member does not answer and may be dead.
@@ -2030,6 +2044,178 @@ gossip_status gossip_wait_saved(gossip_node node,
                                 int32_t timeout_ms,
                                 char *errbuf,
                                 size_t errbuf_len);
+
+
+/* ---- messages: sent directly to the members that listen on a topic ---- */
+
+// Flag of a listener: it also receives requests, and answers them with gossip_reply.
+#define GOSSIP_SUB_REPLIES 0x20u
+// Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
+// or slow are used last.
+#define GOSSIP_SEND_ANY 0x1u
+// Flag of gossip_send: skip this node's own listeners.
+#define GOSSIP_SEND_NO_SELF 0x2u
+
+// Listens on a topic of 1 to 246 bytes until gossip_unsubscribe. The queue gets a
+// GOSSIP_EVENT_MESSAGE with `tag` for each message. A sender's messages arrive in order across all
+// topics of one queue. To know when other members see the listener, use GOSSIP_WAIT_LISTENING.
+//
+// flags: 0, or any of GOSSIP_SUB_NO_SELF and GOSSIP_SUB_REPLIES.
+//
+// GOSSIP_ERR_INVALID_KEY (the topic), GOSSIP_ERR_LIMIT (each topic counts against
+// max_keys_per_member), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.
+gossip_status gossip_listen_queue(gossip_node node,
+                                  const char *topic,
+                                  size_t topic_len,
+                                  uint32_t flags,
+                                  gossip_queue queue,
+                                  uint64_t tag,
+                                  gossip_sub *out,
+                                  char *errbuf,
+                                  size_t errbuf_len);
+
+// Like gossip_listen_queue, with a callback. fn, user and drop are as in gossip_subscribe.
+gossip_status gossip_listen(gossip_node node,
+                            const char *topic,
+                            size_t topic_len,
+                            uint32_t flags,
+                            gossip_event_fn fn,
+                            void *user,
+                            gossip_drop_fn drop,
+                            gossip_sub *out,
+                            char *errbuf,
+                            size_t errbuf_len);
+
+// Sends a message to the listeners of a topic, without waiting for the network. A listener gets it
+// at most once. Lost packets are retransmitted, and any other loss is reported as a gap.
+//
+// - member: the id of the receiving member; NULL for all listeners, or one with GOSSIP_SEND_ANY.
+// - value_kind, value: as in gossip_set_plain, with a type_url of NULL or "". For a protobuf
+//   message, pass GOSSIP_VALUE_MESSAGE and its type_url. At most 4 MiB.
+// - flags: 0, or any of GOSSIP_SEND_ANY and GOSSIP_SEND_NO_SELF.
+// - receivers: receives the number of receiving members, which can be 0. May be NULL.
+//
+// A failure sends nothing: GOSSIP_ERR_NOT_READY (the node is not synced), GOSSIP_ERR_NOT_FOUND
+// (the named member does not listen), GOSSIP_ERR_LIMIT (the send buffer is full; wait for
+// GOSSIP_WAIT_SEND_ROOM), and the errors of gossip_set.
+gossip_status gossip_send(gossip_node node,
+                          const char *member,
+                          const char *topic,
+                          size_t topic_len,
+                          int32_t value_kind,
+                          const char *type_url,
+                          const void *value,
+                          size_t value_len,
+                          uint32_t flags,
+                          size_t *receivers,
+                          char *errbuf,
+                          size_t errbuf_len);
+
+// Lists the present members that listen on a topic, or on any topic if it is NULL. Observers can
+// call this too. Each row has the topic in column 0 and the member's id in column 1. Its number
+// is 1 if the member answers requests, otherwise 0. Rows are sorted by topic and member.
+//
+// Free *out with gossip_table_free. GOSSIP_ERR_INVALID_KEY.
+gossip_status gossip_listeners(gossip_node node,
+                               const char *topic,
+                               size_t topic_len,
+                               gossip_table **out,
+                               char *errbuf,
+                               size_t errbuf_len);
+
+
+/* ---- requests: messages that are answered within a deadline ---- */
+
+// The handler replied with a value.
+#define GOSSIP_REPLY_OK 0
+// The handler returned an error.
+#define GOSSIP_REPLY_FAILED 2
+// No handler saw the request, so it is safe to retry.
+#define GOSSIP_REPLY_REFUSED 3
+// The member left, died or was banned before it replied. It may have handled the request.
+#define GOSSIP_REPLY_DEPARTED 4
+// No reply arrived by the deadline. The member may have handled the request.
+#define GOSSIP_REPLY_SILENT 5
+
+// Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies. One
+// listener of each receiving member gets it. The arguments up to flags are as in gossip_send.
+//
+// The watch ends with GOSSIP_OK when every member has answered or departed, or after deadline_ms
+// (1 to 60,000). Then call gossip_watch_reply or gossip_watch_replies, and gossip_watch_free.
+//
+// GOSSIP_ERR_NOT_FOUND (there is no such listener), and the errors of gossip_send.
+gossip_status gossip_watch_request(gossip_node node,
+                                   const char *member,
+                                   const char *topic,
+                                   size_t topic_len,
+                                   int32_t value_kind,
+                                   const char *type_url,
+                                   const void *value,
+                                   size_t value_len,
+                                   uint32_t flags,
+                                   int32_t deadline_ms,
+                                   gossip_watch *out,
+                                   char *errbuf,
+                                   size_t errbuf_len);
+
+// Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member, sorted by
+// id. The event's code is one of GOSSIP_REPLY_*. Its entry has the member and the reply's value,
+// and its text says why there is no value. Free *out with gossip_events_free.
+gossip_status gossip_watch_replies(gossip_watch watch, gossip_events **out);
+
+// Reads the reply to a request with one receiver, as a list with one entry. Free *out with
+// gossip_entries_free.
+//
+// GOSSIP_ERR_REQUEST_FAILED (errbuf has the handler's reason), GOSSIP_ERR_NOT_FOUND (no handler
+// saw the request, so it is safe to retry), GOSSIP_ERR_TIMEOUT (the member is silent or has
+// departed), GOSSIP_ERR_INVALID_ARGUMENT (the request has several receivers).
+gossip_status gossip_watch_reply(gossip_watch watch,
+                                 gossip_entries **out,
+                                 char *errbuf,
+                                 size_t errbuf_len);
+
+// Sends a request to one listener, and waits for its reply: gossip_watch_request with
+// GOSSIP_SEND_ANY, gossip_watch_wait and gossip_watch_reply in one call.
+//
+// A node's callbacks run one at a time, so a callback cannot get a reply from another callback of
+// the same node.
+gossip_status gossip_request(gossip_node node,
+                             const char *member,
+                             const char *topic,
+                             size_t topic_len,
+                             int32_t value_kind,
+                             const char *type_url,
+                             const void *value,
+                             size_t value_len,
+                             uint32_t flags,
+                             int32_t deadline_ms,
+                             gossip_entries **out,
+                             char *errbuf,
+                             size_t errbuf_len);
+
+// Answers a request, from any thread. `request` is gossip_entry_seq of the request's event, and
+// the value is as in gossip_send.
+//
+// GOSSIP_ERR_TIMEOUT (the deadline has passed, or the request was answered),
+// GOSSIP_ERR_INVALID_ARGUMENT (request is 0). After GOSSIP_ERR_VALUE_TOO_LARGE or
+// GOSSIP_ERR_LIMIT, the request is still open.
+gossip_status gossip_reply(gossip_node node,
+                           uint64_t request,
+                           int32_t value_kind,
+                           const char *type_url,
+                           const void *value,
+                           size_t value_len,
+                           char *errbuf,
+                           size_t errbuf_len);
+
+// Fails a request. The requester gets the first 1,024 bytes of the reason, with invalid UTF-8
+// replaced. The errors are those of gossip_reply.
+gossip_status gossip_reply_error(gossip_node node,
+                                 uint64_t request,
+                                 const void *reason,
+                                 size_t reason_len,
+                                 char *errbuf,
+                                 size_t errbuf_len);
 
 
 /* ---- tables: rows of texts and a number ---- */

@@ -42,7 +42,7 @@ macro_rules! statuses {
     };
 }
 
-// Only append: numbers and names are part of the ABI.
+// Numbers and names are part of the ABI. Add new codes to `Code`.
 statuses! {
     Ok = 0, c"GOSSIP_OK", false,
         c"The call succeeded.";
@@ -145,6 +145,72 @@ impl Status {
     }
 }
 
+/// A status code of the C API. Released Rust programs match [`Status`] exhaustively, so later codes
+/// are added here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Code {
+    /// A code that [`Status`] has.
+    Status(Status),
+    /// The handler of a request returned an error.
+    RequestFailed,
+}
+
+impl Code {
+    /// All codes, from 0 downwards.
+    pub fn all() -> impl Iterator<Item = Code> {
+        Status::ALL.iter().copied().map(Code::Status).chain([Code::RequestFailed])
+    }
+
+    /// The code with this number.
+    pub fn from_code(code: i32) -> Option<Code> {
+        Code::all().find(|known| known.code() == code)
+    }
+
+    /// The number in the C header.
+    pub fn code(self) -> i32 {
+        match self {
+            Code::Status(status) => status.code(),
+            Code::RequestFailed => -30,
+        }
+    }
+
+    fn row(self) -> StatusRow {
+        match self {
+            Code::Status(status) => status.row(),
+            Code::RequestFailed => StatusRow {
+                name: c"GOSSIP_ERR_REQUEST_FAILED",
+                text: c"The handler of the request returned an error.",
+                can_retry: false,
+            },
+        }
+    }
+
+    /// See [`Status::c_name`].
+    pub fn c_name(self) -> &'static CStr {
+        self.row().name
+    }
+
+    /// See [`Status::name`].
+    pub fn name(self) -> &'static str {
+        self.c_name().to_str().unwrap_or("")
+    }
+
+    /// See [`Status::c_text`].
+    pub fn c_text(self) -> &'static CStr {
+        self.row().text
+    }
+
+    /// See [`Status::text`].
+    pub fn text(self) -> &'static str {
+        self.c_text().to_str().unwrap_or("")
+    }
+
+    /// See [`Status::can_retry`].
+    pub fn can_retry(self) -> bool {
+        self.row().can_retry
+    }
+}
+
 /// A failure: its kind, and a message that names the wrong value and the remedy.
 ///
 /// ```
@@ -157,7 +223,7 @@ impl Status {
 /// If an error of the system or of a decoder is the cause, `source` returns it.
 #[derive(Clone)]
 pub struct Error {
-    status: Status,
+    code: Code,
     message: String,
     source: Option<Arc<Source>>,
 }
@@ -174,7 +240,17 @@ impl Error {
     /// An error with a message of one or two sentences.
     #[doc(hidden)]
     pub fn new(status: Status, message: impl Into<String>) -> Error {
-        Error { status, message: message.into(), source: None }
+        Error { code: Code::Status(status), message: message.into(), source: None }
+    }
+
+    /// The error of a request whose handler has failed.
+    pub(crate) fn request_failed(message: String) -> Error {
+        Error { code: Code::RequestFailed, message, source: None }
+    }
+
+    /// The number that the C API returns for this error.
+    pub(crate) fn code(&self) -> i32 {
+        self.code.code()
     }
 
     /// The same error with its cause. The message must be complete without it, for the C ABI.
@@ -189,17 +265,24 @@ impl Error {
 
     /// Kind of the failure.
     pub fn kind(&self) -> ErrorKind {
-        ErrorKind::of(self.status)
+        match self.code {
+            Code::Status(status) => ErrorKind::of(status),
+            Code::RequestFailed => ErrorKind::RequestFailed,
+        }
     }
 
     /// Status that the C ABI returns for this error. [`Error::kind`] suits Rust programs better.
+    /// [`ErrorKind::RequestFailed`] has no status of its own, and gives `Failed`.
     pub fn status(&self) -> Status {
-        self.status
+        match self.code {
+            Code::Status(status) => status,
+            Code::RequestFailed => Status::Failed,
+        }
     }
 
     /// Whether the same call may succeed later, without a change by the caller.
     pub fn can_retry(&self) -> bool {
-        self.status.can_retry()
+        self.code.can_retry()
     }
 
     /// The message: one or two sentences.
@@ -223,14 +306,17 @@ impl fmt::Display for Error {
 
 impl fmt::Debug for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}: {}", self.status, self.message)
+        match self.code {
+            Code::Status(status) => write!(f, "{status:?}: {}", self.message),
+            code => write!(f, "{code:?}: {}", self.message),
+        }
     }
 }
 
 /// Compares kind and message.
 impl PartialEq for Error {
     fn eq(&self, other: &Error) -> bool {
-        self.status == other.status && self.message == other.message
+        self.code == other.code && self.message == other.message
     }
 }
 

@@ -134,13 +134,13 @@ pub use engine::Accusation;
 pub use error::{Error, ErrorKind, Result, Status};
 pub use model::event::Level;
 pub use model::{
-    Ban, BanOptions, Cause, Holders, JobOptions, LeaderOptions, MemberStatus, Metric, NodeState,
-    SealMode,
+    Ban, BanOptions, Cause, Holders, JobOptions, LeaderOptions, ListenOptions, Listener,
+    MemberStatus, Metric, NodeState, ReplyStatus, SealMode, To,
 };
 pub use runtime::api::{
     Agreement, Candidate, ChangeStream, Changes, Consensus, Election, Entry, Event, EventKinds,
-    Filter, Lead, LeaderJob, Member, Metrics, Node, OwnerOptions, Query, Roster, SetOptions,
-    Subscription, Topology, Value, View, ViewChange, cluster_name, new_key,
+    Filter, Lead, LeaderJob, Member, Message, Metrics, Node, OwnerOptions, Query, Reply, Roster,
+    SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name, new_key,
 };
 pub use runtime::api::{EntryView, Format, MemberView, kind};
 // The command hides keys in its messages with it.

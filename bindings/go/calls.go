@@ -224,6 +224,22 @@ package clustergossip
 // #cgo nocallback shim_unshare
 // #cgo noescape shim_wait_saved
 // #cgo nocallback shim_wait_saved
+// #cgo noescape shim_listen_queue
+// #cgo nocallback shim_listen_queue
+// #cgo noescape shim_send
+// #cgo nocallback shim_send
+// #cgo noescape shim_listeners
+// #cgo nocallback shim_listeners
+// #cgo noescape shim_watch_request
+// #cgo nocallback shim_watch_request
+// #cgo noescape shim_watch_reply
+// #cgo nocallback shim_watch_reply
+// #cgo noescape shim_request
+// #cgo nocallback shim_request
+// #cgo noescape shim_reply
+// #cgo nocallback shim_reply
+// #cgo noescape shim_reply_error
+// #cgo nocallback shim_reply_error
 // #include "shim.h"
 import "C"
 
@@ -1031,5 +1047,77 @@ func gossip_unshare(node nodeID, key string) (uint64, error) {
 // Waits until the shared values that this node holds now are in its shared_file, and on disk.
 func gossip_wait_saved(node nodeID, timeoutMS int32) error {
 	result := C.shim_wait_saved(node.c(), C.int32_t(timeoutMS))
+	return failure(&result)
+}
+
+// Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.
+func gossip_listen_queue(node nodeID, topic string, flags uint32, queue queueID,
+	tag uint64) (subID, error) {
+	var out C.gossip_sub
+	result := C.shim_listen_queue(node.c(), chars(topic), C.size_t(len(topic)), C.uint32_t(flags),
+		queue.c(), C.uint64_t(tag), &out)
+	return subID(out.id), failure(&result)
+}
+
+// Sends a message to the listeners of a topic, without waiting for the network.
+func gossip_send(node nodeID, member *string, topic string, valueKind int32,
+	typeURL *string, value []byte, flags uint32) (int, error) {
+	var receivers C.size_t
+	result := C.shim_send(node.c(), optionalChars(member), C.size_t(optionalLen(member)),
+		chars(topic), C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
+		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
+		&receivers)
+	return int(receivers), failure(&result)
+}
+
+// Lists the present members that listen on a topic, or on any topic if it is NULL.
+func gossip_listeners(node nodeID, topic *string) ([]row, error) {
+	result := C.shim_listeners(node.c(), optionalChars(topic), C.size_t(optionalLen(topic)))
+	return takeTable(&result)
+}
+
+// Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
+func gossip_watch_request(node nodeID, member *string, topic string,
+	valueKind int32, typeURL *string, value []byte, flags uint32,
+	deadline time.Duration) (watchID, error) {
+	var out C.gossip_watch
+	result := C.shim_watch_request(node.c(), optionalChars(member), C.size_t(optionalLen(member)),
+		chars(topic), C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
+		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
+		wholeMilliseconds(deadline), &out)
+	return watchID(out.id), failure(&result)
+}
+
+// Reads the reply to a request with one receiver, as a list with one entry.
+func gossip_watch_reply(watch watchID) (entryList, error) {
+	result := C.shim_watch_reply(watch.c())
+	return takeEntries(&result)
+}
+
+// Sends a request to one listener, and waits for its reply: gossip_watch_request with
+// GOSSIP_SEND_ANY, gossip_watch_wait and gossip_watch_reply in one call.
+func gossip_request(node nodeID, member *string, topic string,
+	valueKind int32, typeURL *string, value []byte, flags uint32,
+	deadline time.Duration) (entryList, error) {
+	result := C.shim_request(node.c(), optionalChars(member), C.size_t(optionalLen(member)),
+		chars(topic), C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
+		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
+		wholeMilliseconds(deadline))
+	return takeEntries(&result)
+}
+
+// Answers a request, from any thread.
+func gossip_reply(node nodeID, request uint64, valueKind int32, typeURL *string,
+	value []byte) error {
+	result := C.shim_reply(node.c(), C.uint64_t(request), C.int32_t(valueKind),
+		optionalChars(typeURL), C.size_t(optionalLen(typeURL)), byteChars(value),
+		C.size_t(len(value)))
+	return failure(&result)
+}
+
+// Fails a request.
+func gossip_reply_error(node nodeID, request uint64, reason []byte) error {
+	result := C.shim_reply_error(node.c(), C.uint64_t(request), byteChars(reason),
+		C.size_t(len(reason)))
 	return failure(&result)
 }

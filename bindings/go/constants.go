@@ -58,6 +58,17 @@ const waitSaved = C.GOSSIP_WAIT_SAVED
 // the watch began. To drain a node, set its weight to 0 and wait for this.
 const waitAnnounced = C.GOSSIP_WAIT_ANNOUNCED
 
+// Value of `wait`: at most `number` bytes of messages are unacknowledged. With 0: every message
+// sent before the watch began is acknowledged, or was dropped for a departed or stalled receiver.
+const waitSent = C.GOSSIP_WAIT_SENT
+
+// Value of `wait`: the node is synced, and its peers know every listener that it had when the watch
+// began. A peer that is 250 ms late is skipped until it catches up.
+const waitListening = C.GOSSIP_WAIT_LISTENING
+
+// Value of `wait`: the send buffer has room for a value of `number` bytes.
+const waitSendRoom = C.GOSSIP_WAIT_SEND_ROOM
+
 // Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 // is kept for departed_grace.
 const getDeparted = C.GOSSIP_GET_DEPARTED
@@ -185,3 +196,28 @@ const jobOnce = C.GOSSIP_JOB_ONCE
 // that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0
 // unless the call has published the value.
 const shareDefault = C.GOSSIP_SHARE_DEFAULT
+
+// Flag of a listener: it also receives requests, and answers them with gossip_reply.
+const subReplies = C.GOSSIP_SUB_REPLIES
+
+// Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
+// or slow are used last.
+const sendAny = C.GOSSIP_SEND_ANY
+
+// Flag of gossip_send: skip this node's own listeners.
+const sendNoSelf = C.GOSSIP_SEND_NO_SELF
+
+// The handler replied with a value.
+const replyOk = C.GOSSIP_REPLY_OK
+
+// The handler returned an error.
+const replyFailed = C.GOSSIP_REPLY_FAILED
+
+// No handler saw the request, so it is safe to retry.
+const replyRefused = C.GOSSIP_REPLY_REFUSED
+
+// The member left, died or was banned before it replied. It may have handled the request.
+const replyDeparted = C.GOSSIP_REPLY_DEPARTED
+
+// No reply arrived by the deadline. The member may have handled the request.
+const replySilent = C.GOSSIP_REPLY_SILENT

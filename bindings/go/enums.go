@@ -69,6 +69,8 @@ const (
 	ErrExcluded Status = C.GOSSIP_ERR_EXCLUDED
 	// The node is not synced yet, or knows fewer owners than owners_min; try again later.
 	ErrNotReady Status = C.GOSSIP_ERR_NOT_READY
+	// The handler of the request returned an error.
+	ErrRequestFailed Status = C.GOSSIP_ERR_REQUEST_FAILED
 )
 
 var statusNames = map[Status]string{
@@ -102,6 +104,7 @@ var statusNames = map[Status]string{
 	ErrObserver:        "GOSSIP_ERR_OBSERVER",
 	ErrExcluded:        "GOSSIP_ERR_EXCLUDED",
 	ErrNotReady:        "GOSSIP_ERR_NOT_READY",
+	ErrRequestFailed:   "GOSSIP_ERR_REQUEST_FAILED",
 }
 
 // MarshalText returns the name; a number for a value without one.
@@ -299,6 +302,10 @@ const (
 	// A member's entry exceeds the limits of this node and is not stored here; [Change.Text] says
 	// why.
 	KindEntryRefused Kind = C.GOSSIP_EVENT_ENTRY_REFUSED
+	// A message, which only listeners get. Its entry has the sender, the topic as its key, and the
+	// value. The sequence number is the id of a request, or 0. An entry with the gap flag has no
+	// value, and means that messages of this sender may be missing here.
+	KindMessage Kind = C.GOSSIP_EVENT_MESSAGE
 	// A member has joined. Comes before its first entry.
 	KindMemberJoined Kind = C.GOSSIP_EVENT_MEMBER_JOINED
 	// A member does not answer and may be dead.
@@ -357,6 +364,7 @@ var kindNames = map[Kind]string{
 	KindEntryChanged:    "EntryChanged",
 	KindEntryDeleted:    "EntryDeleted",
 	KindEntryRefused:    "EntryRefused",
+	KindMessage:         "Message",
 	KindMemberJoined:    "MemberJoined",
 	KindMemberSuspected: "MemberSuspected",
 	KindMemberAlive:     "MemberAlive",

@@ -193,4 +193,7 @@ type Options struct {
 	// How long a voter in an election with an automatic quorum can be dead before this node assumes
 	// that it has terminated. Default: 0ms. Allowed: 0ms..24h.
 	VoterTimeout time.Duration `gossip:"voter_timeout"`
+	// Maximum memory for messages in each direction: sent but not acknowledged, and received but
+	// not read. Default: 64MiB. Allowed: 64KiB..1GiB.
+	MaxMessageBuffer int `gossip:"max_message_buffer"`
 }

@@ -1375,4 +1375,130 @@ static inline shim_result shim_wait_saved(gossip_node node, int32_t timeout_ms)
     return result;
 }
 
+static inline shim_result shim_listen_queue(gossip_node node, const char *topic, size_t topic_len,
+    uint32_t flags, gossip_queue queue, uint64_t tag, gossip_sub *out)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_listen_queue(node, topic, topic_len, flags, queue, tag, out, NULL,
+            0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_send(gossip_node node, const char *member, size_t member_len,
+    const char *topic, size_t topic_len, int32_t value_kind, const char *type_url,
+    size_t type_url_len, const char *value, size_t value_len, uint32_t flags, size_t *receivers)
+{
+    shim_result result = {0};
+    shim_text member_copy;
+    shim_text_init(&member_copy, member, member_len, "the member's id", &result);
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_send(node, member_copy.text, topic, topic_len, value_kind,
+            type_url_copy.text, value, value_len, flags, receivers, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&member_copy);
+    shim_text_free(&type_url_copy);
+    return result;
+}
+
+static inline shim_result shim_listeners(gossip_node node, const char *topic, size_t topic_len)
+{
+    shim_result result = {0};
+    gossip_table *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_listeners(node, topic, topic_len, &object, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    return result;
+}
+
+static inline shim_result shim_watch_request(gossip_node node, const char *member,
+    size_t member_len, const char *topic, size_t topic_len, int32_t value_kind,
+    const char *type_url, size_t type_url_len, const char *value, size_t value_len, uint32_t flags,
+    int64_t deadline_ms, gossip_watch *out)
+{
+    shim_result result = {0};
+    shim_text member_copy;
+    shim_text_init(&member_copy, member, member_len, "the member's id", &result);
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    shim_check(deadline_ms, deadline_ms == (int32_t)deadline_ms, "the deadline_ms", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_request(node, member_copy.text, topic, topic_len, value_kind,
+            type_url_copy.text, value, value_len, flags, (int32_t)deadline_ms, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&member_copy);
+    shim_text_free(&type_url_copy);
+    return result;
+}
+
+static inline shim_result shim_watch_reply(gossip_watch watch)
+{
+    shim_result result = {0};
+    gossip_entries *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_reply(watch, &object, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    if (object) result.data = gossip_entries_packed(object, &result.len);
+    return result;
+}
+
+static inline shim_result shim_request(gossip_node node, const char *member, size_t member_len,
+    const char *topic, size_t topic_len, int32_t value_kind, const char *type_url,
+    size_t type_url_len, const char *value, size_t value_len, uint32_t flags, int64_t deadline_ms)
+{
+    shim_result result = {0};
+    shim_text member_copy;
+    shim_text_init(&member_copy, member, member_len, "the member's id", &result);
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    shim_check(deadline_ms, deadline_ms == (int32_t)deadline_ms, "the deadline_ms", &result);
+    gossip_entries *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_request(node, member_copy.text, topic, topic_len, value_kind,
+            type_url_copy.text, value, value_len, flags, (int32_t)deadline_ms, &object, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&member_copy);
+    shim_text_free(&type_url_copy);
+    result.object = object;
+    if (object) result.data = gossip_entries_packed(object, &result.len);
+    return result;
+}
+
+static inline shim_result shim_reply(gossip_node node, uint64_t request, int32_t value_kind,
+    const char *type_url, size_t type_url_len, const char *value, size_t value_len)
+{
+    shim_result result = {0};
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_reply(node, request, value_kind, type_url_copy.text, value,
+            value_len, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&type_url_copy);
+    return result;
+}
+
+static inline shim_result shim_reply_error(gossip_node node, uint64_t request, const char *reason,
+    size_t reason_len)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_reply_error(node, request, reason, reason_len, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 #endif

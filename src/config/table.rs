@@ -424,6 +424,14 @@ settings! {
         69 voter_timeout: Duration = "0ms", Time in "0ms..24h", Live;
     }
 
+    "Messages" {
+        /// Maximum memory for messages in each direction: sent but not acknowledged, and received
+        /// but not read. A full sender drops the backlog of members that have acknowledged nothing
+        /// for 2 s, and otherwise fails with GOSSIP_ERR_LIMIT. A full receiver drops the oldest
+        /// messages of its fullest listener. Listeners see a gap for dropped messages.
+        70 max_message_buffer: usize = "64MiB", Size in "64KiB..1GiB", Live;
+    }
+
     "Split-brain resolver" {
         /// Key of the entry that a member sets to apply for the roster (the split-brain resolver).
         /// The roster lists the members that keep running after a network partition. The

@@ -20,6 +20,8 @@ const CAPACITY_KEPT: usize = 16;
 pub(super) enum Effect {
     /// The claim about a member has changed, or the member was removed.
     StatusChanged(LifeId),
+    /// The ban of a member has started or ended.
+    BanChanged(LifeId),
     /// A member has returned that counted as dead.
     Returned,
     /// A voter that an election needs has terminated. The seeds may lead to its replacement.

@@ -19,6 +19,7 @@
 //! | --- | --- |
 //! | [`input`] | packets, timers and commands, passed to their rooms |
 //! | [`report`] | reports on request |
+//! | [`messaging`] | direct messages and requests |
 //! | [`coordination`] | bans, shared values, leader election, roster, acknowledged writes |
 //! | [`discovery`] | seeds, joining, observers, leaving |
 //! | [`detector`] | who is alive |
@@ -49,6 +50,7 @@ mod link;
 mod log;
 mod members;
 mod membership;
+mod messaging;
 mod pace;
 mod report;
 mod rumor;
@@ -121,6 +123,7 @@ pub(crate) use membership::local::GENERATION_AHEAD_MAX;
 use membership::merge::MergeOutcome;
 use membership::revival::Revival;
 use membership::{local, merge, pieces, update};
+use messaging::Messaging;
 use pace::Pace;
 use pace::budgets::work::WorkBudget;
 use pace::health::PAUSE_MIN;
@@ -162,6 +165,7 @@ pub struct Engine {
     carrier: Carrier,
     path_faults: PathFaults,
     deliveries: Deliveries,
+    messaging: Messaging,
     latest: Latest,
     own_numbers: OwnNumbers,
     copies: Copies,
@@ -262,6 +266,7 @@ impl Engine {
             carrier: Carrier::default(),
             path_faults: PathFaults::default(),
             deliveries: Deliveries::default(),
+            messaging: Messaging::default(),
             latest: Latest::default(),
             own_numbers: OwnNumbers::default(),
             copies: Copies::new(now),
@@ -317,6 +322,7 @@ impl Engine {
     /// Ends a call: settles effects, then completes the packets.
     fn finish(&mut self) {
         self.settle();
+        self.advance_messaging();
         self.announce_stage();
         self.announcement.start_if_requested(&mut self.cx);
         self.rumors.schedule(&mut self.cx);
@@ -354,11 +360,8 @@ impl Engine {
                 continue;
             }
             match effect {
-                Effect::StatusChanged(life) => {
-                    self.detector.on_status_changed(cx, life);
-                    key_proofs::on_changed(cx, life);
-                    self.readiness.on_member_changed(cx, life);
-                }
+                Effect::StatusChanged(life) => self.on_status_changed(life),
+                Effect::BanChanged(life) => self.messaging.on_member_changed(cx, life),
                 Effect::VoterTerminated => {
                     self.joining.seeds.retry_within(cx, std::time::Duration::ZERO)
                 }
@@ -418,6 +421,14 @@ impl Engine {
                 Effect::PathChanged(peer) => self.sync.on_path_changed(cx, peer),
             }
         }
+    }
+
+    fn on_status_changed(&mut self, life: LifeId) {
+        let cx = &mut self.cx;
+        self.detector.on_status_changed(cx, life);
+        key_proofs::on_changed(cx, life);
+        self.readiness.on_member_changed(cx, life);
+        self.messaging.on_member_changed(cx, life);
     }
 
     fn on_unreachable_member(&mut self, life: LifeId) {

@@ -40,6 +40,7 @@ timers! {
     Remember: "The state file is written if it has changed.",
     Admission: "The next of many newcomers is admitted.",
     Delivery: "Members are queried that may hold an entry for which a host waits.",
+    Messages: "Messages are sent, acknowledged or polled for, or a request times out.",
     Announcement: "Members are queried whether they have this node's record.",
     Leave: "The notice of leaving is repeated, or given up.",
     Exchange: "The gossip interval: changes are compared with a peer.",

@@ -67,6 +67,8 @@ pub enum ErrorKind {
     Excluded,
     /// The node is not synced yet, or knows fewer owners than `owners_min`. Try again later.
     NotReady,
+    /// The handler of a request returned an error. The message ends with its reason.
+    RequestFailed,
 }
 
 impl ErrorKind {

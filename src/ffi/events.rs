@@ -18,6 +18,10 @@ pub const GOSSIP_EVENT_ENTRY_CHANGED: u32 = 0x1u32;
 pub const GOSSIP_EVENT_ENTRY_DELETED: u32 = 0x2u32;
 /// A member's entry exceeds the limits of this node and is not stored here; the text says why.
 pub const GOSSIP_EVENT_ENTRY_REFUSED: u32 = 0x4u32;
+/// A message, which only listeners get. Its entry has the sender, the topic as its key, and the
+/// value. The sequence number is the id of a request, or 0. An entry with the gap flag has no
+/// value, and means that messages of this sender may be missing here.
+pub const GOSSIP_EVENT_MESSAGE: u32 = 0x8u32;
 /// A member has joined. Comes before its first entry.
 pub const GOSSIP_EVENT_MEMBER_JOINED: u32 = 0x10u32;
 /// A member does not answer and may be dead.

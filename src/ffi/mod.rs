@@ -12,6 +12,7 @@
 //! | [`config`], [`node`], [`queue`], [`sub`], [`watch`] | objects with ids |
 //! | [`cluster`], [`state`], [`journal`], [`merge`], [`roster`] | calls of a node: bans, entries |
 //! | [`owners`], [`leader`], [`leader_job`], [`shared`] | who does a job, and values that stay |
+//! | [`messages`], [`requests`] | direct messages between members |
 //! | [`entries`], [`members`], [`topology`], [`events`] | results, and their accessors |
 //! | [`table`], [`bytes`] | more of them |
 //! | `objects` | the objects that ids name |
@@ -30,10 +31,12 @@ pub mod leader;
 pub mod leader_job;
 pub mod members;
 pub mod merge;
+pub mod messages;
 pub mod node;
 mod objects;
 pub mod owners;
 pub mod queue;
+pub mod requests;
 pub mod roster;
 pub mod setting;
 pub mod shared;

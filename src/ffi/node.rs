@@ -66,6 +66,14 @@ pub const GOSSIP_WAIT_SAVED: i32 = 8;
 /// Value of `wait`: all present members have seen the weight, tags and name that the node had when
 /// the watch began. To drain a node, set its weight to 0 and wait for this.
 pub const GOSSIP_WAIT_ANNOUNCED: i32 = 10;
+/// Value of `wait`: at most `number` bytes of messages are unacknowledged. With 0: every message
+/// sent before the watch began is acknowledged, or was dropped for a departed or stalled receiver.
+pub const GOSSIP_WAIT_SENT: i32 = 7;
+/// Value of `wait`: the node is synced, and its peers know every listener that it had when the
+/// watch began. A peer that is 250 ms late is skipped until it catches up.
+pub const GOSSIP_WAIT_LISTENING: i32 = 9;
+/// Value of `wait`: the send buffer has room for a value of `number` bytes.
+pub const GOSSIP_WAIT_SEND_ROOM: i32 = 11;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.
 pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
@@ -79,6 +87,9 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
         GOSSIP_WAIT_TERM_END => Ok(Goal::TermEnd(number)),
         GOSSIP_WAIT_SAVED => Ok(Goal::Saved),
         GOSSIP_WAIT_ANNOUNCED => Ok(Goal::Announced),
+        GOSSIP_WAIT_SENT => Ok(Goal::Sent(usize::try_from(number).unwrap_or(usize::MAX))),
+        GOSSIP_WAIT_LISTENING => Ok(Goal::Listening),
+        GOSSIP_WAIT_SEND_ROOM => Ok(Goal::SendRoom(usize::try_from(number).unwrap_or(usize::MAX))),
         _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),
     }
 }

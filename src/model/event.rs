@@ -6,6 +6,7 @@ pub mod kind {
     pub const ENTRY_CHANGED: u32 = 0x1;
     pub const ENTRY_DELETED: u32 = 0x2;
     pub const ENTRY_REFUSED: u32 = 0x4;
+    pub const MESSAGE: u32 = 0x8;
     pub const MEMBER_JOINED: u32 = 0x10;
     pub const MEMBER_SUSPECTED: u32 = 0x20;
     pub const MEMBER_ALIVE: u32 = 0x40;

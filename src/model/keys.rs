@@ -72,6 +72,27 @@ pub fn check_journal(key: &str) -> Result<()> {
 /// The prefix of the keys that carry shared values.
 pub const SHARED_PREFIX: &str = "cluster:=";
 
+/// The prefix of the keys that state on which topics a member listens.
+pub const TOPIC_PREFIX: &str = "cluster:@";
+
+/// Maximum length in bytes of a topic.
+pub const TOPIC_MAX: usize = KEY_MAX - TOPIC_PREFIX.len();
+
+/// The key that the listeners of a topic have.
+pub fn topic_key(topic: &str) -> String {
+    [TOPIC_PREFIX, topic].concat()
+}
+
+/// Checks the length of a topic.
+pub fn check_topic(topic: &str) -> Result<()> {
+    if !(1..=TOPIC_MAX).contains(&topic.len()) {
+        let message =
+            format!("the topic is {} bytes long; it must be 1 to {TOPIC_MAX}", topic.len());
+        return Err(Error::new(Status::InvalidKey, message));
+    }
+    Ok(())
+}
+
 /// The prefix of the keys of candidates.
 pub const LEAD_PREFIX: &str = "cluster:lead/";
 

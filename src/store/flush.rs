@@ -9,7 +9,9 @@ use crate::store::Store;
 #[derive(Debug, Default)]
 pub(crate) struct FlushState {
     is_running: AtomicBool,
+    has_messages: AtomicBool,
     failure: OnceLock<String>,
+    message_failure: OnceLock<String>,
 }
 
 impl FlushState {
@@ -17,17 +19,43 @@ impl FlushState {
         self.is_running.store(true, Ordering::SeqCst);
     }
 
+    pub(crate) fn begin_messages(&self) {
+        self.has_messages.store(true, Ordering::SeqCst);
+    }
+
+    /// Whether messages are being flushed.
+    pub(crate) fn has_messages(&self) -> bool {
+        self.has_messages.load(Ordering::SeqCst)
+    }
+
+    /// Whether entries or messages are being flushed.
     pub(crate) fn is_running(&self) -> bool {
+        // In this order, because the entry flush begins before the message flush ends.
+        self.has_messages() || self.has_entries()
+    }
+
+    /// Whether entries are being handed off.
+    pub(crate) fn has_entries(&self) -> bool {
         self.is_running.load(Ordering::SeqCst)
     }
 
     /// What may be lost and why, if the flush has failed.
     pub(crate) fn failure(&self) -> Option<&str> {
-        self.failure.get().map(String::as_str)
+        self.failure.get().or(self.message_failure.get()).map(String::as_str)
     }
 }
 
 impl Store {
+    /// Like [`Store::end_flush`], for messages.
+    pub(crate) fn end_message_flush(&self, failure: Option<String>) {
+        if let Some(failure) = failure {
+            // A node stops only once.
+            let _ = self.flush.message_failure.set(failure);
+        }
+        self.flush.has_messages.store(false, Ordering::SeqCst);
+        self.waker.progress();
+    }
+
     /// Ends the flush, and wakes the callers that wait for it.
     pub(crate) fn end_flush(&self, failure: Option<String>) {
         if let Some(failure) = failure {

@@ -33,6 +33,12 @@ pub(crate) enum Goal {
     Saved,
     /// All present members have the record that the node had when the wait began.
     Announced,
+    /// At most this many bytes of messages are unacknowledged. With 0, later messages do not count.
+    Sent(usize),
+    /// The send buffer has room for a value of this size.
+    SendRoom(usize),
+    /// The peers know the listeners that the node had when the wait began.
+    Listening,
 }
 
 impl Goal {
@@ -44,6 +50,16 @@ impl Goal {
             Goal::Saved => return store.save_result(*ticket.get_or_init(|| store.request_save())),
             Goal::Announced => {
                 store.is_announced(*ticket.get_or_init(|| store.request_announcement()))
+            }
+            Goal::Sent(0) => store.messages.buffer.is_flushed(*ticket.get_or_init(|| {
+                let ticket = store.messages.buffer.request_flush();
+                store.wake_engine();
+                ticket
+            })),
+            Goal::Sent(bytes) => store.messages.buffer.is_within(bytes),
+            Goal::SendRoom(bytes) => store.messages.buffer.has_room(bytes, store.members.present()),
+            Goal::Listening => {
+                store.is_listening(*ticket.get_or_init(|| store.request_listening()))
             }
             Goal::Members(count) => store.members.arrived() >= count,
             Goal::Synced => store.is_synced(),
@@ -107,7 +123,7 @@ impl Store {
     }
 
     /// Reports the watches that have a result now.
-    pub(super) fn check_goals(&self) {
+    pub(crate) fn check_goals(&self) {
         let mut ended = Vec::new();
         self.goals
             .lock()

@@ -22,6 +22,7 @@ mod leader_work;
 pub mod leaders;
 pub mod members;
 pub mod merge;
+pub mod messages;
 pub(crate) mod news;
 mod owners;
 mod roster;
@@ -91,6 +92,7 @@ pub struct Store {
     /// The candidacies of this node.
     seats: Mutex<Vec<Arc<leaders::Seat>>>,
     shared: shared::Shared,
+    pub(crate) messages: messages::Messages,
     /// Changes that the engine's services have not seen yet.
     pub(crate) news: Arc<news::Inbox>,
     /// The setting `roster_key`, which is fixed, for reads without a lock.
@@ -128,6 +130,8 @@ impl Store {
         let members = Arc::new(members::Members::default());
         let hub = hub::Hub::new(node, life.id.as_str(), members.clone());
         hub.set_log_level(settings.log_level);
+        let engine = waker.clone();
+        let wake_engine = Box::new(move || engine.wake_engine());
         Store {
             own: life.nonce,
             news: hub.journals().news.clone(),
@@ -138,6 +142,7 @@ impl Store {
             roster: Mutex::default(),
             seats: Mutex::default(),
             shared: shared::Shared::default(),
+            messages: messages::Messages::new(settings.max_message_buffer, wake_engine),
             roster_key: settings.roster_key.as_str().into(),
             flush: flush::FlushState::default(),
             members,
@@ -196,6 +201,7 @@ impl Store {
     /// Puts new settings in force.
     pub fn set_settings(&self, settings: Arc<Settings>) {
         self.hub.set_log_level(settings.log_level);
+        self.messages.buffer.set_limit(settings.max_message_buffer);
         let min = settings.owners_min;
         let former = std::mem::replace(&mut *self.settings.write(), settings);
         if former.owners_min != min && self.is_synced() {
@@ -393,6 +399,7 @@ impl Store {
     /// nothing is logged. A later call that leaves has nothing to wait for.
     pub fn freeze(&self) {
         self.is_frozen.store(true, Ordering::SeqCst);
+        self.messages.reception.close();
         self.progress.lock().leave.get_or_insert(true);
     }
 
@@ -494,6 +501,8 @@ impl Store {
         let old = self.shards.put(entry.clone());
         if entry.key_bytes().starts_with(keys::JOURNAL_PREFIX.as_bytes()) {
             self.hub.journals().put(entry, old.as_ref());
+        } else if entry.key_bytes().starts_with(keys::TOPIC_PREFIX.as_bytes()) {
+            self.messages.interest.note_arrival(entry);
         }
         self.note_for_services(entry);
         old

@@ -6,6 +6,7 @@
 
 pub mod codec;
 pub mod compress;
+pub mod envelope;
 pub mod fields;
 pub mod frame;
 pub mod json;

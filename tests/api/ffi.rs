@@ -7,6 +7,7 @@ use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicI32, AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use cluster_gossip::error::Code;
 use cluster_gossip::error::Status;
 use cluster_gossip::error::Status::*;
 use cluster_gossip::ffi::bytes::*;
@@ -104,10 +105,10 @@ fn until(what: &str, mut holds: impl FnMut() -> bool) {
 fn tables_walked_by_index_give_every_row() {
     // SAFETY: see the top.
     unsafe {
-        assert_eq!(gossip_status_count(), Status::ALL.len());
+        assert_eq!(gossip_status_count(), Code::all().count());
         for i in 0..gossip_status_count() {
             let status = gossip_status_at(i);
-            let known = Status::from_code(status).expect("a status");
+            let known = Code::from_code(status).expect("a status");
             assert_eq!(CStr::from_ptr(gossip_status_name(status)), known.c_name());
             assert_eq!(CStr::from_ptr(gossip_status_text(status)), known.c_text());
             assert_eq!(gossip_status_can_retry(status) == 1, known.can_retry());

@@ -12,6 +12,7 @@ mod leader_jobs;
 mod leaders;
 mod logging;
 mod merged;
+mod messages;
 mod metrics;
 mod nearby;
 mod node;

@@ -18,6 +18,7 @@ mod keys;
 mod log;
 mod membership;
 mod merged;
+mod messages;
 mod observed_values;
 mod observers;
 mod observing;

@@ -1,9 +1,10 @@
 //! Random faults with small thresholds, so that a dozen members run the code for thousands.
 
-use cluster_gossip::model::{Holders, LeaderOptions, LifeId};
+use cluster_gossip::model::{Holders, LeaderOptions, LifeId, To};
 use cluster_gossip::wire::frame::{Frame, kind};
 use cluster_gossip::wire::packet::{ANY_CLUSTER, Head};
 use gossip_sim::checks::coverage::Coverage;
+use gossip_sim::checks::messages::Messengers;
 use gossip_sim::checks::proofs::Written;
 use gossip_sim::faults::adversary::Adversary;
 use gossip_sim::faults::forge::{self, Forger, raw};
@@ -21,8 +22,8 @@ fn small() -> Adversary {
 }
 
 /// Frames that need what no random fault does, because members would never agree: different limits
-/// and a lasting cut. And the answer to a program that is no member, and the frames of leases,
-/// which only runs with workloads send.
+/// and a lasting cut. And the answer to a program that is no member, and the frames of leases and
+/// messages, which only runs with workloads send.
 fn rare_frames() -> Coverage {
     let mut world = World::new(0, Network::default());
     let strict = world.start("strict", &[], |s| s.max_value_size = 100);
@@ -49,6 +50,12 @@ fn rare_frames() -> Coverage {
         world.stand(node, "task", LeaderOptions::new().auto_quorum()).unwrap();
         world.run(5 * SECOND);
     }
+
+    let mut apps = Messengers::default();
+    apps.listen(&mut world, strict);
+    world.run(SECOND);
+    apps.send(&mut world, owner, To::All, 8).unwrap();
+    world.run(SECOND);
 
     let stranger = Forger::stranger();
     let head = Head { cluster: ANY_CLUSTER, sender: stranger.life, target: LifeId::NONE };

@@ -67,6 +67,24 @@ fn no_shared_value_is_lost_when_twenty_members_are_replaced_five_times() {
     adversary(0..20, |_| Adversary { time: 60 * SECOND, ..how.clone() });
 }
 
+/// Messages and requests alone, under the faults and settings that the seed draws.
+fn messaging(seed: u64) -> Adversary {
+    let workloads = vec![Workload::Messages, Workload::Requests];
+    Adversary { members: 6, time: 40 * SECOND, faults: 20, workloads, ..Adversary::default() }
+        .swarm(seed)
+}
+
+#[test]
+fn messages_and_requests_keep_their_guarantees() {
+    adversary(0..8, messaging);
+}
+
+#[test]
+#[ignore = "slow"]
+fn messages_and_requests_keep_their_guarantees_at_further_seeds() {
+    adversary(8..300, messaging);
+}
+
 #[test]
 fn permanent_bans_survive_an_outage() {
     let settings = vec![("departed_grace".to_owned(), "3s".to_owned())];

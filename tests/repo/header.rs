@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster_gossip::error::Status;
+use cluster_gossip::error::Code;
 use cluster_gossip::ffi;
 use cluster_gossip::model::event::{Level, kind, view_change};
 use cluster_gossip::model::{MemberStatus, NodeState};
@@ -51,8 +51,8 @@ fn constants() -> BTreeMap<String, (i64, String)> {
 fn header_statuses_match_table_and_texts() {
     let mut constants = constants();
     constants.retain(|name, _| name == "GOSSIP_OK" || name.starts_with("GOSSIP_ERR_"));
-    assert_eq!(constants.len(), Status::ALL.len());
-    for status in Status::ALL {
+    assert_eq!(constants.len(), Code::all().count());
+    for status in Code::all() {
         let (number, sentence) = &constants[status.name()];
         assert_eq!(
             (*number, sentence.as_str()),

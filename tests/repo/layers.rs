@@ -33,6 +33,7 @@ const ROOMS: [(&str, &[&str]); 3] = [
         &[
             "input",
             "report",
+            "messaging",
             "coordination",
             "discovery",
             "detector",

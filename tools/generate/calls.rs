@@ -10,6 +10,11 @@ use crate::api::{Api, Function, Type};
 /// Inputs for which NULL means something other than an empty value, by function.
 const OPTIONAL: &[(&str, &[&str])] = &[
     ("gossip_get", &["member"]),
+    ("gossip_listeners", &["topic"]),
+    ("gossip_reply", &["type_url"]),
+    ("gossip_request", &["member", "type_url"]),
+    ("gossip_send", &["member", "type_url"]),
+    ("gossip_watch_request", &["member", "type_url"]),
     ("gossip_filter_check", &["member", "key"]),
     ("gossip_subscribe", &["member", "key"]),
     ("gossip_subscribe_queue", &["member", "key"]),
@@ -35,6 +40,7 @@ const BLOCKING: &[&str] = &[
     "gossip_leave_flush",
     "gossip_open",
     "gossip_open_text",
+    "gossip_request",
     "gossip_run_as_leader",
     "gossip_unsubscribe",
 ];

@@ -9,7 +9,7 @@ use std::path::Path;
 use cbindgen::{Builder, Config, ItemType};
 
 /// The files of `src/ffi` in the header's order. Statuses and types come before them.
-pub const SECTIONS: [&str; 22] = [
+pub const SECTIONS: [&str; 24] = [
     "setting",
     "config",
     "config_load",
@@ -30,6 +30,8 @@ pub const SECTIONS: [&str; 22] = [
     "leader",
     "leader_job",
     "shared",
+    "messages",
+    "requests",
     "table",
     "bytes",
 ];
@@ -176,8 +178,8 @@ const BEGIN: &str = "\
  *   A callback that changes the mode must restore it.
  * - Exit: on Linux and macOS, a node that is open at exit announces its departure, after your exit
  *   handlers and static destructors; on Linux also at quick_exit. Your threads get no error from
- *   that. The exit then waits up to leave_timeout for the flush of shared values, journals and
- *   bans, and writes a warning to standard error if it fails.
+ *   that. The exit then waits up to leave_timeout for the flush of shared values, journals,
+ *   bans and messages, and writes a warning to standard error if it fails.
  *   Only gossip_leave waits for acknowledgements and repeats a lost notice. The other members
  *   see a crash after _exit, abort or a fatal signal, and on Windows: call gossip_leave first.
  * - Memory: a call that needs much memory for your data returns GOSSIP_ERR_NO_RESOURCES if the

@@ -1,7 +1,7 @@
 //! The pages of `docs/` on settings and statuses.
 
 use cluster_gossip::config::table::{GROUPS, Group, ROWS, Setting};
-use cluster_gossip::error::Status;
+use cluster_gossip::error::Code;
 
 /// `docs/configuration.md`.
 pub fn configuration() -> String {
@@ -44,7 +44,7 @@ pub fn statuses() -> String {
          [Troubleshooting](troubleshooting.md#a-call-fails) has fixes for the common errors.\n\n\
          | Code | Name | Meaning | Retryable |\n| ---: | --- | --- | --- |\n",
     );
-    for status in Status::ALL {
+    for status in Code::all() {
         let retry = if status.can_retry() { "yes" } else { "" };
         page +=
             &format!("| {} | `{}` | {} | {retry} |\n", status.code(), status.name(), status.text());

@@ -1154,6 +1154,126 @@ gossip_wait_saved(gossip_node node, milliseconds timeout_ms, std::string *why = 
     return true;
 }
 
+/// Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.
+inline result<gossip_sub>
+gossip_listen_queue(gossip_node node, std::string_view topic, std::uint32_t flags,
+        gossip_queue queue, std::uint64_t tag) {
+    gossip_sub c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_listen_queue)(node, data(topic), length(topic),
+        flags, queue, tag, &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_out;
+}
+
+/// Like gossip_listen_queue, with a callback.
+template <class Callback>
+inline result<gossip_sub>
+gossip_listen(gossip_node node, std::string_view topic, std::uint32_t flags,
+        std::unique_ptr<Callback> user) {
+    gossip_sub c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_listen)(node, data(topic), length(topic), flags,
+        &Callback::call, user.get(), &Callback::drop, &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    [[maybe_unused]] const auto *owned_by_library = user.release();
+    return c_out;
+}
+
+/// Sends a message to the listeners of a topic, without waiting for the network.
+inline result<std::size_t>
+gossip_send(gossip_node node, const c_string &member, std::string_view topic,
+        std::int32_t value_kind, const c_string &type_url, bytes_view value, std::uint32_t flags) {
+    if (!member.is_valid()) return member.refusal("the member's id");
+    if (!type_url.is_valid()) return type_url.refusal("the type URL");
+    std::size_t c_receivers{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_send)(node, member.get(), data(topic),
+        length(topic), value_kind, type_url.get(), data(value), length(value), flags,
+        &c_receivers, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_receivers;
+}
+
+/// Lists the present members that listen on a topic, or on any topic if it is NULL.
+inline result<owned<gossip_table>>
+gossip_listeners(gossip_node node, std::optional<std::string_view> topic) {
+    gossip_table *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_listeners)(node, data(topic), length(topic),
+        &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return owned<gossip_table>(c_out);
+}
+
+/// Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
+inline result<gossip_watch>
+gossip_watch_request(gossip_node node, const c_string &member, std::string_view topic,
+        std::int32_t value_kind, const c_string &type_url, bytes_view value, std::uint32_t flags,
+        c_number<std::int32_t> deadline_ms) {
+    if (!member.is_valid()) return member.refusal("the member's id");
+    if (!type_url.is_valid()) return type_url.refusal("the type URL");
+    if (!deadline_ms.is_valid()) return deadline_ms.refusal("the deadline_ms");
+    gossip_watch c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_watch_request)(node, member.get(), data(topic),
+        length(topic), value_kind, type_url.get(), data(value), length(value), flags,
+        deadline_ms.get(), &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_out;
+}
+
+/// Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member, sorted by
+/// id.
+inline result<cluster_gossip::events>
+gossip_watch_replies(gossip_watch watch) {
+    gossip_events *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_watch_replies)(watch, &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    return cluster_gossip::events(c_out);
+}
+
+/// Reads the reply to a request with one receiver, as a list with one entry.
+inline result<cluster_gossip::entries>
+gossip_watch_reply(gossip_watch watch) {
+    gossip_entries *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_watch_reply)(watch, &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return cluster_gossip::entries(c_out);
+}
+
+/// Sends a request to one listener, and waits for its reply: gossip_watch_request with
+/// GOSSIP_SEND_ANY, gossip_watch_wait and gossip_watch_reply in one call.
+inline result<cluster_gossip::entries>
+gossip_request(gossip_node node, const c_string &member, std::string_view topic,
+        std::int32_t value_kind, const c_string &type_url, bytes_view value, std::uint32_t flags,
+        c_number<std::int32_t> deadline_ms) {
+    if (!member.is_valid()) return member.refusal("the member's id");
+    if (!type_url.is_valid()) return type_url.refusal("the type URL");
+    if (!deadline_ms.is_valid()) return deadline_ms.refusal("the deadline_ms");
+    gossip_entries *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_request)(node, member.get(), data(topic),
+        length(topic), value_kind, type_url.get(), data(value), length(value), flags,
+        deadline_ms.get(), &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return cluster_gossip::entries(c_out);
+}
+
+/// Answers a request, from any thread.
+inline result<void>
+gossip_reply(gossip_node node, std::uint64_t request, std::int32_t value_kind,
+        const c_string &type_url, bytes_view value) {
+    if (!type_url.is_valid()) return type_url.refusal("the type URL");
+    const auto status = CLUSTER_GOSSIP_C(gossip_reply)(node, request, value_kind, type_url.get(),
+        data(value), length(value), nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
+/// Fails a request.
+inline result<void>
+gossip_reply_error(gossip_node node, std::uint64_t request, bytes_view reason) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_reply_error)(node, request, data(reason),
+        length(reason), nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 }  // namespace detail::c
 
 }  // namespace CLUSTER_GOSSIP_FORM

@@ -103,6 +103,10 @@ enum class event_kind : std::uint32_t {
     entry_deleted = GOSSIP_EVENT_ENTRY_DELETED,
     /// A member's entry exceeds the limits of this node and is not stored here; the text says why.
     entry_refused = GOSSIP_EVENT_ENTRY_REFUSED,
+    /// A message, which only listeners get. Its entry has the sender, the topic as its key, and the
+    /// value. The sequence number is the id of a request, or 0. An entry with the gap flag has no
+    /// value, and means that messages of this sender may be missing here.
+    message = GOSSIP_EVENT_MESSAGE,
     /// A member has joined. Comes before its first entry.
     member_joined = GOSSIP_EVENT_MEMBER_JOINED,
     /// A member does not answer and may be dead.

@@ -188,6 +188,16 @@
     X(gossip_share_plain) \
     X(gossip_unshare) \
     X(gossip_wait_saved) \
+    X(gossip_listen_queue) \
+    X(gossip_listen) \
+    X(gossip_send) \
+    X(gossip_listeners) \
+    X(gossip_watch_request) \
+    X(gossip_watch_replies) \
+    X(gossip_watch_reply) \
+    X(gossip_request) \
+    X(gossip_reply) \
+    X(gossip_reply_error) \
     X(gossip_table_len) \
     X(gossip_table_text) \
     X(gossip_table_number) \

@@ -313,6 +313,11 @@ public:
     result<void> try_voter_timeout(std::chrono::milliseconds value) {
         return put("voter_timeout", setting_text(value));
     }
+    /// Maximum memory for messages in each direction: sent but not acknowledged, and received but
+    /// not read. Default: 64MiB. Allowed: 64KiB..1GiB.
+    result<void> try_max_message_buffer(std::uint64_t value) {
+        return put("max_message_buffer", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -422,6 +427,7 @@ public:
     C &shared_file(std::string_view value) { return checked(try_shared_file(value)); }
     C &test_cut(const std::vector<std::string> &value) { return checked(try_test_cut(value)); }
     C &voter_timeout(std::chrono::milliseconds value) { return checked(try_voter_timeout(value)); }
+    C &max_message_buffer(std::uint64_t value) { return checked(try_max_message_buffer(value)); }
 #endif
 
 private:

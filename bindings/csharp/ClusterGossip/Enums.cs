@@ -119,6 +119,9 @@ namespace ClusterGossip
         /// The node is not synced yet, or knows fewer owners than owners_min; try again later.
         /// </summary>
         NotReady = -29,
+
+        /// <summary>The handler of the request returned an error.</summary>
+        RequestFailed = -30,
     }
 
     /// <summary>The state of a node in its cluster.</summary>
@@ -315,6 +318,13 @@ namespace ClusterGossip
         /// why.
         /// </summary>
         EntryRefused = 0x4,
+
+        /// <summary>
+        /// A message, which only listeners get. Its entry has the sender, the topic as its key, and
+        /// the value. The sequence number is the id of a request, or 0. An entry with the gap flag
+        /// has no value, and means that messages of this sender may be missing here.
+        /// </summary>
+        Message = 0x8,
 
         /// <summary>A member has joined. Comes before its first entry.</summary>
         MemberJoined = 0x10,

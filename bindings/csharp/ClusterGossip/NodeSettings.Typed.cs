@@ -680,5 +680,15 @@ namespace ClusterGossip
             get => Typed<TimeSpan?>("voter_timeout");
             set => this["voter_timeout"] = value;
         }
+
+        /// <summary>
+        /// Maximum memory for messages in each direction: sent but not acknowledged, and received
+        /// but not read. Default: 64MiB. Allowed: 64KiB..1GiB.
+        /// </summary>
+        public long? MaxMessageBuffer
+        {
+            get => Typed<long?>("max_message_buffer");
+            set => this["max_message_buffer"] = value;
+        }
     }
 }

@@ -71,6 +71,7 @@ impl Engine {
         self.sync.offer_journals(cx);
         let expired = self.heartbeat.check_others(cx);
         self.bans.ban_expired(cx, &expired);
+        self.messaging.keep_house(cx);
         self.isolation.look(cx);
         self.leases.on_timeout(cx);
         cx.store.review_seats(cx.now, cx.clocks.steady);

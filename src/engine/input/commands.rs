@@ -72,6 +72,15 @@ impl Engine {
         if self.observes() {
             self.leave_as_observer();
         } else if self.cx.is_staying() {
+            // Without messages in flight, the drain ends within this call.
+            self.messaging.stop(&self.cx, true);
+        }
+        self.finish();
+    }
+
+    /// Leaves the cluster, after messages and requests have drained.
+    pub(in crate::engine) fn announce_departure(&mut self) {
+        if self.cx.is_staying() {
             housekeeping::expire(&mut self.cx);
             self.remembering.write(&mut self.cx);
             self.bans.on_leave(&mut self.cx);
@@ -90,7 +99,6 @@ impl Engine {
             self.flush = Flush::start(&mut self.cx);
             self.advance_leaving();
         }
-        self.finish();
     }
 
     /// Bans a member id in all of its lives, until a member lifts the ban.

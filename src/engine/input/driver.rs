@@ -89,9 +89,10 @@ impl Engine {
     }
 
     fn on_timer(&mut self, timer: Timer) {
-        let cx = &mut self.cx;
-        let serves_flush = matches!(timer, Timer::Rumor | Timer::Hop | Timer::Leave);
-        if !needs_timer(cx.members.role(), timer) || cx.is_exiting() && !serves_flush {
+        let (only_flushes, cx) = (self.only_flushes(), &mut self.cx);
+        let serves_flush =
+            matches!(timer, Timer::Rumor | Timer::Hop | Timer::Leave | Timer::Messages);
+        if !needs_timer(cx.members.role(), timer) || only_flushes && !serves_flush {
             return;
         }
         if matches!(
@@ -134,6 +135,7 @@ impl Engine {
             Timer::Remember => self.remembering.on_timeout(cx),
             Timer::Admission => self.joining.newcomers.on_timeout(cx),
             Timer::Delivery => self.deliveries.on_timeout(cx),
+            Timer::Messages => self.messaging.on_timeout(cx),
             Timer::Announcement => self.announcement.on_timeout(cx),
             Timer::Leave => self.advance_leaving(),
             Timer::Exchange => self.sync.on_interval(cx),
@@ -293,6 +295,9 @@ impl Engine {
         self.begin(now);
         let to = self.cx.outbox.routes.advertised(to);
         self.cx.counters.unreachables += u64::from(!matches!(report, Report::TooBig(_)));
+        if report == Report::PortClosed {
+            self.messaging.on_process_gone(&self.cx, to, None);
+        }
         match report {
             Report::TooBig(size) => narrow(&mut self.cx, to, |_| size),
             _ if self.observes() => self.on_unreachable_at_observer(to),

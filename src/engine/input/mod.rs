@@ -13,6 +13,7 @@ pub(in crate::engine) mod commands;
 pub(in crate::engine) mod driver;
 mod elections;
 pub(in crate::engine) mod housekeeping;
+mod messages;
 pub(in crate::engine) mod nearby;
 pub(in crate::engine) mod observer;
 pub(in crate::engine) mod receive;

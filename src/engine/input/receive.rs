@@ -21,7 +21,7 @@ use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::sync::{Sync, Touched, cancel_pushes, largest_read};
 use crate::engine::telemetry::metrics;
 use crate::engine::{Engine, Path};
-use crate::model::{LifeId, NodeState, SealMode, claim_rank};
+use crate::model::{LifeId, MemberStatus, NodeState, SealMode, claim_rank};
 use crate::wire::codec::Malformed;
 use crate::wire::frame::{
     Challenge, Frame, Ping, Purpose, Readable, Record, Statement, Vouch, kind,
@@ -222,10 +222,16 @@ impl Engine {
         self.cx.counters.frames_received[metrics::frame_slot(kind)] += 1;
         self.cx.trace_received(sender.source(), kind, body);
         self.cx.silence.on_received(kind);
-        if self.cx.is_exiting() && !serves_flush(kind) {
+        if self.only_flushes()
+            && !serves_flush(kind)
+            && !(self.messaging.is_stopping() && serves_messages(kind))
+        {
             return Ok(());
         }
-        if !self.cx.members.contains(sender.life) && !is_introduction(kind) {
+        if !self.cx.members.contains(sender.life)
+            && !is_introduction(kind)
+            && !is_last_message(&self.cx, sender.life, kind)
+        {
             if expects_answer(kind) {
                 identify(&mut self.cx, sender);
             } else {
@@ -363,6 +369,7 @@ impl Engine {
             Frame::Withholding => self.deliveries.on_withholding(cx, life),
             Frame::ReadableQuery(from) => proof::answer(cx, life, from),
             Frame::Readable(readable) => self.handle_readable(life, &readable),
+            Frame::Messages(_) | Frame::MessagesAck(_) => self.messaging.on_frame(cx, life, &frame),
             Frame::Lease(lease) => self.leases.on_lease(cx, life, &lease),
             Frame::LeaseAnswer(answer) => self.leases.on_answer(cx, life, &answer),
             Frame::VotedLease(lease) => self.leases.on_voted_lease(cx, life, &lease),
@@ -425,6 +432,7 @@ impl Engine {
                     _ => {}
                 }
             }
+            Frame::Messages(_) => self.messaging.on_frame(cx, life, &frame),
             Frame::MembersRequest(_) => identify(cx, sender),
             _ => {} // `is_introduction` lets nothing else pass
         }
@@ -452,6 +460,7 @@ impl Engine {
         if let Some(flush) = &mut self.flush {
             flush.on_rows(&mut self.cx, sender.0, &statement.rows);
         }
+        self.messaging.on_rows(&self.cx, sender.0, &statement.rows);
         // The answer may be large, so one packet gets one.
         if statement.purpose != Purpose::Request || self.cx.reply.may_compare() {
             self.sync.on_statement(&mut self.cx, sender, statement);
@@ -511,6 +520,7 @@ impl Engine {
     fn handle_wrong_target(&mut self, sender: Sender, life: LifeId, token: u64) {
         let at = Target { address: sender.address, nonce: life };
         self.detector.on_wrong_target(&mut self.cx, at, token);
+        self.messaging.on_process_gone(&self.cx, sender.address, Some(life));
         comeback::keep_banned_out(&mut self.cx, life);
         if let Some(leaving) = &mut self.leaving {
             leaving.on_wrong_target(&self.cx, at, token);
@@ -550,6 +560,20 @@ fn serves_flush(kind: u8) -> bool {
         || kind == kind::FRAGMENT_NACK
 }
 
+/// Whether an exiting process needs frames of this kind for its last messages: receivers must be
+/// able to validate its address, and it must notice their departure.
+fn serves_messages(kind: u8) -> bool {
+    use kind::{CLAIMS, MEMBERS, MESSAGES, MESSAGES_ACK, PING, PROVE, WRONG_TARGET};
+    matches!(kind, MESSAGES | MESSAGES_ACK | PROVE | PING | MEMBERS | CLAIMS | WRONG_TARGET)
+}
+
+/// Whether this frame carries messages of a member that has left. A short-lived publisher may leave
+/// before this node has ever listed it.
+fn is_last_message(cx: &Context, sender: LifeId, kind: u8) -> bool {
+    kind == kind::MESSAGES
+        && cx.members.claim(sender).is_some_and(|claim| claim.status == MemberStatus::Left)
+}
+
 /// Whether a sender that is not a member may send this kind of frame. Others are not decoded.
 fn is_introduction(kind: u8) -> bool {
     use kind::*;
@@ -578,6 +602,7 @@ fn expects_answer(kind: u8) -> bool {
             | PART
             | RUMOR
             | FRAGMENT
+            | MESSAGES
             | BATCH
             | ANNOUNCEMENT
             | PING

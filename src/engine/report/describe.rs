@@ -40,6 +40,12 @@ impl Engine {
 
     /// Acknowledgements that a leaving node has, in words.
     pub fn leave_progress(&self) -> String {
+        if self.messaging.is_stopping() {
+            return format!(
+                "its last messages are on their way to {}",
+                self.messaging.describe(&self.cx)
+            );
+        }
         let leaving = self.leaving.as_ref();
         leaving.map_or_else(|| "it has just left".to_owned(), |leaving| leaving.describe(&self.cx))
     }
@@ -302,6 +308,7 @@ impl Engine {
         let mut all = self.cx.counters.readings();
         all.extend(self.cx.counters.frame_readings());
         all.extend(self.gauges());
+        all.extend(self.cx.store.message_readings());
         all
     }
 

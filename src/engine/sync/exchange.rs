@@ -174,7 +174,7 @@ impl Sync {
     fn request_with(&mut self, cx: &mut Context, peer: LifeId, mut rows: Vec<DigestRow>) {
         // The digest leaves out a node that has left. A joining peer would find itself equal, and
         // become synced without the entries that are being flushed.
-        if cx.store.flush.is_running() {
+        if cx.store.flush.has_entries() {
             return;
         }
         self.requests.mark(cx, peer, &mut rows);

@@ -20,7 +20,7 @@ pub(crate) fn guard(call: impl FnOnce() -> Result<()>) -> gossip_status {
 /// as long as they do. They make no system call that ends a cancelled thread, except to wake
 /// others, which has its own protection.
 pub(crate) fn guard_quick(call: impl FnOnce() -> Result<()>) -> gossip_status {
-    caught(call).map_or_else(|e| e.status().code(), |()| Status::Ok.code())
+    caught(call).map_or_else(|e| e.code(), |()| Status::Ok.code())
 }
 
 /// Like [`guard`], and writes the message of an error to `errbuf`; an empty one on success.
@@ -52,7 +52,7 @@ pub(crate) unsafe fn guard_err_quick(
         Err(e) => {
             // SAFETY: as promised by the caller.
             unsafe { put_message(errbuf, len.min(GOSSIP_ERRBUF), e.message()) };
-            e.status().code()
+            e.code()
         }
     }
 }

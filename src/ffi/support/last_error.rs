@@ -16,7 +16,7 @@ thread_local! {
 /// Replaces this thread's last error.
 #[cold]
 pub(crate) fn record(error: &Error) {
-    STATUS.set(Some(error.status().code()));
+    STATUS.set(Some(error.code()));
     // SAFETY: the buffer has GOSSIP_ERRBUF bytes, and no reference to its content exists.
     unsafe { put_message(buffer(), GOSSIP_ERRBUF, error.message()) };
 }

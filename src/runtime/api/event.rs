@@ -7,6 +7,7 @@ use crate::model::NodeState;
 use crate::model::event::{Level, agreement, kind};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::member::Member;
+use crate::runtime::api::messaging::Message;
 use crate::runtime::api::topology::Topology;
 use crate::store::events::Event as Raw;
 
@@ -37,6 +38,8 @@ pub enum Event {
     EntryDeleted(Entry),
     /// A member has appended an entry to a journal. Comes once for each entry, in order.
     Appended(Entry),
+    /// A message, request or gap. Only from [`Node::listen`](crate::Node::listen).
+    Message(Message),
     /// The merged value of a key has changed; see [`Filter::merged`](crate::Filter::merged). The
     /// entry has the result, or no value if there is none any more.
     Merged(Entry),
@@ -132,6 +135,7 @@ impl Event {
             kind::ENTRY_CHANGED => Event::EntryChanged(entry()?),
             kind::ENTRY_DELETED => Event::EntryDeleted(entry()?),
             kind::APPENDED => Event::Appended(entry()?),
+            kind::MESSAGE => Event::Message(Message(entry()?)),
             kind::MERGED => Event::Merged(entry()?),
             kind::ENTRY_REFUSED => {
                 let key = raw.target.clone().unwrap_or_default();
@@ -182,6 +186,7 @@ impl Event {
             Event::EntryChanged(_) => "entry_changed",
             Event::EntryDeleted(_) => "entry_deleted",
             Event::Appended(_) => "appended",
+            Event::Message(_) => "message",
             Event::Merged(_) => "merged",
             Event::EntryRefused { .. } => "entry_refused",
             Event::MemberJoined(_) => "member_joined",
@@ -214,6 +219,7 @@ impl Event {
             Event::EntryChanged(entry)
             | Event::EntryDeleted(entry)
             | Event::Appended(entry)
+            | Event::Message(Message(entry))
             | Event::Merged(entry)
             | Event::ConsensusReached(entry)
             | Event::ConsensusChanged(entry) => Some(entry),

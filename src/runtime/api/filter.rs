@@ -236,6 +236,7 @@ impl Filter {
         let Rest { positions, merge, view, shared, owners } = rest;
         let watch = None;
         hub::Filter {
+            listen: None,
             kinds,
             member,
             key,

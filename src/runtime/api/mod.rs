@@ -25,6 +25,7 @@ mod leader_job;
 pub(in crate::runtime) mod member;
 #[cfg(feature = "messages")]
 mod message;
+mod messaging;
 mod metric_aliases;
 pub(in crate::runtime) mod name;
 pub(crate) mod node;
@@ -53,6 +54,7 @@ pub use key::new_key;
 pub use leader::{Candidate, Election, Lead};
 pub use leader_job::LeaderJob;
 pub use member::Member;
+pub use messaging::{Message, Reply};
 pub use name::cluster_name;
 pub use node::{Node, SetOptions};
 pub use owners::OwnerOptions;

@@ -9,6 +9,7 @@ use crate::model::keys::key;
 use crate::model::{Holders, LeaderOptions};
 use crate::runtime::api::goal;
 use crate::runtime::api::node::Node;
+use crate::runtime::api::value::check_encoded;
 use crate::runtime::host::clock;
 use crate::runtime::task::dispatcher::Waiting;
 use crate::store::Store;
@@ -17,6 +18,8 @@ use crate::store::entries::entry::EntryView;
 use crate::store::events::hub::Filter;
 use crate::store::goal::{Goal, GoalWatch};
 use crate::store::leaders::Seat;
+use crate::store::messages::requests::Request;
+use crate::store::messages::sending::Outgoing;
 use crate::wire::fields::FieldPath;
 
 /// A condition that a node watches. Must be ended with [`Node::end_watch`].
@@ -37,6 +40,8 @@ enum Condition {
     Goal(Arc<GoalWatch>),
     /// The node leads.
     Leader(Arc<Seat>),
+    /// A request has all its replies, or has reached its deadline.
+    Request(Arc<Request>),
 }
 
 /// A condition that holds. For a consensus, the number of the agreement, which is passed to
@@ -64,6 +69,17 @@ impl Watch {
         match &self.condition {
             Condition::Leader(seat) => Ok(seat),
             _ => Err(Error::new(Status::InvalidArgument, "this is not a leader watch")),
+        }
+    }
+
+    /// The request whose replies are awaited.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: it watches for something else.
+    pub(crate) fn request(&self) -> Result<&Request> {
+        match &self.condition {
+            Condition::Request(request) => Ok(request),
+            _ => Err(Error::new(Status::InvalidArgument, "this is not a request watch")),
         }
     }
 
@@ -120,6 +136,18 @@ impl Node {
         self.open_shared()?
             .with_engine(|engine, now| engine.add_delivery(now, id, (seq, holders), noted))??;
         Ok(Watch { id, condition: Condition::Held(outcome) })
+    }
+
+    /// Sends a request, and watches for its replies.
+    pub(crate) fn watch_request(
+        &self,
+        id: u64,
+        message: Outgoing<'_>,
+        timeout: Duration,
+    ) -> Result<Watch> {
+        check_encoded(message.type_url, message.value)?;
+        let send = |store: &Store| store.request(clock::now(), message, timeout, id);
+        Ok(Watch { id, condition: Condition::Request(self.open_shared()?.with_send_room(send)?) })
     }
 
     /// Stands as a candidate, and watches until this node leads.
@@ -196,6 +224,7 @@ impl Node {
             Condition::Held(_) => {}
             Condition::Goal(goal) => store.end_goal(id, goal, ended()),
             Condition::Leader(seat) => self.resign(seat, false),
+            Condition::Request(request) => store.end_request(request),
         }
         store.end_watch(id);
     }
@@ -219,6 +248,8 @@ impl Node {
                 Some(Some((status, text))) => Some(Err(Error::new(*status, text.as_str()))),
                 None => store.why_over().map(Err),
             },
+            Condition::Request(request) if request.has_ended() => Some(Ok((0, None))),
+            Condition::Request(_) => store.why_over().map(Err),
             Condition::Goal(goal) => Some(goal.look(store)?.map(|()| (0, None))),
             Condition::Leader(seat) => match seat.leads(clock::now) {
                 Err(error) => Some(Err(error)),
@@ -307,6 +338,7 @@ impl Node {
                     "the members received the entry just after the timeout".to_owned()
                 })
             }
+            Condition::Request(request) => request.explain(),
             Condition::Goal(watch) => goal::missing(self.open_shared()?, watch.goal, waited)?,
             Condition::Leader(seat) => return Err(self.explain_seat(seat)),
         };

@@ -19,7 +19,7 @@ use crate::runtime::host::blocking::Job;
 use crate::runtime::host::chosen::in_force;
 use crate::runtime::host::keeper::{Keeper, Tenant};
 use crate::runtime::host::pool::PoolRef;
-use crate::runtime::host::{clock, fork};
+use crate::runtime::host::{clock, fork, signals, worker};
 use crate::runtime::net::advertise::{AddressPolicy, Decision};
 use crate::runtime::net::inbox::Input;
 use crate::runtime::net::io::Net;
@@ -332,6 +332,19 @@ impl Shared {
         Ok(result)
     }
 
+    /// Calls `send`. If the send buffer is full, lets the engine drop the backlogs of stalled
+    /// receivers, and calls it once more.
+    pub(crate) fn with_send_room<R>(&self, send: impl Fn(&Store) -> Result<R>) -> Result<R> {
+        match send(&self.store) {
+            // A worker may hold the engine's lock while it calls a waker of the application.
+            Err(error) if error.status() == Status::Limit && !worker::serves_nodes() => {
+                signals::uncancelled(|| self.with_engine(Engine::handle_dirty))?;
+                send(&self.store)
+            }
+            result => result,
+        }
+    }
+
     /// Changes live settings. A failure changes nothing.
     pub(crate) fn reconfigure(
         &self,
@@ -391,7 +404,7 @@ impl Shared {
     }
 
     /// Announces the departure once, unless the host has closed the node. After that the engine
-    /// only flushes.
+    /// only flushes. A closed node still flushes its messages.
     ///
     /// The host notices nothing. At exit, an error in one of its threads would change the exit
     /// status, and a callback would find static objects destroyed.
@@ -399,13 +412,19 @@ impl Shared {
         let mut guard = self.core.lock();
         let Some(core) = guard.as_mut() else { return };
         let is_closed = self.is_closing() && !self.is_dropped.load(Ordering::SeqCst);
-        if is_closed || self.failed.load(Ordering::SeqCst) || self.store.is_frozen() {
+        if self.failed.load(Ordering::SeqCst) || self.store.messages.reception.is_closed() {
             return;
         }
-        self.store.freeze();
+        if !is_closed {
+            self.store.freeze();
+        }
         let now = clock::now();
         core.note_sleep(now);
-        core.engine.leave(now);
+        if is_closed {
+            core.engine.close_messages(now)
+        } else {
+            core.engine.leave(now)
+        }
         core.drain(&self.store, now, usize::MAX);
         drop(guard);
         if self.store.flush.is_running() {
@@ -415,11 +434,13 @@ impl Shared {
 
     /// When the task of a closing node must run again for its flush. `None` ends the task.
     pub(crate) fn next_flush_turn(&self) -> Option<Time> {
-        let goes_on = self.store.flush.is_running() && !self.is_end_awaited.load(Ordering::SeqCst);
+        let flush = &self.store.flush;
+        let goes_on = flush.has_messages()
+            || flush.has_entries() && !self.is_end_awaited.load(Ordering::SeqCst);
         self.core.lock().as_ref().filter(|_| goes_on).map(|core| core.engine.next_timeout())
     }
 
-    /// Notes that a caller waits for the end of the node, which abandons a flush.
+    /// Notes that a caller waits for the end of the node, which abandons the flush of entries.
     pub(crate) fn await_end(&self) {
         self.is_end_awaited.store(true, Ordering::SeqCst);
         // The warning has reached a subscription or the log of the host.

@@ -19,7 +19,7 @@ use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
 use crate::store::events::lines::{Line, LineSink};
-use crate::store::events::queue::{Change, End, Note, Queue, Subscriber, Subscriptions};
+use crate::store::events::queue::{Change, End, Mailboxes, Note, Queue, Subscriber, Subscriptions};
 use crate::store::events::registry::Registry;
 pub use crate::store::events::table::Filter;
 use crate::store::events::table::{CHANGES, Sub};
@@ -42,7 +42,7 @@ pub enum SubscribeError {
 
 /// The subscriptions of one node. Dropping the hub closes it.
 pub struct Hub {
-    registry: Arc<Registry>,
+    pub(super) registry: Arc<Registry>,
 }
 
 impl Hub {
@@ -65,6 +65,7 @@ impl Hub {
             quiet_life: AtomicU64::new(LifeId::NONE.0),
             unannounced: Mutex::default(),
             sink: OnceLock::new(),
+            mailboxes: OnceLock::new(),
         };
         Hub { registry: Arc::new(registry) }
     }
@@ -316,6 +317,11 @@ impl Hub {
         let _ = self.registry.sink.set(sink);
     }
 
+    /// Sets where listeners account for their messages. Only the first call counts.
+    pub(in crate::store) fn set_mailboxes(&self, mailboxes: &Arc<Mailboxes>) {
+        self.registry.mailboxes.get_or_init(|| mailboxes.clone());
+    }
+
     /// See [`Store::warn`](crate::store::Store::warn).
     pub(in crate::store) fn warn(
         &self,
@@ -379,6 +385,7 @@ impl Hub {
             positions: std::mem::take(&mut filter.positions),
             since: filter.since,
             merge: filter.merge,
+            mailboxes: filter.listen.and_then(|_| registry.mailboxes.get().cloned()),
             key: filter.key.clone().unwrap_or_default().into(),
             is_synced: registry.is_synced.clone(),
             own: registry.own_id.clone(),
@@ -398,6 +405,7 @@ impl Hub {
                 queue: queue.clone(),
                 ticket,
                 owed: HashSet::default(),
+                turn: AtomicU64::new(0),
             });
             if let Some(end) = table.over.clone() {
                 table.end_without_lines(sub, &end);
@@ -414,7 +422,14 @@ impl Hub {
         if !filter.initial {
             return Ok(());
         }
-        let this = Sub { id: sub, filter, queue: queue.clone(), ticket, owed: HashSet::default() };
+        let this = Sub {
+            id: sub,
+            filter,
+            queue: queue.clone(),
+            ticket,
+            owed: HashSet::default(),
+            turn: AtomicU64::new(0),
+        };
         self.deliver_existing(&this, initial)
     }
 

@@ -5,6 +5,7 @@
 
 pub mod hub;
 pub mod lines;
+pub(super) mod listeners;
 pub mod queue;
 mod registry;
 mod table;

@@ -15,7 +15,7 @@ use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Journals;
 use crate::store::events::lines::{Backlog, Line, LineSink};
-use crate::store::events::queue::{Change, Note, Queue, Subscriptions};
+use crate::store::events::queue::{Change, Mailboxes, Note, Queue, Subscriptions};
 use crate::store::events::table::{CHANGES, Sub, SubTable};
 use crate::store::members::{MemberView, Members};
 use crate::store::merge::Merge;
@@ -51,6 +51,7 @@ pub(super) struct Registry {
     /// The queues that have got such offers. No other lock is taken under this one.
     pub(super) unannounced: Mutex<Vec<Arc<Queue>>>,
     pub(super) sink: OnceLock<Box<dyn LineSink>>,
+    pub(super) mailboxes: OnceLock<Arc<Mailboxes>>,
 }
 
 impl Registry {

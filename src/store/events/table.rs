@@ -6,12 +6,13 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry as Slot;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::error::{Error, Result, Status};
-use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::model::keys::is_visible_to;
+use crate::model::{LifeId, ListenOptions};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Appended;
 use crate::store::events::queue::{End, Queue, Ticket};
@@ -51,11 +52,19 @@ pub struct Filter {
     pub shared: bool,
     /// Report when owners may have changed, and no other event. `key` is the tag of the members.
     pub owners: bool,
+    /// Deliver the messages on the topic `key`, and no other event.
+    pub listen: Option<ListenOptions>,
     /// When the subscription was made, if the node was synced then. The store sets it.
     pub since: Option<Time>,
 }
 
 impl Filter {
+    /// The filter of a listener.
+    pub fn listener(topic: &str, options: ListenOptions) -> Filter {
+        let (key, listen) = (Some(topic.to_owned()), Some(options));
+        Filter { kinds: kind::MESSAGE, key, listen, ..Filter::default() }
+    }
+
     /// Checks that its parts fit each other.
     ///
     /// # Errors
@@ -72,6 +81,7 @@ impl Filter {
     pub(super) fn normalize(&mut self) {
         self.kinds &= match self {
             Filter { watch: Some(_), .. } => kind::WATCH | kind::NODE_STATE,
+            Filter { listen: Some(_), .. } => kind::MESSAGE,
             Filter { shared: true, .. } => CHANGES | kind::NODE,
             _ => kind::VALID,
         };
@@ -95,6 +105,8 @@ pub(super) struct Sub {
     /// Lives that were banned while their entries were read for this subscription. Their entries
     /// are delivered when the ban is lifted.
     pub(super) owed: HashSet<LifeId>,
+    /// When this listener was last chosen among those of its topic.
+    pub(super) turn: AtomicU64,
 }
 
 impl Sub {
@@ -167,6 +179,7 @@ pub(super) struct SubTable {
     /// Those with a member and no key.
     by_member: Named,
     by_watch: Named,
+    by_topic: Named,
     /// Number of subscriptions that want the kind with this bit.
     wanting: [usize; u32::BITS as usize],
     pub(super) closed: bool,
@@ -204,6 +217,8 @@ impl SubTable {
         let (serial, filter) = (self.next, &sub.filter);
         if let Some(watch) = filter.watch {
             self.by_watch.add(&watch.to_le_bytes(), serial);
+        } else if let (Some(topic), Some(_)) = (&filter.key, filter.listen) {
+            self.by_topic.add(topic.as_bytes(), serial);
         } else if filter.kinds & (kind::ENTRIES | kind::APPENDED) != 0 {
             match (&filter.key, &filter.member) {
                 (Some(key), _) if !filter.prefix => self.by_key.add(key.as_bytes(), serial),
@@ -226,6 +241,7 @@ impl SubTable {
         let filter = &sub.filter;
         let key = filter.key.as_deref().unwrap_or("").as_bytes();
         self.by_key.remove(key, serial);
+        self.by_topic.remove(key, serial);
         self.by_member.remove(filter.member.as_deref().unwrap_or("").as_bytes(), serial);
         self.by_watch.remove(&filter.watch.unwrap_or(0).to_le_bytes(), serial);
         if self.by_prefix.remove(key, serial)
@@ -248,6 +264,11 @@ impl SubTable {
             // It stays in the table, so that the host can end it before the last event was taken.
             bits(std::mem::take(&mut sub.filter.kinds)).for_each(|bit| self.wanting[bit] -= 1);
         }
+    }
+
+    /// The listeners of a topic, oldest first.
+    pub(super) fn of_topic(&self, topic: &str) -> impl Iterator<Item = &Sub> + use<'_> {
+        self.by_topic.get(topic.as_bytes()).iter().filter_map(|serial| self.subs.get(serial))
     }
 
     /// The subscriptions to a watch, oldest first.

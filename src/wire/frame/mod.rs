@@ -9,6 +9,7 @@ mod copy;
 mod fragment;
 mod join;
 mod lease;
+mod messages;
 mod part;
 mod probe;
 mod readable;
@@ -27,6 +28,7 @@ pub use copy::{CopyStep, Salt};
 pub use fragment::{FRAGMENT_HEAD, FRAGMENTED_MAX, FRAGMENTS_MAX, Fragment, FragmentNack};
 pub use join::{Challenge, Join, Observe};
 pub use lease::{Lease, LeaseAnswer, LeaseStep, LeaseVerdict};
+pub use messages::{Messages, MessagesAck};
 pub use part::{PART_HEAD, Part};
 pub use probe::{Accusation, Ping, PingReq};
 pub use readable::Readable;
@@ -118,6 +120,8 @@ frames! {
     44 COPY "copy" "Settles which of two processes with one life stays.",
     45 LEASE "lease" "A candidate requests a lease, renews it, or gives it back.",
     46 LEASE_ANSWER "lease_answer" "Answers a `LEASE`.",
+    47 MESSAGES "messages" "Bytes of the sender's messages, requests and replies.",
+    48 MESSAGES_ACK "messages_ack" "Acknowledges `MESSAGES`.",
     49 VOTED_LEASE "voted_lease" "A `LEASE` with the voter configuration of an automatic quorum.",
     50 VOTERS "voters" "Exchanges the voter configuration of an election.",
     51 BOOTSTRAP_VOTE "bootstrap_vote" "An unsynced member states whether its group may bootstrap.",
@@ -218,6 +222,10 @@ pub enum Frame<'a> {
     Lease(Lease),
     /// See [`kind::LEASE_ANSWER`].
     LeaseAnswer(LeaseAnswer),
+    /// See [`kind::MESSAGES`].
+    Messages(Messages<'a>),
+    /// See [`kind::MESSAGES_ACK`].
+    MessagesAck(MessagesAck),
     /// See [`kind::VOTED_LEASE`].
     VotedLease(Box<VotedLease>),
     /// See [`kind::VOTERS`].
@@ -288,6 +296,8 @@ impl<'a> Frame<'a> {
             kind::COPY => Frame::Copy(CopyStep::read(r)?),
             kind::LEASE => Frame::Lease(Lease::read(r)?),
             kind::LEASE_ANSWER => Frame::LeaseAnswer(LeaseAnswer::read(r)?),
+            kind::MESSAGES => Frame::Messages(Messages::read(r)?),
+            kind::MESSAGES_ACK => Frame::MessagesAck(MessagesAck::read(r)?),
             kind::VOTED_LEASE => Frame::VotedLease(Box::new(VotedLease::read(r)?)),
             kind::VOTERS => Frame::Voters(Box::new(VotersUpdate::read(r)?)),
             kind::BOOTSTRAP_VOTE => Frame::BootstrapVote(BootstrapVote::read(r)?),
@@ -344,6 +354,8 @@ impl<'a> Frame<'a> {
             Frame::Copy(_) => kind::COPY,
             Frame::Lease(_) => kind::LEASE,
             Frame::LeaseAnswer(_) => kind::LEASE_ANSWER,
+            Frame::Messages(_) => kind::MESSAGES,
+            Frame::MessagesAck(_) => kind::MESSAGES_ACK,
             Frame::VotedLease(_) => kind::VOTED_LEASE,
             Frame::Voters(_) => kind::VOTERS,
             Frame::BootstrapVote(_) => kind::BOOTSTRAP_VOTE,
@@ -416,6 +428,8 @@ impl<'a> Frame<'a> {
             Frame::Copy(step) => step.put(&mut out),
             Frame::Lease(lease) => lease.put(&mut out),
             Frame::LeaseAnswer(answer) => answer.put(&mut out),
+            Frame::Messages(messages) => messages.put(&mut out),
+            Frame::MessagesAck(ack) => ack.put(&mut out),
             Frame::VotedLease(lease) => lease.put(&mut out),
             Frame::Voters(update) => update.put(&mut out),
             Frame::BootstrapVote(vote) => vote.put(&mut out),

@@ -14,6 +14,7 @@ pub mod journals;
 pub mod leases;
 pub mod membership;
 pub mod merged;
+pub mod messages;
 pub mod observers;
 pub mod observing;
 mod oracle;
@@ -33,7 +34,7 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
-use cluster_gossip::model::keys::{journal_slot, key, lead_key, voter_key};
+use cluster_gossip::model::keys::{journal_slot, key, lead_key, topic_key, voter_key};
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
@@ -277,8 +278,10 @@ pub fn sizes(world: &World) -> Result<(), String> {
             // The journal of a member that has departed may have gaps.
 
             let candidacy = |name| node.store.entry(&lead_key(name), nonce);
+            let interest = |topic| node.store.entry(&topic_key(topic), nonce);
             entries
                 .chain(leases::ELECTIONS.into_iter().filter_map(candidacy))
+                .chain([messages::ORDERED, messages::WORK].into_iter().filter_map(interest))
                 .chain((0..journals::KEEP).filter_map(slot))
                 .chain((journals::KEEP..).map_while(slot))
                 .filter(|e| !e.head().deleted)

@@ -251,6 +251,7 @@ impl Run<'_> {
     /// Ends all faults. Members must agree about bans, and about everything after the bans are
     /// lifted.
     fn recover(&mut self) -> Result<(), String> {
+        self.workloads.is_recovering = true;
         for (_, undo) in std::mem::take(&mut self.undo) {
             self.undo(undo);
         }

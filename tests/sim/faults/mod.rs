@@ -4,6 +4,7 @@ pub mod adversary;
 mod answers;
 mod fault;
 pub mod forge;
+pub mod forged_messages;
 mod inject;
 pub mod lies;
 mod masses;

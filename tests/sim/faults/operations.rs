@@ -122,6 +122,7 @@ impl Run<'_> {
             let size = [8, 5000, 60_000][self.draw(3)];
             self.share(node, size);
             self.world.append(node, KEEP, size);
+            self.send_messages(node);
             self.world.leave(node);
         }
     }

@@ -998,6 +998,88 @@ namespace ClusterGossip.Interop
             int status = TryCalls.gossip_wait_saved(node, timeoutMs);
             Errors.Check(status);
         }
+
+        /// <summary>Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.</summary>
+        internal static ulong gossip_listen_queue(Node node, string topic, uint flags, ulong queue,
+            ulong tag)
+        {
+            int status = TryCalls.gossip_listen_queue(node, topic, flags, queue, tag,
+                out ulong result);
+            Errors.Check(ProcessEnd.HasClosed(status) ? 0 : status);
+            return result;
+        }
+
+        /// <summary>
+        /// Sends a message to the listeners of a topic, without waiting for the network.
+        /// </summary>
+        internal static int gossip_send(Node node, string? member, string topic, int valueKind,
+            string? typeUrl, Bytes value, uint flags)
+        {
+            int status = TryCalls.gossip_send(node, member, topic, valueKind, typeUrl, value,
+                flags, out int receivers);
+            Errors.Check(status);
+            return receivers;
+        }
+
+        /// <summary>
+        /// Lists the present members that listen on a topic, or on any topic if it is NULL.
+        /// </summary>
+        internal static List<Row> gossip_listeners(Node node, string? topic)
+        {
+            int status = TryCalls.gossip_listeners(node, topic, out List<Row> result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
+        /// </summary>
+        internal static WatchHandle gossip_watch_request(Node node, string? member, string topic,
+            int valueKind, string? typeUrl, Bytes value, uint flags, TimeSpan? deadline)
+        {
+            int status = TryCalls.gossip_watch_request(node, member, topic, valueKind, typeUrl,
+                value, flags, deadline, out WatchHandle result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Reads the reply to a request with one receiver, as a list with one entry.
+        /// </summary>
+        internal static List<Entry> gossip_watch_reply(ulong watch, Node node)
+        {
+            int status = TryCalls.gossip_watch_reply(watch, node, out List<Entry> result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Sends a request to one listener, and waits for its reply: gossip_watch_request with
+        /// GOSSIP_SEND_ANY, gossip_watch_wait and gossip_watch_reply in one call.
+        /// </summary>
+        internal static List<Entry> gossip_request(Node node, string? member, string topic,
+            int valueKind, string? typeUrl, Bytes value, uint flags, TimeSpan? deadline)
+        {
+            int status = TryCalls.gossip_request(node, member, topic, valueKind, typeUrl, value,
+                flags, deadline, out List<Entry> result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>Answers a request, from any thread.</summary>
+        internal static void gossip_reply(Node node, ulong request, int valueKind, string? typeUrl,
+            Bytes value)
+        {
+            int status = TryCalls.gossip_reply(node, request, valueKind, typeUrl, value);
+            Errors.Check(status);
+        }
+
+        /// <summary>Fails a request.</summary>
+        internal static void gossip_reply_error(Node node, ulong request, Bytes reason)
+        {
+            int status = TryCalls.gossip_reply_error(node, request, reason);
+            Errors.Check(status);
+        }
     }
 
     /// <summary>The calls of the library, for callers that handle the status.</summary>
@@ -2517,6 +2599,162 @@ namespace ClusterGossip.Interop
             byte errbuf;
             int status;
             status = Native.gossip_wait_saved(node.NativeId, timeoutMs, &errbuf, (UIntPtr)1);
+            GC.KeepAlive(node);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_listen_queue(Node node, string topic, uint flags, ulong queue,
+            ulong tag, out ulong result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(0, topic, "the topic");
+            ulong resultRaw = default;
+            int status;
+            fixed (byte* topicAt = topicUtf8)
+            {
+                status = Native.gossip_listen_queue(node.NativeId, topicAt,
+                    (UIntPtr)(uint)topicUtf8.Length, flags, queue, tag, &resultRaw, null,
+                    UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result = resultRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_send(Node node, string? member, string topic, int valueKind,
+            string? typeUrl, Bytes value, uint flags, out int receivers)
+        {
+            Scratch scratch = Scratch.Current;
+            Bytes memberUtf8 = scratch.Terminated(0, member, "the member's id");
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(1, topic, "the topic");
+            Bytes typeUrlUtf8 = scratch.Terminated(2, typeUrl, "the type URL");
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            UIntPtr receiversRaw = default;
+            int status;
+            fixed (byte* memberAt = memberUtf8, topicAt = topicUtf8, typeUrlAt = typeUrlUtf8,
+                valueAt = value)
+            {
+                status = Native.gossip_send(node.NativeId, memberAt, topicAt,
+                    (UIntPtr)(uint)topicUtf8.Length, valueKind, typeUrlAt, valueAt,
+                    (UIntPtr)(uint)value.Length, flags, &receiversRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            receivers = (int)receiversRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_listeners(Node node, string? topic, out List<Row> result)
+        {
+            Scratch scratch = Scratch.Current;
+            Bytes topicUtf8 = scratch.Encode(0, topic, "the topic");
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* topicAt = topicUtf8)
+            {
+                status = Native.gossip_listeners(node.NativeId, topicAt,
+                    (UIntPtr)(uint)topicUtf8.Length, &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? Row.Read(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_watch_request(Node node, string? member, string topic,
+            int valueKind, string? typeUrl, Bytes value, uint flags, TimeSpan? deadline,
+            out WatchHandle result)
+        {
+            Scratch scratch = Scratch.Current;
+            Bytes memberUtf8 = scratch.Terminated(0, member, "the member's id");
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(1, topic, "the topic");
+            Bytes typeUrlUtf8 = scratch.Terminated(2, typeUrl, "the type URL");
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            result = new WatchHandle();
+            ulong resultRaw = default;
+            int status;
+            fixed (byte* memberAt = memberUtf8, topicAt = topicUtf8, typeUrlAt = typeUrlUtf8,
+                valueAt = value)
+            {
+                status = Native.gossip_watch_request(node.NativeId, memberAt, topicAt,
+                    (UIntPtr)(uint)topicUtf8.Length, valueKind, typeUrlAt, valueAt,
+                    (UIntPtr)(uint)value.Length, flags,
+                    (int)Arguments.Milliseconds(deadline, int.MaxValue, nameof(deadline)),
+                    &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result.Own(resultRaw);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_watch_reply(ulong watch, Node node, out List<Entry> result)
+        {
+            IntPtr resultRaw = default;
+            int status;
+            status = Native.gossip_watch_reply(watch, &resultRaw, null, UIntPtr.Zero);
+            result = status == 0 ? TakeEntries(resultRaw, node.Codecs) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_request(Node node, string? member, string topic, int valueKind,
+            string? typeUrl, Bytes value, uint flags, TimeSpan? deadline, out List<Entry> result)
+        {
+            Scratch scratch = Scratch.Current;
+            Bytes memberUtf8 = scratch.Terminated(0, member, "the member's id");
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(1, topic, "the topic");
+            Bytes typeUrlUtf8 = scratch.Terminated(2, typeUrl, "the type URL");
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* memberAt = memberUtf8, topicAt = topicUtf8, typeUrlAt = typeUrlUtf8,
+                valueAt = value)
+            {
+                status = Native.gossip_request(node.NativeId, memberAt, topicAt,
+                    (UIntPtr)(uint)topicUtf8.Length, valueKind, typeUrlAt, valueAt,
+                    (UIntPtr)(uint)value.Length, flags,
+                    (int)Arguments.Milliseconds(deadline, int.MaxValue, nameof(deadline)),
+                    &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? TakeEntries(resultRaw, node.Codecs) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_reply(Node node, ulong request, int valueKind, string? typeUrl,
+            Bytes value)
+        {
+            Scratch scratch = Scratch.Current;
+            Bytes typeUrlUtf8 = scratch.Terminated(0, typeUrl, "the type URL");
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            int status;
+            fixed (byte* typeUrlAt = typeUrlUtf8, valueAt = value)
+            {
+                status = Native.gossip_reply(node.NativeId, request, valueKind, typeUrlAt,
+                    valueAt, (UIntPtr)(uint)value.Length, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_reply_error(Node node, ulong request, Bytes reason)
+        {
+            Arguments.RefuseNull(reason.IsNull, nameof(reason));
+            int status;
+            fixed (byte* reasonAt = reason)
+            {
+                status = Native.gossip_reply_error(node.NativeId, request, reasonAt,
+                    (UIntPtr)(uint)reason.Length, null, UIntPtr.Zero);
+            }
             GC.KeepAlive(node);
             return status;
         }

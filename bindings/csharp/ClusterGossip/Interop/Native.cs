@@ -83,6 +83,24 @@ namespace ClusterGossip.Interop
         internal const int WaitAnnounced = 10;
 
         /// <summary>
+        /// Value of `wait`: at most `number` bytes of messages are unacknowledged. With 0: every
+        /// message sent before the watch began is acknowledged, or was dropped for a departed or
+        /// stalled receiver.
+        /// </summary>
+        internal const int WaitSent = 7;
+
+        /// <summary>
+        /// Value of `wait`: the node is synced, and its peers know every listener that it had when
+        /// the watch began. A peer that is 250 ms late is skipped until it catches up.
+        /// </summary>
+        internal const int WaitListening = 9;
+
+        /// <summary>
+        /// Value of `wait`: the send buffer has room for a value of `number` bytes.
+        /// </summary>
+        internal const int WaitSendRoom = 11;
+
+        /// <summary>
         /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members,
         /// whose state is kept for departed_grace.
         /// </summary>
@@ -215,6 +233,39 @@ namespace ClusterGossip.Interop
         /// is. ttl_ms must be 0. *seq is 0 unless the call has published the value.
         /// </summary>
         internal const int ShareDefault = 2;
+
+        /// <summary>
+        /// Flag of a listener: it also receives requests, and answers them with gossip_reply.
+        /// </summary>
+        internal const uint SubReplies = 0x20;
+
+        /// <summary>
+        /// Flag of gossip_send: one listener receives the message, round robin. Members that are
+        /// suspected or slow are used last.
+        /// </summary>
+        internal const uint SendAny = 0x1;
+
+        /// <summary>Flag of gossip_send: skip this node's own listeners.</summary>
+        internal const uint SendNoSelf = 0x2;
+
+        /// <summary>The handler replied with a value.</summary>
+        internal const int ReplyOk = 0;
+
+        /// <summary>The handler returned an error.</summary>
+        internal const int ReplyFailed = 2;
+
+        /// <summary>No handler saw the request, so it is safe to retry.</summary>
+        internal const int ReplyRefused = 3;
+
+        /// <summary>
+        /// The member left, died or was banned before it replied. It may have handled the request.
+        /// </summary>
+        internal const int ReplyDeparted = 4;
+
+        /// <summary>
+        /// No reply arrived by the deadline. The member may have handled the request.
+        /// </summary>
+        internal const int ReplySilent = 5;
     }
 
     /// <summary>
@@ -1288,6 +1339,80 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_wait_saved(
             ulong node, int timeoutMs, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_listen_queue(
+            ulong node, byte* topic, UIntPtr topicLen, uint flags, ulong queue, ulong tag, ulong*
+            @out, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Like gossip_listen_queue, with a callback.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_listen(
+            ulong node, byte* topic, UIntPtr topicLen, uint flags, IntPtr fn, byte* user, IntPtr
+            drop, ulong* @out, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Sends a message to the listeners of a topic, without waiting for the network.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_send(
+            ulong node, byte* member, byte* topic, UIntPtr topicLen, int valueKind, byte* typeUrl,
+            byte* value, UIntPtr valueLen, uint flags, UIntPtr* receivers, byte* errbuf, UIntPtr
+            errbufLen);
+
+        /// <summary>
+        /// Lists the present members that listen on a topic, or on any topic if it is NULL.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_listeners(
+            ulong node, byte* topic, UIntPtr topicLen, IntPtr* @out, byte* errbuf, UIntPtr
+            errbufLen);
+
+        /// <summary>
+        /// Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_request(
+            ulong node, byte* member, byte* topic, UIntPtr topicLen, int valueKind, byte* typeUrl,
+            byte* value, UIntPtr valueLen, uint flags, int deadlineMs, ulong* @out, byte* errbuf,
+            UIntPtr errbufLen);
+
+        /// <summary>
+        /// Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member,
+        /// sorted by id.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_replies(ulong watch, IntPtr* @out);
+
+        /// <summary>
+        /// Reads the reply to a request with one receiver, as a list with one entry.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_reply(
+            ulong watch, IntPtr* @out, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Sends a request to one listener, and waits for its reply: gossip_watch_request with
+        /// GOSSIP_SEND_ANY, gossip_watch_wait and gossip_watch_reply in one call.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_request(
+            ulong node, byte* member, byte* topic, UIntPtr topicLen, int valueKind, byte* typeUrl,
+            byte* value, UIntPtr valueLen, uint flags, int deadlineMs, IntPtr* @out, byte* errbuf,
+            UIntPtr errbufLen);
+
+        /// <summary>Answers a request, from any thread.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_reply(
+            ulong node, ulong request, int valueKind, byte* typeUrl, byte* value, UIntPtr valueLen,
+            byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Fails a request.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_reply_error(
+            ulong node, ulong request, byte* reason, UIntPtr reasonLen, byte* errbuf, UIntPtr
+            errbufLen);
 
         /// <summary>Returns the number of rows; 0 for NULL.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

@@ -15,6 +15,9 @@ export declare const WAIT_ROSTER = 5;
 export declare const WAIT_TERM_END = 6;
 export declare const WAIT_SAVED = 8;
 export declare const WAIT_ANNOUNCED = 10;
+export declare const WAIT_SENT = 7;
+export declare const WAIT_LISTENING = 9;
+export declare const WAIT_SEND_ROOM = 11;
 export declare const GET_DEPARTED = 1;
 export declare const GET_PREFIX = 2;
 export declare const GET_SHARED = 4;
@@ -47,6 +50,14 @@ export declare const LEADER_BEGUN = 1;
 export declare const LEADER_ENDED = 2;
 export declare const JOB_ONCE = 1;
 export declare const SHARE_DEFAULT = 2;
+export declare const SUB_REPLIES = 32;
+export declare const SEND_ANY = 1;
+export declare const SEND_NO_SELF = 2;
+export declare const REPLY_OK = 0;
+export declare const REPLY_FAILED = 2;
+export declare const REPLY_REFUSED = 3;
+export declare const REPLY_DEPARTED = 4;
+export declare const REPLY_SILENT = 5;
 export declare const ErrorCode: {
     OK: number;
     INVALID_ARGUMENT: number;
@@ -78,6 +89,7 @@ export declare const ErrorCode: {
     OBSERVER: number;
     EXCLUDED: number;
     NOT_READY: number;
+    REQUEST_FAILED: number;
 };
 export type ErrorCode = keyof typeof ErrorCode;
 export declare const NodeState: {
@@ -123,6 +135,7 @@ export declare const Kind: {
     entry_changed: number;
     entry_deleted: number;
     entry_refused: number;
+    message: number;
     member_joined: number;
     member_suspected: number;
     member_alive: number;
@@ -243,6 +256,8 @@ export interface SubFlags {
      * those of the node come.
      */
     shared?: boolean;
+    /** Flag of a listener: it also receives requests, and answers them with gossip_reply. */
+    replies?: boolean;
 }
 export declare const subFlags: (options: SubFlags) => number;
 export interface WatchFlags {

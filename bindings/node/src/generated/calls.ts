@@ -232,6 +232,23 @@ const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "s
 const unshare_ = declare("gossip_unshare", "int32", ["uint64", "str", "size_t", "void *",
   "void *", "size_t"]);
 const wait_saved_ = declare("gossip_wait_saved", "int32", ["uint64", "int32", "void *", "size_t"]);
+const listen_queue_ = declare("gossip_listen_queue", "int32", ["uint64", "str", "size_t",
+  "uint32", "uint64", "uint64", "void *", "void *", "size_t"]);
+const send_ = declare("gossip_send", "int32", ["uint64", "str", "str", "size_t", "int32", "str",
+  "void *", "size_t", "uint32", "void *", "void *", "size_t"]);
+const listeners_ = declare("gossip_listeners", "int32", ["uint64", "str", "size_t", "void *",
+  "void *", "size_t"]);
+const watch_request_ = declare("gossip_watch_request", "int32", ["uint64", "str", "str",
+  "size_t", "int32", "str", "void *", "size_t", "uint32", "int32", "void *", "void *", "size_t"]);
+const watch_replies_ = declare("gossip_watch_replies", "int32", ["uint64", "void *"]);
+const watch_reply_ = declare("gossip_watch_reply", "int32", ["uint64", "void *", "void *",
+  "size_t"]);
+const request_ = declare("gossip_request", "int32", ["uint64", "str", "str", "size_t", "int32",
+  "str", "void *", "size_t", "uint32", "int32", "void *", "void *", "size_t"]);
+const reply_ = declare("gossip_reply", "int32", ["uint64", "uint64", "int32", "str", "void *",
+  "size_t", "void *", "size_t"]);
+const reply_error_ = declare("gossip_reply_error", "int32", ["uint64", "uint64", "void *",
+  "size_t", "void *", "size_t"]);
 const table_len_ = declare("gossip_table_len", "size_t", ["void *"]);
 const table_text_ = declare("gossip_table_text", "str", ["void *", "size_t", "size_t", "void *"]);
 const table_number_ = declare("gossip_table_number", "int64", ["void *", "size_t"]);
@@ -1327,6 +1344,119 @@ gossip_wait_saved.async = async (node: number, timeoutMs: number) => {
   if (status !== 0) throw failure(status);
   return true;
 };
+
+export function gossip_listen_queue(node: number, topic: string, flags: number | bigint,
+    queue: number, tag: number | bigint): number {
+  topic = utf8(topic, "the topic");
+  const status: number = listen_queue_(node, topic, Buffer.byteLength(topic),
+    integer(flags, 0, 2 ** 32, "the flags"), queue, integer(tag, 0, 2 ** 64, "the tag"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+
+export function gossip_send(node: number, member: string | undefined, topic: string,
+    valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array,
+    flags: number | bigint): number {
+  if (member !== undefined) member = cString(member, "the member's id");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = send_(node, member, topic, Buffer.byteLength(topic),
+    integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
+    integer(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+
+export function gossip_listeners(node: number, topic: string | undefined): Row[] {
+  if (topic !== undefined) topic = utf8(topic, "the topic");
+  const status: number = listeners_(node, topic, Buffer.byteLength(topic ?? ""), out0, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeTable(out0[0]!);
+}
+
+export function gossip_watch_request(node: number, member: string | undefined,
+    topic: string, valueKind: number | bigint, typeUrl: string | undefined,
+    value: string | Uint8Array, flags: number | bigint, deadlineMs: number): number {
+  if (member !== undefined) member = cString(member, "the member's id");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = watch_request_(node, member, topic, Buffer.byteLength(topic),
+    integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
+    integer(flags, 0, 2 ** 32, "the flags"),
+    integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+
+export function gossip_watch_replies(watch: number): records.Change[] {
+  const status: number = watch_replies_(watch, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeEvents(out0[0]!);
+}
+
+export function gossip_watch_reply(watch: number): records.Entry[] {
+  const status: number = watch_reply_(watch, out0, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeEntries(out0[0]!);
+}
+
+export function gossip_request(node: number, member: string | undefined,
+    topic: string, valueKind: number | bigint, typeUrl: string | undefined,
+    value: string | Uint8Array, flags: number | bigint, deadlineMs: number): records.Entry[] {
+  if (member !== undefined) member = cString(member, "the member's id");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = request_(node, member, topic, Buffer.byteLength(topic),
+    integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
+    integer(flags, 0, 2 ** 32, "the flags"),
+    integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeEntries(out0[0]!);
+}
+const request_async = promisify(request_.async);
+gossip_request.async = async (node: number,
+    member: string | undefined, topic: string,
+    valueKind: number | bigint,
+    typeUrl: string | undefined,
+    value: string | Uint8Array, flags: number | bigint,
+    deadlineMs: number) => {
+  const out0 = new BigUint64Array(1);
+  if (member !== undefined) member = cString(member, "the member's id");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = await request_async(node, member, topic, Buffer.byteLength(topic),
+    integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
+    integer(flags, 0, 2 ** 32, "the flags"),
+    integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status);
+  return takeEntries(out0[0]!);
+};
+
+export function gossip_reply(node: number, request: number | bigint,
+    valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array): void {
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = reply_(node, integer(request, 0, 2 ** 64, "the request"),
+    integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
+    null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+
+export function gossip_reply_error(node: number, request: number | bigint,
+    reason: string | Uint8Array): void {
+  reason = bytes(reason, "the reason");
+  const status: number = reply_error_(node, integer(request, 0, 2 ** 64, "the request"), reason,
+    reason.byteLength, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
 
 export const gossip_status_count: () => number = status_count_;
 export const gossip_status_at: (index: number) => number = status_at_;

@@ -17,6 +17,9 @@ export const WAIT_ROSTER = 5;
 export const WAIT_TERM_END = 6;
 export const WAIT_SAVED = 8;
 export const WAIT_ANNOUNCED = 10;
+export const WAIT_SENT = 7;
+export const WAIT_LISTENING = 9;
+export const WAIT_SEND_ROOM = 11;
 export const GET_DEPARTED = 0x1;
 export const GET_PREFIX = 0x2;
 export const GET_SHARED = 0x4;
@@ -49,6 +52,14 @@ export const LEADER_BEGUN = 1;
 export const LEADER_ENDED = 2;
 export const JOB_ONCE = 1;
 export const SHARE_DEFAULT = 2;
+export const SUB_REPLIES = 0x20;
+export const SEND_ANY = 0x1;
+export const SEND_NO_SELF = 0x2;
+export const REPLY_OK = 0;
+export const REPLY_FAILED = 2;
+export const REPLY_REFUSED = 3;
+export const REPLY_DEPARTED = 4;
+export const REPLY_SILENT = 5;
 
 export const ErrorCode = {
   OK: 0,
@@ -81,6 +92,7 @@ export const ErrorCode = {
   OBSERVER: -27,
   EXCLUDED: -28,
   NOT_READY: -29,
+  REQUEST_FAILED: -30,
 };
 export type ErrorCode = keyof typeof ErrorCode;
 /** @internal */
@@ -151,6 +163,7 @@ export const Kind = {
   entry_changed: 0x1,
   entry_deleted: 0x2,
   entry_refused: 0x4,
+  message: 0x8,
   member_joined: 0x10,
   member_suspected: 0x20,
   member_alive: 0x40,
@@ -324,6 +337,8 @@ export interface SubFlags {
    * those of the node come.
    */
   shared?: boolean;
+  /** Flag of a listener: it also receives requests, and answers them with gossip_reply. */
+  replies?: boolean;
 }
 export const subFlags = (options: SubFlags): number => {
   named(options);
@@ -332,7 +347,8 @@ export const subFlags = (options: SubFlags): number => {
     (options.noSelf ? 0x2 : 0) |
     (options.prefix ? 0x4 : 0) |
     (options.view ? 0x8 : 0) |
-    (options.shared ? 0x10 : 0)
+    (options.shared ? 0x10 : 0) |
+    (options.replies ? 0x20 : 0)
   );
 };
 

@@ -205,6 +205,11 @@ export interface LiveSettings {
    * that it has terminated. Default: 0ms. Allowed: 0ms..24h.
    */
   voterTimeout?: number | string | undefined;
+  /**
+   * Maximum memory for messages in each direction: sent but not acknowledged, and received but not
+   * read. Default: 64MiB. Allowed: 64KiB..1GiB.
+   */
+  maxMessageBuffer?: number | string | undefined;
 }
 
 /** The settings of a node. Durations are milliseconds, or strings such as "1.5s". */

@@ -1812,3 +1812,244 @@ def gossip_wait_saved(node: Id, timeout_ms: int) -> None:
     status = _green.wait(call, timeout_ms)
     if status:
         raise _marshal.error(status)
+
+
+# Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.
+def gossip_listen_queue(
+    node: Id,
+    topic: str | bytes,
+    flags: int,
+    queue: Id,
+    tag: int,
+    out: ctypes.c_uint64,
+) -> None:
+    library = load()
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    if type(tag) is not int or not 0 <= tag < 1 << 30:
+        tag = _marshal.integer("tag", tag, ctypes.c_uint64)
+    status = library.gossip_listen_queue(node, topic, len(topic), flags, queue, tag, out, None, 0)
+    if status:
+        raise _marshal.error(status)
+
+
+# Sends a message to the listeners of a topic, without waiting for the network.
+def gossip_send(
+    node: Id,
+    member: str | None,
+    topic: str | bytes,
+    value_kind: int,
+    type_url: str | None,
+    value: str | bytes,
+    flags: int,
+) -> int:
+    library = load()
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    if type(value_kind) is not int or not 0 <= value_kind < 1 << 30:
+        value_kind = _marshal.integer("value_kind", value_kind, ctypes.c_int32)
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    receivers = ctypes.c_size_t()
+    status = library.gossip_send(
+        node,
+        None if member is None else _marshal.c_text("the member's id", member),
+        topic,
+        len(topic),
+        value_kind,
+        None if type_url is None else _marshal.c_text("the type URL", type_url),
+        value,
+        len(value),
+        flags,
+        receivers,
+        None,
+        0,
+    )
+    if status:
+        raise _marshal.error(status)
+    return receivers.value
+
+
+# Lists the present members that listen on a topic, or on any topic if it is NULL.
+def gossip_listeners(node: Id, topic: str | bytes | None) -> list[Row]:
+    library = load()
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes and topic is not None:
+        topic = _marshal.c_bytes("the topic", topic)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_listeners(node, topic, len(topic or b""), out, None, 0)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_rows(library, out)
+    finally:
+        library.gossip_table_free(out)
+    return data
+
+
+# Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
+def gossip_watch_request(
+    node: Id,
+    member: str | None,
+    topic: str | bytes,
+    value_kind: int,
+    type_url: str | None,
+    value: str | bytes,
+    flags: int,
+    deadline_ms: int,
+    out: ctypes.c_uint64,
+) -> None:
+    library = load()
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    if type(value_kind) is not int or not 0 <= value_kind < 1 << 30:
+        value_kind = _marshal.integer("value_kind", value_kind, ctypes.c_int32)
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    if type(deadline_ms) is not int or not 0 <= deadline_ms < 1 << 30:
+        deadline_ms = _marshal.integer("deadline_ms", deadline_ms, ctypes.c_int32)
+    status = library.gossip_watch_request(
+        node,
+        None if member is None else _marshal.c_text("the member's id", member),
+        topic,
+        len(topic),
+        value_kind,
+        None if type_url is None else _marshal.c_text("the type URL", type_url),
+        value,
+        len(value),
+        flags,
+        deadline_ms,
+        out,
+        None,
+        0,
+    )
+    if status:
+        raise _marshal.error(status)
+
+
+# Reads the reply to a request with one receiver, as a list with one entry.
+def gossip_watch_reply(watch: Id) -> list[Entry]:
+    library = load()
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_watch_reply(watch, out, None, 0)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_entries_packed, out)
+    finally:
+        library.gossip_entries_free(out)
+    return _packed.entries(data)
+
+
+# Sends a request to one listener, and waits for its reply: gossip_watch_request with
+# GOSSIP_SEND_ANY, gossip_watch_wait and gossip_watch_reply in one call.
+def gossip_request(
+    node: Id,
+    member: str | None,
+    topic: str | bytes,
+    value_kind: int,
+    type_url: str | None,
+    value: str | bytes,
+    flags: int,
+    deadline_ms: int,
+) -> list[Entry]:
+    library = load()
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    if type(value_kind) is not int or not 0 <= value_kind < 1 << 30:
+        value_kind = _marshal.integer("value_kind", value_kind, ctypes.c_int32)
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    if type(deadline_ms) is not int or not 0 <= deadline_ms < 1 << 30:
+        deadline_ms = _marshal.integer("deadline_ms", deadline_ms, ctypes.c_int32)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_request(
+            node,
+            None if member is None else _marshal.c_text("the member's id", member),
+            topic,
+            len(topic),
+            value_kind,
+            None if type_url is None else _marshal.c_text("the type URL", type_url),
+            value,
+            len(value),
+            flags,
+            deadline_ms,
+            out,
+            None,
+            0,
+        )
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_entries_packed, out)
+    finally:
+        library.gossip_entries_free(out)
+    return _packed.entries(data)
+
+
+# Answers a request, from any thread.
+def gossip_reply(
+    node: Id,
+    request: int,
+    value_kind: int,
+    type_url: str | None,
+    value: str | bytes,
+) -> None:
+    library = load()
+    if type(request) is not int or not 0 <= request < 1 << 30:
+        request = _marshal.integer("request", request, ctypes.c_uint64)
+    if type(value_kind) is not int or not 0 <= value_kind < 1 << 30:
+        value_kind = _marshal.integer("value_kind", value_kind, ctypes.c_int32)
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    status = library.gossip_reply(
+        node,
+        request,
+        value_kind,
+        None if type_url is None else _marshal.c_text("the type URL", type_url),
+        value,
+        len(value),
+        None,
+        0,
+    )
+    if status:
+        raise _marshal.error(status)
+
+
+# Fails a request.
+def gossip_reply_error(node: Id, request: int, reason: str | bytes) -> None:
+    library = load()
+    if type(request) is not int or not 0 <= request < 1 << 30:
+        request = _marshal.integer("request", request, ctypes.c_uint64)
+    if type(reason) is str:
+        reason = reason.encode()
+    elif type(reason) is not bytes:
+        reason = _marshal.c_bytes("the reason", reason)
+    status = library.gossip_reply_error(node, request, reason, len(reason), None, 0)
+    if status:
+        raise _marshal.error(status)

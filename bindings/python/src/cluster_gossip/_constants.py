@@ -71,6 +71,8 @@ ERR_OBSERVER = -27
 ERR_EXCLUDED = -28
 #: The node is not synced yet, or knows fewer owners than owners_min; try again later.
 ERR_NOT_READY = -29
+#: The handler of the request returned an error.
+ERR_REQUEST_FAILED = -30
 #: Version of this interface. While it stays the same, functions are added but never changed.
 ABI_VERSION = 1
 #: Flag of a setting: gossip_reconfigure can change it while the node is open.
@@ -105,6 +107,14 @@ WAIT_SAVED = 8
 #: Value of `wait`: all present members have seen the weight, tags and name that the node had when
 #: the watch began. To drain a node, set its weight to 0 and wait for this.
 WAIT_ANNOUNCED = 10
+#: Value of `wait`: at most `number` bytes of messages are unacknowledged. With 0: every message
+#: sent before the watch began is acknowledged, or was dropped for a departed or stalled receiver.
+WAIT_SENT = 7
+#: Value of `wait`: the node is synced, and its peers know every listener that it had when the watch
+#: began. A peer that is 250 ms late is skipped until it catches up.
+WAIT_LISTENING = 9
+#: Value of `wait`: the send buffer has room for a value of `number` bytes.
+WAIT_SEND_ROOM = 11
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
 GET_DEPARTED = 0x1
@@ -196,6 +206,23 @@ JOB_ONCE = 1
 #: that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0
 #: unless the call has published the value.
 SHARE_DEFAULT = 2
+#: Flag of a listener: it also receives requests, and answers them with gossip_reply.
+SUB_REPLIES = 0x20
+#: Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
+#: or slow are used last.
+SEND_ANY = 0x1
+#: Flag of gossip_send: skip this node's own listeners.
+SEND_NO_SELF = 0x2
+#: The handler replied with a value.
+REPLY_OK = 0
+#: The handler returned an error.
+REPLY_FAILED = 2
+#: No handler saw the request, so it is safe to retry.
+REPLY_REFUSED = 3
+#: The member left, died or was banned before it replied. It may have handled the request.
+REPLY_DEPARTED = 4
+#: No reply arrived by the deadline. The member may have handled the request.
+REPLY_SILENT = 5
 
 
 class NodeState(OpenEnum):
@@ -275,6 +302,10 @@ class Kind(IntFlag):
     ENTRY_DELETED = 0x2
     #: A member's entry exceeds the limits of this node and is not stored here; the text says why.
     ENTRY_REFUSED = 0x4
+    #: A message, which only listeners get. Its entry has the sender, the topic as its key, and the
+    #: value. The sequence number is the id of a request, or 0. An entry with the gap flag has no
+    #: value, and means that messages of this sender may be missing here.
+    MESSAGE = 0x8
     #: A member has joined. Comes before its first entry.
     MEMBER_JOINED = 0x10
     #: A member does not answer and may be dead.

@@ -33,6 +33,7 @@ __all__ = [
     "NotSupportedError",
     "ObserverError",
     "PanicError",
+    "RequestFailedError",
     "ReservedKeyError",
     "TimeoutError",
     "UnknownSettingError",
@@ -303,6 +304,15 @@ class NotReadyError(GossipError):
     __module__ = GossipError.__module__
 
 
+class RequestFailedError(GossipError):
+    """GOSSIP_ERR_REQUEST_FAILED (-30).
+
+    The handler of the request returned an error.
+    """
+
+    __module__ = GossipError.__module__
+
+
 BY_STATUS: dict[int, type[GossipError]] = {
     -1: InvalidArgumentError,
     -2: InvalidHandleError,
@@ -333,4 +343,5 @@ BY_STATUS: dict[int, type[GossipError]] = {
     -27: ObserverError,
     -28: ExcludedError,
     -29: NotReadyError,
+    -30: RequestFailedError,
 }

@@ -666,6 +666,111 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     ),
     # Waits until the shared values that this node holds now are in its shared_file, and on disk.
     "gossip_wait_saved": (c_int32, (c_uint64, c_int32, c_void_p, c_size_t)),
+    # Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.
+    "gossip_listen_queue": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_uint32,
+            c_uint64,
+            c_uint64,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Like gossip_listen_queue, with a callback.
+    "gossip_listen": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_uint32,
+            c_void_p,
+            c_void_p,
+            c_void_p,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Sends a message to the listeners of a topic, without waiting for the network.
+    "gossip_send": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_char_p,
+            c_size_t,
+            c_int32,
+            c_char_p,
+            c_void_p,
+            c_size_t,
+            c_uint32,
+            POINTER(c_size_t),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Lists the present members that listen on a topic, or on any topic if it is NULL.
+    "gossip_listeners": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, POINTER(c_void_p), c_void_p, c_size_t),
+    ),
+    # Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
+    "gossip_watch_request": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_char_p,
+            c_size_t,
+            c_int32,
+            c_char_p,
+            c_void_p,
+            c_size_t,
+            c_uint32,
+            c_int32,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member, sorted
+    # by id.
+    "gossip_watch_replies": (c_int32, (c_uint64, POINTER(c_void_p))),
+    # Reads the reply to a request with one receiver, as a list with one entry.
+    "gossip_watch_reply": (c_int32, (c_uint64, POINTER(c_void_p), c_void_p, c_size_t)),
+    # Sends a request to one listener, and waits for its reply: gossip_watch_request with
+    # GOSSIP_SEND_ANY, gossip_watch_wait and gossip_watch_reply in one call.
+    "gossip_request": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_char_p,
+            c_size_t,
+            c_int32,
+            c_char_p,
+            c_void_p,
+            c_size_t,
+            c_uint32,
+            c_int32,
+            POINTER(c_void_p),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Answers a request, from any thread.
+    "gossip_reply": (
+        c_int32,
+        (c_uint64, c_uint64, c_int32, c_char_p, c_void_p, c_size_t, c_void_p, c_size_t),
+    ),
+    # Fails a request.
+    "gossip_reply_error": (c_int32, (c_uint64, c_uint64, c_void_p, c_size_t, c_void_p, c_size_t)),
     # Returns the number of rows; 0 for NULL.
     "gossip_table_len": (c_size_t, (c_void_p,)),
     # Returns a text of a row, or NULL past the end.

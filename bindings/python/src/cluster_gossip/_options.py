@@ -197,6 +197,9 @@ class Settings(TypedDict, total=False):
     #: How long a voter in an election with an automatic quorum can be dead before this node assumes
     #: that it has terminated. Default: 0ms. Allowed: 0ms..24h.
     voter_timeout: Optional[Union[timedelta, float, str]]
+    #: Maximum memory for messages in each direction: sent but not acknowledged, and received but
+    #: not read. Default: 64MiB. Allowed: 64KiB..1GiB.
+    max_message_buffer: Optional[Union[int, str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -252,3 +255,4 @@ class LiveSettings(TypedDict, total=False):
     max_shared_size: Union[int, str]
     test_cut: Union[Sequence[str], str]
     voter_timeout: Union[timedelta, float, str]
+    max_message_buffer: Union[int, str]

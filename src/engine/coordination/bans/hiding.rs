@@ -71,6 +71,7 @@ impl Bans {
         if let Some(view) = cx.members.view(life) {
             // A banned member is not present, though it keeps its place on the ring.
             cx.effects.push(Effect::RingChanged);
+            cx.effects.push(Effect::BanChanged(life));
             let event = if is_banned { kind::MEMBER_BANNED } else { kind::MEMBER_UNBANNED };
             cx.store.member_changed(event, &view);
         }

@@ -60,7 +60,7 @@ impl WorkBudget {
             }
             // The first fragment allocates the whole frame.
             Frame::Fragment(fragment) => fragment.size.into(),
-            Frame::FragmentNack(_) => FRAGMENTED_MAX,
+            Frame::FragmentNack(_) | Frame::MessagesAck(_) => FRAGMENTED_MAX,
             _ => size,
         };
         self.cost = self.cost.checked_sub(cost + FRAME_COST).ok_or(Malformed)?;

@@ -8,10 +8,12 @@ mod ending;
 mod entries;
 mod events;
 mod journals;
+mod messages;
 mod owners;
 pub(crate) mod raw;
 mod reloading;
 mod reports;
+mod requests;
 mod roster;
 mod shared;
 #[cfg(test)]

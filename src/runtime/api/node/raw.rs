@@ -23,6 +23,9 @@ impl Node {
         tag: u64,
     ) -> Result<()> {
         filter.check()?;
+        if filter.listen.is_some() {
+            return self.store()?.listen(clock::now(), filter, queue, (subscription, tag));
+        }
         self.await_positions_of(&filter);
         self.store()?.subscribe(clock::now(), filter, queue, subscription, tag).map_err(|e| {
             let what = match e {

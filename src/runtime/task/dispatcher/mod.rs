@@ -19,7 +19,7 @@ use crate::runtime::host::{clock, floats, fork, signals};
 use crate::store::Store;
 use crate::store::consensus::Check;
 use crate::store::events::Event;
-use crate::store::events::hub::{Filter, SubscribeError};
+use crate::store::events::hub::Filter;
 use crate::store::events::queue::{Queue, TakeError};
 
 /// Number of events taken from the queue at a time.
@@ -263,14 +263,17 @@ impl Dispatcher {
         // Held until the subscription is made: its first events must find the callback, and an
         // ending dispatcher must not drop callbacks meanwhile.
         let mut slots = self.inner.slots.lock();
-        match self.inner.store.subscribe(clock::now(), filter, &self.inner.queue, sub, sub) {
+        let (store, queue, now) = (&self.inner.store, &self.inner.queue, clock::now());
+        let subscribed = match filter.listen {
+            Some(_) => store.listen(now, filter, queue, (sub, sub)),
+            None => store.subscribe(now, filter, queue, sub, sub).map_err(|_| node_closed()),
+        };
+        match subscribed {
             Ok(()) => {
                 slots.insert(sub, Arc::new(Slot::new(callback)));
                 Ok(())
             }
-            Err(SubscribeError::HubClosed | SubscribeError::QueueClosed) => {
-                Err((node_closed(), callback))
-            }
+            Err(error) => Err((error, callback)),
         }
     }
 

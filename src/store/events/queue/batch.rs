@@ -174,6 +174,13 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
             let status = MemberStatus::Left;
             event.entry = Some(EntryView { entry, status, read_at: now, gap: false });
         }
+        // Nobody waits for the reply to an expired request.
+        MarkKind::Message(entry) if entry.head().expires <= now => {}
+        MarkKind::Message(entry) => {
+            let (status, gap) = (MemberStatus::Left, entry.head().deleted);
+            event.kind = kind::MESSAGE;
+            event.entry = Some(EntryView { entry, status, read_at: now, gap });
+        }
         MarkKind::Row(named) => put_row(&mut event, pending.take_row(&named, now)),
         MarkKind::Shared(mark) => put_row(&mut event, pending.take_shared(*mark, now)),
         MarkKind::Member(member) => {

@@ -28,6 +28,8 @@ pub(super) enum MarkKind {
     Entry(Entry, u8),
     /// A row of a view that differs from what the host has; the entry names it.
     Row(Entry),
+    /// A message, a request or a gap for a listener.
+    Message(Entry),
     /// The newest version of a shared value.
     Shared(Box<SharedMark>),
     /// The newest view of a member.

@@ -13,6 +13,7 @@ mod batch;
 mod delivered;
 mod followed;
 mod kept;
+mod mailbox;
 mod mark;
 mod member_mark;
 mod merged;
@@ -32,6 +33,7 @@ use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Appended;
 use crate::store::events::Event;
 use crate::store::events::queue::batch::Batch;
+pub(in crate::store) use crate::store::events::queue::mailbox::Mailboxes;
 use crate::store::events::queue::mark::MarkList;
 pub(in crate::store) use crate::store::events::queue::mark::Note;
 use crate::store::events::queue::notify::{Notified, Request};
@@ -392,6 +394,21 @@ impl Queue {
     /// Offers new entries of a journal.
     pub(super) fn offer_appended(&self, ticket: Ticket, appended: &Appended) {
         self.offer(ticket, |pending, lists| pending.appended(lists, appended));
+    }
+
+    /// Offers messages to a listener. Returns false if it has ended.
+    pub(super) fn offer_messages(&self, ticket: Ticket, messages: &[Entry]) -> bool {
+        self.offer(ticket, |pending, lists| pending.messages(lists, messages)) == Some(true)
+    }
+
+    /// Memory in bytes of a listener's unread messages.
+    pub(super) fn unread_bytes(&self, ticket: Ticket) -> usize {
+        self.state.lock().pending(ticket).map_or(0, Pending::unread_bytes)
+    }
+
+    /// Frees `bytes` of a listener's oldest messages. Returns the number of dropped messages.
+    pub(super) fn drop_oldest(&self, ticket: Ticket, bytes: usize) -> usize {
+        self.offer(ticket, |pending, lists| pending.drop_oldest(lists, bytes)).unwrap_or(0)
     }
 
     /// Offers a change of a member.

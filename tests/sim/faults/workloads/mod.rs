@@ -1,7 +1,8 @@
-//! Workloads: applications that use elections, shared values, the roster and bans during a run.
+//! Workloads: applications that use elections, shared values, the roster, bans and messages.
 
 mod data;
 mod elections;
+mod messages;
 mod strikes;
 
 use std::time::Duration;
@@ -14,6 +15,7 @@ use rand::Rng;
 use super::adversary::{AGREE_WITHIN, Adversary, Run};
 use crate::checks;
 use crate::checks::durability::{Durability, PermanentBans};
+use crate::checks::messages::Messengers;
 use crate::checks::roster::{self, Hosts};
 use crate::checks::shared::Sharers;
 use crate::run::{MS, SECOND};
@@ -33,11 +35,21 @@ pub enum Workload {
     Roster,
     /// Members ban ids for good.
     Bans,
+    /// Members send messages to all listeners, to any one, and to a named member.
+    Messages,
+    /// Members send requests in the same ways, and answer them.
+    Requests,
 }
 
 impl Workload {
-    pub const ALL: [Workload; 4] =
-        [Workload::Leases, Workload::Shared, Workload::Roster, Workload::Bans];
+    pub const ALL: [Workload; 6] = [
+        Workload::Leases,
+        Workload::Shared,
+        Workload::Roster,
+        Workload::Bans,
+        Workload::Messages,
+        Workload::Requests,
+    ];
 
     /// Parses `all`, or a comma-separated list of names in any case.
     pub fn parse_list(text: &str) -> Result<Vec<Workload>, String> {
@@ -64,6 +76,9 @@ pub(super) struct Workloads {
     pub(super) sibling: Option<usize>,
     roster: Option<(Hosts, RosterRule)>,
     bans: Option<PermanentBans>,
+    messengers: Option<Messengers>,
+    /// The faults have ended, and applications send no further messages.
+    pub(super) is_recovering: bool,
     /// Number of members that the roster has excluded.
     pub(super) exclusions: usize,
     /// `None` while no application polls.
@@ -86,6 +101,9 @@ impl Workloads {
             sibling: None,
             roster: has(Workload::Roster).then(|| (Hosts::default(), rule)),
             bans: has(Workload::Bans).then(PermanentBans::default),
+            messengers: (has(Workload::Messages) || has(Workload::Requests))
+                .then(Messengers::default),
+            is_recovering: false,
             exclusions: 0,
             next_poll: Some(world.now),
         }
@@ -101,6 +119,7 @@ impl Run<'_> {
             self.workloads.next_poll = Some(self.world.now + POLL_INTERVAL);
             self.poll_roster();
             self.campaign();
+            self.poll_messages();
         }
         self.world.run(end.since(self.world.now));
     }
@@ -128,6 +147,9 @@ impl Run<'_> {
         };
         if let Some((hosts, _)) = &mut self.workloads.roster {
             hosts.apply(&mut self.world, node);
+        }
+        if let Some(apps) = &mut self.workloads.messengers {
+            apps.start(&self.world, node);
         }
         self.world.nodes[node].clock_rate = self.world.rng.random_range(0.995..1.005);
         node
@@ -196,6 +218,9 @@ impl Run<'_> {
 
     fn check_recovered(&mut self) -> Result<(), String> {
         self.check_leaders()?;
+        if let Some(apps) = &self.workloads.messengers {
+            apps.at_rest(&self.world)?;
+        }
         if let Some((hosts, _)) = &self.workloads.roster {
             hosts.at_rest(&self.world)?;
         }

@@ -16,6 +16,7 @@ pub(super) mod bygone;
 mod entries;
 mod initial;
 mod members;
+mod messages;
 mod shared;
 mod view;
 mod withheld;
@@ -36,6 +37,7 @@ use crate::store::events::queue::delivered::{
     Delivered, GoneLives, SMALL, same_key, shrink, widen,
 };
 use crate::store::events::queue::kept::Followed;
+use crate::store::events::queue::mailbox::{Mailbox, Mailboxes};
 use crate::store::events::queue::mark::{LATEST, MarkKind, MarkList, NIL, Note, Slab, flag};
 use crate::store::events::queue::merging::MergedView;
 use crate::store::events::queue::rows::Owners;
@@ -144,7 +146,9 @@ pub(in crate::store::events) struct Subscriber {
     pub since: Option<Time>,
     /// Reports the merged value of `key`, not the changes of entries and members.
     pub merge: Option<Merge>,
-    /// The key that is merged.
+    /// Set for a listener.
+    pub mailboxes: Option<Arc<Mailboxes>>,
+    /// The key that is merged, or the topic of a listener.
     pub key: Box<str>,
     /// Whether the node is synced.
     pub is_synced: Arc<AtomicBool>,
@@ -195,6 +199,7 @@ pub(super) struct Pending {
     untold: HashTable<(u32, Entry)>,
     /// Number of marks with [`flag::BYGONE`].
     bygone: usize,
+    mailbox: Option<Box<Mailbox>>,
 }
 
 /// Whether the time to live of a waiting entry is over, but its expiry is still to be offered.
@@ -209,6 +214,10 @@ impl Pending {
         let initial = subscriber.initial;
         let merged = subscriber.merge.map(|merge| Box::new(MergedView::new(merge)));
         let view = (subscriber.view && !subscriber.shared).then(Box::default);
+        let mailbox = subscriber
+            .mailboxes
+            .clone()
+            .map(|all| Box::new(Mailbox::new(all, subscriber.key.clone())));
         Pending {
             ticket,
             subscriber,
@@ -232,6 +241,7 @@ impl Pending {
             withheld: HashMap::default(),
             untold: HashTable::new(),
             bygone: 0,
+            mailbox,
         }
     }
 
@@ -312,6 +322,7 @@ impl Pending {
                 Some(place) => *place = NIL,
                 None => self.forget_line(at),
             },
+            MarkKind::Message(message) => self.forget_message(at, message),
             MarkKind::Synced => self.synced = NIL,
             MarkKind::Free(_)
             | MarkKind::Row(_)

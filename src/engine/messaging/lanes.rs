@@ -1,0 +1,212 @@
+//! The lanes to all peers, and their timers. A lane exists only after two members have exchanged a
+//! message.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::messaging::receiver::{Memory, Receiver};
+use crate::engine::messaging::sender::{LATE, STALLED, Sender};
+use crate::error::Status;
+use crate::model::{Claim, LifeId, MemberStatus};
+use crate::store::messages::buffer::Chunk;
+use crate::store::messages::receiving::Delivery;
+use crate::time::Time;
+use crate::wire::frame::{Frame, Messages, MessagesAck};
+
+/// Minimum time for which a lane outlives its last frame, so that a delayed duplicate is not
+/// delivered again. It is TCP's maximum segment lifetime.
+const DUPLICATE_TIME: Duration = Duration::from_secs(120);
+
+/// Out-of-order frames and partial messages may each use one part in this many of the buffer.
+const INCOMPLETE_PARTS: usize = 4;
+
+/// No lane carries this many bytes. A higher offset comes from a faulty acknowledgement, and must
+/// not exhaust the offsets of other lanes.
+const OFFSET_PLAUSIBLE: u64 = 1 << 60;
+
+fn is_banned(cx: &Context, claim: &Claim) -> bool {
+    cx.members.banned.contains(claim.life.id.as_str())
+}
+
+/// Whether a member can receive messages.
+pub(super) fn is_reachable(cx: &Context, life: LifeId) -> bool {
+    cx.members.get(life).is_some_and(|member| member.is_present() && !is_banned(cx, &member.claim))
+}
+
+#[derive(Debug)]
+struct Lane {
+    sender: Sender,
+    receiver: Receiver,
+    /// The lane's time in the agenda.
+    due: Time,
+    /// What the send buffer was last told about this receiver.
+    is_slow: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Lanes {
+    lanes: BTreeMap<LifeId, Box<Lane>>,
+    /// The lanes that have a backlog or owe an acknowledgement, by their next timeout.
+    agenda: BTreeSet<(Time, LifeId)>,
+    /// The lanes that may have something to send at the end of this call.
+    touched: Vec<LifeId>,
+    memory: Memory,
+    /// The first offset of new lanes. It exceeds all forgotten lanes, which a peer may remember.
+    first_offset: u64,
+}
+
+impl Lanes {
+    fn touch(&mut self, life: LifeId) -> (&mut Lane, &mut Memory) {
+        self.touched.push(life);
+        let lane = self.lanes.entry(life).or_insert_with(|| {
+            let (sender, receiver) = (Sender::starting_at(self.first_offset), Receiver::default());
+            Box::new(Lane { sender, receiver, due: Time::NEVER, is_slow: false })
+        });
+        (lane, &mut self.memory)
+    }
+
+    pub(super) fn touch_busy(&mut self) {
+        self.touched.extend(self.agenda.iter().map(|(_, life)| *life));
+    }
+
+    pub(super) fn due(&self) -> Time {
+        self.agenda.first().map_or(Time::NEVER, |(due, _)| *due)
+    }
+
+    /// The lanes with unacknowledged messages, as of the last [`Lanes::transmit`].
+    pub(super) fn unacknowledged(&self) -> impl Iterator<Item = (LifeId, &Sender)> {
+        let busy = self.agenda.iter().map(|(_, life)| (*life, &self.lanes[life].sender));
+        busy.filter(|(_, sender)| sender.oldest().is_some())
+    }
+
+    pub(super) fn push(&mut self, now: Time, life: LifeId, chunk: Arc<Chunk>) {
+        self.touch(life).0.sender.push(now, chunk);
+    }
+
+    /// Drops the backlog for a member.
+    pub(super) fn reset(&mut self, cx: &Context, life: LifeId) {
+        if self.lanes.get(&life).is_some_and(|lane| lane.sender.backlog() > 0) {
+            self.touch(life).0.sender.reset(cx);
+        }
+    }
+
+    /// Restarts the lane to a member that has returned. Returns whether it holds a gap marker.
+    pub(super) fn resume(&mut self, now: Time, life: LifeId) -> bool {
+        let has_gap = self.lanes.get(&life).is_some_and(|lane| lane.sender.backlog() > 0);
+        if has_gap {
+            self.touch(life).0.sender.resume(now);
+        }
+        has_gap
+    }
+
+    /// Handles `MESSAGES`. A member that has left is still heard, because it may be flushing.
+    pub(super) fn on_messages(&mut self, cx: &mut Context, life: LifeId, frame: &Messages<'_>) {
+        let is_heard = |claim: &&Claim| {
+            (claim.status.is_present() || claim.status == MemberStatus::Left)
+                && !is_banned(cx, claim)
+        };
+        let Some(claim) = cx.members.claim(life).filter(is_heard) else { return };
+        let (lane, memory) = self.touch(life);
+        memory.limit = cx.settings.max_message_buffer / INCOMPLETE_PARTS;
+        let mut delivery = Delivery::new(&cx.store, cx.now, &claim.life);
+        let result = lane.receiver.on_frame(cx.now, frame, memory, &mut delivery);
+        cx.store.messages.reception.set_incomplete(memory.used());
+        delivery.finish();
+        cx.counters.dropped_malformed += u64::from(result.is_err());
+        // Only a member's address is validated, so others get no more bytes than they sent.
+        let to = claim.target();
+        if !cx.members.contains(life)
+            && let Some(ack) = lane.receiver.take_ack(memory)
+        {
+            cx.answer(to, &Frame::MessagesAck(ack));
+        }
+    }
+
+    pub(super) fn on_ack(&mut self, cx: &mut Context, life: LifeId, ack: &MessagesAck) {
+        if self.lanes.contains_key(&life) && is_reachable(cx, life) {
+            self.touch(life).0.sender.on_ack(cx, life, ack);
+        }
+    }
+
+    pub(super) fn on_timeout(&mut self, now: Time) {
+        let due = self.agenda.iter().take_while(|(due, _)| *due <= now);
+        self.touched.extend(due.map(|(_, life)| *life));
+    }
+
+    /// Drops the backlogs of stalled receivers, largest first, until `wanted` bytes fit.
+    pub(super) fn make_room(&mut self, cx: &mut Context, wanted: usize) {
+        let stalled =
+            self.unacknowledged().filter(|(life, lane)| lane.is_stuck(cx, *life, STALLED));
+        let mut stalled: Vec<_> = stalled.map(|(life, lane)| (lane.backlog(), life)).collect();
+        stalled.sort_unstable();
+        while !cx.store.messages.buffer.fits(wanted)
+            && let Some((bytes, life)) = stalled.pop()
+        {
+            self.reset(cx, life);
+            let name = cx.members.claim(life).map(|claim| claim.label()).unwrap_or_default();
+            cx.warn("stalled_receiver", Status::Limit, || {
+                format!(
+                    "member {name} does not acknowledge messages and max_message_buffer is full, \
+                     so {bytes} bytes for it were dropped; its listeners will see a gap"
+                )
+            });
+        }
+    }
+
+    /// Sends the frames of all touched lanes. With `is_urgent`, neither side delays an
+    /// acknowledgement. Returns whether any lane was touched.
+    pub(super) fn transmit(&mut self, cx: &mut Context, is_urgent: bool) -> bool {
+        if self.touched.is_empty() {
+            return false;
+        }
+        self.touched.sort_unstable();
+        self.touched.dedup();
+        for life in self.touched.drain(..) {
+            let Some(lane) = self.lanes.get_mut(&life) else { continue };
+            let to = cx.members.target(life).filter(|_| cx.is_active());
+            let open = to.filter(|_| is_reachable(cx, life));
+            let has_sent = open.is_some_and(|to| lane.sender.transmit(cx, to, is_urgent));
+            if (has_sent || is_urgent || lane.receiver.due() <= cx.now)
+                && let Some((ack, to)) = lane.receiver.take_ack(&self.memory).zip(to)
+            {
+                cx.send(to, &Frame::MessagesAck(ack));
+            }
+            let buffer = &cx.store.messages.buffer;
+            let is_slow = open.is_some()
+                && (lane.sender.backlog() > buffer.backlog_max()
+                    || lane.sender.is_stuck(cx, life, LATE));
+            if std::mem::replace(&mut lane.is_slow, is_slow) != is_slow {
+                buffer.set_slow(life, is_slow);
+            }
+            let due = lane.receiver.due().min(open.map_or(Time::NEVER, |_| lane.sender.due()));
+            if due != lane.due {
+                self.agenda.remove(&(std::mem::replace(&mut lane.due, due), life));
+                self.agenda.extend((due != Time::NEVER).then_some((due, life)));
+            }
+        }
+        true
+    }
+
+    /// Frees unused memory, and the lanes of forgotten members.
+    pub(super) fn prune(&mut self, cx: &Context) {
+        self.touched.shrink_to_fit();
+        self.lanes.retain(|life, lane| {
+            lane.sender.shrink();
+            let silence = cx.now.since(lane.receiver.heard);
+            if lane.receiver.holds_memory() && silence >= STALLED && !is_reachable(cx, *life) {
+                lane.receiver.abandon(&mut self.memory);
+            }
+            let is_kept = cx.members.claim(*life).is_some()
+                || silence < DUPLICATE_TIME
+                || lane.due != Time::NEVER;
+            if !is_kept {
+                self.first_offset =
+                    self.first_offset.max(lane.sender.end().min(OFFSET_PLAUSIBLE) + 1);
+            }
+            is_kept
+        });
+        cx.store.messages.reception.set_incomplete(self.memory.used());
+    }
+}

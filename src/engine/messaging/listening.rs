@@ -1,0 +1,122 @@
+//! Confirms that peers know this node's listeners.
+//!
+//! All waits share one round of queries, which every release answers. A peer that is late is
+//! skipped until it catches up, so a paused member delays one round and not each new listener.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::collections::backoff::Backoff;
+use crate::collections::hash::HashMap;
+use crate::engine::context::Context;
+use crate::engine::messaging::lanes::is_reachable;
+use crate::engine::messaging::sender::LATE;
+use crate::engine::pace::timeouts::{HOP_MIN, Wait};
+use crate::model::LifeId;
+use crate::time::Time;
+use crate::wire::frame::{DigestRow, Purpose};
+
+/// Intervals between the queries of a round. Ten queries fit before a peer is late, so that packet
+/// loss alone does not get it skipped.
+const INTERVALS: Backoff = Backoff::new(HOP_MIN).up_to(Duration::from_millis(25));
+
+/// Maximum number of queries at a time, so that the answers fit the socket buffer.
+const QUERIES_MAX: usize = 256;
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Peer {
+    /// The peer holds this node's entries up to this sequence number.
+    holds: u64,
+    /// The goal of the round that it has missed. It is late while it holds less.
+    missed: u64,
+}
+
+#[derive(Debug)]
+struct Round {
+    goal: u64,
+    began: Time,
+    missing: BTreeSet<LifeId>,
+    query_at: Time,
+    queries: u32,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Listening {
+    peers: HashMap<LifeId, Peer>,
+    round: Option<Round>,
+}
+
+fn query(cx: &mut Context, life: LifeId) {
+    if let Some(to) = cx.members.target(life) {
+        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
+    }
+}
+
+impl Listening {
+    pub(super) fn due(&self) -> Time {
+        self.round.as_ref().map_or(Time::NEVER, |round| round.query_at)
+    }
+
+    /// Handles the rows of a statement, which may also be the acknowledgement of a rumor.
+    pub(super) fn on_rows(&mut self, cx: &Context, peer: LifeId, rows: &[DigestRow]) {
+        if cx.store.messages.interest.is_used()
+            && let Some(row) = rows.iter().find(|row| row.nonce == cx.me())
+            && row.status.is_present()
+            && cx.members.ring.contains(peer)
+        {
+            self.peers.entry(peer).or_default().holds = row.held.watermark;
+            if let Some(round) = self.round.as_mut().filter(|r| r.goal <= row.held.watermark) {
+                round.missing.remove(&peer);
+            }
+        }
+    }
+
+    pub(super) fn on_absent(&mut self, life: LifeId) {
+        self.peers.remove(&life);
+        self.round.iter_mut().for_each(|round| _ = round.missing.remove(&life));
+    }
+
+    /// Starts, continues and ends rounds.
+    pub(super) fn advance(&mut self, cx: &mut Context) {
+        while let Some(mut round) = self.round.take().or_else(|| self.start(cx)) {
+            if round.query_at <= cx.now {
+                self.skip_late_peers(cx, &mut round);
+                round.missing.iter().take(QUERIES_MAX).for_each(|life| query(cx, *life));
+                round.query_at = cx.now + INTERVALS.nth(round.queries);
+                round.queries += 1;
+            }
+            if !round.missing.is_empty() {
+                self.round = Some(round);
+                return;
+            }
+            cx.store.confirm_listening(round.goal);
+        }
+    }
+
+    fn start(&self, cx: &Context) -> Option<Round> {
+        let goal = cx.store.messages.interest.unconfirmed().filter(|_| cx.store.is_synced())?;
+        let state = |life: &LifeId| self.peers.get(life).copied().unwrap_or_default();
+        let peers = cx.members.ring.iter().copied().filter(|life| *life != cx.me());
+        let is_awaited = |peer: Peer| (peer.missed..goal).contains(&peer.holds);
+        let missing =
+            peers.filter(|life| is_reachable(cx, *life) && is_awaited(state(life))).collect();
+        Some(Round { goal, began: cx.now, missing, query_at: cx.now, queries: 0 })
+    }
+
+    fn skip_late_peers(&mut self, cx: &Context, round: &mut Round) {
+        let waited = cx.now.since(round.began.max(cx.pace.health.woke()));
+        round.missing.retain(|life| {
+            let is_late = waited >= LATE.max(cx.timeout(*life, Wait::Path));
+            if is_late {
+                self.peers.entry(*life).or_default().missed = round.goal;
+            }
+            !is_late
+        });
+    }
+
+    /// Asks the late peers whether they have caught up. Call it about once a second.
+    pub(super) fn query_late_peers(&self, cx: &mut Context) {
+        let late = self.peers.iter().filter(|(_, peer)| peer.holds < peer.missed);
+        late.take(QUERIES_MAX).for_each(|(life, _)| query(cx, *life));
+    }
+}

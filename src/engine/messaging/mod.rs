@@ -1,0 +1,206 @@
+//! Carries messages and requests directly between members; see docs/protocol/messages.md.
+//!
+//! Each pair of members has a *lane*: a reliable byte stream in each direction. The store decides
+//! what goes into a lane, and interprets what comes out of it.
+//!
+//! Frames: `MESSAGES`, `MESSAGES_ACK`. Timer: `Messages`.
+
+mod lanes;
+mod listening;
+mod receiver;
+mod reunions;
+mod sender;
+mod shutdown;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::timers::Timer;
+use crate::model::LifeId;
+use crate::time::Time;
+use crate::wire::frame::{DigestRow, Frame};
+use lanes::{Lanes, is_reachable};
+use listening::Listening;
+use reunions::Reunions;
+use shutdown::Shutdown;
+
+/// An application that sends [`LINGER_MESSAGES`] within this time is streaming. Its next messages
+/// are collected for as long, because a packet for each would cost more time than it saves.
+const LINGER: Duration = Duration::from_millis(1);
+const LINGER_MESSAGES: u64 = 32;
+
+/// The engine's messaging state.
+#[derive(Debug, Default)]
+pub(crate) struct Messaging {
+    lanes: Lanes,
+    listening: Listening,
+    reunions: Reunions,
+    shutdown: Shutdown,
+    /// Number of envelopes taken from the send buffer.
+    taken: u64,
+    /// The start of the current rate measurement, and `taken` at that time.
+    interval: (Time, u64),
+    /// When to take the messages that have not woken the engine.
+    linger_until: Option<Time>,
+    /// The last flush ticket for which acknowledgements were requested.
+    flush_ticket: u64,
+}
+
+impl Messaging {
+    /// Handles `MESSAGES` and `MESSAGES_ACK`.
+    pub(crate) fn on_frame(&mut self, cx: &mut Context, life: LifeId, frame: &Frame<'_>) {
+        match frame {
+            Frame::Messages(messages) => self.lanes.on_messages(cx, life, messages),
+            Frame::MessagesAck(ack) => self.lanes.on_ack(cx, life, ack),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn on_rows(&mut self, cx: &Context, peer: LifeId, rows: &[DigestRow]) {
+        self.listening.on_rows(cx, peer, rows);
+    }
+
+    pub(crate) fn on_member_changed(&mut self, cx: &Context, life: LifeId) {
+        if life == cx.me() {
+            return;
+        }
+        if is_reachable(cx, life) {
+            return self.reunions.on_present(cx, &mut self.lanes, life);
+        }
+        self.lanes.reset(cx, life);
+        self.listening.on_absent(life);
+        self.reunions.on_absent(cx, life);
+        cx.store.abandon_requests_to(life);
+    }
+
+    /// Handles evidence that the process at an address has ended; all of them if `life` is `None`.
+    /// A stopping node cannot wait for the failure detector's verdict.
+    pub(crate) fn on_process_gone(&mut self, cx: &Context, at: SocketAddr, life: Option<LifeId>) {
+        if self.is_stopping() {
+            let is_gone = |peer: &LifeId| {
+                life.is_none_or(|life| life == *peer)
+                    && cx.members.target(*peer).is_some_and(|to| to.address == at)
+            };
+            let peers = self.lanes.unacknowledged().map(|(peer, _)| peer);
+            for peer in peers.filter(is_gone).collect::<Vec<_>>() {
+                self.lanes.reset(cx, peer);
+            }
+        }
+    }
+
+    pub(crate) fn on_timeout(&mut self, cx: &Context) {
+        self.lanes.on_timeout(cx.now);
+        cx.store.expire_requests(cx.now);
+    }
+
+    /// Does the periodic work. Call it about once a second.
+    pub(crate) fn keep_house(&mut self, cx: &mut Context) {
+        self.lanes.prune(cx);
+        self.reunions.prune(cx);
+        if cx.is_staying() {
+            self.listening.query_late_peers(cx);
+        }
+        cx.store.retry_interests(cx.now);
+        cx.store.messages.requests.prune_incoming(cx.now);
+    }
+
+    /// Takes the application's new messages and sends all that is due. Ends each engine call.
+    pub(crate) fn advance(&mut self, cx: &mut Context) {
+        cx.store.settle_listeners(cx.now);
+        self.reunions.mark_restored_topics(cx, &mut self.lanes);
+        if cx.store.messages.buffer.is_due() || self.linger_until.is_some_and(|at| at <= cx.now) {
+            self.take_messages(cx);
+        }
+        if let Some(wanted) = cx.store.messages.buffer.take_wanted() {
+            self.lanes.make_room(cx, wanted);
+        }
+        let flush = cx.store.messages.buffer.open_flush();
+        let is_new_flush = flush.is_some_and(|ticket| ticket > self.flush_ticket);
+        if is_new_flush {
+            self.flush_ticket = flush.unwrap_or_default().min(self.taken);
+            self.lanes.touch_busy();
+        }
+        let is_urgent = is_new_flush || self.shutdown != Shutdown::NotStarted;
+        if self.lanes.transmit(cx, is_urgent) || is_new_flush {
+            self.wake_waiters(cx);
+        }
+        self.listening.advance(cx);
+        let deadline = cx.store.messages.requests.next_deadline();
+        let due = self.lanes.due().min(self.listening.due()).min(self.shutdown.due()).min(deadline);
+        cx.timers.set(Timer::Messages, due.min(self.linger_until.unwrap_or(Time::NEVER)));
+    }
+
+    fn take_messages(&mut self, cx: &Context) {
+        let chunks = cx.store.messages.buffer.take(|total| {
+            let is_over = self.interval.0 + LINGER <= cx.now;
+            let since =
+                if is_over && self.linger_until.is_none() { self.taken } else { self.interval.1 };
+            let lingers =
+                total - since >= LINGER_MESSAGES || !is_over && self.linger_until.is_some();
+            if is_over {
+                self.interval = (cx.now, total);
+            }
+            (self.taken, self.linger_until) = (total, lingers.then(|| self.interval.0 + LINGER));
+            lingers
+        });
+        let mut has_dropped = false;
+        for (receivers, mut chunk) in chunks {
+            chunk.bytes.shrink_to_fit();
+            let chunk = Arc::new(chunk);
+            for life in receivers {
+                if is_reachable(cx, life) {
+                    self.lanes.push(cx.now, life, chunk.clone());
+                } else {
+                    cx.store.messages.counters.direct_messages_dropped.add(chunk.count);
+                    cx.store.abandon_requests_to(life);
+                    has_dropped = true;
+                }
+            }
+        }
+        if has_dropped {
+            cx.store.check_goals();
+        }
+    }
+
+    /// Lets the callers that wait for acknowledgements or buffer space check again.
+    fn wake_waiters(&self, cx: &Context) {
+        let buffer = &cx.store.messages.buffer;
+        let has_flushed = buffer.open_flush().is_some() && {
+            let oldest = self.lanes.unacknowledged().filter_map(|(_, lane)| lane.oldest());
+            buffer.confirm_flush(oldest.map(|chunk| chunk.preceding).min().unwrap_or(self.taken))
+        };
+        if buffer.take_watched() || has_flushed {
+            cx.store.check_goals();
+        }
+    }
+
+    /// Starts the shutdown. Further calls do nothing.
+    pub(crate) fn stop(&mut self, cx: &Context, is_leaving: bool) {
+        if self.shutdown == Shutdown::NotStarted {
+            self.shutdown = Shutdown::start(cx, is_leaving);
+            self.take_messages(cx);
+            self.lanes.touch_busy();
+        }
+    }
+
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.shutdown.due() != Time::NEVER
+    }
+
+    /// Returns true once, when a leaving node must announce its departure.
+    pub(crate) fn end_drain(&mut self, cx: &Context) -> bool {
+        self.shutdown.end_drain(cx, &self.lanes)
+    }
+
+    /// Returns true once, when a stopping node need not wait for acknowledgements any more.
+    pub(crate) fn end_flush(&mut self, cx: &Context) -> bool {
+        self.shutdown.end_flush(cx, &self.lanes)
+    }
+
+    /// Names the members that have not acknowledged all messages.
+    pub(crate) fn describe(&self, cx: &Context) -> String {
+        shutdown::describe(cx, &self.lanes)
+    }
+}

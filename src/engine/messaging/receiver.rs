@@ -1,0 +1,218 @@
+//! The receiving half of a lane: orders the bytes, splits them into envelopes, and acknowledges.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use crate::store::messages::receiving::Delivery;
+use crate::time::Time;
+use crate::wire::codec::Decoded;
+use crate::wire::envelope::Envelope;
+use crate::wire::frame::{Messages, MessagesAck};
+
+/// Time for which an acknowledgement waits for further frames, or for a reply to travel with.
+pub(super) const ACK_DELAY: Duration = Duration::from_millis(20);
+
+/// Bytes and frames after which it is sent at once, well before the sender's window is full.
+const ACK_BYTES: usize = 8 << 10;
+const ACK_FRAMES: usize = 32;
+
+/// Memory in bytes of an out-of-order frame besides its data.
+const EARLY_OVERHEAD: usize = 64;
+
+/// The memory in bytes that all lanes hold for incomplete messages.
+#[derive(Debug, Default)]
+pub(super) struct Memory {
+    /// The limit for each of the two uses. They are separate, so that out-of-order frames cannot
+    /// block the message that they wait for.
+    pub limit: usize,
+    early: usize,
+    partial: usize,
+}
+
+impl Memory {
+    pub(super) fn used(&self) -> usize {
+        self.early + self.partial
+    }
+
+    /// Whether a lane may start to collect a message. Small messages never wait for large ones.
+    fn admits(&self, size: usize) -> bool {
+        size <= ACK_BYTES || self.partial < self.limit
+    }
+}
+
+/// The incoming byte stream from one member.
+#[derive(Debug, Default)]
+pub(super) struct Receiver {
+    /// The offset of the first missing byte.
+    next: u64,
+    /// The highest serial number so far; 0 before the first frame.
+    serial: u64,
+    /// Frames beyond `next`, by offset.
+    early: BTreeMap<u64, Vec<u8>>,
+    /// The start of the envelope that `next` is in, and that envelope's size once it is known.
+    partial: Vec<u8>,
+    reserved: usize,
+    /// The size of the envelope at `next`, if there was no memory for it.
+    refused: usize,
+    unacked_bytes: usize,
+    unacked_frames: usize,
+    ack_at: Option<Time>,
+    pub heard: Time,
+}
+
+impl Receiver {
+    pub(super) fn due(&self) -> Time {
+        self.ack_at.unwrap_or(Time::NEVER)
+    }
+
+    /// Handles a frame. Malformed contents cause a gap and an error.
+    pub(super) fn on_frame(
+        &mut self,
+        now: Time,
+        frame: &Messages<'_>,
+        memory: &mut Memory,
+        delivery: &mut Delivery<'_>,
+    ) -> Decoded<()> {
+        if frame.base > self.next {
+            if self.serial > 0 {
+                delivery.gap("");
+            }
+            self.skip_to(frame.base, memory);
+            self.serial = 0;
+        }
+        (self.serial, self.heard) = (self.serial.max(frame.serial), now);
+        self.unacked_bytes += frame.bytes.len();
+        self.unacked_frames += 1;
+        let can_wait = !frame.is_urgent
+            && frame.offset == self.next
+            && self.early.is_empty()
+            && self.unacked_bytes < ACK_BYTES
+            && self.unacked_frames < ACK_FRAMES;
+        self.ack_at = Some(if can_wait { self.due().min(now + ACK_DELAY) } else { now });
+        self.advance(frame, memory, delivery).inspect_err(|_| {
+            delivery.gap("");
+            self.abandon(memory);
+        })
+    }
+
+    fn keep_early(&mut self, frame: &Messages<'_>, memory: &mut Memory) {
+        let size = frame.bytes.len();
+        if frame.offset + size as u64 <= self.next + Messages::WINDOW
+            && memory.early + size <= memory.limit
+            && self.early.get(&frame.offset).map_or(0, Vec::len) < size
+        {
+            memory.early += size + EARLY_OVERHEAD;
+            let replaced = self.early.insert(frame.offset, frame.bytes.to_vec());
+            memory.early -= replaced.map_or(0, |bytes| bytes.len() + EARLY_OVERHEAD);
+        }
+    }
+
+    /// Stores or consumes a frame, and then consumes the early frames that are in order.
+    fn advance(
+        &mut self,
+        frame: &Messages<'_>,
+        memory: &mut Memory,
+        delivery: &mut Delivery<'_>,
+    ) -> Decoded<()> {
+        if frame.offset > self.next {
+            self.keep_early(frame, memory);
+        } else {
+            self.consume((frame.offset, frame.bytes), memory, delivery)?;
+        }
+        while let Some(first) = self.early.first_entry().filter(|first| *first.key() <= self.next) {
+            let (offset, bytes) = first.remove_entry();
+            memory.early -= bytes.len() + EARLY_OVERHEAD;
+            self.consume((offset, &bytes), memory, delivery)?;
+            if self.next < offset + bytes.len() as u64 {
+                // These bytes were acknowledged, so the sender will not repeat them.
+                memory.early += bytes.len() + EARLY_OVERHEAD;
+                self.early.insert(offset, bytes);
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Delivers the envelopes that these bytes complete. Stops at an envelope that has no memory.
+    fn consume(
+        &mut self,
+        (offset, bytes): (u64, &[u8]),
+        memory: &mut Memory,
+        delivery: &mut Delivery<'_>,
+    ) -> Decoded<()> {
+        let mut rest = &bytes[(self.next - offset).min(bytes.len() as u64) as usize..];
+        while !rest.is_empty() {
+            let size =
+                Envelope::size_at(if self.partial.is_empty() { rest } else { &self.partial })?;
+            let missing = size.map_or(1, |size| size - self.partial.len());
+            let (piece, after) = rest.split_at(missing.min(rest.len()));
+            if size == Some(piece.len()) {
+                Envelope::decode(piece)?.into_iter().for_each(|envelope| delivery.push(envelope));
+            } else if size.is_none_or(|size| self.reserve(size, memory)) {
+                self.partial.extend_from_slice(piece);
+            } else {
+                break;
+            }
+            (rest, self.next, self.refused) = (after, self.next + piece.len() as u64, 0);
+            if size == Some(self.partial.len()) {
+                let whole = self.take_partial(memory);
+                Envelope::decode(&whole)?.into_iter().for_each(|envelope| delivery.push(envelope));
+            }
+        }
+        Ok(())
+    }
+
+    /// Reserves the memory for a whole envelope, so that every started envelope can complete.
+    fn reserve(&mut self, size: usize, memory: &mut Memory) -> bool {
+        if self.reserved == 0 {
+            if !memory.admits(size) || self.partial.try_reserve_exact(size).is_err() {
+                self.refused = size;
+                return false;
+            }
+            self.reserved = size;
+            memory.partial += size;
+        }
+        true
+    }
+
+    fn take_partial(&mut self, memory: &mut Memory) -> Vec<u8> {
+        memory.partial -= std::mem::take(&mut self.reserved);
+        std::mem::take(&mut self.partial)
+    }
+
+    fn skip_to(&mut self, offset: u64, memory: &mut Memory) {
+        self.take_partial(memory);
+        let early = std::mem::take(&mut self.early);
+        memory.early -= early.values().map(|bytes| bytes.len() + EARLY_OVERHEAD).sum::<usize>();
+        (self.next, self.refused) = (offset, 0);
+    }
+
+    pub(super) fn holds_memory(&self) -> bool {
+        self.reserved > 0 || !self.early.is_empty()
+    }
+
+    /// Discards incomplete messages. The next acknowledgement is beyond anything that the sender
+    /// can have sent, which makes it restart the lane with a gap.
+    pub(super) fn abandon(&mut self, memory: &mut Memory) {
+        self.skip_to(self.next + Messages::WINDOW + 1, memory);
+    }
+
+    /// The acknowledgement, if one is owed.
+    pub(super) fn take_ack(&mut self, memory: &Memory) -> Option<MessagesAck> {
+        self.ack_at.take()?;
+        (self.unacked_bytes, self.unacked_frames) = (0, 0);
+        let mut ranges: Vec<Range<u64>> = Vec::new();
+        for (offset, bytes) in &self.early {
+            let span = self.next.max(*offset)..self.next.max(offset + bytes.len() as u64);
+            let is_full = ranges.len() == MessagesAck::RANGES_MAX;
+            match ranges.last_mut().filter(|last| span.start <= last.end) {
+                Some(last) => last.end = last.end.max(span.end),
+                None if is_full => break,
+                None => ranges.push(span),
+            }
+        }
+        let is_full = !memory.admits(self.refused);
+        Some(MessagesAck { is_full, serial: self.serial, next: self.next, ranges })
+    }
+}

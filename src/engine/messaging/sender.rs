@@ -1,0 +1,323 @@
+//! The sending half of a lane: windows, loss detection, and the choice between UDP and TCP.
+//!
+//! A timeout never retransmits data. It sends a poll, and the acknowledgement shows what is
+//! missing. A paused receiver therefore costs a few small packets, and gets no duplicates.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::collections::backoff::Backoff;
+use crate::engine::Path;
+use crate::engine::context::Context;
+use crate::engine::effects::Effect;
+use crate::engine::link::outbox::Target;
+use crate::engine::messaging::receiver::ACK_DELAY;
+use crate::engine::pace::timeouts::Wait;
+use crate::model::LifeId;
+use crate::store::messages::buffer::Chunk;
+use crate::time::Time;
+use crate::wire::frame::{FRAGMENTED_MAX, Frame, Messages, MessagesAck, kind};
+
+/// Maximum bytes in flight as datagrams. Larger backlogs use TCP, which has congestion control.
+const DATAGRAM_WINDOW: u64 = FRAGMENTED_MAX as u64;
+
+/// Initial window in bytes on TCP. It doubles with each round trip, up to [`Messages::WINDOW`].
+const STREAM_WINDOW_MIN: u64 = 128 << 10;
+
+/// Maximum number of frames in flight, so that small messages cannot fill a socket buffer.
+const FLIGHTS_MAX: usize = 128;
+
+/// A datagram is lost once this many later frames have overtaken it, as in RFC 9002.
+const REORDER_FRAMES: u64 = 3;
+
+/// Time without progress, besides round trips, after which a peer or its TCP connection is late.
+pub(super) const LATE: Duration = Duration::from_millis(250);
+
+/// Time without progress after which a full send buffer drops the lane's backlog.
+pub(super) const STALLED: Duration = Duration::from_secs(2);
+
+/// Number of polls within [`STALLED`], at least. Packet loss alone must not stall a lane.
+const POLLS_MIN: u32 = 16;
+
+/// Time for which a lane stays on datagrams after TCP was late. It doubles with each failure.
+const STREAM_RETRY: Backoff = Backoff::new(Duration::from_secs(1)).up_to(Duration::from_secs(60));
+
+/// Number of consecutive losses of the oldest bytes that suggests an MTU black hole.
+const BLACK_HOLE_LOSSES: u32 = 12;
+
+/// A frame that is not acknowledged yet.
+#[derive(Debug)]
+struct Flight {
+    span: Range<u64>,
+    serial: u64,
+    sent: Time,
+    path: Path,
+}
+
+/// What the lane knows of its TCP connection.
+#[derive(Debug, Default)]
+struct Stream {
+    /// Bytes acknowledged since the last failure.
+    delivered: u64,
+    /// Since when the receiver has answered polls without receiving anything over TCP.
+    overtaken: Option<Time>,
+    retry_at: Time,
+    pause: Duration,
+}
+
+/// The outgoing byte stream to one member. `acked <= sent <= end` always holds.
+#[derive(Debug, Default)]
+pub(super) struct Sender {
+    /// The chunks that are not fully acknowledged, each with its offset.
+    chunks: VecDeque<(u64, Arc<Chunk>)>,
+    acked: u64,
+    sent: u64,
+    end: u64,
+    flights: Vec<Flight>,
+    /// Spans to retransmit, ascending.
+    lost: VecDeque<Range<u64>>,
+    /// The serial number of the last frame, and the highest that the receiver has reported.
+    serial: u64,
+    serial_acked: u64,
+    /// The last frame asked for an immediate acknowledgement.
+    was_urgent: bool,
+    /// When `acked` last advanced, or the backlog began.
+    progress: Time,
+    /// Number of losses of the oldest bytes since then.
+    losses: u32,
+    /// Number of polls since the last acknowledgement.
+    polls: u32,
+    poll_at: Option<Time>,
+    stream: Stream,
+}
+
+impl Sender {
+    pub(super) fn starting_at(offset: u64) -> Sender {
+        Sender { acked: offset, sent: offset, end: offset, ..Sender::default() }
+    }
+
+    pub(super) fn end(&self) -> u64 {
+        self.end
+    }
+
+    /// Unacknowledged bytes.
+    pub(super) fn backlog(&self) -> usize {
+        (self.end - self.acked) as usize
+    }
+
+    /// The oldest unacknowledged chunk that the application has sent.
+    pub(super) fn oldest(&self) -> Option<&Chunk> {
+        self.chunks.iter().map(|(_, chunk)| &**chunk).find(|chunk| chunk.count > 0)
+    }
+
+    /// Whether the backlog has not moved for `time`. A pause of this process does not count.
+    pub(super) fn is_stuck(&self, cx: &Context, peer: LifeId, time: Duration) -> bool {
+        let waited = cx.now.since(self.progress.max(cx.pace.health.woke()));
+        self.backlog() > 0 && waited >= time && waited >= time + cx.timeout(peer, Wait::Path)
+    }
+
+    pub(super) fn due(&self) -> Time {
+        self.poll_at.unwrap_or(Time::NEVER)
+    }
+
+    pub(super) fn push(&mut self, now: Time, chunk: Arc<Chunk>) {
+        if self.backlog() == 0 {
+            self.progress = now;
+        }
+        let start = self.end;
+        self.end += chunk.bytes.len() as u64;
+        self.chunks.push_back((start, chunk));
+    }
+
+    /// Replaces the backlog with a gap marker. The skipped offset makes the receiver discard an
+    /// incomplete message.
+    pub(super) fn reset(&mut self, cx: &Context) {
+        let dropped = self.chunks.iter().map(|(_, chunk)| chunk.count).sum();
+        cx.store.messages.counters.direct_messages_dropped.add(dropped);
+        let Sender { serial, progress, polls, poll_at, .. } = *self;
+        let empty = Sender::starting_at(self.end + 1);
+        *self = Sender { serial, serial_acked: serial, polls, poll_at, ..empty };
+        self.push(progress, Arc::new(Chunk::gap("")));
+    }
+
+    /// Gives a member that has returned a fresh start.
+    pub(super) fn resume(&mut self, now: Time) {
+        (self.progress, self.polls, self.poll_at) = (now, 0, None);
+    }
+
+    pub(super) fn on_ack(&mut self, cx: &mut Context, peer: LifeId, ack: &MessagesAck) {
+        let has_regressed = ack.serial > self.serial_acked && ack.next < self.acked;
+        if ack.next > self.sent || ack.serial > self.serial || has_regressed {
+            // The receiver has discarded its state, or one side was restored from a snapshot.
+            (self.end, self.serial) = (self.end.max(ack.next), self.serial.max(ack.serial));
+            self.reset(cx);
+            return self.resume(cx.now);
+        }
+        if ack.serial < self.serial_acked || ack.next < self.acked {
+            return;
+        }
+        (self.serial_acked, self.polls, self.poll_at) = (ack.serial, 0, None);
+        if ack.next > self.acked {
+            (self.acked, self.progress, self.losses) = (ack.next, cx.now, 0);
+            let is_done =
+                |(start, chunk): &(u64, Arc<Chunk>)| start + chunk.bytes.len() as u64 <= ack.next;
+            self.chunks.drain(..self.chunks.partition_point(is_done));
+        }
+        let has_arrived = |span: &Range<u64>| {
+            span.end <= ack.next
+                || ack.ranges.iter().any(|range| range.start <= span.start && span.end <= range.end)
+        };
+        for flight in self.flights.extract_if(.., |flight| has_arrived(&flight.span)) {
+            if flight.path == Path::Stream {
+                self.stream.delivered += flight.span.end - flight.span.start;
+                self.stream.overtaken = None;
+            }
+        }
+        self.lost.retain(|span| !has_arrived(span));
+        if !ack.is_full {
+            self.detect_losses(cx, peer, ack);
+        }
+    }
+
+    fn detect_losses(&mut self, cx: &mut Context, peer: LifeId, ack: &MessagesAck) {
+        // A full list of ranges says nothing about the bytes behind it.
+        let known = ack.ranges.get(MessagesAck::RANGES_MAX - 1).map_or(u64::MAX, |last| last.end);
+        let is_overtaken =
+            |flight: &Flight| flight.serial < ack.serial && flight.span.start < known;
+        if !self.flights.iter().any(is_overtaken) {
+            return;
+        }
+        let (now, stream) = (cx.now, &mut self.stream);
+        let is_stream_lost = self.flights.iter().any(|f| f.path == Path::Stream && is_overtaken(f))
+            && now.since(*stream.overtaken.get_or_insert(now))
+                >= LATE + cx.timeout(peer, Wait::Hop);
+        if is_stream_lost {
+            let has_worked = stream.delivered >= Messages::WINDOW;
+            let pause = STREAM_RETRY.after(if has_worked { Duration::ZERO } else { stream.pause });
+            *stream = Stream { retry_at: now + pause, pause, ..Stream::default() };
+        }
+        let reorder_time = cx.members.rtt(peer).unwrap_or_default() * 5 / 4;
+        let is_lost = |flight: &mut Flight| match flight.path {
+            Path::Stream => is_stream_lost,
+            Path::Datagram => {
+                let is_old = now.since(flight.sent) > reorder_time;
+                is_overtaken(flight) && (is_old || flight.serial + REORDER_FRAMES <= ack.serial)
+            }
+        };
+        for flight in self.flights.extract_if(.., is_lost) {
+            self.losses += u32::from(flight.span.start <= self.acked);
+            self.lost.push_back(flight.span);
+        }
+        self.lost.make_contiguous().sort_unstable_by_key(|span| span.start);
+        if self.losses >= BLACK_HOLE_LOSSES {
+            self.losses = 0;
+            cx.effects.push(Effect::DatagramsLost(peer));
+        }
+    }
+
+    /// Sends what the windows allow, and a poll if one is due. With `is_urgent`, the receiver will
+    /// not delay its acknowledgement. Returns whether anything was sent.
+    pub(super) fn transmit(&mut self, cx: &mut Context, to: Target, is_urgent: bool) -> bool {
+        if self.backlog() == 0 {
+            self.poll_at = None;
+            return false;
+        }
+        let before = self.serial;
+        let is_silent = self.polls > 0 && self.is_stuck(cx, to.nonce, STALLED);
+        if !is_silent {
+            self.send_data(cx, to, is_urgent);
+        }
+        let is_poll_due = self.poll_at.take_if(|at| *at <= cx.now).is_some();
+        if is_poll_due || is_urgent && !self.was_urgent {
+            self.polls = self.polls.saturating_add(is_poll_due.into());
+            self.send_frame(cx, to, self.sent..self.sent, (Path::Datagram, true));
+            if !cx.members.local().is_present() {
+                // A receiver that no longer lists this node answers with no more bytes than it got.
+                cx.send(to, &Frame::Padding(MessagesAck::SIZE_MAX));
+            }
+        }
+        if self.poll_at.is_none() {
+            let delay = if self.was_urgent { Duration::ZERO } else { ACK_DELAY };
+            let first = cx.timeout(to.nonce, Wait::Hop) + delay;
+            let max = if is_silent { STALLED / 4 } else { STALLED / POLLS_MIN };
+            self.poll_at = Some(cx.now + Backoff::new(first).up_to(max.max(first)).nth(self.polls));
+        }
+        self.serial > before
+    }
+
+    fn send_data(&mut self, cx: &mut Context, to: Target, is_urgent: bool) {
+        let room = (cx.outbox.room().min(cx.outbox.room_to(to.nonce)) - Messages::HEAD_MAX) as u64;
+        let datagrams = self.flights.iter().filter(|flight| flight.path == Path::Datagram);
+        let mut in_flight: u64 = datagrams.map(|flight| flight.span.end - flight.span.start).sum();
+        // The oldest bytes ignore the window, because everything in flight may depend on them.
+        while let Some(span) = self.lost.front_mut()
+            && (in_flight < DATAGRAM_WINDOW || span.start <= self.acked)
+        {
+            let start = span.start.max(self.acked);
+            let end = span.end.min(start + room);
+            span.start = end;
+            if span.is_empty() {
+                self.lost.pop_front();
+            }
+            in_flight += end - start;
+            cx.store.messages.counters.direct_message_retransmits.add(1);
+            self.send_frame(cx, to, start..end, (Path::Datagram, true));
+        }
+        // A datagram that overtakes the stream would only wait at the receiver.
+        let needs_stream = in_flight + (self.end - self.sent) > DATAGRAM_WINDOW
+            || self.flights.iter().any(|flight| flight.path == Path::Stream);
+        let has_stream = self.stream.retry_at <= cx.now && !cx.outbox.paths.lacks_streams(to.nonce);
+        let (path, step, limit) = if needs_stream && has_stream {
+            let window = STREAM_WINDOW_MIN + self.stream.delivered;
+            (Path::Stream, Messages::BYTES_MAX as u64, self.acked + window)
+        } else {
+            (Path::Datagram, room, self.sent + DATAGRAM_WINDOW.saturating_sub(in_flight))
+        };
+        let limit = limit.min(self.acked + Messages::WINDOW);
+        while self.sent < self.end && self.flights.len() < FLIGHTS_MAX {
+            let span = self.sent..self.end.min(self.sent + step);
+            if span.end > limit {
+                break;
+            }
+            self.sent = span.end;
+            let is_last = self.sent == self.end;
+            let fills_window = !is_last && self.sent + step > limit;
+            let is_urgent = path == Path::Stream || fills_window || is_urgent && is_last;
+            self.send_frame(cx, to, span, (path, is_urgent));
+        }
+    }
+
+    fn send_frame(
+        &mut self,
+        cx: &mut Context,
+        to: Target,
+        span: Range<u64>,
+        (path, is_urgent): (Path, bool),
+    ) {
+        (self.serial, self.was_urgent) = (self.serial + 1, is_urgent);
+        let (serial, base) = (self.serial, self.chunks.front().map_or(self.end, |chunk| chunk.0));
+        let mut body = Vec::with_capacity(Messages::HEAD_MAX + (span.end - span.start) as usize);
+        Messages { is_urgent, serial, base, offset: span.start, bytes: &[] }.put(&mut body);
+        let first = self.chunks.partition_point(|(start, _)| *start <= span.start) - 1;
+        for (start, chunk) in self.chunks.range(first..).take_while(|chunk| chunk.0 < span.end) {
+            let end = chunk.bytes.len().min((span.end - start) as usize);
+            body.extend_from_slice(&chunk.bytes[span.start.saturating_sub(*start) as usize..end]);
+        }
+        match path {
+            Path::Datagram => cx.send_encoded(to, kind::MESSAGES, &body),
+            Path::Stream => cx.send_message(to, &[(kind::MESSAGES, body)]),
+        }
+        if !span.is_empty() {
+            self.flights.push(Flight { span, serial, sent: cx.now, path });
+        }
+    }
+
+    /// Frees the memory of past bursts.
+    pub(super) fn shrink(&mut self) {
+        if self.backlog() == 0 {
+            (self.chunks, self.flights, self.lost) = Default::default();
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! What a node that uses messages does before it stops.
+//!
+//! 1. *Drain.* A leaving node withdraws its topics, and delays its departure notice until peers
+//!    know that, its handlers have answered, and responsive receivers have its messages. Otherwise
+//!    each rolling restart would fail the requests in flight.
+//! 2. *Flush.* It then retransmits until all receivers have acknowledged, or `leave_timeout` ends.
+//!
+//! A node that closes without leaving only flushes.
+
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::messaging::lanes::Lanes;
+use crate::engine::messaging::sender::LATE;
+use crate::error::Status;
+use crate::time::Time;
+
+/// Maximum delay of the departure notice. Leadership and keys move only after that notice.
+const DRAIN_MAX: Duration = Duration::from_secs(1);
+
+/// Maximum number of members that an error message names.
+const NAMED_MAX: usize = 4;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Shutdown {
+    #[default]
+    NotStarted,
+    Draining {
+        until: Time,
+        flush_until: Time,
+    },
+    Flushing {
+        until: Time,
+    },
+    Done,
+}
+
+/// Names the members that have not acknowledged all messages.
+pub(super) fn describe(cx: &Context, lanes: &Lanes) -> String {
+    let claims = lanes.unacknowledged().filter_map(|(life, _)| cx.members.claim(life));
+    let names: Vec<String> = claims.map(|claim| claim.label()).collect();
+    match names.len() {
+        0 => "their receivers".to_owned(),
+        1..=NAMED_MAX => names.join(", "),
+        all => format!("{} and {} more", names[..NAMED_MAX].join(", "), all - NAMED_MAX),
+    }
+}
+
+impl Shutdown {
+    pub(super) fn start(cx: &Context, is_leaving: bool) -> Shutdown {
+        cx.store.flush.begin_messages();
+        let timeout = cx.settings.leave_timeout;
+        if !is_leaving {
+            return Shutdown::Flushing { until: cx.now + timeout };
+        }
+        cx.store.withdraw_interests(cx.now);
+        Shutdown::Draining {
+            until: cx.now + DRAIN_MAX.min(timeout / 2),
+            flush_until: cx.now + timeout,
+        }
+    }
+
+    pub(super) fn due(self) -> Time {
+        match self {
+            Shutdown::Draining { until, .. } | Shutdown::Flushing { until } => until,
+            Shutdown::NotStarted | Shutdown::Done => Time::NEVER,
+        }
+    }
+
+    /// Returns true once, when the node must announce its departure.
+    pub(super) fn end_drain(&mut self, cx: &Context, lanes: &Lanes) -> bool {
+        let Shutdown::Draining { until, flush_until } = *self else { return false };
+        let messages = &cx.store.messages;
+        let is_drained = (messages.interest.unconfirmed().is_none() || !cx.store.is_synced())
+            && (messages.reception.is_closed() || !messages.requests.has_incoming(cx.now))
+            && !messages.buffer.is_due()
+            && lanes.unacknowledged().all(|(life, lane)| lane.is_stuck(cx, life, LATE));
+        let is_over = is_drained || until <= cx.now;
+        if is_over {
+            *self = Shutdown::Flushing { until: flush_until };
+        }
+        is_over
+    }
+
+    /// Returns true once, when the flush has ended.
+    pub(super) fn end_flush(&mut self, cx: &Context, lanes: &Lanes) -> bool {
+        let Shutdown::Flushing { until } = *self else { return false };
+        let is_flushed = lanes.unacknowledged().next().is_none();
+        if !is_flushed && cx.now < until {
+            return false;
+        }
+        let failure = (!is_flushed).then(|| {
+            format!(
+                "its last messages may be lost: no acknowledgement from {} within {} s \
+                 (leave_timeout)",
+                describe(cx, lanes),
+                cx.settings.leave_timeout.as_secs_f64()
+            )
+        });
+        if let Some(why) = &failure {
+            cx.warn_now("stalled_receiver", Status::Timeout, format!("this node stops, and {why}"));
+        }
+        cx.store.end_message_flush(failure);
+        *self = Shutdown::Done;
+        true
+    }
+}

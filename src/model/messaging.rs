@@ -1,0 +1,85 @@
+//! Addressing, options and results of messages and requests.
+
+/// Which of a topic's listeners receive a message or a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum To<'a> {
+    /// All listeners, including those of this node.
+    All,
+    /// The listeners of all other members.
+    Others,
+    /// One listener, round robin. Members that are suspected or slow are used last.
+    Any,
+    /// Like [`To::Any`], but never a listener of this node.
+    AnyOther,
+    /// The listeners of the member with this ID.
+    Member(&'a str),
+}
+
+/// Options of [`Node::listen`](crate::Node::listen).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[must_use]
+pub struct ListenOptions {
+    pub(crate) no_self: bool,
+    pub(crate) replies: bool,
+}
+
+impl ListenOptions {
+    /// Receives the messages of all members, and no requests.
+    pub fn new() -> ListenOptions {
+        ListenOptions::default()
+    }
+
+    /// Skips what this node sends itself.
+    pub fn no_self(self) -> ListenOptions {
+        ListenOptions { no_self: true, ..self }
+    }
+
+    /// Also receives requests, which the application must answer.
+    pub fn replies(self) -> ListenOptions {
+        ListenOptions { replies: true, ..self }
+    }
+}
+
+/// A member that listens on a topic.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct Listener {
+    /// The topic.
+    pub topic: String,
+    /// The member's ID.
+    pub member: String,
+    /// Whether the member answers requests on this topic.
+    pub replies: bool,
+}
+
+/// The outcome of a request at one member. The numbers are those of the C header.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[repr(i32)]
+#[non_exhaustive]
+pub enum ReplyStatus {
+    /// The handler replied with a value.
+    Ok = 0,
+    // 1 is skipped, because packed records use the same field for the gap flag.
+    /// The handler returned an error.
+    Failed = 2,
+    /// No handler saw the request, so it is safe to retry.
+    Refused = 3,
+    /// The member left, died or was banned before it replied. It may have handled the request.
+    Departed = 4,
+    /// No reply arrived by the deadline. The member may have handled the request.
+    Silent = 5,
+}
+
+impl ReplyStatus {
+    /// The name in lower case, for logs and labels.
+    pub fn name(self) -> &'static str {
+        match self {
+            ReplyStatus::Ok => "ok",
+            ReplyStatus::Failed => "failed",
+            ReplyStatus::Refused => "refused",
+            ReplyStatus::Departed => "departed",
+            ReplyStatus::Silent => "silent",
+        }
+    }
+}

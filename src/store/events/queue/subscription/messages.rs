@@ -1,0 +1,101 @@
+//! The marks of a listener. A message is an entry whose key is the topic, and whose sequence number
+//! is the request ID or 0. A gap is a deleted entry.
+//!
+//! A gap stays at the position of its loss, so only adjacent gaps of a sender are merged.
+
+use std::sync::atomic::Ordering;
+
+use super::{GONE_LIVES, Lists, Pending};
+use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
+use crate::store::events::queue::mark::MarkKind;
+
+/// Number of marks for which an empty mailbox keeps memory.
+const CAPACITY_KEPT: usize = 1024;
+
+impl Pending {
+    /// Appends messages and gaps. Returns false if the listener has ended.
+    pub(in crate::store::events::queue) fn messages(
+        &mut self,
+        lists: &mut Lists<'_>,
+        messages: &[Entry],
+    ) -> bool {
+        let Some(mut mailbox) = self.mailbox.take_if(|_| self.ended.is_none()) else {
+            return false;
+        };
+        let before = mailbox.bytes;
+        for message in messages {
+            let (sender, is_gap) = (message.head().life.nonce, message.head().deleted);
+            if is_gap && mailbox.trailing_gaps.contains_key(&sender) {
+                continue;
+            }
+            let at = self.push(lists, 0, 1, MarkKind::Message(message.clone()));
+            mailbox.marks.push_back((at, message.seq()));
+            mailbox.bytes += message.memory();
+            if is_gap {
+                mailbox.trailing_gaps.insert(sender, at);
+            } else if !mailbox.trailing_gaps.is_empty() {
+                mailbox.trailing_gaps.remove(&sender);
+            }
+        }
+        mailbox.all.unread.fetch_add(mailbox.bytes - before, Ordering::Relaxed);
+        self.mailbox = Some(mailbox);
+        true
+    }
+
+    /// Stops accounting for a mark, which is a leading gap or the oldest message.
+    pub(super) fn forget_message(&mut self, at: u32, message: &Entry) {
+        // An ended listener loses its marks in any order. Dropping its mailbox accounts for them.
+        let Some(mailbox) = self.mailbox.as_mut().filter(|_| !self.dead) else { return };
+        if message.head().deleted {
+            let sender = message.head().life.nonce;
+            for gaps in [&mut mailbox.leading_gaps, &mut mailbox.trailing_gaps] {
+                if gaps.get(&sender) == Some(&at) {
+                    gaps.remove(&sender);
+                }
+            }
+        }
+        if mailbox.marks.front().is_some_and(|(oldest, _)| *oldest == at) {
+            mailbox.marks.pop_front();
+            mailbox.bytes -= message.memory();
+            mailbox.all.unread.fetch_sub(message.memory(), Ordering::Relaxed);
+        }
+        if mailbox.marks.is_empty() {
+            mailbox.marks.shrink_to(CAPACITY_KEPT);
+        }
+    }
+
+    /// Memory in bytes of the unread messages.
+    pub(in crate::store::events::queue) fn unread_bytes(&self) -> usize {
+        self.mailbox.as_ref().map_or(0, |mailbox| mailbox.bytes)
+    }
+
+    /// Frees `bytes` by replacing the oldest messages with gaps. Returns the number dropped.
+    pub(in crate::store::events::queue) fn drop_oldest(
+        &mut self,
+        lists: &mut Lists<'_>,
+        bytes: usize,
+    ) -> usize {
+        let (kept, mut dropped) = (self.unread_bytes().saturating_sub(bytes), 0);
+        while let Some(mailbox) = self.mailbox.as_mut().filter(|mailbox| mailbox.bytes > kept)
+            && let Some(&(at, request)) = mailbox.marks.front()
+            && let MarkKind::Message(message) = &lists.slab.get(at).what
+        {
+            let (message, gaps) = (message.clone(), &mailbox.leading_gaps);
+            let sender = message.head().life.nonce;
+            dropped += usize::from(!message.head().deleted);
+            if request != 0 {
+                mailbox.all.leave(|leftovers| leftovers.requests.push(request));
+            }
+            if request != 0 || gaps.contains_key(&sender) || gaps.len() >= GONE_LIVES {
+                self.remove(lists, at);
+                continue;
+            }
+            self.forget_message(at, &message);
+            self.mailbox.iter_mut().for_each(|mailbox| _ = mailbox.leading_gaps.insert(sender, at));
+            let (life, type_url) = (message.head().life.clone(), TypeUrl::new(""));
+            let head = EntryHead { life, type_url, deleted: true, ..*message.head() };
+            lists.slab.get_mut(at).what = MarkKind::Message(Entry::new(head, message.key(), &[]));
+        }
+        dropped
+    }
+}

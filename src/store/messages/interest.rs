@@ -1,0 +1,196 @@
+//! Interest entries: a member has the entry `cluster:@TOPIC` while it listens on that topic.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use crate::error::{Result, Status, node_closed, shown};
+use crate::lock::Mutex;
+use crate::model::Listener;
+use crate::model::keys::{TOPIC_PREFIX, check_topic, topic_key};
+use crate::store::Store;
+use crate::store::entries::entry::Entry;
+use crate::store::entries::writer::{SetRequest, Write};
+use crate::store::events::hub::Filter;
+use crate::store::events::listeners::Audience;
+use crate::store::events::queue::Queue;
+use crate::time::Time;
+
+/// Flag in the first byte of an interest entry: the member answers requests.
+const REPLIES: u8 = 1;
+
+pub(super) fn replies(interest: &Entry) -> bool {
+    interest.value().first().is_some_and(|flags| flags & REPLIES != 0)
+}
+
+/// The publication state of this node's topics.
+#[derive(Default)]
+pub(crate) struct Interest {
+    /// Topics whose entry could not be updated during a ban. Locked during each update.
+    outdated: Mutex<BTreeSet<Box<str>>>,
+    /// The node is leaving, so it publishes no topic and accepts no new message to send.
+    is_withdrawn: AtomicBool,
+    /// Sequence numbers of this node's entries: the last one that added a topic, the last one that
+    /// added or removed a topic, the highest that a caller awaits, and the highest that peers hold.
+    added: AtomicU64,
+    changed: AtomicU64,
+    requested: AtomicU64,
+    confirmed: AtomicU64,
+    /// The interest entries that have arrived while `is_recording` was set.
+    arrivals: Mutex<Vec<Entry>>,
+    is_recording: AtomicBool,
+}
+
+impl Interest {
+    pub(super) fn is_withdrawn(&self) -> bool {
+        self.is_withdrawn.load(SeqCst)
+    }
+
+    /// Whether this node has ever listened.
+    pub(crate) fn is_used(&self) -> bool {
+        self.changed.load(SeqCst) > 0
+    }
+
+    /// The sequence number that peers have yet to confirm.
+    pub(crate) fn unconfirmed(&self) -> Option<u64> {
+        Some(self.requested.load(SeqCst)).filter(|seq| *seq > self.confirmed.load(SeqCst))
+    }
+
+    pub(in crate::store) fn note_arrival(&self, entry: &Entry) {
+        if self.is_recording.load(SeqCst) && !entry.head().deleted {
+            self.arrivals.lock().push(entry.clone());
+        }
+    }
+
+    /// Takes the recorded interest entries, and sets whether to record further ones.
+    pub(crate) fn take_arrivals(&self, is_recording: bool) -> Vec<Entry> {
+        self.is_recording.store(is_recording, SeqCst);
+        std::mem::take(&mut *self.arrivals.lock())
+    }
+}
+
+impl Store {
+    /// Subscribes a queue with a filter of [`Filter::listener`], and publishes the topic.
+    ///
+    /// # Errors
+    /// `InvalidKey`, `Closed`, and the errors of [`Store::set`].
+    pub fn listen(
+        &self,
+        now: Time,
+        filter: Filter,
+        queue: &Arc<Queue>,
+        (sub, tag): (u64, u64),
+    ) -> Result<()> {
+        let topic = filter.key.clone().unwrap_or_default();
+        check_topic(&topic)?;
+        self.check_messaging()?;
+        // Topics without a listener must not count against the key limit.
+        self.settle_listeners(now);
+        self.hub.set_mailboxes(&self.messages.mailboxes);
+        self.subscribe(now, filter, queue, sub, tag).map_err(|_| node_closed())?;
+        self.publish_interest(now, &topic).map_err(|error| {
+            self.hub.unsubscribe(sub);
+            error.within(format_args!("cannot listen on {}", shown(&topic)))
+        })
+    }
+
+    /// Makes the entry of a topic match this node's listeners.
+    fn publish_interest(&self, now: Time, topic: &str) -> Result<()> {
+        let interest = &self.messages.interest;
+        let mut outdated = interest.outdated.lock();
+        let has =
+            |is_request| self.hub.has_listener(topic, Audience { is_local: false, is_request });
+        let listens = has(false) && !interest.is_withdrawn();
+        let value: &[u8] = if has(true) { &[REPLIES] } else { &[] };
+        let write =
+            if listens { Write::Set(SetRequest::if_changed("", value)) } else { Write::Delete };
+        match self.write(now, &topic_key(topic), write) {
+            Ok(seq) => {
+                interest.changed.fetch_max(seq, SeqCst);
+                interest.added.fetch_max(if listens { seq } else { 0 }, SeqCst);
+                Ok(())
+            }
+            Err(error) if error.status() == Status::NotFound => Ok(()),
+            Err(error) => {
+                outdated.extend((error.status() == Status::Banned).then(|| topic.into()));
+                Err(error)
+            }
+        }
+    }
+
+    fn update_interests(&self, now: Time, topics: impl IntoIterator<Item: AsRef<str>>) {
+        for topic in topics {
+            // Fails after the node has left, or during a ban, after which it is retried.
+            let _ = self.publish_interest(now, topic.as_ref());
+        }
+    }
+
+    /// Withdraws the topics of listeners that have ended, and refuses requests dropped unread.
+    pub(crate) fn settle_listeners(&self, now: Time) {
+        if let Some(leftovers) = self.messages.mailboxes.take_leftovers() {
+            self.update_interests(now, leftovers.topics);
+            for request in leftovers.requests {
+                self.refuse(now, request, "the request was dropped before a handler read it");
+            }
+        }
+    }
+
+    /// Repeats the updates that a ban has prevented.
+    pub(crate) fn retry_interests(&self, now: Time) {
+        let topics = std::mem::take(&mut *self.messages.interest.outdated.lock());
+        self.update_interests(now, topics);
+    }
+
+    /// Withdraws all topics of a leaving node, and requests the peers' confirmation.
+    pub(crate) fn withdraw_interests(&self, now: Time) {
+        let interest = &self.messages.interest;
+        interest.is_withdrawn.store(true, SeqCst);
+        self.settle_listeners(now);
+        self.update_interests(now, self.hub.topics());
+        interest.requested.fetch_max(interest.changed.load(SeqCst), SeqCst);
+    }
+
+    /// Returns a ticket for the current listeners, and lets the engine confirm it.
+    pub fn request_listening(&self) -> u64 {
+        let interest = &self.messages.interest;
+        let ticket = interest.added.load(SeqCst);
+        if interest.requested.fetch_max(ticket, SeqCst) < ticket {
+            self.wake_engine();
+        }
+        ticket
+    }
+
+    /// Whether all responsive peers know the listeners of this ticket.
+    pub fn is_listening(&self, ticket: u64) -> bool {
+        self.is_synced() && self.messages.interest.confirmed.load(SeqCst) >= ticket
+    }
+
+    pub(crate) fn confirm_listening(&self, ticket: u64) {
+        self.messages.interest.confirmed.fetch_max(ticket, SeqCst);
+        self.check_goals();
+    }
+
+    /// The present members that listen on a topic, or on any topic; sorted by topic and member.
+    pub fn listeners(&self, now: Time, topic: Option<&str>) -> Vec<Listener> {
+        self.settle_listeners(now);
+        let found = match topic {
+            Some(topic) => self.get(now, None, &topic_key(topic), false),
+            None => self.get_prefix(now, None, TOPIC_PREFIX, false),
+        };
+        let listeners = found.iter().map(|view| Listener {
+            topic: view.key()[TOPIC_PREFIX.len()..].to_owned(),
+            member: view.member().to_owned(),
+            replies: replies(&view.entry),
+        });
+        // The engine may be about to withdraw the topic of a listener that has just ended.
+        let own = self.own_life();
+        let is_current = |listener: &Listener| {
+            listener.member != own.id.as_str()
+                || self.hub.has_listener(&listener.topic, Audience::default())
+        };
+        let mut listeners: Vec<Listener> = listeners.filter(is_current).collect();
+        listeners.sort_unstable();
+        listeners
+    }
+}

@@ -1,0 +1,213 @@
+//! Passes incoming envelopes to listeners and open requests, and bounds the unread messages.
+
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::time::Duration;
+
+use crate::collections::allocation;
+use crate::error::{Status, shown};
+use crate::lock::Mutex;
+use crate::model::event::Level;
+use crate::model::{LifeRef, ReplyStatus};
+use crate::store::Store;
+use crate::store::entries::entry::{ENTRY_OVERHEAD, Entry, EntryHead, Origin};
+use crate::store::events::listeners::Audience;
+use crate::store::messages::requests::{Incoming, TIMEOUT_MAX};
+use crate::time::Time;
+use crate::wire::envelope::{Envelope, Kind};
+
+/// A full receive buffer frees one part in this many, so that not every message has to search for
+/// the fullest listener.
+const FREED_PARTS: usize = 32;
+
+/// Minimum interval between warnings about a full receive buffer.
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The receiving state of a node.
+#[derive(Default)]
+pub(crate) struct Reception {
+    /// Memory in bytes that the engine holds for incomplete messages.
+    incomplete: AtomicUsize,
+    /// The node is closing or its process exits, so no handler will run any more.
+    is_closed: AtomicBool,
+    turns: AtomicU64,
+    next_warning: Mutex<Time>,
+}
+
+impl Reception {
+    pub(crate) fn set_incomplete(&self, bytes: usize) {
+        self.incomplete.store(bytes, Relaxed);
+    }
+
+    pub(crate) fn close(&self) {
+        self.is_closed.store(true, Relaxed);
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.is_closed.load(Relaxed)
+    }
+}
+
+/// Delivers the envelopes of one sender, in order. [`Delivery::finish`] must follow.
+pub(crate) struct Delivery<'a> {
+    store: &'a Store,
+    now: Time,
+    sender: &'a LifeRef,
+    /// Consecutive messages of one topic. They are queued together, and wake a listener once.
+    run: Vec<Entry>,
+}
+
+impl<'a> Delivery<'a> {
+    pub(crate) fn new(store: &'a Store, now: Time, sender: &'a LifeRef) -> Delivery<'a> {
+        Delivery { store, now, sender, run: Vec::new() }
+    }
+
+    pub(crate) fn push(&mut self, envelope: Envelope<'_>) {
+        let (store, Envelope { kind, topic, value, .. }) = (self.store, envelope);
+        if allocation::check(2 * value.len()).is_err() {
+            self.count(false, 1);
+            return self.gap(topic);
+        }
+        let is_other_topic = |last: &Entry| last.key_bytes() != topic.as_bytes();
+        if kind != Kind::Message || self.run.last().is_some_and(is_other_topic) {
+            self.flush();
+        }
+        let fail = |id, status| {
+            let reason = String::from_utf8_lossy(value).into();
+            store.record_answer(id, self.sender.nonce, |_| Err((status, reason)));
+        };
+        match kind {
+            Kind::Message => self.run.push(self.entry(envelope, 0, Time::NEVER)),
+            Kind::MessageForOne => _ = self.offer_to_one(self.entry(envelope, 0, Time::NEVER)),
+            Kind::Request(id, ms) => self.request(envelope, id, Duration::from_millis(ms)),
+            Kind::Reply(id) => store.record_answer(id, self.sender.nonce, |topic| {
+                Ok(self.entry(Envelope { topic, ..envelope }, 0, Time::NEVER))
+            }),
+            Kind::Failure(id) => fail(id, ReplyStatus::Failed),
+            Kind::Refusal(id) => fail(id, ReplyStatus::Refused),
+            Kind::Gap => self.gap(topic),
+        }
+    }
+
+    /// Reports a loss to the listeners of a topic, or to all listeners if `topic` is empty.
+    pub(crate) fn gap(&mut self, topic: &str) {
+        self.flush();
+        let store = self.store;
+        let topics = if topic.is_empty() { store.hub.topics() } else { vec![topic.to_owned()] };
+        let gaps = topics.iter().map(|topic| store.valueless_entry(self.now, self.sender, topic));
+        let told = gaps.filter(|gap| self.offer_to_all(std::slice::from_ref(gap))).count();
+        store.messages.counters.direct_message_gaps.add(told.min(1));
+    }
+
+    pub(crate) fn finish(mut self) {
+        self.flush();
+        self.store.trim_unread(self.now);
+    }
+
+    fn request(&self, envelope: Envelope<'_>, id: u64, timeout: Duration) {
+        let (messages, deadline) = (&self.store.messages, self.now + timeout.min(TIMEOUT_MAX));
+        let incoming = Incoming { sender: self.sender.nonce, id, deadline, is_claimed: false };
+        let (request, open) = messages.requests.add_incoming(incoming);
+        if open > messages.buffer.limit() / ENTRY_OVERHEAD {
+            self.count(false, 1);
+            self.store.refuse(self.now, request, "it has too many unanswered requests");
+        } else if !self.offer_to_one(self.entry(envelope, request, deadline)) {
+            self.store.refuse(self.now, request, "it no longer listens on the topic");
+        }
+    }
+
+    fn entry(&self, envelope: Envelope<'_>, seq: u64, expires: Time) -> Entry {
+        let head =
+            self.store.message_head(self.now, self.sender, envelope.topic, envelope.type_url);
+        Entry::new(EntryHead { seq, expires, ..head }, envelope.topic, envelope.value)
+    }
+
+    fn audience(&self, is_request: bool) -> Audience {
+        Audience { is_local: self.sender.nonce == self.store.own, is_request }
+    }
+
+    fn offer_to_all(&self, messages: &[Entry]) -> bool {
+        !self.store.messages.reception.is_closed()
+            && self.store.hub.offer_to_all(messages, self.audience(false))
+    }
+
+    fn offer_to_one(&self, message: Entry) -> bool {
+        let (reception, audience) =
+            (&self.store.messages.reception, self.audience(message.seq() != 0));
+        let is_delivered = !reception.is_closed()
+            && self.store.hub.offer_to_one(message, audience, &reception.turns);
+        self.count(is_delivered, 1);
+        is_delivered
+    }
+
+    fn flush(&mut self) {
+        if !self.run.is_empty() {
+            self.count(self.offer_to_all(&self.run), self.run.len());
+            self.run.clear();
+        }
+    }
+
+    fn count(&self, is_delivered: bool, count: usize) {
+        let counters = &self.store.messages.counters;
+        match is_delivered {
+            true => counters.direct_messages_received.add(count),
+            false => counters.direct_messages_dropped.add(count),
+        }
+    }
+}
+
+impl Store {
+    pub(super) fn deliver_locally(&self, now: Time, envelope: Envelope<'_>) {
+        let own = self.own_life();
+        let mut delivery = Delivery::new(self, now, &own);
+        delivery.push(envelope);
+        delivery.finish();
+    }
+
+    fn message_head(&self, now: Time, sender: &LifeRef, topic: &str, type_url: &str) -> EntryHead {
+        EntryHead {
+            life: sender.clone(),
+            type_url: self.type_url(type_url),
+            seq: 0,
+            received: now,
+            origin: Origin::received(now),
+            expires: Time::NEVER,
+            key_len: topic.len() as u8,
+            deleted: false,
+        }
+    }
+
+    /// The entry of a gap, or of a missing reply.
+    pub(super) fn valueless_entry(&self, now: Time, member: &LifeRef, topic: &str) -> Entry {
+        let head = EntryHead { deleted: true, ..self.message_head(now, member, topic, "") };
+        Entry::new(head, topic, &[])
+    }
+
+    pub(super) fn receive_buffer_used(&self) -> usize {
+        self.messages.mailboxes.unread.load(Relaxed)
+            + self.messages.reception.incomplete.load(Relaxed)
+    }
+
+    /// Drops the oldest unread messages if the receive buffer exceeds its limit.
+    fn trim_unread(&self, now: Time) {
+        let (used, limit) = (self.receive_buffer_used(), self.messages.buffer.limit());
+        if used <= limit {
+            return;
+        }
+        let excess = used - limit + limit / FREED_PARTS;
+        let Some((topic, dropped @ 1..)) = self.hub.drop_unread(excess) else { return };
+        self.messages.counters.direct_messages_dropped.add(dropped);
+        self.messages.counters.direct_message_gaps.add(1);
+        let mut next_warning = self.messages.reception.next_warning.lock();
+        if *next_warning <= now {
+            *next_warning = now + WARNING_INTERVAL;
+            drop(next_warning);
+            let text = format!(
+                "a listener on topic {} reads too slowly, so its oldest messages were dropped; \
+                 read faster, or raise max_message_buffer ({limit} bytes)",
+                shown(&topic)
+            );
+            self.warn("slow_listener", Level::Warn, Status::Limit, "store", &text);
+        }
+    }
+}

@@ -1,0 +1,266 @@
+//! Messages and requests under packet loss, pauses, partitions and full buffers.
+
+use std::time::Duration;
+
+use cluster_gossip::{Status, To};
+use gossip_sim::checks::messages::Messengers;
+use gossip_sim::faults::forged_messages;
+use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
+use gossip_sim::world::World;
+
+use crate::helpers::{deployment, noise, until_dead, until_whole};
+
+/// A cluster in which all members but the first listen.
+struct Test {
+    seed: u64,
+    world: World,
+    apps: Messengers,
+}
+
+impl Test {
+    fn new(seed: u64, members: usize, buffer: usize) -> Test {
+        println!("seed {seed}");
+        let (mut world, mut apps) = (deployment(seed), Messengers::default());
+        (world.base.max_message_buffer, world.base.departed_grace) = (buffer, 30 * SECOND);
+        cluster(&mut world, members);
+        converge(&mut world, seed, 60 * SECOND);
+        world.run(5 * SECOND);
+        apps.start(&world, 0);
+        (1..members).for_each(|node| apps.listen(&mut world, node));
+        world.run(2 * SECOND);
+        Test { seed, world, apps }
+    }
+
+    fn send(&mut self, to: To<'_>, size: usize) -> Result<usize, Status> {
+        self.apps.send(&mut self.world, 0, to, size).map_err(|error| error.status())
+    }
+
+    fn run(&mut self, time: Duration) {
+        let end = self.world.now + time;
+        while self.world.now < end {
+            self.world.run(time.min(5 * MS));
+            must(self.seed, self.apps.poll(&mut self.world));
+        }
+    }
+
+    /// Runs until `count` messages have arrived, and checks that none is missing.
+    fn expect(&mut self, count: usize) {
+        let start = self.world.now;
+        while self.apps.received < count && self.world.now < start + 120 * SECOND {
+            self.run(10 * MS);
+        }
+        println!("{count} messages after {:?}", self.world.now.since(start));
+        self.run(3 * SECOND);
+        assert_eq!(self.apps.received, count);
+        must(self.seed, self.apps.at_rest(&self.world));
+    }
+
+    fn gaps_and_owed(&self, node: usize) -> (usize, usize) {
+        self.apps.ledger.gaps_and_owed((0, node))
+    }
+}
+
+const LARGE: usize = 64 << 20;
+
+#[test]
+fn hundred_thousand_messages_arrive_once_and_in_order_at_20_percent_loss() {
+    for seed in seeds(2) {
+        let mut test = Test::new(seed, 2, LARGE);
+        // The simulator's streams lose nothing, so even seeds must do without them.
+        test.world.nodes[1].tcp_blocked = seed % 2 == 0;
+        let net = &mut test.world.net;
+        (net.loss, net.duplicate, net.reorder, net.reorder_by) = (0.2, 0.02, 0.05, 2 * MS);
+        for _ in 0..2000 {
+            (0..50).for_each(|_| assert_eq!(test.send(To::All, 100), Ok(1)));
+            test.run(MS);
+        }
+        test.expect(100_000);
+        assert_eq!(test.gaps_and_owed(1), (0, 0));
+        assert!(test.world.sum("direct_message_retransmits") > 0);
+    }
+}
+
+#[test]
+fn largest_message_arrives_with_tcp_and_through_an_mtu_black_hole() {
+    for (seed, datagram_max) in [(0, usize::MAX), (2, 600)] {
+        let mut test = Test::new(seed, 2, LARGE);
+        test.world.nodes[1].datagram_max = datagram_max;
+        assert_eq!(test.send(To::All, (4 << 20) + 1), Err(Status::ValueTooLarge));
+        assert_eq!(test.send(To::All, 4 << 20), Ok(1));
+        test.expect(1);
+    }
+}
+
+#[test]
+fn paused_receivers_delay_nobody_and_catch_up() {
+    for seed in seeds(2) {
+        let mut test = Test::new(seed, 21, LARGE);
+        (1..=4).for_each(|node| test.world.pause(node, 2 * SECOND));
+        for sent in 1..=300 {
+            assert_eq!(test.send(To::All, 1000), Ok(20));
+            test.run(5 * MS);
+            assert_eq!(test.apps.received, 16 * sent);
+        }
+        (0..32).for_each(|_| assert_eq!(test.send(To::Any, 8), Ok(1)));
+        test.run(5 * MS);
+        assert_eq!(test.apps.received, 16 * 300 + 32, "To::Any avoids paused members");
+        test.expect(20 * 300 + 32);
+    }
+}
+
+#[test]
+fn full_send_buffer_pushes_back_and_then_drops_only_the_stalled_receiver() {
+    let mut test = Test::new(0, 3, 256 << 10);
+    test.world.pause(1, 3 * SECOND);
+    while test.send(To::All, 4000).is_ok() {
+        test.run(MS);
+    }
+    assert_eq!(test.send(To::All, 4000), Err(Status::Limit));
+    assert_eq!(test.send(To::Member("m2"), 4000), Ok(1), "the reserve serves other members");
+    assert!(test.world.nodes[0].metric("direct_message_send_buffer_bytes") <= 256 << 10);
+    while test.send(To::All, 4000).is_err() {
+        test.run(10 * MS);
+    }
+    assert!(test.world.is_paused(1));
+    test.run(5 * SECOND);
+    assert!(matches!(test.gaps_and_owed(1), (1.., 0)));
+    assert_eq!(test.gaps_and_owed(2), (0, 0));
+}
+
+#[test]
+fn slow_listener_loses_its_oldest_messages_behind_one_gap() {
+    let mut test = Test::new(0, 2, 256 << 10);
+    for _ in 0..1000 {
+        assert_eq!(test.send(To::All, 1000), Ok(1));
+        test.world.run(MS);
+    }
+    assert!(test.world.nodes[1].metric("direct_message_receive_buffer_bytes") <= 256 << 10);
+    test.run(SECOND);
+    assert_eq!(test.gaps_and_owed(1), (1, 0));
+    assert_eq!(test.world.sum("direct_messages_dropped") as usize + test.apps.received, 1000);
+}
+
+#[test]
+fn large_messages_of_many_senders_take_turns_in_a_small_receive_buffer() {
+    let mut test = Test::new(0, 9, 1 << 20);
+    for node in 2..9 {
+        test.apps.send(&mut test.world, node, To::Member("m1"), 300_000).unwrap();
+    }
+    test.expect(7);
+}
+
+#[test]
+fn partition_causes_a_gap_whether_or_not_messages_follow() {
+    for seed in seeds(8) {
+        let mut test = Test::new(seed, 4, LARGE);
+        assert_eq!(test.send(To::All, 8), Ok(3));
+        test.expect(3);
+        test.world.partition(&[3]);
+        until_dead(&mut test.world, seed, "m3");
+        assert_eq!(test.send(To::All, 8), Ok(2));
+        assert_eq!(test.send(To::Member("m3"), 8), Err(Status::NotFound));
+        // After departed_grace, the sender must first get the listener's topics again.
+        test.world.run(if seed & 2 == 0 { SECOND } else { 60 * SECOND });
+        test.world.heal();
+        while seed & 4 == 0 && test.send(To::All, 8) != Ok(3) {
+            let is_back = |w: &World| w.nodes[0].store.members.present() == 4;
+            test.world.run_until(SECOND, MS / 5, is_back);
+            test.run(MS / 10);
+        }
+        until_whole(&mut test.world, seed, 120 * SECOND);
+        test.run(5 * SECOND);
+        assert!(test.gaps_and_owed(3).0 > 0);
+        must(seed, test.apps.at_rest(&test.world));
+    }
+}
+
+#[test]
+fn publisher_that_leaves_right_after_syncing_loses_nothing() {
+    for seed in seeds(10) {
+        let mut test = Test::new(seed, 6, LARGE);
+        test.world.net.loss = 0.05;
+        // This member first hears of the publisher after it has left.
+        test.world.pause(5, SECOND);
+        let node = test.world.start("publisher", &[0], |_| ());
+        assert!(test.world.run_until(30 * SECOND, MS / 10, |w| w.nodes[node].store.is_synced()));
+        for _ in 0..100 {
+            assert_eq!(test.apps.send(&mut test.world, node, To::All, 1000), Ok(5));
+        }
+        test.world.leave(node);
+        test.expect(500);
+    }
+}
+
+#[test]
+fn rolling_restart_fails_no_request() {
+    for seed in seeds(4) {
+        let mut test = Test::new(seed, 4, LARGE);
+        for step in 0..600 {
+            if step % 200 == 0 {
+                let new = test.world.start(&format!("new{step}"), &[0], |_| ());
+                test.apps.listen(&mut test.world, new);
+            } else if step % 200 == 100 {
+                test.world.leave(1 + step / 200);
+            }
+            test.apps.request(&mut test.world, 0, To::Any, (100, SECOND)).unwrap();
+            test.run(MS / 5);
+        }
+        test.expect(0);
+        assert_eq!(test.apps.outcomes, [("failed", 120), ("ok", 480)].into());
+    }
+}
+
+#[test]
+fn request_tells_who_replied_departed_and_stayed_silent() {
+    let mut test = Test::new(0, 4, LARGE);
+    test.world.kill(1);
+    test.world.pause(2, 4 * SECOND);
+    test.apps.request(&mut test.world, 0, To::All, (8, 3 * SECOND)).unwrap();
+    test.run(5 * SECOND);
+    assert_eq!(test.apps.outcomes, [("departed", 1), ("ok", 1), ("silent", 1)].into());
+}
+
+#[test]
+fn wait_for_listeners_skips_a_paused_peer() {
+    let mut test = Test::new(0, 6, LARGE);
+    test.world.pause(5, 3 * SECOND);
+    test.apps.listen(&mut test.world, 0);
+    let ticket = test.world.nodes[0].store.request_listening();
+    test.world.call(0, |engine, now| engine.handle_dirty(now));
+    let is_known = |world: &World| world.nodes[0].store.is_listening(ticket);
+    assert!(!test.world.run_until(200 * MS, MS, is_known));
+    assert!(test.world.run_until(80 * MS, MS, is_known));
+    for node in 1..5 {
+        assert_eq!(test.apps.send(&mut test.world, node, To::Member("m0"), 8), Ok(1));
+    }
+}
+
+/// A member of an older release never listens, like member 0 here.
+#[test]
+fn idle_cluster_and_members_without_listeners_get_no_message_frames() {
+    let mut test = Test::new(0, 4, LARGE);
+    let frames = |w: &World| w.sum("frames_sent_messages") + w.sum("frames_sent_messages_ack");
+    let split_and_heal = |test: &mut Test| {
+        test.world.partition(&[0]);
+        until_dead(&mut test.world, 0, "m0");
+        test.world.heal();
+        until_whole(&mut test.world, 0, 120 * SECOND);
+        test.run(5 * SECOND);
+    };
+    split_and_heal(&mut test);
+    assert_eq!(frames(&test.world), 0);
+    assert_eq!(test.apps.send(&mut test.world, 1, To::Others, 8), Ok(2));
+    split_and_heal(&mut test);
+    test.world.run(60 * SECOND);
+    assert_eq!(frames(&test.world), 4, "one frame and one acknowledgement per receiver");
+}
+
+#[test]
+fn arbitrary_frames_harm_only_their_own_lane() {
+    for seed in seeds(40) {
+        // Small bytes are likely to be valid lengths, kinds and offsets.
+        let mask = [0x07, 0x0f, 0x87, 0xff][seed as usize % 4];
+        let input: Vec<u8> = noise(seed as usize, 1000).iter().map(|byte| byte & mask).collect();
+        must(seed, forged_messages::play(&input));
+    }
+}

@@ -1,0 +1,180 @@
+//! The guarantees of messages and requests, checked against what applications sent and saw.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use cluster_gossip::ReplyStatus;
+
+/// The node numbers of a sender and a receiver.
+pub type Pair = (usize, usize);
+
+#[derive(Default)]
+struct Stream {
+    /// The messages that the receiver is owed, ascending.
+    owed: VecDeque<u64>,
+    /// A gap since the last received message excuses the loss of messages up to this number.
+    excused: u64,
+    gaps: usize,
+}
+
+/// Records messages and requests by their numbers, which rise across all senders.
+#[derive(Default)]
+pub struct Ledger {
+    streams: BTreeMap<Pair, Stream>,
+    /// The first node has considered the second one departed or banned.
+    separated: BTreeSet<Pair>,
+    /// Messages for any one listener that have arrived.
+    taken: BTreeSet<u64>,
+    /// Requests with the nodes that have handled them, and that have refused them.
+    handled: BTreeSet<(u64, usize)>,
+    refused: BTreeSet<(u64, usize)>,
+}
+
+fn ensure(holds: bool, why: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(format!("messages: {}", why())) }
+}
+
+impl Ledger {
+    pub fn owe(&mut self, pair: Pair, number: u64) {
+        self.streams.entry(pair).or_default().owed.push_back(number);
+    }
+
+    pub fn separate(&mut self, pair: Pair) {
+        self.separated.insert(pair);
+    }
+
+    fn were_separated(&self, (a, b): Pair) -> bool {
+        self.separated.contains(&(a, b)) || self.separated.contains(&(b, a))
+    }
+
+    /// Number of gaps that a receiver has seen, and of messages that it is still owed.
+    pub fn gaps_and_owed(&self, pair: Pair) -> (usize, usize) {
+        self.streams.get(&pair).map_or((0, 0), |stream| (stream.gaps, stream.owed.len()))
+    }
+
+    pub fn on_gap(&mut self, pair: Pair) {
+        let stream = self.streams.entry(pair).or_default();
+        (stream.excused, stream.gaps) = (stream.owed.back().copied().unwrap_or(0), stream.gaps + 1);
+    }
+
+    /// Checks that a message arrives once and in order, and that a gap precedes it after a loss.
+    pub fn on_message(&mut self, pair: Pair, number: u64) -> Result<(), String> {
+        let stream = self.streams.entry(pair).or_default();
+        let Ok(at) = stream.owed.binary_search(&number) else {
+            return ensure(false, || {
+                format!("{number} is repeated, late or misrouted on {pair:?}")
+            });
+        };
+        let skipped = stream.owed.drain(..=at).rev().nth(1).unwrap_or(0);
+        ensure(skipped <= std::mem::take(&mut stream.excused), || {
+            format!("{skipped} was skipped without a gap on {pair:?}")
+        })
+    }
+
+    pub fn on_message_for_one(&mut self, number: u64) -> Result<(), String> {
+        ensure(self.taken.insert(number), || format!("{number} reached more than one listener"))
+    }
+
+    pub fn on_request(&mut self, number: u64, node: usize) -> Result<(), String> {
+        let is_first =
+            self.handled.insert((number, node)) && !self.refused.contains(&(number, node));
+        ensure(is_first, || {
+            format!("node {node} handled request {number} again, or after refusing")
+        })
+    }
+
+    pub fn on_outcome(
+        &mut self,
+        pair: Pair,
+        number: u64,
+        status: ReplyStatus,
+    ) -> Result<(), String> {
+        let was_handled = self.handled.contains(&(number, pair.1));
+        let is_true = match status {
+            ReplyStatus::Ok | ReplyStatus::Failed => was_handled,
+            ReplyStatus::Refused => self.refused.insert((number, pair.1)) && !was_handled,
+            ReplyStatus::Departed => self.separated.contains(&pair),
+            _ => true,
+        };
+        ensure(is_true, || format!("request {number} has the false outcome {status:?} on {pair:?}"))
+    }
+
+    /// Checks that running receivers got everything or a gap, and a gap only after a separation.
+    pub fn at_rest(
+        &self,
+        runs: impl Fn(usize) -> bool,
+        has_flushed: impl Fn(usize) -> bool,
+    ) -> Result<(), String> {
+        for (pair, stream) in self.streams.iter().filter(|(pair, _)| runs(pair.1)) {
+            let is_unbroken = !self.separated.contains(pair);
+            if runs(pair.0) || has_flushed(pair.0) && is_unbroken {
+                let last = stream.owed.back().copied().unwrap_or(0);
+                ensure(last <= stream.excused, || {
+                    format!("{last} was lost without a gap on {pair:?}")
+                })?;
+            }
+            ensure(stream.gaps == 0 || self.were_separated(*pair), || {
+                format!("a gap on {pair:?}, although both were always present")
+            })?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PAIR: Pair = (0, 1);
+
+    /// A ledger in which message 1 has arrived, and 2 and 3 are owed.
+    fn ledger() -> Ledger {
+        let mut ledger = Ledger::default();
+        (1..=3).for_each(|number| ledger.owe(PAIR, number));
+        ledger.on_message(PAIR, 1).unwrap();
+        ledger
+    }
+
+    #[track_caller]
+    fn fails(result: Result<(), String>, why: &str) {
+        assert!(result.as_ref().is_err_and(|text| text.contains(why)), "{result:?}");
+    }
+
+    #[test]
+    fn duplicate_misrouted_and_skipped_messages_fail() {
+        fails(ledger().on_message(PAIR, 1), "repeated");
+        fails(ledger().on_message((0, 2), 2), "misrouted");
+        fails(ledger().on_message(PAIR, 3), "2 was skipped");
+        let mut ledger = ledger();
+        ledger.on_message_for_one(4).unwrap();
+        fails(ledger.on_message_for_one(4), "more than one");
+    }
+
+    #[test]
+    fn gap_excuses_only_earlier_losses_and_needs_a_cause() {
+        let mut ledger = ledger();
+        ledger.on_gap(PAIR);
+        fails(ledger.at_rest(|_| true, |_| false), "always present");
+        ledger.separate(PAIR);
+        ledger.at_rest(|_| true, |_| false).unwrap();
+        ledger.owe(PAIR, 4);
+        fails(ledger.at_rest(|_| true, |_| false), "4 was lost");
+    }
+
+    #[test]
+    fn loss_after_a_clean_exit_fails_but_not_after_a_crash() {
+        fails(ledger().at_rest(|node| node == 1, |_| true), "3 was lost");
+        ledger().at_rest(|node| node == 1, |_| false).unwrap();
+    }
+
+    #[test]
+    fn false_outcomes_and_repeated_requests_fail() {
+        let mut ledger = ledger();
+        fails(ledger.on_outcome(PAIR, 5, ReplyStatus::Ok), "false outcome");
+        fails(ledger.on_outcome(PAIR, 5, ReplyStatus::Departed), "false outcome");
+        ledger.on_request(5, 1).unwrap();
+        fails(ledger.on_request(5, 1), "again");
+        fails(ledger.on_outcome(PAIR, 5, ReplyStatus::Refused), "false outcome");
+        ledger.on_outcome(PAIR, 6, ReplyStatus::Refused).unwrap();
+        fails(ledger.on_request(6, 1), "after refusing");
+    }
+}

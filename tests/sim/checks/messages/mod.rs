@@ -1,0 +1,247 @@
+//! Applications that send messages and requests, and report all that they see to a [`Ledger`].
+
+pub mod ledger;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster_gossip::model::LifeId;
+use cluster_gossip::model::event::kind;
+use cluster_gossip::store::entries::entry::EntryView;
+use cluster_gossip::store::events::Event;
+use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::store::messages::requests::Request;
+use cluster_gossip::store::messages::sending::Outgoing;
+use cluster_gossip::time::Time;
+use cluster_gossip::{Error, ListenOptions, ReplyStatus, To};
+use rand::rngs::SmallRng;
+use rand::{RngCore, SeedableRng};
+
+use crate::world::World;
+use ledger::Ledger;
+
+/// The topic of messages whose receivers the sender knows.
+pub const ORDERED: &str = "ordered";
+/// The topic of requests, and of messages to any one listener.
+pub const WORK: &str = "work";
+
+/// Subscription IDs that no other check uses.
+const FIRST_SUBSCRIPTION: u64 = 1 << 30;
+
+/// Handlers fail each request whose number is a multiple of this.
+const FAILING: u64 = 5;
+
+/// Incompressible bytes that start with their number, and follow from it.
+fn payload(number: u64, size: usize) -> Vec<u8> {
+    let mut bytes = vec![0; size.max(8)];
+    SmallRng::seed_from_u64(number).fill_bytes(&mut bytes);
+    bytes[..8].copy_from_slice(&number.to_le_bytes());
+    bytes
+}
+
+fn number_of(view: &EntryView) -> Result<u64, String> {
+    let value = view.entry.value();
+    let number = value.first_chunk().map(|bytes| u64::from_le_bytes(*bytes));
+    let intact = number.filter(|number| value == payload(*number, value.len()));
+    intact.ok_or_else(|| format!("messages: a value from {} is corrupt", view.member()))
+}
+
+fn node_of(world: &World, life: LifeId) -> Option<usize> {
+    world.nodes.iter().position(|node| node.nonce == life)
+}
+
+struct App {
+    queue: Arc<Queue>,
+    is_listening: bool,
+    /// The nodes that it has ever known as listeners.
+    audience: BTreeSet<usize>,
+    /// Its open requests, each with its number and deadline.
+    requests: Vec<(u64, Time, Arc<Request>)>,
+}
+
+/// The applications of all members.
+#[derive(Default)]
+pub struct Messengers {
+    apps: BTreeMap<usize, App>,
+    last_number: u64,
+    pub ledger: Ledger,
+    /// Number of messages that listeners have read.
+    pub received: usize,
+    /// Number of request outcomes, by the name of their status.
+    pub outcomes: BTreeMap<&'static str, usize>,
+}
+
+impl Messengers {
+    /// Starts the application of a node, which follows the members from now on.
+    pub fn start(&mut self, world: &World, node: usize) {
+        self.app(world, node);
+    }
+
+    fn app(&mut self, world: &World, node: usize) -> &mut App {
+        self.apps.entry(node).or_insert_with(|| {
+            let (queue, store) = (Queue::new(0), &world.nodes[node].store);
+            let filter = Filter { kinds: kind::MEMBERS, ..Filter::default() };
+            store.subscribe(world.now, filter, &queue, FIRST_SUBSCRIPTION, 0).expect("it is open");
+            App { queue, is_listening: false, audience: BTreeSet::new(), requests: Vec::new() }
+        })
+    }
+
+    /// Lets a node listen on both topics, unless it does already or is banned.
+    pub fn listen(&mut self, world: &mut World, node: usize) {
+        let app = self.app(world, node);
+        if !app.is_listening {
+            app.is_listening = [(ORDERED, 1), (WORK, 2)].into_iter().all(|(topic, n)| {
+                let filter = Filter::listener(topic, ListenOptions::new().replies());
+                let ids = (FIRST_SUBSCRIPTION + n, 0);
+                world.nodes[node].store.listen(world.now, filter, &app.queue, ids).is_ok()
+            });
+            world.after_set(node);
+        }
+    }
+
+    /// Sends a message of `size` bytes, and returns the number of receivers.
+    pub fn send(
+        &mut self,
+        world: &mut World,
+        node: usize,
+        to: To<'_>,
+        size: usize,
+    ) -> Result<usize, Error> {
+        self.last_number += 1;
+        let (number, store) = (self.last_number, &world.nodes[node].store);
+        let topic = if matches!(to, To::Any | To::AnyOther) { WORK } else { ORDERED };
+        let message = Outgoing { to, topic, type_url: "", value: &payload(number, size) };
+        let count = store.send(world.now, message)?;
+        let find = |id: &str| node_of(world, store.members.find(id)?.0);
+        let audience = &mut self.app(world, node).audience;
+        let known = store.listeners(world.now, Some(ORDERED));
+        audience.extend(known.iter().filter_map(|listener| find(&listener.member)));
+        // A listener that the sender skips, because it seems dead, is owed at least a gap.
+        let receivers: Vec<usize> = match to {
+            To::All => audience.iter().copied().collect(),
+            To::Others => audience.iter().copied().filter(|other| *other != node).collect(),
+            To::Member(id) => find(id).into_iter().collect(),
+            _ => Vec::new(),
+        };
+        receivers.into_iter().for_each(|receiver| self.ledger.owe((node, receiver), number));
+        world.after_set(node);
+        Ok(count)
+    }
+
+    /// Sends a request of `size` bytes, which handlers echo or fail.
+    pub fn request(
+        &mut self,
+        world: &mut World,
+        node: usize,
+        to: To<'_>,
+        (size, timeout): (usize, Duration),
+    ) -> Result<(), Error> {
+        self.last_number += 1;
+        let number = self.last_number;
+        let message = Outgoing { to, topic: WORK, type_url: "", value: &payload(number, size) };
+        let request = world.nodes[node].store.request(world.now, message, timeout, 0)?;
+        self.app(world, node).requests.push((number, world.now + timeout, request));
+        world.after_set(node);
+        Ok(())
+    }
+
+    /// Lets all applications that are not paused read their events and answer requests.
+    pub fn poll(&mut self, world: &mut World) -> Result<(), String> {
+        let nodes = self.apps.keys().copied().filter(|node| !world.is_paused(*node));
+        for node in nodes.collect::<Vec<_>>() {
+            let (queue, now) = (self.apps[&node].queue.clone(), world.now);
+            while let Ok(events) = queue.take(0, Some(Duration::ZERO), &|| now) {
+                events.iter().try_for_each(|event| self.on_event(world, node, event))?;
+            }
+            self.check_requests(world, node)?;
+        }
+        Ok(())
+    }
+
+    fn on_event(&mut self, world: &mut World, node: usize, event: &Event) -> Result<(), String> {
+        // Conflated events may hide a short absence.
+        if let Some(member) = &event.member
+            && (!member.status.is_present()
+                || event.conflated > 1
+                || event.kind == kind::MEMBER_RESTARTED)
+        {
+            let instances = (0..world.nodes.len()).filter(|n| world.nodes[*n].id == member.id());
+            instances.for_each(|other| self.ledger.separate((node, other)));
+        }
+        let Some(view) = &event.entry else { return Ok(()) };
+        let sender =
+            node_of(world, view.entry.head().life.nonce).ok_or("messages: no such sender")?;
+        if view.gap {
+            if view.key() == ORDERED {
+                self.ledger.on_gap((sender, node));
+            }
+            return Ok(());
+        }
+        let number = number_of(view)?;
+        if view.seq() == 0 {
+            self.received += 1;
+            return match view.key() {
+                ORDERED => self.ledger.on_message((sender, node), number),
+                _ => self.ledger.on_message_for_one(number),
+            };
+        }
+        let store = &world.nodes[node].store;
+        let answered = match number % FAILING {
+            0 => store.reply_error(world.now, view.seq(), &number.to_string()),
+            _ => store.reply(world.now, view.seq(), "", view.entry.value()),
+        };
+        answered.map_err(|error| format!("messages: cannot answer request {number}: {error}"))?;
+        world.after_set(node);
+        self.ledger.on_request(number, node)
+    }
+
+    fn check_requests(&mut self, world: &World, node: usize) -> Result<(), String> {
+        let (at, open) = (&world.nodes[node], &mut self.app(world, node).requests);
+        let ended: Vec<_> = open.extract_if(.., |(.., request)| request.has_ended()).collect();
+        if !at.takes_part() {
+            open.clear();
+            return Ok(());
+        }
+        let is_idle = at.engine.next_timeout() > world.now && at.work.is_zero();
+        if let Some((number, ..)) = open.iter().find(|open| is_idle && open.1 < world.now) {
+            return Err(format!("messages: request {number} is open after its deadline"));
+        }
+        for (number, deadline, request) in ended {
+            for outcome in at.store.outcomes(world.now, &request) {
+                let is_right = match outcome.status {
+                    ReplyStatus::Ok => number_of(&outcome.view)? == number,
+                    ReplyStatus::Failed => *outcome.reason == number.to_string(),
+                    ReplyStatus::Silent => deadline <= world.now,
+                    _ => true,
+                };
+                let receiver =
+                    node_of(world, outcome.view.entry.head().life.nonce).filter(|_| is_right);
+                let wrong = || format!("messages: request {number} got {outcome:?}");
+                self.ledger.on_outcome(
+                    (node, receiver.ok_or_else(wrong)?),
+                    number,
+                    outcome.status,
+                )?;
+                *self.outcomes.entry(outcome.status.name()).or_default() += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that nothing is missing, and that all buffers are empty.
+    pub fn at_rest(&self, world: &World) -> Result<(), String> {
+        let has_flushed = |node: usize| world.nodes[node].store.leave_result() == Some(true);
+        self.ledger.at_rest(|node| world.nodes[node].takes_part(), has_flushed)?;
+        for node in world.members() {
+            for name in ["direct_message_send_buffer_bytes", "direct_message_receive_buffer_bytes"]
+            {
+                if let bytes @ 1.. = world.nodes[node].metric(name) {
+                    return Err(format!("messages: {name} stays at {bytes} on node {node}"));
+                }
+            }
+        }
+        Ok(())
+    }
+}
