@@ -160,6 +160,8 @@ package clustergossip
 // #cgo nocallback shim_queue_fd
 // #cgo noescape shim_queue_notify
 // #cgo nocallback shim_queue_notify
+// #cgo noescape shim_queue_take
+// #cgo nocallback shim_queue_take
 // #cgo noescape shim_queue_wake
 // #cgo nocallback shim_queue_wake
 // #cgo noescape shim_queue_free
@@ -232,6 +234,8 @@ package clustergossip
 // #cgo nocallback shim_listeners
 // #cgo noescape shim_watch_request
 // #cgo nocallback shim_watch_request
+// #cgo noescape shim_watch_replies
+// #cgo nocallback shim_watch_replies
 // #cgo noescape shim_watch_reply
 // #cgo nocallback shim_watch_reply
 // #cgo noescape shim_request
@@ -815,6 +819,12 @@ func gossip_queue_notify(queue queueID, other queueID, tag uint64) error {
 	return failure(&result)
 }
 
+// Takes 1 to `max` events; waits up to timeout_ms for the first.
+func gossip_queue_take(queue queueID, max int, timeoutMS int32) ([]Change, error) {
+	result := C.shim_queue_take(queue.c(), C.int64_t(max), C.int32_t(timeoutMS))
+	return takeEvents(&result)
+}
+
 // Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none
 // waits.
 func gossip_queue_wake(queue queueID) error {
@@ -1086,6 +1096,13 @@ func gossip_watch_request(node nodeID, member *string, topic string,
 		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
 		wholeMilliseconds(deadline), &out)
 	return watchID(out.id), failure(&result)
+}
+
+// Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member, sorted by
+// id.
+func gossip_watch_replies(watch watchID) ([]Change, error) {
+	result := C.shim_watch_replies(watch.c())
+	return takeEvents(&result)
 }
 
 // Reads the reply to a request with one receiver, as a list with one entry.

@@ -206,18 +206,3 @@ const sendAny = C.GOSSIP_SEND_ANY
 
 // Flag of gossip_send: skip this node's own listeners.
 const sendNoSelf = C.GOSSIP_SEND_NO_SELF
-
-// The handler replied with a value.
-const replyOk = C.GOSSIP_REPLY_OK
-
-// The handler returned an error.
-const replyFailed = C.GOSSIP_REPLY_FAILED
-
-// No handler saw the request, so it is safe to retry.
-const replyRefused = C.GOSSIP_REPLY_REFUSED
-
-// The member left, died or was banned before it replied. It may have handled the request.
-const replyDeparted = C.GOSSIP_REPLY_DEPARTED
-
-// No reply arrived by the deadline. The member may have handled the request.
-const replySilent = C.GOSSIP_REPLY_SILENT

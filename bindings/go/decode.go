@@ -166,7 +166,7 @@ func (c *changeReader) change(r *record, out *Change) (err error) {
 		err = r.toChange(out, &c.last)
 		c.last = texts{out.Member, out.Key, out.TypeURL}
 	}
-	if out.Kind != KindAppended {
+	if out.Kind != KindAppended && out.Kind != KindMessage {
 		out.Gap = false
 	}
 	if out.Info != nil {

@@ -480,3 +480,48 @@ func (c *ViewChange) UnmarshalText(text []byte) error {
 func (c *ViewChange) UnmarshalJSON(data []byte) error {
 	return unmarshalEnum(c, data)
 }
+
+// ReplyStatus is the outcome of a request at one member.
+type ReplyStatus int32
+
+// String returns the name in a word.
+func (s ReplyStatus) String() string {
+	return enumString(s, "ReplyStatus", replyStatusNames)
+}
+
+// The values of ReplyStatus; a newer library may have others.
+const (
+	// The handler replied with a value.
+	ReplyOK ReplyStatus = C.GOSSIP_REPLY_OK
+	// The handler returned an error.
+	ReplyFailed ReplyStatus = C.GOSSIP_REPLY_FAILED
+	// No handler saw the request, so it is safe to retry.
+	ReplyRefused ReplyStatus = C.GOSSIP_REPLY_REFUSED
+	// The member left, died or was banned before it replied. It may have handled the request.
+	ReplyDeparted ReplyStatus = C.GOSSIP_REPLY_DEPARTED
+	// No reply arrived by the deadline. The member may have handled the request.
+	ReplySilent ReplyStatus = C.GOSSIP_REPLY_SILENT
+)
+
+var replyStatusNames = map[ReplyStatus]string{
+	ReplyOK:       "ok",
+	ReplyFailed:   "failed",
+	ReplyRefused:  "refused",
+	ReplyDeparted: "departed",
+	ReplySilent:   "silent",
+}
+
+// MarshalText returns the name; a number for a value without one.
+func (s ReplyStatus) MarshalText() ([]byte, error) {
+	return enumText(s, replyStatusNames), nil
+}
+
+// UnmarshalText reads what MarshalText returns, in upper or lower case.
+func (s *ReplyStatus) UnmarshalText(text []byte) error {
+	return parseEnum(s, string(text), replyStatusNames)
+}
+
+// UnmarshalJSON reads a text as UnmarshalText does, or a number.
+func (s *ReplyStatus) UnmarshalJSON(data []byte) error {
+	return unmarshalEnum(s, data)
+}

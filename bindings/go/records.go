@@ -25,7 +25,7 @@ type Entry struct {
 	Age          time.Duration
 	MemberStatus MemberStatus
 	// Gap is true if entries before this one are missing, because they have left their journal
-	// or never arrived.
+	// or never arrived. For a listener, a gap is a separate change without a Value.
 	Gap bool
 }
 

@@ -54,6 +54,15 @@ func takeMembers(result *C.shim_result) ([]Member, error) {
 	return readMembers(list)
 }
 
+func takeEvents(result *C.shim_result) ([]Change, error) {
+	defer C.gossip_events_free((*C.gossip_events)(result.object))
+	list, err := dataOf(result)
+	if err != nil {
+		return nil, err
+	}
+	return new(changeReader).read(list, nil)
+}
+
 func takeTopology(result *C.shim_result) (*Topology, error) {
 	defer C.gossip_topology_free((*C.gossip_topology)(result.object))
 	var r record

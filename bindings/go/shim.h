@@ -973,6 +973,20 @@ static inline shim_result shim_queue_notify(gossip_queue queue, gossip_queue oth
     return result;
 }
 
+static inline shim_result shim_queue_take(gossip_queue queue, int64_t max, int32_t timeout_ms)
+{
+    shim_result result = {0};
+    shim_check(max, max >= 0, "the maximum count", &result);
+    gossip_events *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_queue_take(queue, (size_t)max, timeout_ms, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    if (object) result.data = gossip_events_packed(object, &result.len);
+    return result;
+}
+
 static inline shim_result shim_queue_wake(gossip_queue queue)
 {
     shim_result result = {0};
@@ -1436,6 +1450,19 @@ static inline shim_result shim_watch_request(gossip_node node, const char *membe
     }
     shim_text_free(&member_copy);
     shim_text_free(&type_url_copy);
+    return result;
+}
+
+static inline shim_result shim_watch_replies(gossip_watch watch)
+{
+    shim_result result = {0};
+    gossip_events *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_replies(watch, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    if (object) result.data = gossip_events_packed(object, &result.len);
     return result;
 }
 

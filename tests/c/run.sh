@@ -164,7 +164,7 @@ build_and_run header_alone_c11 "$c11 -Wstrict-prototypes -Wconversion" \
 build_and_run header_alone_cxx17 "$cxx17 -Wconversion $plain_cxx -x c++" \
     "$here/header_alone.c" "$link"
 for test in macros contract state events cluster agreement owners leader shared callbacks guest \
-    race; do
+    messages race; do
     build_and_run $test "$c11" "$here/$test.c" "$link"
 done
 build_and_run edge_cases_c "$c11" "$here/edge_cases.c" "$link" "$root/tests/edge-cases.txt"

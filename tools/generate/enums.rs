@@ -77,6 +77,13 @@ pub const VIEW_CHANGE: Enum = Enum {
     is_mask: false,
     zero: None,
 };
+pub const REPLY_STATUS: Enum = Enum {
+    name: "ReplyStatus",
+    doc: "The outcome of a request at one member.",
+    prefixes: &["GOSSIP_REPLY_"],
+    is_mask: false,
+    zero: None,
+};
 
 /// Events that only the bindings themselves get: for waits, and to compute parts of values.
 const INTERNAL: [&str; 5] = [
@@ -88,7 +95,7 @@ const INTERNAL: [&str; 5] = [
 ];
 
 /// All enumerations.
-pub const ALL: [&Enum; 9] = [
+pub const ALL: [&Enum; 10] = [
     &STATUS,
     &NODE_STATE,
     &MEMBER_STATUS,
@@ -98,6 +105,7 @@ pub const ALL: [&Enum; 9] = [
     &KIND,
     &CONSENSUS_CHANGE,
     &VIEW_CHANGE,
+    &REPLY_STATUS,
 ];
 
 /// A member of an enumeration.

@@ -181,6 +181,20 @@ enum class view_change : std::int32_t {
     removed = GOSSIP_VIEW_REMOVED,
 };
 
+/// The outcome of a request at one member.
+enum class reply_status : std::int32_t {
+    /// The handler replied with a value.
+    ok = GOSSIP_REPLY_OK,
+    /// The handler returned an error.
+    failed = GOSSIP_REPLY_FAILED,
+    /// No handler saw the request, so it is safe to retry.
+    refused = GOSSIP_REPLY_REFUSED,
+    /// The member left, died or was banned before it replied. It may have handled the request.
+    departed = GOSSIP_REPLY_DEPARTED,
+    /// No reply arrived by the deadline. The member may have handled the request.
+    silent = GOSSIP_REPLY_SILENT,
+};
+
 }  // namespace CLUSTER_GOSSIP_FORM
 }  // namespace cluster_gossip
 

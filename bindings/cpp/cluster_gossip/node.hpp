@@ -9,6 +9,7 @@
 #include "cluster_gossip/config.hpp"
 #include "cluster_gossip/heartbeat.hpp"
 #include "cluster_gossip/leader_job.hpp"
+#include "cluster_gossip/messages.hpp"
 #include "cluster_gossip/owners.hpp"
 #include "cluster_gossip/state.hpp"
 #include "cluster_gossip/subscribing.hpp"
@@ -30,7 +31,7 @@ struct roster {
 ///     node.set("price:apple", 3);
 class node : public keeping<node>, public subscribing<node>, public viewing<node>,
              public watching<node>, public owning<node>, public electing<node>,
-             public running_jobs<node> {
+             public running_jobs<node>, public messaging<node> {
 public:
     using name_and_value = std::pair<std::string_view, std::string_view>;
 
@@ -133,6 +134,18 @@ public:
     /// drain a node, set its weight to 0 and wait here. Otherwise like try_wait_for_members.
     result<bool> try_wait_announced(milliseconds timeout) const {
         return wait_until(GOSSIP_WAIT_ANNOUNCED, 0, timeout);
+    }
+    /// Waits until the node is synced and the other members know its listeners.
+    result<bool> try_wait_listening(milliseconds timeout) const {
+        return wait_until(GOSSIP_WAIT_LISTENING, 0, timeout);
+    }
+    /// Waits until all messages sent so far are acknowledged or dropped.
+    result<bool> try_wait_sent(milliseconds timeout) const {
+        return wait_until(GOSSIP_WAIT_SENT, 0, timeout);
+    }
+    /// Waits until a message of `size` bytes fits into the send buffer.
+    result<bool> try_wait_send_room(std::size_t size, milliseconds timeout) const {
+        return wait_until(GOSSIP_WAIT_SEND_ROOM, size, timeout);
     }
     /// Says what a wait lacked that has returned false, as "2 of 3 members are present; seed
     /// db1:4711: no answer". Empty if the wait would succeed now. wait: GOSSIP_WAIT_*. alive: as

@@ -182,19 +182,13 @@ private:
     template <class P, class T, class... A>
     result<std::uint64_t> write(P plain, T typed, std::string_view key, const value_view &view,
                                 A... rest) {
-        auto put = [&](int kind, bytes_view v) { return plain(self(), key, kind, v, rest...); };
-        if (auto *v = std::get_if<bytes_view>(&view)) return put(GOSSIP_VALUE_BYTES, *v);
-        if (auto *v = std::get_if<std::string_view>(&view))
-            return put(GOSSIP_VALUE_TEXT, bytes_view(*v));
-        if (auto *v = std::get_if<bool>(&view)) return put(GOSSIP_VALUE_BOOL, {v, sizeof *v});
-        if (auto *v = std::get_if<std::int64_t>(&view))
-            return put(GOSSIP_VALUE_INT, {v, sizeof *v});
-        if (auto *v = std::get_if<double>(&view)) return put(GOSSIP_VALUE_DOUBLE, {v, sizeof *v});
-        if (auto *v = std::get_if<message_view>(&view))
-            return v->type_url == detail::json_type
-                       ? put(GOSSIP_VALUE_JSON, v->data)
-                       : typed(self(), key, v->type_url, v->data, rest...);
-        return error(GOSSIP_ERR_INVALID_ARGUMENT, "no value given: use erase to delete an entry");
+        if (std::holds_alternative<std::monostate>(view))
+            return error(GOSSIP_ERR_INVALID_ARGUMENT,
+                         "no value given: use erase to delete an entry");
+        return detail::encoded(view, [&](int kind, std::string_view type_url, bytes_view data) {
+            return kind == GOSSIP_VALUE_MESSAGE ? typed(self(), key, type_url, data, rest...)
+                                                : plain(self(), key, kind, data, rest...);
+        });
     }
 
     result<entries> read(const detail::c_string &of, std::string_view key, unsigned flags) const {

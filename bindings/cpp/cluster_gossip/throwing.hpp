@@ -184,6 +184,53 @@
 #endif
 #endif
 
+#ifdef CLUSTER_GOSSIP_THROWING_MESSAGING
+#undef CLUSTER_GOSSIP_THROWING_MESSAGING
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    [[nodiscard]]
+    subscription listen(std::string_view topic, queue &sink, listen_options how = {},
+            std::uint64_t tag = 0) {
+        return try_listen(std::move(topic), sink, std::move(how), std::move(tag)).value();
+    }
+    template <class F, class... H>
+    [[nodiscard]]
+    subscription on_message(std::string_view topic, listen_options how, F function, H... on_error) {
+        return try_on_message(std::move(topic), std::move(how), std::move(function),
+            std::move(on_error)...).value();
+    }
+    template <class F>
+    [[nodiscard]]
+    subscription on_request(std::string_view topic, F handler) {
+        return try_on_request(std::move(topic), std::move(handler)).value();
+    }
+    std::vector<std::string> listeners(std::string_view topic) const {
+        return try_listeners(std::move(topic)).value();
+    }
+    template <class V>
+    std::size_t send(send_to to, std::string_view topic, const V &content) {
+        return try_send(std::move(to), std::move(topic), content).value();
+    }
+    template <class V>
+    entry request(send_to to, std::string_view topic, const V &content,
+            milliseconds timeout = milliseconds(5000)) {
+        return try_request(std::move(to), std::move(topic), content, std::move(timeout)).value();
+    }
+    template <class V>
+    events request_all(send_to to, std::string_view topic, const V &content,
+            milliseconds timeout = milliseconds(5000)) {
+        return try_request_all(std::move(to), std::move(topic), content,
+            std::move(timeout)).value();
+    }
+    template <class V>
+    bool reply(std::uint64_t number, const V &content) {
+        return try_reply(std::move(number), content).value();
+    }
+    bool reply_error(std::uint64_t number, std::string_view reason) {
+        return try_reply_error(std::move(number), std::move(reason)).value();
+    }
+#endif
+#endif
+
 #ifdef CLUSTER_GOSSIP_THROWING_NODE
 #undef CLUSTER_GOSSIP_THROWING_NODE
 #if CLUSTER_GOSSIP_EXCEPTIONS
@@ -231,6 +278,15 @@
     }
     bool wait_announced(milliseconds timeout) const {
         return try_wait_announced(std::move(timeout)).value();
+    }
+    bool wait_listening(milliseconds timeout) const {
+        return try_wait_listening(std::move(timeout)).value();
+    }
+    bool wait_sent(milliseconds timeout) const {
+        return try_wait_sent(std::move(timeout)).value();
+    }
+    bool wait_send_room(std::size_t size, milliseconds timeout) const {
+        return try_wait_send_room(std::move(size), std::move(timeout)).value();
     }
     members get_members(members_of which = members_of::present) const {
         return try_get_members(std::move(which)).value();

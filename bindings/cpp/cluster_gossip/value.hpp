@@ -188,6 +188,22 @@ value_view view_of(const V &v) {
     }
 }
 
+/// Calls use(kind, type URL, bytes) with a value in the form that the C API takes.
+template <class F>
+auto encoded(const value_view &view, F use) {
+    auto plain = [&](int kind, bytes_view data) { return use(kind, std::string_view(""), data); };
+    if (auto *v = std::get_if<bytes_view>(&view)) return plain(GOSSIP_VALUE_BYTES, *v);
+    if (auto *v = std::get_if<std::string_view>(&view))
+        return plain(GOSSIP_VALUE_TEXT, bytes_view(*v));
+    if (auto *v = std::get_if<bool>(&view)) return plain(GOSSIP_VALUE_BOOL, {v, sizeof *v});
+    if (auto *v = std::get_if<std::int64_t>(&view)) return plain(GOSSIP_VALUE_INT, {v, sizeof *v});
+    if (auto *v = std::get_if<double>(&view)) return plain(GOSSIP_VALUE_DOUBLE, {v, sizeof *v});
+    if (auto *v = std::get_if<message_view>(&view))
+        return v->type_url == json_type ? plain(GOSSIP_VALUE_JSON, v->data)
+                                        : use(GOSSIP_VALUE_MESSAGE, v->type_url, v->data);
+    return plain(GOSSIP_VALUE_NONE, {});
+}
+
 }  // namespace detail
 
 /// Copies the value, so that it stays valid without the object from which the view was read.

@@ -10,7 +10,7 @@ namespace ClusterGossip
     public sealed partial class Change
     {
         private const ChangeKind WithEntry = ChangeKind.EntryChanged | ChangeKind.EntryDeleted
-            | ChangeKind.Appended | ChangeKind.Merged | ChangeKind.Consensus;
+            | ChangeKind.Appended | ChangeKind.Merged | ChangeKind.Consensus | ChangeKind.Message;
 
         private readonly StoredValue stored;
         private object? value;
@@ -99,9 +99,9 @@ namespace ClusterGossip
             (Kind & WithEntry) == 0 || Key.Length == 0 ? null : new Entry(this, stored);
 
         /// <summary>
-        /// Whether entries of the journal before this one were lost before they were read.
+        /// Whether earlier journal entries or messages from this member were lost.
         /// </summary>
-        public bool Gap => Kind == ChangeKind.Appended && Code == 1;
+        public bool Gap => (Kind == ChangeKind.Appended || Kind == ChangeKind.Message) && Code == 1;
 
         /// <summary>
         /// The node's new state in a change of kind <see cref="ChangeKind.NodeState"/>; otherwise

@@ -78,6 +78,9 @@ namespace ClusterGossip
         /// </summary>
         internal Merge? Merge { get; set; }
 
+        /// <summary>If set, these are the flags of a listener, and the key is its topic.</summary>
+        internal uint? Listen { get; set; }
+
         /// <summary>
         /// Only changes of this native watch: a consensus or a delivery. 0 for those of a node.
         /// </summary>
@@ -95,6 +98,10 @@ namespace ClusterGossip
         /// </summary>
         internal ulong Subscribe(Node node, ulong queue, ulong tag)
         {
+            if (Listen != null)
+            {
+                return Calls.gossip_listen_queue(node, Key!, Listen.Value, queue, tag);
+            }
             if (Watch != 0)
             {
                 return Calls.gossip_watch_subscribe_queue(Watch, (uint)Kinds, queue, tag);

@@ -448,4 +448,27 @@ namespace ClusterGossip
         /// </summary>
         Removed = 3,
     }
+
+    /// <summary>The outcome of a request at one member.</summary>
+    public enum ReplyStatus
+    {
+        /// <summary>The handler replied with a value.</summary>
+        Ok = 0,
+
+        /// <summary>The handler returned an error.</summary>
+        Failed = 2,
+
+        /// <summary>No handler saw the request, so it is safe to retry.</summary>
+        Refused = 3,
+
+        /// <summary>
+        /// The member left, died or was banned before it replied. It may have handled the request.
+        /// </summary>
+        Departed = 4,
+
+        /// <summary>
+        /// No reply arrived by the deadline. The member may have handled the request.
+        /// </summary>
+        Silent = 5,
+    }
 }

@@ -4,7 +4,8 @@ import { Consensus, type ConsensusOptions } from "./consensus";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry, Member } from "./generated/records";
-import { type ReadOptions, State } from "./state";
+import { Messaging } from "./messages";
+import type { ReadOptions } from "./state";
 import { type WaitOptions } from "./wait";
 export type OwnerOptions = k.OwnersFlags & {
     count?: number;
@@ -24,7 +25,7 @@ export type Ban = {
     left: number;
 };
 /** Everything that a node offers on any thread. */
-export declare class AttachedNode extends State {
+export declare class AttachedNode extends Messaging {
     /** This node's member ID. */
     readonly id: string;
     /** The address that this node advertised when it opened. Others can use it as a seed. */

@@ -40,11 +40,11 @@ const consensus_1 = require("./consensus");
 const convert_1 = require("./convert");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
-const state_1 = require("./state");
+const messages_1 = require("./messages");
 const wait_1 = require("./wait");
 const byName = (rows) => Object.fromEntries(rows.map(([n, name = ""]) => [name, n]));
 /** Everything that a node offers on any thread. */
-class AttachedNode extends state_1.State {
+class AttachedNode extends messages_1.Messaging {
     /** This node's member ID. */
     id = this.me.id;
     /** The address that this node advertised when it opened. Others can use it as a seed. */

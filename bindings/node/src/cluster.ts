@@ -4,7 +4,8 @@ import { choice, cStrings, integer, named } from "./convert";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry, Member } from "./generated/records";
-import { type ReadOptions, State } from "./state";
+import { Messaging } from "./messages";
+import type { ReadOptions } from "./state";
 import { waitFor, waitOnce, type WaitOptions } from "./wait";
 
 export type OwnerOptions = k.OwnersFlags & { count?: number; tag?: string };
@@ -17,7 +18,7 @@ export type Ban = { member: string; by: string; reason: string; left: number };
 const byName = (rows: c.Row[]) => Object.fromEntries(rows.map(([n, name = ""]) => [name, n]));
 
 /** Everything that a node offers on any thread. */
-export class AttachedNode extends State {
+export class AttachedNode extends Messaging {
   /** This node's member ID. */
   readonly id = this.me.id;
   /** The address that this node advertised when it opened. Others can use it as a seed. */

@@ -10,6 +10,7 @@ export type { ErrorCode, Kind, MemberStatus, Merge, NodeState } from "./generate
 export type { Change, Entry, Member, Topology } from "./generated/records";
 export * from "./generated/settings";
 export type { Lead, LeaderOptions, Work } from "./leader";
+export type { ListenOptions, Reply, RequestHandler, RequestOptions, SendOptions } from "./messages";
 export { Node } from "./node";
 export type { Filter, ReadOptions, WriteOptions } from "./state";
 export { Any, Double, type Value } from "./values";

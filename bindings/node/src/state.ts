@@ -15,7 +15,7 @@ export interface WriteOptions extends k.SetFlags {
 
 export type ReadOptions = Pick<k.GetFlags, "departed" | "synced"> & { member?: string };
 
-export interface Filter extends Abortable, Omit<k.SubFlags, "prefix"> {
+export interface Filter extends Abortable, Omit<k.SubFlags, "prefix" | "replies"> {
   /** The default is all entry events. */
   kinds?: readonly k.Kind[];
   key?: string;

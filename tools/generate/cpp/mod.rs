@@ -9,7 +9,7 @@ use super::enums::{self, Enum};
 use super::{NOTICE, wrap};
 
 /// The enumerations with their names in C++.
-const ENUMS: [(&str, &Enum); 7] = [
+const ENUMS: [(&str, &Enum); 8] = [
     ("node_state", &enums::NODE_STATE),
     ("member_status", &enums::MEMBER_STATUS),
     ("value_kind", &enums::VALUE_KIND),
@@ -17,6 +17,7 @@ const ENUMS: [(&str, &Enum); 7] = [
     ("event_kind", &enums::KIND),
     ("consensus_change", &enums::CONSENSUS_CHANGE),
     ("view_change", &enums::VIEW_CHANGE),
+    ("reply_status", &enums::REPLY_STATUS),
 ];
 
 /// Names that are keywords of C++, and their replacements.

@@ -14,9 +14,10 @@ use crate::{NOTICE, list};
 const UNDECODED: [&str; 2] = ["gossip_get_own", "gossip_watch_asked"];
 
 /// Objects with a packed form, their C# types, and whether decoding them needs the codecs.
-const DECODED: [(Object, &str, bool); 4] = [
+const DECODED: [(Object, &str, bool); 5] = [
     (Object::Bytes, "byte[]", false),
     (Object::Entries, "List<Entry>", true),
+    (Object::Events, "List<Change>", true),
     (Object::Members, "List<GossipMember>", false),
     (Object::Topology, "Topology", false),
 ];
@@ -44,8 +45,7 @@ struct Method {
 
 /// The text of the file.
 pub fn methods(api: &Api) -> String {
-    // `Inbox` takes events, because it must not lose them to an exception.
-    let skipped = [Role::Callback, Role::Borrowed("entry"), Role::ObjectOut(Object::Events)];
+    let skipped = [Role::Callback, Role::Borrowed("entry")];
     let (mut throwing, mut trying) = (Vec::new(), Vec::new());
     for call in calls::all(api).iter().filter(|call| !skipped.iter().any(|role| call.has(*role))) {
         let mut method = Method::default();

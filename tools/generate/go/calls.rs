@@ -9,15 +9,15 @@ use crate::api::{Api, Function};
 use crate::calls::{self, Blocking, Object, Parameter, Role};
 use crate::{NOTICE, list, wrap};
 
-/// The Go type of a result. `takeNAME` of `results.go` converts each, and `shim_take` takes events.
-fn object_type(object: Object) -> Option<&'static str> {
+/// The Go type of a result. `takeNAME` of `results.go` converts each.
+fn object_type(object: Object) -> &'static str {
     match object {
-        Object::Bytes => Some("[]byte"),
-        Object::Entries => Some("entryList"),
-        Object::Events => None,
-        Object::Members => Some("[]Member"),
-        Object::Table => Some("[]row"),
-        Object::Topology => Some("*Topology"),
+        Object::Bytes => "[]byte",
+        Object::Entries => "entryList",
+        Object::Events => "[]Change",
+        Object::Members => "[]Member",
+        Object::Table => "[]row",
+        Object::Topology => "*Topology",
     }
 }
 
@@ -47,7 +47,7 @@ fn calls(api: &Api) -> impl Iterator<Item = (&Function, Call)> {
 }
 
 impl Call {
-    /// `None` for a function that takes a callback or returns events.
+    /// `None` for a function that takes a callback.
     fn of(described: &calls::Call) -> Option<Call> {
         let mut call = Call::default();
         for parameter @ &Parameter { name, role } in &described.parameters {
@@ -82,7 +82,7 @@ impl Call {
                 }
                 Role::ErrorBuffer => call.arguments.extend(["NULL".into(), "0".into()]),
                 Role::ObjectOut(object) => {
-                    call.object = Some((object, object_type(object)?));
+                    call.object = Some((object, object_type(object)));
                     call.before += &format!("    gossip_{} *object = NULL;\n", object.name());
                     call.arguments.push("&object".into());
                 }

@@ -12,7 +12,7 @@ use super::wrap;
 /// that returns a member's name as text.
 type Row = (&'static str, &'static str, &'static Enum, fn(&Member) -> String);
 
-const ENUMS: [Row; 7] = [
+const ENUMS: [Row; 8] = [
     ("Status", "Err", &enums::STATUS, |member| member.constant.name.clone()),
     ("NodeState", "State", &enums::NODE_STATE, |member| member.name.to_lowercase()),
     ("MemberStatus", "Member", &enums::MEMBER_STATUS, |member| member.name.to_lowercase()),
@@ -20,12 +20,14 @@ const ENUMS: [Row; 7] = [
     ("Kind", "Kind", &enums::KIND, |member| enums::pascal(member.name)),
     ("ConsensusChange", "Consensus", &enums::CONSENSUS_CHANGE, |member| member.name.to_lowercase()),
     ("ViewChange", "View", &enums::VIEW_CHANGE, |member| member.name.to_lowercase()),
+    ("ReplyStatus", "Reply", &enums::REPLY_STATUS, |member| member.name.to_lowercase()),
 ];
 
 /// Names that differ from the rule: not exported, or an initialism.
-const NAMES: [(&str, &str); 5] = [
+const NAMES: [(&str, &str); 6] = [
     ("ErrOk", "statusOK"),
     ("ErrIdTaken", "ErrIDTaken"),
+    ("ReplyOk", "ReplyOK"),
     ("KindClosed", "kindClosed"),
     ("abiVersion", "ABIVersion"),
     ("errbuf", "errbufSize"),

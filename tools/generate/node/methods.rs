@@ -67,6 +67,9 @@ const WAITS: &[(&str, &str, &str, &str)] = &[
     ),
     ("waitTopology", "TOPOLOGY", "version: bigint, ", "the topology no longer has this version"),
     ("waitAnnounced", "ANNOUNCED", "", "all members have this node's weight and tags"),
+    ("waitListening", "LISTENING", "", "the node is synced and its peers know its listeners"),
+    ("waitSent", "SENT", "", "all messages sent so far are acknowledged or dropped"),
+    ("waitSendRoom", "SEND_ROOM", "size: number, ", "`size` bytes fit into the send buffer"),
     ("waitSaved", "SAVED", "", "the current shared values are saved in `sharedFile`"),
 ];
 

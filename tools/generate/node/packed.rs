@@ -124,7 +124,7 @@ fn row(shape: Shape, property: &Property) -> (String, String, String) {
         }
         // In other events, a code of 1 does not mean a gap.
         (Reading::Flag, _) if shape == Shape::Change => {
-            ("boolean", format!("kind === \"appended\" && {field} === 1"))
+            ("boolean", format!("(kind === \"appended\" || kind === \"message\") && {field} === 1"))
         }
         (Reading::Flag, _) => ("boolean", format!("{field} === 1")),
         (Reading::Micros, _) => ("number | undefined", format!("micros({field})")),

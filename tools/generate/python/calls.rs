@@ -31,7 +31,7 @@ import ctypes
 from . import _green, _marshal, _packed
 from ._loader import load
 from ._marshal import Id, Path, Row
-from ._records import Entry, Member, Topology
+from ._records import Change, Entry, Member, Topology
 {all}"#
     )
 }
@@ -96,7 +96,7 @@ impl Wrapper {
                 self.output(name, super::c_type(number), (ty, format!("{name}.value")));
             }
             Role::ObjectOut(object) => {
-                let (ty, value) = decoder(object)?;
+                let (ty, value) = decoder(object);
                 self.output("out", "c_void_p", (ty, value.into()));
             }
             // Unlike a buffer, gossip_last_error costs nothing when the call succeeds. But a wait
@@ -160,15 +160,14 @@ impl Wrapper {
 }
 
 /// The Python type of an object, and the expression that decodes its copy, `data`.
-fn decoder(object: Object) -> Option<(&'static str, &'static str)> {
+fn decoder(object: Object) -> (&'static str, &'static str) {
     match object {
-        Object::Bytes => Some(("bytes", "data")),
-        Object::Entries => Some(("list[Entry]", "_packed.entries(data)")),
-        Object::Members => Some(("list[Member]", "_packed.members(data)")),
-        Object::Table => Some(("list[Row]", "data")),
-        Object::Topology => Some(("Topology", "_marshal.topology(data)")),
-        // `Queue.take` keeps a batch across exceptions, so that Ctrl-C loses no event.
-        Object::Events => None,
+        Object::Bytes => ("bytes", "data"),
+        Object::Entries => ("list[Entry]", "_packed.entries(data)"),
+        Object::Members => ("list[Member]", "_packed.members(data)"),
+        Object::Table => ("list[Row]", "data"),
+        Object::Topology => ("Topology", "_marshal.topology(data)"),
+        Object::Events => ("list[Change]", "_packed.changes(data)"),
     }
 }
 

@@ -9,13 +9,14 @@ use super::enums::{self, Enum};
 use super::{NOTICE, WIDTH, wrap};
 
 /// The enumerations that a Python program sees; all other constants stay numbers.
-const ENUMS: [&Enum; 6] = [
+const ENUMS: [&Enum; 7] = [
     &enums::NODE_STATE,
     &enums::MEMBER_STATUS,
     &enums::MERGE,
     &enums::KIND,
     &enums::CONSENSUS_CHANGE,
     &enums::VIEW_CHANGE,
+    &enums::REPLY_STATUS,
 ];
 
 /// What `_ffi.py` takes from ctypes.

@@ -689,6 +689,16 @@ namespace ClusterGossip.Interop
             Errors.Check(status);
         }
 
+        /// <summary>Takes 1 to `max` events; waits up to timeout_ms for the first.</summary>
+        internal static List<Change> gossip_queue_take(ulong queue, int max, int timeoutMs,
+            Node node)
+        {
+            int status = TryCalls.gossip_queue_take(queue, max, timeoutMs, node,
+                out List<Change> result);
+            Errors.Check(status);
+            return result;
+        }
+
         /// <summary>
         /// Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if
         /// none waits.
@@ -1039,6 +1049,17 @@ namespace ClusterGossip.Interop
         {
             int status = TryCalls.gossip_watch_request(node, member, topic, valueKind, typeUrl,
                 value, flags, deadline, out WatchHandle result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member,
+        /// sorted by id.
+        /// </summary>
+        internal static List<Change> gossip_watch_replies(ulong watch, Node node)
+        {
+            int status = TryCalls.gossip_watch_replies(watch, node, out List<Change> result);
             Errors.Check(status);
             return result;
         }
@@ -2146,6 +2167,18 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_queue_take(ulong queue, int max, int timeoutMs, Node node,
+            out List<Change> result)
+        {
+            IntPtr resultRaw = default;
+            int status;
+            status = Native.gossip_queue_take(queue, Arguments.Size(max, nameof(max)), timeoutMs,
+                &resultRaw);
+            result = status == 0 ? TakeEvents(resultRaw, node.Codecs) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_queue_wake(ulong queue)
         {
             int status;
@@ -2693,6 +2726,16 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_watch_replies(ulong watch, Node node, out List<Change> result)
+        {
+            IntPtr resultRaw = default;
+            int status;
+            status = Native.gossip_watch_replies(watch, &resultRaw);
+            result = status == 0 ? TakeEvents(resultRaw, node.Codecs) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_watch_reply(ulong watch, Node node, out List<Entry> result)
         {
             IntPtr resultRaw = default;
@@ -2784,6 +2827,20 @@ namespace ClusterGossip.Interop
             finally
             {
                 Native.gossip_entries_free(native);
+            }
+        }
+
+        private static List<Change> TakeEvents(IntPtr native, MessageCodecs codecs)
+        {
+            try
+            {
+                UIntPtr length;
+                byte* at = Packed.Found(Native.gossip_events_packed(native, &length));
+                return Packed.Events(at, at + (ulong)length, codecs);
+            }
+            finally
+            {
+                Native.gossip_events_free(native);
             }
         }
 

@@ -247,25 +247,6 @@ namespace ClusterGossip.Interop
 
         /// <summary>Flag of gossip_send: skip this node's own listeners.</summary>
         internal const uint SendNoSelf = 0x2;
-
-        /// <summary>The handler replied with a value.</summary>
-        internal const int ReplyOk = 0;
-
-        /// <summary>The handler returned an error.</summary>
-        internal const int ReplyFailed = 2;
-
-        /// <summary>No handler saw the request, so it is safe to retry.</summary>
-        internal const int ReplyRefused = 3;
-
-        /// <summary>
-        /// The member left, died or was banned before it replied. It may have handled the request.
-        /// </summary>
-        internal const int ReplyDeparted = 4;
-
-        /// <summary>
-        /// No reply arrived by the deadline. The member may have handled the request.
-        /// </summary>
-        internal const int ReplySilent = 5;
     }
 
     /// <summary>

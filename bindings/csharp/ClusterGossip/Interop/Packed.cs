@@ -67,6 +67,16 @@ namespace ClusterGossip.Interop
             return entry;
         }
 
+        internal static List<Change> Events(byte* at, byte* end, MessageCodecs codecs)
+        {
+            List<Change> found = new List<Change>();
+            for (; at < end; at += Size(at, end))
+            {
+                found.Add(Current.Change(at, end, codecs, true));
+            }
+            return found;
+        }
+
         /// <summary>Reads a list of members.</summary>
         internal static List<GossipMember> Members(byte* at, byte* end)
         {

@@ -17,7 +17,9 @@ namespace ClusterGossip.Interop
         // Whether a node that leaves because it is disposed of fails the wait as a closed one.
         private bool hidesLeaving;
 
-        private Watch(Node node, WatchHandle handle) => (this.node, this.handle) = (node, handle);
+        internal Watch(Node node, WatchHandle handle) => (this.node, this.handle) = (node, handle);
+
+        internal ulong Id => handle.Id;
 
         /// <summary>The dispatcher that computes parts of the values, if there is one.</summary>
         internal Dispatcher? Computer { get; set; }

@@ -53,11 +53,6 @@ export declare const SHARE_DEFAULT = 2;
 export declare const SUB_REPLIES = 32;
 export declare const SEND_ANY = 1;
 export declare const SEND_NO_SELF = 2;
-export declare const REPLY_OK = 0;
-export declare const REPLY_FAILED = 2;
-export declare const REPLY_REFUSED = 3;
-export declare const REPLY_DEPARTED = 4;
-export declare const REPLY_SILENT = 5;
 export declare const ErrorCode: {
     OK: number;
     INVALID_ARGUMENT: number;
@@ -175,6 +170,14 @@ export declare const ViewChange: {
     removed: number;
 };
 export type ViewChange = keyof typeof ViewChange;
+export declare const ReplyStatus: {
+    ok: number;
+    failed: number;
+    refused: number;
+    departed: number;
+    silent: number;
+};
+export type ReplyStatus = keyof typeof ReplyStatus;
 export declare const Held: {
     all: number;
     majority: number;
@@ -219,6 +222,16 @@ export interface OwnersFlags {
     zones?: boolean;
 }
 export declare const ownersFlags: (options: OwnersFlags) => number;
+export interface SendFlags {
+    /**
+     * Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
+     * or slow are used last.
+     */
+    any?: boolean;
+    /** Flag of gossip_send: skip this node's own listeners. */
+    noSelf?: boolean;
+}
+export declare const sendFlags: (options: SendFlags) => number;
 export interface SetFlags {
     /**
      * Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type

@@ -51,6 +51,12 @@ export declare class Methods {
     waitTopology(version: bigint, options?: WaitOptions): Promise<void>;
     /** Waits until all members have this node's weight and tags. */
     waitAnnounced(options?: WaitOptions): Promise<void>;
+    /** Waits until the node is synced and its peers know its listeners. */
+    waitListening(options?: WaitOptions): Promise<void>;
+    /** Waits until all messages sent so far are acknowledged or dropped. */
+    waitSent(options?: WaitOptions): Promise<void>;
+    /** Waits until `size` bytes fit into the send buffer. */
+    waitSendRoom(size: number, options?: WaitOptions): Promise<void>;
     /** Waits until the current shared values are saved in `sharedFile`. */
     waitSaved(options?: WaitOptions): Promise<void>;
 }

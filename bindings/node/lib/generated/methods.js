@@ -142,6 +142,18 @@ class Methods {
     waitAnnounced(options) {
         return (0, wait_1.waitFor)(this.handle, k.WAIT_ANNOUNCED, 0, options);
     }
+    /** Waits until the node is synced and its peers know its listeners. */
+    waitListening(options) {
+        return (0, wait_1.waitFor)(this.handle, k.WAIT_LISTENING, 0, options);
+    }
+    /** Waits until all messages sent so far are acknowledged or dropped. */
+    waitSent(options) {
+        return (0, wait_1.waitFor)(this.handle, k.WAIT_SENT, 0, options);
+    }
+    /** Waits until `size` bytes fit into the send buffer. */
+    waitSendRoom(size, options) {
+        return (0, wait_1.waitFor)(this.handle, k.WAIT_SEND_ROOM, size, options);
+    }
     /** Waits until the current shared values are saved in `sharedFile`. */
     waitSaved(options) {
         return (0, wait_1.waitFor)(this.handle, k.WAIT_SAVED, 0, options);

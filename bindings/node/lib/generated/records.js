@@ -102,7 +102,7 @@ function readChange(bytes, head, at) {
     const seq = head.getBigUint64(at + 48, true);
     const generation = head.getBigUint64(at + 56, true);
     const age = Number(head.getBigInt64(at + 64, true));
-    const gap = kind === "appended" && head.getInt32(at + 80, true) === 1;
+    const gap = (kind === "appended" || kind === "message") && head.getInt32(at + 80, true) === 1;
     const member = string(bytes, end0, end1);
     const key = string(bytes, end1, end2);
     const typeUrl = string(bytes, end2, end3);

@@ -55,11 +55,6 @@ export const SHARE_DEFAULT = 2;
 export const SUB_REPLIES = 0x20;
 export const SEND_ANY = 0x1;
 export const SEND_NO_SELF = 0x2;
-export const REPLY_OK = 0;
-export const REPLY_FAILED = 2;
-export const REPLY_REFUSED = 3;
-export const REPLY_DEPARTED = 4;
-export const REPLY_SILENT = 5;
 
 export const ErrorCode = {
   OK: 0,
@@ -218,6 +213,19 @@ export const ViewChangeNames = new Map(
   Object.entries(ViewChange).map(([name, value]) => [value, name as ViewChange]),
 );
 
+export const ReplyStatus = {
+  ok: 0,
+  failed: 2,
+  refused: 3,
+  departed: 4,
+  silent: 5,
+};
+export type ReplyStatus = keyof typeof ReplyStatus;
+/** @internal */
+export const ReplyStatusNames = new Map(
+  Object.entries(ReplyStatus).map(([name, value]) => [value, name as ReplyStatus]),
+);
+
 export const Held = {
   all: 0,
   majority: -1,
@@ -285,6 +293,23 @@ export const ownersFlags = (options: OwnersFlags): number => {
   named(options);
   return (
     (options.zones ? 0x1 : 0)
+  );
+};
+
+export interface SendFlags {
+  /**
+   * Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
+   * or slow are used last.
+   */
+  any?: boolean;
+  /** Flag of gossip_send: skip this node's own listeners. */
+  noSelf?: boolean;
+}
+export const sendFlags = (options: SendFlags): number => {
+  named(options);
+  return (
+    (options.any ? 0x1 : 0) |
+    (options.noSelf ? 0x2 : 0)
   );
 };
 

@@ -132,6 +132,21 @@ export class Methods {
     return waitFor(this.handle, k.WAIT_ANNOUNCED, 0, options);
   }
 
+  /** Waits until the node is synced and its peers know its listeners. */
+  waitListening(options?: WaitOptions) {
+    return waitFor(this.handle, k.WAIT_LISTENING, 0, options);
+  }
+
+  /** Waits until all messages sent so far are acknowledged or dropped. */
+  waitSent(options?: WaitOptions) {
+    return waitFor(this.handle, k.WAIT_SENT, 0, options);
+  }
+
+  /** Waits until `size` bytes fit into the send buffer. */
+  waitSendRoom(size: number, options?: WaitOptions) {
+    return waitFor(this.handle, k.WAIT_SEND_ROOM, size, options);
+  }
+
   /** Waits until the current shared values are saved in `sharedFile`. */
   waitSaved(options?: WaitOptions) {
     return waitFor(this.handle, k.WAIT_SAVED, 0, options);

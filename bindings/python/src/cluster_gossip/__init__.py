@@ -19,13 +19,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from . import _error_classes, errors
-from ._constants import ConsensusChange, Kind, MemberStatus, Merge, NodeState, ViewChange
+from ._constants import (
+    ConsensusChange,
+    Kind,
+    MemberStatus,
+    Merge,
+    NodeState,
+    ReplyStatus,
+    ViewChange,
+)
 from ._dispatch import Subscription
 from ._error_classes import *
 from ._feeds import AsyncChanges, Changes
 from ._leader import Lead, LeaseLostError
 from ._leader_job import LeaderJob
 from ._loader import LibraryError, load, version
+from ._messages import Reply
 from ._native import new_key
 from ._node import Node
 from ._options import LiveSettings, Settings
@@ -61,6 +70,8 @@ __all__ = [
     "Node",
     "NodeState",
     "ReadValue",
+    "Reply",
+    "ReplyStatus",
     "Roster",
     "Setting",
     "SettingValue",

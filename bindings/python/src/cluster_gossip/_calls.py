@@ -10,7 +10,7 @@ import ctypes
 from . import _green, _marshal, _packed
 from ._loader import load
 from ._marshal import Id, Path, Row
-from ._records import Entry, Member, Topology
+from ._records import Change, Entry, Member, Topology
 
 
 # Finds a setting by its name, and writes its index for the functions below.
@@ -1179,6 +1179,29 @@ def gossip_queue_notify(queue: Id, other: Id, tag: int) -> None:
         raise _marshal.error(status)
 
 
+# Takes 1 to `max` events; waits up to timeout_ms for the first.
+def gossip_queue_take(queue: Id, max: int, timeout_ms: int) -> list[Change]:
+    library = load()
+    if type(max) is not int or not 0 <= max < 1 << 30:
+        max = _marshal.integer("max", max, ctypes.c_size_t)
+    if type(timeout_ms) is not int or not 0 <= timeout_ms < 1 << 30:
+        timeout_ms = _marshal.integer("timeout_ms", timeout_ms, ctypes.c_int32)
+    out = ctypes.c_void_p()
+
+    def call(timeout_ms: int) -> int:
+        status: int = library.gossip_queue_take(queue, max, timeout_ms, out)
+        return status
+
+    try:
+        status = _green.wait(call, timeout_ms)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_events_packed, out)
+    finally:
+        library.gossip_events_free(out)
+    return _packed.changes(data)
+
+
 # Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none
 # waits.
 def gossip_queue_wake(queue: Id) -> None:
@@ -1942,6 +1965,21 @@ def gossip_watch_request(
     )
     if status:
         raise _marshal.error(status)
+
+
+# Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member, sorted by
+# id.
+def gossip_watch_replies(watch: Id) -> list[Change]:
+    library = load()
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_watch_replies(watch, out)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_events_packed, out)
+    finally:
+        library.gossip_events_free(out)
+    return _packed.changes(data)
 
 
 # Reads the reply to a request with one receiver, as a list with one entry.

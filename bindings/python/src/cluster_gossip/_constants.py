@@ -213,16 +213,6 @@ SUB_REPLIES = 0x20
 SEND_ANY = 0x1
 #: Flag of gossip_send: skip this node's own listeners.
 SEND_NO_SELF = 0x2
-#: The handler replied with a value.
-REPLY_OK = 0
-#: The handler returned an error.
-REPLY_FAILED = 2
-#: No handler saw the request, so it is safe to retry.
-REPLY_REFUSED = 3
-#: The member left, died or was banned before it replied. It may have handled the request.
-REPLY_DEPARTED = 4
-#: No reply arrived by the deadline. The member may have handled the request.
-REPLY_SILENT = 5
 
 
 class NodeState(OpenEnum):
@@ -380,3 +370,18 @@ class ViewChange(OpenEnum):
     CHANGED = 2
     #: The entry is gone. The event has the last one that was delivered, with its value.
     REMOVED = 3
+
+
+class ReplyStatus(OpenEnum):
+    """The outcome of a request at one member."""
+
+    #: The handler replied with a value.
+    OK = 0
+    #: The handler returned an error.
+    FAILED = 2
+    #: No handler saw the request, so it is safe to retry.
+    REFUSED = 3
+    #: The member left, died or was banned before it replied. It may have handled the request.
+    DEPARTED = 4
+    #: No reply arrived by the deadline. The member may have handled the request.
+    SILENT = 5

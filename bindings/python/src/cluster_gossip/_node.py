@@ -22,6 +22,7 @@ from ._constants import NodeState
 from ._dispatch import dispatcher_thread, end_callbacks
 from ._marshal import c_text
 from ._members import Members
+from ._messages import Messaging
 from ._native import survivors
 from ._records import Member
 from ._settings import encode, takes_secrets
@@ -48,7 +49,7 @@ def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> 
         library.gossip_close_nowait(node)
 
 
-class Node(Members):
+class Node(Members, Messaging):
     """One member of a cluster, in this process.
 
         node = Node(cluster="shop", seeds=["10.0.0.1:4711"], tags={"role": "web"})

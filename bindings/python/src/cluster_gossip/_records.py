@@ -186,8 +186,8 @@ class Change(NamedTuple):
 
     @property
     def gap(self) -> bool:
-        """True if entries of the journal before this one were lost."""
-        return self.kind is Kind.APPENDED and self.code == 1
+        """True if earlier journal entries or messages from this member were lost."""
+        return self.code == 1 and self.kind in (Kind.APPENDED, Kind.MESSAGE)
 
     def as_type(self, wanted: Type[Plain]) -> Plain:
         """Returns the value of the entry as a type, like :meth:`Entry.as_type`."""
@@ -222,8 +222,8 @@ class Change(NamedTuple):
         return ConsensusChange(self.code) if self.kind & Kind.CONSENSUS else None
 
 
-_WITH_ENTRY = Kind.ENTRY_CHANGED | Kind.ENTRY_DELETED | Kind.APPENDED | Kind.MERGED | Kind.CONSENSUS
 _OF_VIEW = Kind.ENTRY_CHANGED | Kind.ENTRY_DELETED
+_WITH_ENTRY = _OF_VIEW | Kind.APPENDED | Kind.MERGED | Kind.CONSENSUS | Kind.MESSAGE
 # The kinds of the members in each list of a Topology.
 _OF_TOPOLOGY = (
     (0, Kind.MEMBER_JOINED),

@@ -1,0 +1,110 @@
+import { type Abortable, Changes } from "./changes";
+import { callable, named } from "./convert";
+import { attempt } from "./errors";
+import * as c from "./generated/calls";
+import * as k from "./generated/constants";
+import type { Change, Entry } from "./generated/records";
+import { State } from "./state";
+import { Any, encode, type Value } from "./values";
+import { wait } from "./wait";
+
+export type ListenOptions = Abortable & Pick<k.SubFlags, "noSelf" | "replies">;
+/** `to` is the ID of the only member to send to. */
+export type SendOptions = k.SendFlags & { to?: string };
+/** `timeout` is in milliseconds: 5,000 by default, and at most 60,000. */
+export type RequestOptions = Abortable & Omit<SendOptions, "any"> & { timeout?: number };
+/** One member's outcome in `requestAll`: a value, or the reason why it has none. */
+export type Reply = { member: string; status: k.ReplyStatus; value: Value; reason: string };
+export type RequestHandler = (request: Change) => Value | void | Promise<Value | void>;
+
+function payload(value: Value): [kind: number, typeUrl: string, data: string | Uint8Array] {
+  if (value instanceof Any) return [k.VALUE_MESSAGE, value.typeUrl, value.value];
+  const [kind, data] = encode(value);
+  return [kind, "", data];
+}
+
+const inTime = (reply: () => void) => attempt(() => (reply(), true), "TIMEOUT") ?? false;
+
+/** Direct messages and requests. */
+export class Messaging extends State {
+  /** Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss. */
+  listen(topic: string, options: ListenOptions = {}): Changes {
+    const flags = k.subFlags(options);
+    return new Changes((to) => c.gossip_listen_queue(this.handle, topic, flags, to, 0), options);
+  }
+
+  /** Replies to each request with the handler's result. An exception fails the request. */
+  onRequest(topic: string, handler: RequestHandler, options: Abortable = {}): Changes {
+    callable(handler, "the handler");
+    return this.listen(topic, { signal: named(options).signal, replies: true }).on(async (it) => {
+      if (it.gap) return;
+      try {
+        const result = (await handler(it)) as Value | undefined;
+        if (it.seq) this.reply(it, result);
+      } catch (error) {
+        if (it.seq) attempt(() => this.replyError(it, String(error)), "LIMIT", "LEFT", "CLOSED");
+        throw error;
+      }
+    });
+  }
+
+  /** Returns the IDs of the members that listen to a topic. */
+  listeners(topic: string): string[] {
+    return c.gossip_listeners(this.handle, topic).map(([, , member = ""]) => member);
+  }
+
+  /**
+   * Sends to all listeners, to any one, or to a member, and returns the number of receivers.
+   * Never waits. If it throws `LIMIT`, await `waitSendRoom` and send again.
+   */
+  send(topic: string, value: Value, options: SendOptions = {}): number {
+    const flags = k.sendFlags(options);
+    return c.gossip_send(this.handle, options.to, topic, ...payload(value), flags);
+  }
+
+  /**
+   * Sends a request to any one listener, or to a member, and resolves to the reply. Rejects with
+   * `NOT_FOUND` if no handler received it, `REQUEST_FAILED` if the handler failed, or `TIMEOUT`.
+   */
+  async request(topic: string, value: Value, options: RequestOptions = {}): Promise<Entry> {
+    const any = named(options).to == null;
+    return (await this.ask(topic, value, options, any, c.gossip_watch_reply))[0] as Entry;
+  }
+
+  /** Sends a request to all listeners. Resolves to each one's outcome, also after the timeout. */
+  async requestAll(topic: string, value: Value, options: RequestOptions = {}): Promise<Reply[]> {
+    const outcomes = await this.ask(topic, value, options, false, c.gossip_watch_replies);
+    return outcomes.map(({ member, code, value, text }) => {
+      return { member, status: k.ReplyStatusNames.get(code) ?? "failed", value, reason: text };
+    });
+  }
+
+  /** Replies to a request. Returns false if it has expired or was already answered. */
+  reply(request: Change, value: Value = new Uint8Array()): boolean {
+    return inTime(() => c.gossip_reply(this.handle, request.seq, ...payload(value)));
+  }
+
+  /** Like `reply`, but fails the request. */
+  replyError(request: Change, reason: string): boolean {
+    return inTime(() => c.gossip_reply_error(this.handle, request.seq, Buffer.from(reason)));
+  }
+
+  private async ask<T>(
+    topic: string,
+    value: Value,
+    options: RequestOptions,
+    any: boolean,
+    read: (watch: number) => T,
+  ): Promise<T> {
+    const { to, noSelf, signal, timeout = 5000 } = named(options);
+    signal?.throwIfAborted();
+    const flags = k.sendFlags({ any, noSelf });
+    const watch = c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, timeout);
+    try {
+      await wait(watch, { signal }, (brief) => c.gossip_watch_wait(watch, brief, 0));
+      return read(watch);
+    } finally {
+      c.gossip_watch_free(watch);
+    }
+  }
+}

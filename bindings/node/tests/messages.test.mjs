@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Any } from "cluster-gossip";
+import { waitUntil } from "cluster-gossip/testing";
+import { INVALID, next, start } from "./support.mjs";
+
+const PATIENT = { timeout: 60_000 };
+
+async function announce(a, b) {
+  await Promise.all([a.waitListening(), b.waitListening()]);
+  await waitUntil(() => a.listeners("t").join() === b.listeners("t").join());
+}
+
+test("messages reach the selected listeners in order", async (t) => {
+  const [a, b] = (await start(t, 2)).nodes;
+  const [atA, atB] = [a.listen("t"), b.listen("t", { noSelf: true })];
+  await announce(a, b);
+  assert.deepEqual(a.listeners("t"), [a.id, b.id]);
+  b.send("t", "from b");
+  assert.equal((await next(atA)).member, b.id);
+  const values = ["é", 1, 0.5, true, { a: [1] }, Buffer.of(0), new Any("x/T", Buffer.of(1))];
+  for (const value of values) assert.equal(a.send("t", value, { to: b.id }), 1);
+  for (const value of values) assert.deepEqual((await next(atB)).value, value);
+  assert.equal(a.send("t", "others", { noSelf: true }), 1);
+  assert.equal(a.send("t", "all"), 2);
+  assert.equal((await next(atA)).value, "all");
+  assert.equal(a.send("t", "any", { any: true }), 1);
+  assert.throws(() => a.send("t", 1, { to: "nobody" }), { code: "NOT_FOUND" });
+  assert.throws(() => a.send("t", 1, b.id), INVALID);
+});
+
+test("a slow listener gets a gap", async (t) => {
+  const [a, b] = (await start(t, 2)).nodes;
+  b.reconfigure({ maxMessageBuffer: "8MiB" });
+  const messages = b.listen("t");
+  await announce(a, b);
+  await a.waitSendRoom(1 << 20);
+  for (let count = 0; count < 9; count++) a.send("t", Buffer.alloc(1 << 20));
+  await a.waitSent();
+  const { gap, member, value } = await next(messages);
+  assert.deepEqual([gap, member, value], [true, a.id, null]);
+});
+
+test("requests report replies, failures and silence", async (t) => {
+  const [a, b] = (await start(t, 2)).nodes;
+  const warnings = t.mock.method(process, "emitWarning", () => {});
+  await assert.rejects(a.request("t", 1), { code: "NOT_FOUND" });
+  a.onRequest("t", async ({ value }) => (value < 0 ? assert.fail("negative") : 2 * value));
+  const requests = b.listen("t", { replies: true });
+  await announce(a, b);
+  const ask = (n) => b.request("t", n, { ...PATIENT, noSelf: true }).then(({ value }) => value);
+  await assert.rejects(ask(-1), { code: "REQUEST_FAILED", message: /negative/ });
+  assert.deepEqual(await Promise.all([1, 2, 3].map(ask)), [2, 4, 6]);
+  assert.equal(warnings.mock.callCount(), 1);
+
+  const everyone = a.requestAll("t", 4, PATIENT);
+  const request = await next(requests);
+  assert.deepEqual([b.replyError(request, "busy"), b.reply(request, 1)], [true, false]);
+  assert.deepEqual(await everyone, [
+    { member: a.id, status: "ok", value: 8, reason: "" },
+    { member: b.id, status: "failed", value: null, reason: "busy" },
+  ]);
+
+  await assert.rejects(a.request("t", 1, { to: b.id, timeout: 20 }), { code: "TIMEOUT" });
+  assert.equal((await a.requestAll("t", 1, { timeout: 20 }))[1].status, "silent");
+  const stop = new AbortController();
+  const aborted = a.request("t", 1, { ...PATIENT, to: b.id, signal: stop.signal });
+  stop.abort();
+  await assert.rejects(aborted, { name: "AbortError" });
+});

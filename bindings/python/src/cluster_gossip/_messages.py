@@ -1,0 +1,212 @@
+"""The node's methods for direct messages and requests."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import closing, contextmanager, suppress
+from typing import Awaitable, Callable, Iterator, NamedTuple
+
+from . import _calls, _constants, _encoding, errors
+from ._constants import SEND_ANY, SEND_NO_SELF, SUB_NO_SELF, SUB_REPLIES, ReplyStatus
+from ._dispatch import Callback, Subscription, check_callback, dispatcher, logger
+from ._feeds import AsyncChanges, Changes
+from ._native import Subscribe
+from ._open_node import OpenNode
+from ._records import Change, Entry, ReadValue, Value
+from ._times import Seconds, milliseconds
+from ._watch import Watch, goal
+
+
+class Reply(NamedTuple):
+    """One member's outcome in :meth:`Node.request_all`: a value, or the reason why it has none."""
+
+    member: str
+    status: ReplyStatus
+    value: ReadValue
+    reason: str
+
+
+def _encode(value: Value) -> tuple[int, str, bytes]:
+    kind, data, type_url = _encoding.encode(value)
+    return kind, type_url, data
+
+
+def _flags(any_one: bool, no_self: bool) -> int:
+    return (SEND_ANY if any_one else 0) | (SEND_NO_SELF if no_self else 0)
+
+
+def _replies(watch: Watch) -> list[Reply]:
+    outcomes = _calls.gossip_watch_replies(watch.id)
+    return [Reply(each.member, ReplyStatus(each.code), each.value, each.text) for each in outcomes]
+
+
+class Messaging(OpenNode):
+    """Base class of :class:`Node`."""
+
+    def listen(self, topic: str, *, no_self: bool = False, replies: bool = False) -> Changes:
+        """Iterates over a topic's messages. ``member`` is the sender, and ``gap`` reports a loss.
+
+        With ``replies``, the listener also receives requests, and must :meth:`reply` to them.
+        """
+        return Changes(self, self._listener(topic, no_self, replies))
+
+    def listen_async(
+        self, topic: str, *, no_self: bool = False, replies: bool = False
+    ) -> AsyncChanges:
+        """Like :meth:`listen`, for asyncio."""
+        return AsyncChanges(self, self._listener(topic, no_self, replies))
+
+    def on_message(self, topic: str, callback: Callback, *, no_self: bool = False) -> Subscription:
+        """Like :meth:`listen`, with a callback that runs as in :meth:`on_change`."""
+        return dispatcher().subscribe(self._id, callback, self._listener(topic, no_self), self)
+
+    def on_request(self, topic: str, handler: Callable[[Change], Value | None]) -> Subscription:
+        """Replies to each request with the handler's result. An exception fails the request."""
+        check_callback(handler)
+
+        def serve(request: Change) -> None:
+            if not request.gap:
+                with self._answering(request) as answer:
+                    answer(handler(request))
+
+        return dispatcher().subscribe(self._id, serve, self._listener(topic, False, True), self)
+
+    def on_request_async(
+        self, topic: str, handler: Callable[[Change], Awaitable[Value | None]]
+    ) -> asyncio.Task[None]:
+        """Like :meth:`on_request`, in a new task. Cancel the task to stop listening."""
+        loop, requests = asyncio.get_running_loop(), self.listen_async(topic, replies=True)
+
+        async def serve() -> None:
+            async for request in requests:
+                if not request.gap:
+                    with self._answering(request) as answer:
+                        answer(await handler(request))
+
+        task = loop.create_task(serve())
+        task.add_done_callback(lambda _: requests.close())
+        return task
+
+    def listeners(self, topic: str) -> list[str]:
+        """Returns the IDs of the members that listen to a topic."""
+        return [texts[1] for texts, _ in _calls.gossip_listeners(self._id, topic)]
+
+    def send(
+        self,
+        topic: str,
+        value: Value,
+        *,
+        to: str | None = None,
+        any_one: bool = False,
+        no_self: bool = False,
+    ) -> int:
+        """Sends to all listeners, to any one, or to a member. Returns the number of receivers.
+
+        Never waits. After a :class:`LimitError`, call :meth:`wait_send_room` and send again.
+        """
+        return _calls.gossip_send(self._id, to, topic, *_encode(value), _flags(any_one, no_self))
+
+    def request(
+        self,
+        topic: str,
+        value: Value,
+        *,
+        to: str | None = None,
+        no_self: bool = False,
+        timeout: Seconds = 5,
+    ) -> Entry:
+        """Sends a request to any one listener, or to a member, and returns the reply.
+
+        Raises :class:`NotFoundError` if no handler received the request,
+        :class:`RequestFailedError` if the handler failed, or :class:`TimeoutError`.
+        """
+        with self._request(topic, value, to, _flags(to is None, no_self), timeout) as watch:
+            watch.wait(0, None)
+            return _calls.gossip_watch_reply(watch.id)[0]
+
+    async def request_async(
+        self,
+        topic: str,
+        value: Value,
+        *,
+        to: str | None = None,
+        no_self: bool = False,
+        timeout: Seconds = 5,
+    ) -> Entry:
+        """Like :meth:`request`, for asyncio."""
+        with self._request(topic, value, to, _flags(to is None, no_self), timeout) as watch:
+            await watch.wait_async(0, None)
+            return _calls.gossip_watch_reply(watch.id)[0]
+
+    def request_all(
+        self, topic: str, value: Value, *, no_self: bool = False, timeout: Seconds = 5
+    ) -> list[Reply]:
+        """Sends a request to all listeners. Returns each one's outcome, also after the timeout."""
+        with self._request(topic, value, None, _flags(False, no_self), timeout) as watch:
+            watch.wait(0, None)
+            return _replies(watch)
+
+    async def request_all_async(
+        self, topic: str, value: Value, *, no_self: bool = False, timeout: Seconds = 5
+    ) -> list[Reply]:
+        """Like :meth:`request_all`, for asyncio."""
+        with self._request(topic, value, None, _flags(False, no_self), timeout) as watch:
+            await watch.wait_async(0, None)
+            return _replies(watch)
+
+    def reply(self, request: Change, value: Value | None = None) -> bool:
+        """Replies to a request. Returns False if it has expired or was already answered."""
+        with suppress(errors.TimeoutError):
+            _calls.gossip_reply(self._id, request.seq, *_encode(b"" if value is None else value))
+            return True
+        return False
+
+    def reply_error(self, request: Change, reason: str) -> bool:
+        """Like :meth:`reply`, but fails the request."""
+        with suppress(errors.TimeoutError):
+            _calls.gossip_reply_error(self._id, request.seq, reason.encode(errors="replace"))
+            return True
+        return False
+
+    def wait_listening(self, timeout: Seconds | None = None) -> None:
+        """Waits until this node is synced and the other members know its listeners."""
+        goal(self, _constants.WAIT_LISTENING).wait_once(timeout)
+
+    async def wait_listening_async(self, timeout: Seconds | None = None) -> None:
+        """Like :meth:`wait_listening`, for asyncio."""
+        await goal(self, _constants.WAIT_LISTENING).wait_once_async(timeout)
+
+    def wait_sent(self, timeout: Seconds | None = None) -> None:
+        """Waits until all messages sent so far are acknowledged or dropped."""
+        goal(self, _constants.WAIT_SENT).wait_once(timeout)
+
+    async def wait_sent_async(self, timeout: Seconds | None = None) -> None:
+        """Like :meth:`wait_sent`, for asyncio."""
+        await goal(self, _constants.WAIT_SENT).wait_once_async(timeout)
+
+    def wait_send_room(self, size: int, timeout: Seconds | None = None) -> None:
+        """Waits until a message of ``size`` bytes fits into the send buffer."""
+        goal(self, _constants.WAIT_SEND_ROOM, size).wait_once(timeout)
+
+    async def wait_send_room_async(self, size: int, timeout: Seconds | None = None) -> None:
+        """Like :meth:`wait_send_room`, for asyncio."""
+        await goal(self, _constants.WAIT_SEND_ROOM, size).wait_once_async(timeout)
+
+    def _listener(self, topic: str, no_self: bool, replies: bool = False) -> Subscribe:
+        flags = (SUB_NO_SELF if no_self else 0) | (SUB_REPLIES if replies else 0)
+        return lambda to, *sink: _calls.gossip_listen_queue(self._id, topic, flags, to.id, *sink)
+
+    def _request(
+        self, topic: str, value: Value, to: str | None, flags: int, timeout: Seconds
+    ) -> closing[Watch]:
+        arguments = (to, topic, *_encode(value), flags, milliseconds("timeout", timeout))
+        return closing(Watch(self, _calls.gossip_watch_request, *arguments))
+
+    @contextmanager
+    def _answering(self, request: Change) -> Iterator[Callable[[Value | None], object]]:
+        try:
+            yield lambda value: request.seq and self.reply(request, value)
+        except Exception as error:  # noqa: BLE001 (one request must not end the listener)
+            with suppress(errors.GossipError):
+                self.reply_error(request, f"{type(error).__name__}: {error}")
+            logger.exception("exception in the request handler of %r", request.key)
