@@ -14,6 +14,7 @@ use crate::journals::{Append, ReadJournal};
 use crate::lead::Job;
 use crate::look::{Get, Selection};
 use crate::members::MemberFilter;
+use crate::messages::{Listen, NewMessage, NewRequest};
 use crate::options::Options;
 use crate::owners::Question;
 use crate::share::{NewValue, Saving};
@@ -127,6 +128,24 @@ pub enum Command {
     Journal(ReadJournal),
     /// List the journals that have messages.
     Journals,
+    /// Print the messages of a topic until interrupted, and optionally answer its requests.
+    ///
+    /// Requests are received only with --reply or --exec.
+    Listen(Listen),
+    /// Send a message to the listeners of a topic.
+    ///
+    /// Succeeds once the listeners' nodes have the message. Exits with status 1 if nobody listens.
+    Send(NewMessage),
+    /// Send a request to a listener of a topic, and print the reply.
+    ///
+    /// Exits with status 1 if nobody answers on the topic, and with 4 if any receiver fails or
+    /// stays silent.
+    Request(NewRequest),
+    /// List topics and their listeners.
+    Topics {
+        /// List only the topics that start with PREFIX.
+        prefix: Option<String>,
+    },
     /// Run a program on only one host at a time, using leader election.
     ///
     /// The program runs while this process is the leader. If the lease is not renewed, the

@@ -18,8 +18,8 @@ use crate::text::clip;
 /// Maximum size in bytes of a file or a line, so that an endless input cannot exhaust memory.
 const SIZE_MAX: u64 = 1 << 30;
 
-/// Number of lines that are read ahead of the network.
-const READ_AHEAD: usize = 64;
+/// Number of line batches that are read ahead of the network.
+const READ_AHEAD: usize = 8;
 
 /// Type of a value.
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -179,19 +179,27 @@ impl MessageInput {
     pub fn open(&self) -> Outcome<Messages> {
         let (sender, receiver) = sync_channel(READ_AHEAD);
         let Some(path) = self.input.file.clone().filter(|_| self.lines) else {
-            sender.send(Ok(self.input.read()?)).expect("the receiver exists");
+            sender.send(vec![Ok(self.input.read()?)]).expect("the receiver exists");
             return Ok(Messages(receiver));
         };
         let (mut reader, value_type) =
             (BufReader::new(open(&path)?), self.input.value_type.clone());
         // A blocked read must not keep the command from reacting to a signal.
         std::thread::spawn(move || {
-            let lines = std::iter::from_fn(|| read_line(&mut reader).transpose()).zip(1_u64..);
-            let mut lines = lines.filter(|(line, _)| !line.as_ref().is_ok_and(Vec::is_empty));
-            lines.try_for_each(|(line, number)| {
-                let value = line.and_then(|line| value_type.parse(line));
-                sender.send(value.map_err(|why| invalid(&path, format!("line {number}: {why}"))))
-            })
+            let (mut batch, mut number) = (Vec::new(), 0_u64);
+            while let Some(line) = read_line(&mut reader).transpose() {
+                number += 1;
+                if !line.as_ref().is_ok_and(Vec::is_empty) {
+                    let value = line.and_then(|line| value_type.parse(line));
+                    batch
+                        .push(value.map_err(|why| invalid(&path, format!("line {number}: {why}"))));
+                }
+                // Batches avoid a thread switch per line, but no line waits for further input.
+                let may_block = !reader.buffer().contains(&b'\n');
+                if may_block && sender.send(std::mem::take(&mut batch)).is_err() {
+                    break;
+                }
+            }
         });
         Ok(Messages(receiver))
     }
@@ -208,7 +216,7 @@ fn read_line(reader: &mut impl BufRead) -> Result<Option<Vec<u8>>, String> {
 }
 
 /// The messages of a [`MessageInput`].
-pub struct Messages(Receiver<Outcome<Value>>);
+pub struct Messages(Receiver<Vec<Outcome<Value>>>);
 
 impl Messages {
     /// Publishes messages until the input ends, one fails, or a signal arrives. Returns the count.
@@ -216,9 +224,9 @@ impl Messages {
         let (interrupt, mut count) = (Interrupt::catch()?, 0);
         while !interrupt.is_received() {
             match self.0.recv_timeout(POLL_INTERVAL) {
-                Ok(value) => {
-                    publish(value?)?;
-                    count += 1;
+                Ok(batch) => {
+                    count += batch.len() as u64;
+                    batch.into_iter().try_for_each(|value| publish(value?))?;
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return Ok(count),

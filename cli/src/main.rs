@@ -25,6 +25,7 @@ mod lead;
 mod look;
 mod man;
 mod members;
+mod messages;
 mod no_access;
 mod options;
 mod output;
@@ -104,6 +105,10 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Append(args) => journals::append(options, &mut out, args),
         Command::Journal(args) => journals::read(options, &mut out, args),
         Command::Journals => journals::list(options, &mut out),
+        Command::Listen(args) => messages::listen(options, out, args),
+        Command::Send(args) => messages::send(options, &mut out, args),
+        Command::Request(args) => messages::request(options, &mut out, args),
+        Command::Topics { prefix } => messages::topics(options, &mut out, prefix.as_deref()),
         Command::Lead(job) => lead::run(options, job),
         Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
         Command::Unban(target) => change::ban(options, &mut out, target, None),

@@ -15,6 +15,8 @@ mod lead;
 mod leaders;
 #[path = "command/looks.rs"]
 mod looks;
+#[path = "command/messages.rs"]
+mod messages;
 #[path = "command/owners.rs"]
 mod owners;
 #[path = "command/scripts.rs"]

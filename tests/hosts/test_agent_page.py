@@ -118,6 +118,9 @@ def test_blocks_of_the_page_work(host: Host) -> None:
     host.run(blocks.pop("values"))
     assert (host.folder / "routes.json").read_text() == '{"eu": 2}'
     assert host.run(blocks.pop("journals")).endswith("\nshop 1.4\ncart 2.0\ncart 2.1\n")
+    host.start("listen", f"exec 2>&1\n{blocks.pop('listen')}")
+    host.expect("listen", "listening on")
+    assert host.run(blocks.pop("request")).endswith(" yes\nsent to 1 member\nHELLO")
     assert blocks == {}
 
     blocks = blocks_of("docs/backup.md")
@@ -142,7 +145,8 @@ def test_first_process_collects_orphans_and_leaves_on_sigterm(host: Host) -> Non
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("command", "status"), [("watch", 143), ("journal log --follow", 143), ("set k v", 0)]
+    ("command", "status"),
+    [("watch", 143), ("journal log --follow", 143), ("set k v", 0), ("listen t", 0)],
 )
 def test_command_as_pid_1_exits_on_sigterm(host: Host, command: str, status: int) -> None:
     host.start("seed", "cluster-gossip agent --set k=v")
