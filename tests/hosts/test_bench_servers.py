@@ -91,6 +91,16 @@ def test_delayed_network_costs_each_system_its_hops():
     assert medians["ours"] >= 10 and min(medians["Redis"], medians["NATS"]) >= 20
 
 
+def test_messages_are_compared_with_nats():
+    command = [sys.executable, BENCH / "messages.py", "--values=5", "--burst=2500", "--rounds=1"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    rows = [line.replace(",", "").split(" | ") for line in done.stdout.splitlines()[2:]]
+    assert len(rows) == 6
+    # A request crosses the delayed link twice, or four times through a server.
+    assert float(rows[0][1]) >= 1 and float(rows[0][2]) >= 2
+
+
 def test_wrong_paths_are_refused_before_measuring(tmp_path):
     library = f"--library={ROOT / 'target/release'}"
     for options, text in (([library] * 2, "twice"), (["--json", tmp_path], "cannot be written")):

@@ -130,6 +130,14 @@ func (m *member) answer(command string, arguments []string) []int64 {
 		return m.write(number(0), number(1), time.Duration(number(2))*time.Microsecond)
 	case "keys", "appends":
 		return []int64{m.burst(command == "appends", number(0))}
+	case "serve":
+		m.system.(messenger).serve(m.handle)
+	case "send":
+		return m.send(number(0), number(1), time.Duration(number(2))*time.Microsecond)
+	case "messages":
+		return m.send(0, number(0), 0)
+	case "requests":
+		return m.requests(number(0))
 	case "read":
 		return []int64{m.read(number(0))}
 	case "count":
