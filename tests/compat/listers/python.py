@@ -12,6 +12,8 @@ from checkout import binding
 INTERNAL = re.compile(
     r".*\.after_fork|(AsyncChanges|Changes|Consensus|Subscription)\(\)|errors.make"
 )
+# These modules import their frameworks, which only tests/backplanes installs.
+ADAPTERS = ("channels", "socketio")
 PROTOCOL = re.compile(r"__(a?enter|a?exit|a?iter|a?next|len|getitem|contains|call)__")
 
 
@@ -21,7 +23,7 @@ def facts():
     for name in dir(package):
         yield from describe(name, getattr(package, name))
     for found in pkgutil.iter_modules(package.__path__):
-        if not found.name.startswith("_"):
+        if not found.name.startswith("_") and found.name not in ADAPTERS:
             module = importlib.import_module(f"{package.__name__}.{found.name}")
             for name in dir(module):
                 value = getattr(module, name)

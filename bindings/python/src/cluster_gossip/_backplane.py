@@ -1,0 +1,143 @@
+"""The node behind the framework adapters: default settings, lazy opening and back pressure."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import logging
+import os
+import threading
+import time
+from contextlib import suppress
+from typing import Any, Mapping
+from weakref import WeakValueDictionary
+
+from . import errors
+from ._node import Node
+from ._options import Settings
+from ._records import Change
+from ._settings import encode, takes_secrets
+
+logger = logging.getLogger("cluster_gossip")
+
+#: Seconds that a connect or a send waits for the cluster before it raises TimeoutError.
+TIMEOUT = 15.0
+_PORTS = "4711-4774"
+
+# Adapters with equal settings share a node. Django creates a new layer whenever a test overrides
+# its settings, and a node for each layer would exhaust the port range.
+_nodes: dict[frozenset[tuple[str, str]], Node] = {}
+_locks: dict[int, threading.RLock] = {}
+
+
+def setup_lock() -> threading.RLock:
+    """Returns this process's lock. A lock inherited through fork might never be released."""
+    return _locks.setdefault(os.getpid(), threading.RLock())
+
+
+def _is_set(name: str, settings: Mapping[str, Any]) -> bool:
+    value = settings.get(name)
+    if value is None:
+        value = os.environ.get(f"CLUSTER_GOSSIP_{name.upper()}")
+    return value not in (None, "", [], ())
+
+
+def _with_defaults(settings: Mapping[str, Any]) -> dict[str, Any]:
+    defaults = {
+        # The workers on one host find each other in the port range, so they need no seeds.
+        "bind": f":{_PORTS}" if _is_set("seeds", settings) else f"127.0.0.1:{_PORTS}",
+        # A backplane has no state that an early bootstrap could miss.
+        "bootstrap_timeout": "2s",
+        # Bounds the flush when a publisher exits.
+        "leave_timeout": "5s",
+    }
+    unset = {name: value for name, value in defaults.items() if not _is_set(name, settings)}
+    return {**settings, **unset}
+
+
+class Backplane:
+    """Opens a node on first use in each process, and sends through it."""
+
+    @takes_secrets
+    def __init__(self, node: Node | None, settings: Mapping[str, Any]) -> None:
+        if unknown := ", ".join(sorted(settings.keys() - Settings.__annotations__.keys())):
+            raise TypeError(
+                f"unknown option {unknown}: remove Redis options, and see "
+                "cluster_gossip.settings() for the node settings"
+            )
+        if node is not None and settings:
+            raise TypeError(f"pass either a node or settings ({', '.join(settings)}), not both")
+        if node is None and not _is_set("cluster", settings):
+            raise ValueError(
+                "the cluster name is missing: set the option cluster, or CLUSTER_GOSSIP_CLUSTER, "
+                "to a name that is unique to this application"
+            )
+        self._node = node
+        self._settings = _with_defaults(settings) if node is None else None
+        # An event loop has an entry only while one of its tasks is waiting to send.
+        self._turns: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
+
+    def node(self) -> Node:
+        # A node also counts as closed in a forked child.
+        if self._settings is not None and (self._node is None or self._node.closed):
+            self._node = _open(self._settings)
+        assert self._node is not None
+        return self._node
+
+    def send(self, topic: str, data: bytes) -> int:
+        """Sends to all listeners, once the node is synced and has buffer space."""
+        node, end = self.node(), time.monotonic() + TIMEOUT
+        while True:
+            try:
+                return node.send(topic, data)
+            except errors.NotReadyError:
+                node.wait_synced(_remaining(end))
+            except errors.LimitError:
+                node.wait_send_room(len(data), _remaining(end))
+
+    async def send_async(
+        self, topic: str, data: bytes, *, any_one: bool = False, no_self: bool = False
+    ) -> int:
+        """Like :meth:`send`. A message never overtakes a waiting message of the same event loop."""
+        node, loop = self.node(), asyncio.get_running_loop()
+        if loop not in self._turns:
+            with suppress(errors.NotReadyError, errors.LimitError):
+                return node.send(topic, data, any_one=any_one, no_self=no_self)
+        end = time.monotonic() + TIMEOUT
+        async with self._turns.setdefault(loop, asyncio.Lock()):
+            while True:
+                try:
+                    return node.send(topic, data, any_one=any_one, no_self=no_self)
+                except errors.NotReadyError:
+                    await node.wait_synced_async(_remaining(end))
+                except errors.LimitError:
+                    await node.wait_send_room_async(len(data), _remaining(end))
+
+
+@takes_secrets
+def _open(settings: Mapping[str, Any]) -> Node:
+    key = frozenset(encode(settings))
+    with setup_lock():
+        if key not in _nodes or _nodes[key].closed:
+            _nodes[key] = Node.from_env(**settings)
+            _nodes[key].log_to(logger)
+        return _nodes[key]
+
+
+def _remaining(end: float) -> float:
+    return max(0.0, end - time.monotonic())
+
+
+def log_gap(gap: Change) -> None:
+    # One network partition causes a gap on every topic, and a worker can have thousands.
+    _log_gap_once(gap.member, int(time.monotonic()))
+
+
+@functools.lru_cache(maxsize=256)
+def _log_gap_once(member: str, second: int) -> None:
+    logger.warning("messages from member %s may have been lost", member)
+
+
+def log_malformed(message: Change, error: Exception) -> None:
+    text = "dropped a malformed message from member %s on topic %r: %s: %.200s"
+    logger.warning(text, message.member, message.key, type(error).__name__, error)

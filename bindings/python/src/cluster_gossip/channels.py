@@ -1,0 +1,193 @@
+"""A channel layer for Django Channels that needs no Redis server.
+
+    CHANNEL_LAYERS = {
+        "default": {
+            "BACKEND": "cluster_gossip.channels.GossipChannelLayer",
+            "CONFIG": {"cluster": "chat"},
+        },
+    }
+
+``pip install cluster-gossip[channels]`` installs the dependencies.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+from typing import TYPE_CHECKING, Any, Mapping, Pattern
+
+import msgpack  # type: ignore
+from channels.exceptions import ChannelFull, MessageTooLarge  # type: ignore
+from channels.layers import BaseChannelLayer  # type: ignore
+
+from . import errors
+from ._backplane import TIMEOUT, Backplane, logger, setup_lock
+from ._channel_router import Router, owner_of, pack
+from ._node import Node
+from ._settings import takes_secrets
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+    from ._options import Settings
+
+__all__ = ["GossipChannelLayer"]
+
+# Layers with the same node and prefix share their channels, like layers with the same Redis.
+_routers: dict[tuple[Node, str], Router] = {}
+
+
+class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
+    """Sends each message directly to the workers that have a receiver for it.
+
+    - ``prefix`` separates several layers in one cluster.
+    - ``expiry`` is the TTL of an unread message, in seconds.
+    - ``group_expiry`` is how long a channel that nobody reads stays in its groups, in seconds.
+    - ``capacity`` limits a channel's unread messages; ``channel_capacity`` overrides it by pattern.
+    - ``node`` is an open node to use. Otherwise the layer opens a node on first use, with the
+      remaining arguments and the ``CLUSTER_GOSSIP_*`` variables. ``cluster`` is required.
+    """
+
+    extensions = ("groups", "flush")
+
+    @takes_secrets
+    def __init__(
+        self,
+        *,
+        prefix: str = "asgi",
+        expiry: float = 60,
+        group_expiry: float = 86400,
+        # Far above the usual 100: a remote sender gets no ChannelFull, so a burst would be lost.
+        capacity: int = 100_000,
+        channel_capacity: Mapping[str | Pattern[str], int] | None = None,
+        node: Node | None = None,
+        **settings: Unpack[Settings],
+    ) -> None:
+        limits = {"expiry": expiry, "group_expiry": group_expiry, "capacity": capacity}
+        for name, value in (*limits.items(), *(channel_capacity or {}).items()):
+            if not (isinstance(value, (int, float)) and value > 0):
+                raise ValueError(f"the limit {name!r} must be a positive number, got {value!r}")
+        super().__init__(expiry=expiry, capacity=capacity)
+        self.channel_capacity = self.compile_capacities(channel_capacity or {})
+        self.prefix, self.group_expiry = prefix, group_expiry
+        self._backplane = Backplane(node, settings)
+        self._cached_router: Router | None = None
+
+    def get_node(self) -> Node:
+        """Returns this process's node, and opens it if necessary."""
+        return self._backplane.node()
+
+    async def new_channel(self, prefix: str = "specific") -> str:
+        """Returns the name of a new channel that only this process can receive on."""
+        router = self._router()
+        await router.wait_announced()
+        return f"{prefix}.{router.id}!{secrets.token_hex(8)}"
+
+    async def send(self, channel: str, message: Mapping[str, Any]) -> None:
+        """Sends to a channel. Raises ChannelFull only if the channel is full in this process."""
+        self.require_valid_channel_name(channel)
+        router, owner, body = self._router(), owner_of(channel), self.serialize(message)
+        is_local = owner == router.id
+        if owner is None:
+            is_local = not await self._send(router.topic("c", channel), pack("", body), True)
+            if is_local and not router.is_receiving(channel):
+                text = "no worker receives on channel %r, so the message stays in this process"
+                logger.warning(text, channel)
+        elif not is_local:
+            await self._send(router.topic("p", owner), pack(channel, body))
+        if is_local and not router.put(channel, body):
+            raise ChannelFull(channel)
+        # Sending rarely waits, so a loop of sends would otherwise starve the other tasks.
+        await asyncio.sleep(0)
+
+    async def receive(self, channel: str) -> Any:
+        """Waits for a channel's next message. Cancelling the wait loses no message."""
+        self.require_valid_channel_name(channel)
+        router = self._router()
+        if owner_of(channel) not in (None, router.id):
+            # The exception that channels_redis raises.
+            raise AssertionError(f"cannot receive on {channel!r}: another process owns it")
+        while True:
+            body = await router.receive(channel)
+            try:
+                return self.deserialize(body)
+            except (ValueError, TypeError) as error:
+                logger.warning("dropped a malformed message on channel %r: %.200r", channel, error)
+
+    async def group_add(self, group: str, channel: str) -> None:
+        """Adds a channel to a group. The channel gets every message sent after this returns."""
+        if not await self._ask_owner(True, group, channel):
+            joined = self._router().add(group, channel)
+            if not joined.is_announced:
+                await self.get_node().wait_listening_async(TIMEOUT)
+                joined.is_announced = True
+
+    async def group_discard(self, group: str, channel: str) -> None:
+        """Removes a channel from a group, if it is a member."""
+        if not await self._ask_owner(False, group, channel):
+            self._router().discard(group, channel)
+
+    async def group_send(self, group: str, message: Mapping[str, Any]) -> None:
+        """Sends to every channel in a group, except those that are full."""
+        self.require_valid_group_name(group)
+        router, body = self._router(), self.serialize(message)
+        await self._send(router.topic("g", group), pack("", body))
+        router.put_group(group, body)
+        await asyncio.sleep(0)
+
+    async def flush(self) -> None:
+        """Discards the unread messages and group memberships of this process."""
+        if self._cached_router is not None:
+            self._router().clear()
+
+    async def close(self) -> None:
+        """Waits until the messages sent so far have arrived. The layer remains usable."""
+        if self._cached_router is not None and not self._cached_router.node.closed:
+            await self._cached_router.node.wait_sent_async(TIMEOUT)
+
+    #: The name of :meth:`close` in channels_redis.
+    close_pools = close
+
+    def serialize(self, message: Mapping[str, Any]) -> bytes:
+        """Encodes a message as MessagePack. Override both methods to use another format."""
+        return bytes(msgpack.packb(message))
+
+    def deserialize(self, message: bytes) -> Any:
+        """Decodes a message. Raises ValueError or TypeError if it is malformed."""
+        return msgpack.unpackb(message, strict_map_key=False)
+
+    def _router(self) -> Router:
+        node = self.get_node()
+        if self._cached_router is None or self._cached_router.node is not node:
+            with setup_lock():
+                for closed in [key for key in _routers if key[0].closed]:
+                    del _routers[closed]
+                router = _routers.get((node, self.prefix)) or Router(node, self.prefix, self)
+                # A layer that replaces another, as after override_settings, brings new limits.
+                router.limits = self
+                self._cached_router = _routers[node, self.prefix] = router
+        return self._cached_router
+
+    async def _send(self, topic: str, data: bytes, any_one: bool = False) -> int:
+        try:
+            return await self._backplane.send_async(topic, data, any_one=any_one, no_self=True)
+        except errors.ValueTooLargeError as error:
+            raise MessageTooLarge(str(error)) from error
+
+    async def _ask_owner(self, is_added: bool, group: str, channel: str) -> bool:
+        """Changes the membership of another process's channel. False if the channel is local."""
+        self.require_valid_group_name(group)
+        self.require_valid_channel_name(channel)
+        router, owner = self._router(), owner_of(channel)
+        if owner is None or owner == router.id:
+            return False
+        await router.node.wait_synced_async(TIMEOUT)
+        try:
+            await router.node.request_async(
+                router.topic("m", owner), pack(is_added, group, channel)
+            )
+        except errors.NotFoundError:
+            pass  # The channel has ended with its process. Applications often keep stale names.
+        except errors.TimeoutError as error:
+            logger.warning("channel %r did not confirm a change of %r: %s", channel, group, error)
+        return True

@@ -1,0 +1,180 @@
+"""Client managers for python-socketio and Flask-SocketIO that need no Redis server.
+
+    socketio.Server(client_manager=GossipManager(cluster="chat"))
+    socketio.AsyncServer(client_manager=AsyncGossipManager(cluster="chat"))
+
+``pip install cluster-gossip[socketio]`` installs the dependencies.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json as standard_json
+import logging
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, AsyncIterator, Iterator
+
+from socketio import PubSubManager  # type: ignore
+from socketio.async_pubsub_manager import AsyncPubSubManager  # type: ignore
+
+from . import _green, errors
+from ._backplane import TIMEOUT, Backplane, log_gap, log_malformed, logger, setup_lock
+from ._feeds import AsyncChanges, Changes
+from ._node import Node
+from ._records import Change
+from ._settings import takes_secrets
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+    from ._options import Settings
+
+__all__ = ["AsyncGossipManager", "GossipManager"]
+
+
+class _NodeClosed(BaseException):
+    """Ends the framework's listener loop, which immediately retries after any Exception."""
+
+
+class _Manager:
+    """The parts that do not depend on the concurrency model."""
+
+    name = "cluster-gossip"
+
+    @takes_secrets
+    def __init__(
+        self,
+        *,
+        channel: str = "socketio",
+        write_only: bool = False,
+        logger: logging.Logger | None = None,
+        json: Any = None,
+        node: Node | None = None,
+        **settings: Unpack[Settings],
+    ) -> None:
+        super().__init__(channel, write_only, logger)  # type: ignore[call-arg]
+        self.json: Any = json or getattr(self, "json", standard_json)
+        self._backplane = Backplane(node, settings)
+        self._topic = f"python-socketio:{channel}"
+        self._accepts_clients = write_only
+
+    def get_node(self) -> Node:
+        """Returns this process's node, and opens it if necessary."""
+        return self._backplane.node()
+
+    def _encode(self, data: dict[str, Any]) -> bytes:
+        text = self.json.dumps(data)
+        return text.encode() if isinstance(text, str) else bytes(text)
+
+    def _decode(self, message: Change) -> dict[str, Any] | None:
+        if message.gap:
+            log_gap(message)
+            return None
+        try:
+            data = self.json.loads(message.value)
+            if not isinstance(data, dict) or "method" not in data:
+                raise ValueError("not a Socket.IO message")
+        except (ValueError, TypeError, RecursionError) as error:
+            log_malformed(message, error)
+            return None
+        return data
+
+
+class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
+    """Replaces ``socketio.RedisManager``, and takes the same arguments except the Redis options.
+
+    ``node`` is an open node to use. Otherwise the manager opens a node on first use, with the
+    remaining arguments and the ``CLUSTER_GOSSIP_*`` variables. ``cluster`` is required.
+    """
+
+    _messages: Changes | None = None
+
+    def initialize(self) -> None:
+        """Starts listening, unless the manager already listens or is write-only."""
+        mode = self.server.async_mode
+        if mode != "threading" and not _green.is_patched():
+            raise RuntimeError(f"GossipManager requires monkey patching to work with {mode}")
+        with setup_lock():
+            if self._messages is None and not self.write_only:
+                self._messages = self.get_node().listen(self._topic)
+                super().initialize()
+
+    def pre_connect(self, *arguments: Any) -> Any:
+        """Admits a client once the other servers know that this server listens."""
+        self._wait_listening()
+        return super().pre_connect(*arguments)
+
+    def connect(self, *arguments: Any) -> Any:
+        """Like :meth:`pre_connect`, for the versions of python-socketio that lack that hook."""
+        self._wait_listening()
+        return super().connect(*arguments)
+
+    def _wait_listening(self) -> None:
+        if not self._accepts_clients:
+            # The server calls this only once, even if the call fails.
+            self.initialize()
+            self.get_node().wait_listening(TIMEOUT)
+            self._accepts_clients = True
+
+    def _publish(self, data: dict[str, Any]) -> None:
+        # Includes this node, because a write-only manager may share it with a server.
+        self._backplane.send(self._topic, self._encode(data))
+
+    def _listen(self) -> Iterator[dict[str, Any]]:
+        assert self._messages is not None
+        try:
+            yield from filter(None, map(self._decode, self._messages))
+        except errors.GossipError as error:
+            logger.error("stopped receiving from other Socket.IO servers: %s", error)
+        raise _NodeClosed
+
+    def _thread(self) -> None:
+        with suppress(_NodeClosed):
+            super()._thread()
+
+
+class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
+    """Replaces ``socketio.AsyncRedisManager``. Takes the arguments of :class:`GossipManager`."""
+
+    _messages: AsyncChanges | None = None
+
+    def initialize(self) -> None:
+        """Starts listening, unless the manager already listens or is write-only."""
+        if self._messages is None and not self.write_only:
+            self._messages = self.get_node().listen_async(self._topic)
+            super().initialize()
+
+    async def pre_connect(self, *arguments: Any) -> Any:
+        """Admits a client once the other servers know that this server listens."""
+        await self._wait_listening()
+        return await super().pre_connect(*arguments)
+
+    async def connect(self, *arguments: Any) -> Any:
+        """Like :meth:`pre_connect`, for the versions of python-socketio that lack that hook."""
+        await self._wait_listening()
+        return await super().connect(*arguments)
+
+    async def _wait_listening(self) -> None:
+        if not self._accepts_clients:
+            self.initialize()
+            await self.get_node().wait_listening_async(TIMEOUT)
+            self._accepts_clients = True
+
+    async def _publish(self, data: dict[str, Any]) -> None:
+        await self._backplane.send_async(self._topic, self._encode(data))
+        # Sending rarely waits, so a loop of emits would otherwise starve the other tasks.
+        await asyncio.sleep(0)
+
+    async def _listen(self) -> AsyncIterator[dict[str, Any]]:
+        assert self._messages is not None
+        try:
+            async for message in self._messages:
+                if data := self._decode(message):
+                    yield data
+        except errors.GossipError as error:
+            logger.error("stopped receiving from other Socket.IO servers: %s", error)
+        raise _NodeClosed
+
+    async def _thread(self) -> None:
+        with suppress(_NodeClosed):
+            await super()._thread()
