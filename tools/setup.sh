@@ -257,6 +257,7 @@ docs) python_tools build/venv-docs tools/requirements-docs.txt ;;
 esac
 ! is_for check zig || python_tools build/venv-dist tools/requirements-dist.txt
 ! is_for conan || python_tools build/venv-conan tools/requirements-conan.txt
+! is_for bench test-all || python_tools build/venv-backplanes tools/requirements-backplanes.txt
 
 if is_for test-all; then
     python_tools build/venv-recipes tools/requirements-recipes.txt
