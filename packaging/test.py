@@ -251,6 +251,17 @@ def python(folder: Path) -> Command:
     return [interpreter, str(PROGRAMS / "member.py")]
 
 
+@way("*manylinux*_x86_64.whl")
+def python_backplanes(_: Path) -> None:
+    """The extras must bring all that the adapters import. pip downloads the frameworks."""
+    (wheel,) = DIST.glob("*manylinux*_x86_64.whl")
+    pins = ROOT / "tools" / "requirements-backplanes.txt"
+    with tempfile.TemporaryDirectory(prefix="dist-test-") as outside:
+        interpreter = virtual_environment(Path(outside))
+        run(interpreter, "-m", "pip", "install", "-c", pins, f"{wheel}[channels,socketio]")
+        run(interpreter, "-I", PROGRAMS / "backplanes.py", cwd=Path(outside))
+
+
 @way("cluster_gossip-*.tar.gz", "zig")
 def python_source(folder: Path) -> Command:
     """pip builds the library with cargo."""

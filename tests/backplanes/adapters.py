@@ -1,0 +1,38 @@
+"""The adapters under test. Each has a version of the same chat application in apps/.
+
+`APP serve` prints its HTTP port and runs until SIGTERM. A client joins the room "all" when it
+connects, and can call join(room) and say(room, text), which sends said(text) to the room.
+
+`APP publish ROOM N` says "0" to "N-1", and exits immediately.
+"""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+from clients import Client, SocketIOClient
+
+APPS = Path(__file__).resolve().parent / "apps"
+
+
+@dataclass(frozen=True)
+class Adapter:
+    command: list[str | Path]
+    client: type[Client]
+    # The topic that carries the messages for the room "all".
+    topic: str
+
+
+def python_socketio(app: str, *arguments: str) -> Adapter:
+    command = [sys.executable, APPS / app, *arguments]
+    return Adapter(command, SocketIOClient, "python-socketio:socketio")
+
+
+ADAPTERS = {
+    "channels": Adapter([sys.executable, APPS / "channels_app.py"], Client, "asgi:g:all"),
+    "python-socketio-asyncio": python_socketio("socketio_asyncio_app.py"),
+    "python-socketio-threading": python_socketio("socketio_wsgi_app.py", "threading"),
+    "python-socketio-gevent": python_socketio("socketio_wsgi_app.py", "gevent"),
+}
