@@ -246,6 +246,27 @@ fn observer_that_reaches_only_a_second_roster_is_excluded_and_drops_nobody() {
 }
 
 #[test]
+fn observer_is_excluded_if_only_its_side_of_a_partition_saw_a_ban() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 3, RosterRule::Majority);
+        let server = cluster.world.spawn(cluster.start(&[0]), |_| ());
+        cluster.run(2 * SECOND);
+        let client = cluster.join(&[server], |settings| settings.observer = true);
+        cluster.run(2 * SECOND);
+        cluster.world.partition(&[server, client]);
+        cluster.world.call(server, |e, now| e.ban(now, "m001")).expect("the ID is valid");
+        cluster.run(8 * SECOND);
+        assert_eq!(cluster.list(client), [0, 2], "seed {seed}");
+        cluster.world.call(server, |e, now| e.unban(now, "m001")).expect("it is banned");
+        cluster.run(5 * SECOND);
+        cluster.world.heal();
+        cluster.run(40 * SECOND);
+        assert_eq!(cluster.list(0), [0, 1, 2], "seed {seed}");
+        cluster.assert_excluded(client, "still in the roster");
+    }
+}
+
+#[test]
 fn observer_follows_a_voter_that_has_missed_its_admission() {
     for seed in seeds(3) {
         let mut cluster = Cluster::new(seed, 1, RosterRule::Majority);

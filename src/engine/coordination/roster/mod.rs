@@ -154,7 +154,9 @@ impl Roster {
         }
         self.publish(cx);
         self.contact_silent(cx);
-        let is_waiting = self.decision.is_open() || list::has_undecided_guest(cx);
+        let is_waiting = self.decision.is_open()
+            || list::has_undecided_guest(cx)
+            || self.peers.revived_since().is_some();
         if !self.is_ready || is_waiting || self.peers.silent().len() > 0 {
             cx.timers.hasten(Timer::Roster, cx.now + WAIT_INTERVAL);
         }
@@ -222,7 +224,21 @@ impl Roster {
                 self.adopt(cx, roll.clone());
             }
         }
-        self.check_abandoned(cx, is_stranded)
+        self.check_abandoned(cx, is_stranded)?;
+        self.check_overruled(cx)
+    }
+
+    /// Excludes an observer that has dropped a voter which the roster keeps. Unlike a voter, an
+    /// observer cannot propose the removal, so its list would stay wrong.
+    ///
+    /// For example, C bans A while C and the observer are partitioned from A and B. C stops before
+    /// the partition heals, so A and B never learn of the ban.
+    fn check_overruled(&self, cx: &Context) -> Result<(), String> {
+        let is_overdue = |since| cx.now.since(since) >= cx.settings.roster_timeout;
+        if self.peers.revived_since().is_some_and(is_overdue) {
+            return Err(OVERRULED.to_owned());
+        }
+        Ok(())
     }
 
     /// Excludes an observer that has lost a voter on which no reachable roster can decide.
@@ -523,6 +539,9 @@ const RETURNED: &str = "this node is excluded from the roster: two rosters have 
 const ABANDONED: &str = "this observer is excluded from the roster: it now reaches a different \
     roster, and cannot tell whether the members of its previous roster still run. Restart it. To \
     prevent a second roster, set roster_founders";
+
+const OVERRULED: &str = "this observer is excluded from the roster: it removed a member that was \
+    banned or appeared to have exited, but that member is still in the roster. Restart it";
 
 fn check_ban(cx: &Context) -> Result<(), String> {
     if cx.store.state() == NodeState::Banned {

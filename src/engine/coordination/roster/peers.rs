@@ -26,6 +26,8 @@ pub(super) struct Peers {
     dropped: BTreeSet<LifeId>,
     /// Those of them that this node has dropped by its own timeout, not by a decision.
     timed_out: BTreeSet<LifeId>,
+    /// Since when each dropped member that is still watched has been running normally again.
+    revived: BTreeMap<LifeId, Time>,
 }
 
 /// Whether a member votes on the same roster as this node.
@@ -67,9 +69,13 @@ impl Peers {
     /// Notes which of these members have ended, and since when the others are silent.
     pub(super) fn watch(&mut self, cx: &Context, lives: &BTreeSet<LifeId>) {
         let former = std::mem::take(&mut self.silent);
+        let revived = std::mem::take(&mut self.revived);
         for &life in lives {
             if self.has_ended(cx, life) {
                 self.dropped.insert(life);
+                if status(cx, life) == Some(MemberStatus::Alive) && !self.is_terminated(cx, life) {
+                    self.revived.insert(life, revived.get(&life).copied().unwrap_or(cx.now));
+                }
             } else if !self.is_alive(cx, life) {
                 // Answers may wait in the sockets after a pause of this process.
                 let since = former.get(&life).map_or(cx.now, |at| cx.pace.health.woke().max(*at));
@@ -130,6 +136,11 @@ impl Peers {
         self.timed_out.contains(&life) && status(cx, life) == Some(MemberStatus::Alive)
     }
 
+    /// The earliest time since which a dropped member has been running normally again.
+    pub(super) fn revived_since(&self) -> Option<Time> {
+        self.revived.values().copied().min()
+    }
+
     /// All votes, also those of members that are out.
     pub(super) fn all_votes(&self) -> impl Iterator<Item = (LifeId, &Vote)> {
         self.votes.iter().map(|(life, (_, vote))| (*life, vote))
@@ -149,6 +160,11 @@ impl Peers {
     /// Whether a member is known to take no part any more, so that no majority is needed to drop
     /// it.
     pub(super) fn has_ended(&self, cx: &Context, life: LifeId) -> bool {
+        life != cx.me() && (self.is_terminated(cx, life) || self.dropped.contains(&life))
+    }
+
+    /// Whether a member currently appears to have exited, or is banned or excluded.
+    fn is_terminated(&self, cx: &Context, life: LifeId) -> bool {
         let has_departed = cx.members.claim(life).is_some_and(|claim| {
             let is_gone = claim.status == MemberStatus::Dead
                 && matches!(claim.cause, Cause::Refused | Cause::Replaced)
@@ -156,8 +172,7 @@ impl Peers {
             let is_banned = cx.members.banned.contains(claim.life.id.as_str());
             is_gone || is_banned || claim.status == MemberStatus::Left
         });
-        let is_excluded = self.votes.get(&life).is_some_and(|(_, vote)| vote.is_excluded);
-        life != cx.me() && (has_departed || is_excluded || self.dropped.contains(&life))
+        has_departed || self.votes.get(&life).is_some_and(|(_, vote)| vote.is_excluded)
     }
 
     /// Whether a member takes part, and nobody accuses it.
