@@ -402,7 +402,7 @@ impl Engine {
                 Effect::Proven(proven) => self.on_proven(*proven),
                 Effect::Removed(id) => self.bans.on_removed(&id),
                 Effect::GenerationSeen(generation) => local::raise_generation(cx, generation),
-                Effect::GenerationRaised(former) => self.bans.on_generation_raised(cx, former),
+                Effect::GenerationRaised(former) => self.on_generation_raised(former),
                 Effect::WrongNumber(peer, number) => self.own_numbers.on_wrong(cx, peer, number),
                 Effect::MayBeRestored => self.sync.check_own_content(),
                 Effect::SeenAt(address) => self.copies.on_seen_at(cx, address),
@@ -429,6 +429,12 @@ impl Engine {
         key_proofs::on_changed(cx, life);
         self.readiness.on_member_changed(cx, life);
         self.messaging.on_member_changed(cx, life);
+    }
+
+    fn on_generation_raised(&mut self, former: u64) {
+        self.bans.on_generation_raised(&mut self.cx, former);
+        // Members that admitted another process with this node's ID have removed its entries.
+        self.deliveries.forget_proofs(&mut self.cx);
     }
 
     fn on_unreachable_member(&mut self, life: LifeId) {

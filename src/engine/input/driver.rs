@@ -325,9 +325,7 @@ impl Engine {
         self.copies.on_pause(cx.now, pause);
         if pause >= cx.settings.departed_grace {
             // They may have held this node dead, and removed its entries.
-            let me = cx.me();
-            cx.members.iter_mut().for_each(|member| member.peer.forget_local(me));
-            self.deliveries.forget_proofs();
+            self.deliveries.forget_proofs(cx);
         }
         if pause >= cx.settings.record_time() {
             let addresses = removal::forget_everybody(cx);

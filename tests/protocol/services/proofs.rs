@@ -225,6 +225,25 @@ fn proof_of_a_former_life_does_not_count_for_the_next() {
 }
 
 #[test]
+fn acknowledgment_does_not_survive_a_second_process_with_the_writers_id() {
+    for seed in seeds(3) {
+        let mut world = at_rest(seed, Network::default(), 2);
+        let written = set(&mut world, "k", b"v");
+        prove(&mut world, seed, written.clone(), Holders::All);
+        let generation = |w: &World| w.nodes[0].store.members.by_id("m0").unwrap().life.generation;
+        let first = generation(&world);
+        world.partition(&[0]);
+        let twin = world.start("m0", &[1], |_| ());
+        world.run(200 * MS);
+        world.leave(twin);
+        world.run(500 * MS);
+        world.heal();
+        assert!(world.run_until(20 * SECOND, MS / 100, |w| generation(w) > first), "seed {seed}");
+        prove(&mut world, seed, written, Holders::All);
+    }
+}
+
+#[test]
 fn appended_entry_is_held_when_readers_get_it() {
     for seed in seeds(8) {
         let mut world = at_rest(seed, lossy(0.2), 3);

@@ -216,7 +216,9 @@ impl Deliveries {
     }
 
     /// Forgets all proofs, because the members may have removed the entries of this node.
-    pub(crate) fn forget_proofs(&mut self) {
+    pub(crate) fn forget_proofs(&mut self, cx: &mut Context) {
+        let me = cx.me();
+        cx.members.iter_mut().for_each(|member| member.peer.forget_local(me));
         self.open.iter_mut().for_each(|delivery| delivery.proven.clear());
     }
 
