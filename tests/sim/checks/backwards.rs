@@ -22,6 +22,10 @@ impl Backwards {
         for ((owner, key), readers) in &mut self.0 {
             let shown = node.store.entry(key, *owner).filter(|entry| !entry.head().deleted);
             let Some(entry) = shown else { continue };
+            // Of a member that departed before this node joined, only journals are readable.
+            if node.store.members.orphans.contains(*owner) {
+                continue;
+            }
             let highest = readers.insert(node.nonce, entry.seq()).unwrap_or(0);
             if entry.seq() < highest {
                 return Err(format!(
