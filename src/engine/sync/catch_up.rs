@@ -11,7 +11,7 @@
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
 use crate::model::keys::key;
-use crate::model::{LifeId, claim_rank};
+use crate::model::{JoinStage, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{DigestRow, Statement};
 
 /// An inclusive range of instance IDs.
@@ -58,8 +58,12 @@ impl Coverage {
 fn is_behind(cx: &Context, row: &DigestRow) -> bool {
     match cx.members.get(row.nonce).filter(|member| member.is_present()) {
         Some(member) => {
+            // If A and B join together, A need not learn first that B has become synced. Otherwise
+            // each member that finishes would set back all the others.
+            let is_joining =
+                member.claim.stage != JoinStage::Synced && row.status == MemberStatus::Alive;
             !row.status.is_present()
-                || member.claim.rank() < claim_rank(row.incarnation, row.status)
+                || !is_joining && member.claim.rank() < claim_rank(row.incarnation, row.status)
                 || !member.log.held().covers(&row.held)
         }
         None => row.status.is_present(),

@@ -161,6 +161,11 @@ impl Sync {
         }
     }
 
+    /// Returns to the normal rate of comparisons, because this node has caught up.
+    pub(crate) fn end_bootstrap(&mut self, cx: &Context) {
+        self.exchange.bootstrap_until = self.exchange.bootstrap_until.min(cx.now);
+    }
+
     fn is_bootstrapping(&self, cx: &Context) -> bool {
         self.exchange.bootstrap_until > cx.now
     }
@@ -434,7 +439,7 @@ impl Sync {
         if is_observer {
             return;
         }
-        self.exchange.bootstrap_until = self.exchange.bootstrap_until.min(cx.now);
+        self.end_bootstrap(cx);
         if relation == Relation::Server {
             follow::agree_on_all(cx);
             follow::on_caught_up(cx);

@@ -101,6 +101,7 @@ impl Readiness {
         if cx.store.may_lack_shared(cx.now) {
             self.catch_up = CatchUp::default();
         } else if self.catch_up.add(coverage) && sync.holes.settle(cx) {
+            sync.end_bootstrap(cx);
             update::become_synced(cx);
         }
     }
