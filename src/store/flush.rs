@@ -2,8 +2,13 @@
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use crate::store::Store;
+
+/// Messages are flushed for up to this many times `leave_timeout` while receivers make progress.
+/// With the defaults, that is enough for a full send buffer at 20 Mbit/s.
+const MESSAGE_TIMEOUTS_MAX: u32 = 30;
 
 /// Unlike the node's state, it changes while the store is frozen, because an exit waits for it.
 #[derive(Debug, Default)]
@@ -46,6 +51,12 @@ impl FlushState {
 }
 
 impl Store {
+    /// The longest time that the running flush can take.
+    pub(crate) fn flush_time_max(&self) -> Duration {
+        let timeouts = if self.flush.has_messages() { MESSAGE_TIMEOUTS_MAX } else { 1 };
+        self.settings().leave_timeout * timeouts
+    }
+
     /// Like [`Store::end_flush`], for messages.
     pub(crate) fn end_message_flush(&self, failure: Option<String>) {
         if let Some(failure) = failure {

@@ -179,16 +179,32 @@ fn publisher_that_leaves_right_after_syncing_loses_nothing() {
     for seed in seeds(10) {
         let mut test = Test::new(seed, 6, LARGE);
         test.world.net.loss = 0.05;
-        // This member first hears of the publisher after it has left.
-        test.world.pause(5, SECOND);
         let node = test.world.start("publisher", &[0], |_| ());
         assert!(test.world.run_until(30 * SECOND, MS / 10, |w| w.nodes[node].store.is_synced()));
+        // This member may first hear of the publisher after it has left.
+        test.world.pause(5, 600 * MS);
         for _ in 0..100 {
             assert_eq!(test.apps.send(&mut test.world, node, To::All, 1000), Ok(5));
         }
         test.world.leave(node);
         test.expect(500);
     }
+}
+
+#[test]
+fn flush_outlasts_leave_timeout_only_for_receivers_that_make_progress() {
+    let mut test = Test::new(0, 3, LARGE);
+    (test.world.net.loss, test.world.nodes[1].tcp_blocked) = (0.2, true);
+    test.world.pause(2, 20 * SECOND);
+    (0..100).for_each(|_| assert_eq!(test.send(To::All, 100_000), Ok(2)));
+    test.world.leave(0);
+    test.run(1500 * MS);
+    assert!(test.apps.received < 100);
+    test.run(15 * SECOND);
+    assert_eq!(test.apps.received, 100);
+    assert!(test.world.nodes[0].store.state_and_why().1.contains("lost: m2 did not acknowledge"));
+    test.run(20 * SECOND);
+    assert_eq!(test.gaps_and_owed(2), (1, 100));
 }
 
 #[test]

@@ -176,7 +176,10 @@ impl Leaving {
         if self.repeat_at <= cx.now {
             self.notify(cx);
         }
-        cx.timers.hasten(Timer::Leave, self.repeat_at.min(self.until));
+        // The flush of messages can outlast `until`, and calls this again when it ends.
+        if cx.now < self.until {
+            cx.timers.hasten(Timer::Leave, self.repeat_at.min(self.until));
+        }
         false
     }
 

@@ -35,6 +35,15 @@ pub(super) fn is_reachable(cx: &Context, life: LifeId) -> bool {
     cx.members.get(life).is_some_and(|member| member.is_present() && !is_banned(cx, &member.claim))
 }
 
+/// Tells all local listeners that messages of a member may be missing.
+pub(super) fn report_gap(cx: &Context, life: LifeId) {
+    if let Some(claim) = cx.members.claim(life) {
+        let mut delivery = Delivery::new(&cx.store, cx.now, &claim.life);
+        delivery.gap("");
+        delivery.finish();
+    }
+}
+
 #[derive(Debug)]
 struct Lane {
     sender: Sender,
@@ -194,9 +203,10 @@ impl Lanes {
         self.touched.shrink_to_fit();
         self.lanes.retain(|life, lane| {
             lane.sender.shrink();
-            let silence = cx.now.since(lane.receiver.heard);
-            if lane.receiver.holds_memory() && silence >= STALLED && !is_reachable(cx, *life) {
+            let silence = cx.now.since(lane.receiver.heard.max(cx.pace.health.woke()));
+            if lane.receiver.is_incomplete() && silence >= STALLED && !is_reachable(cx, *life) {
                 lane.receiver.abandon(&mut self.memory);
+                report_gap(cx, *life);
             }
             let is_kept = cx.members.claim(*life).is_some()
                 || silence < DUPLICATE_TIME

@@ -75,7 +75,7 @@ impl Messaging {
         cx.store.abandon_requests_to(life);
     }
 
-    /// Handles evidence that the process at an address has ended; all of them if `life` is `None`.
+    /// Handles evidence that the process at an address has ended. `life` names it, if known.
     /// A stopping node cannot wait for the failure detector's verdict.
     pub(crate) fn on_process_gone(&mut self, cx: &Context, at: SocketAddr, life: Option<LifeId>) {
         if self.is_stopping() {

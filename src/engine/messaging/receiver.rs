@@ -46,6 +46,8 @@ impl Memory {
 pub(super) struct Receiver {
     /// The offset of the first missing byte.
     next: u64,
+    /// The sender has sent at least the bytes below this offset.
+    announced: u64,
     /// The highest serial number so far; 0 before the first frame.
     serial: u64,
     /// Frames beyond `next`, by offset.
@@ -82,6 +84,7 @@ impl Receiver {
             self.serial = 0;
         }
         (self.serial, self.heard) = (self.serial.max(frame.serial), now);
+        self.announced = self.announced.max(frame.offset + frame.bytes.len() as u64);
         self.unacked_bytes += frame.bytes.len();
         self.unacked_frames += 1;
         let can_wait = !frame.is_urgent
@@ -185,11 +188,12 @@ impl Receiver {
         self.take_partial(memory);
         let early = std::mem::take(&mut self.early);
         memory.early -= early.values().map(|bytes| bytes.len() + EARLY_OVERHEAD).sum::<usize>();
-        (self.next, self.refused) = (offset, 0);
+        (self.next, self.announced, self.refused) = (offset, offset, 0);
     }
 
-    pub(super) fn holds_memory(&self) -> bool {
-        self.reserved > 0 || !self.early.is_empty()
+    /// Whether some of the sender's messages are known to be missing.
+    pub(super) fn is_incomplete(&self) -> bool {
+        !self.partial.is_empty() || self.next < self.announced
     }
 
     /// Discards incomplete messages. The next acknowledgement is beyond anything that the sender

@@ -10,12 +10,11 @@ use std::time::Duration;
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::engine::context::Context;
-use crate::engine::messaging::lanes::{Lanes, is_reachable};
+use crate::engine::messaging::lanes::{Lanes, is_reachable, report_gap};
 use crate::model::keys::TOPIC_PREFIX;
 use crate::model::{LifeId, MemberStatus};
 use crate::store::entries::entry::Entry;
 use crate::store::messages::buffer::Chunk;
-use crate::store::messages::receiving::Delivery;
 use crate::time::Time;
 
 /// Time within which anti-entropy restores the entries of a member that has returned.
@@ -47,9 +46,7 @@ impl Reunions {
     pub(super) fn on_present(&mut self, cx: &Context, lanes: &mut Lanes, life: LifeId) {
         let was_absent = !self.absent.is_empty() && self.absent.remove(&life);
         let Some(member) = cx.members.get(life).filter(|_| was_absent) else { return };
-        let mut delivery = Delivery::new(&cx.store, cx.now, &member.claim.life);
-        delivery.gap("");
-        delivery.finish();
+        report_gap(cx, life);
         // A member of an older release has no topic, and so gets no frame.
         let listens = || member.log.shown().any(|entry| topic_of(entry).is_some());
         if !lanes.resume(cx.now, life) && has_sent(cx) && listens() {

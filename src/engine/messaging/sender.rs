@@ -268,7 +268,10 @@ impl Sender {
         // A datagram that overtakes the stream would only wait at the receiver.
         let needs_stream = in_flight + (self.end - self.sent) > DATAGRAM_WINDOW
             || self.flights.iter().any(|flight| flight.path == Path::Stream);
-        let has_stream = self.stream.retry_at <= cx.now && !cx.outbox.paths.lacks_streams(to.nonce);
+        // A receiver that does not know this node yet would discard large packets.
+        let has_stream = self.serial_acked > 0
+            && self.stream.retry_at <= cx.now
+            && !cx.outbox.paths.lacks_streams(to.nonce);
         let (path, step, limit) = if needs_stream && has_stream {
             let window = STREAM_WINDOW_MIN + self.stream.delivered;
             (Path::Stream, Messages::BYTES_MAX as u64, self.acked + window)

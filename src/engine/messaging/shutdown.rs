@@ -3,20 +3,16 @@
 //! 1. *Drain.* A leaving node withdraws its topics, and delays its departure notice until peers
 //!    know that, its handlers have answered, and responsive receivers have its messages. Otherwise
 //!    each rolling restart would fail the requests in flight.
-//! 2. *Flush.* It then retransmits until all receivers have acknowledged, or `leave_timeout` ends.
+//! 2. *Flush.* It then retransmits until each receiver has acknowledged everything, or has made
+//!    no progress for `leave_timeout`.
 //!
 //! A node that closes without leaving only flushes.
-
-use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::messaging::lanes::Lanes;
 use crate::engine::messaging::sender::LATE;
 use crate::error::Status;
 use crate::time::Time;
-
-/// Maximum delay of the departure notice. Leadership and keys move only after that notice.
-const DRAIN_MAX: Duration = Duration::from_secs(1);
 
 /// Maximum number of members that an error message names.
 const NAMED_MAX: usize = 4;
@@ -49,15 +45,12 @@ pub(super) fn describe(cx: &Context, lanes: &Lanes) -> String {
 impl Shutdown {
     pub(super) fn start(cx: &Context, is_leaving: bool) -> Shutdown {
         cx.store.flush.begin_messages();
-        let timeout = cx.settings.leave_timeout;
+        let flush_until = cx.now + cx.store.flush_time_max();
         if !is_leaving {
-            return Shutdown::Flushing { until: cx.now + timeout };
+            return Shutdown::Flushing { until: flush_until };
         }
         cx.store.withdraw_interests(cx.now);
-        Shutdown::Draining {
-            until: cx.now + DRAIN_MAX.min(timeout / 2),
-            flush_until: cx.now + timeout,
-        }
+        Shutdown::Draining { until: cx.now + cx.settings.leave_timeout, flush_until }
     }
 
     pub(super) fn due(self) -> Time {
@@ -86,15 +79,18 @@ impl Shutdown {
     pub(super) fn end_flush(&mut self, cx: &Context, lanes: &Lanes) -> bool {
         let Shutdown::Flushing { until } = *self else { return false };
         let is_flushed = lanes.unacknowledged().next().is_none();
-        if !is_flushed && cx.now < until {
+        let timeout = cx.settings.leave_timeout;
+        if cx.now < until
+            && lanes.unacknowledged().any(|(life, lane)| !lane.is_stuck(cx, life, timeout))
+        {
             return false;
         }
         let failure = (!is_flushed).then(|| {
             format!(
-                "its last messages may be lost: no acknowledgement from {} within {} s \
-                 (leave_timeout)",
+                "its last messages may be lost: {} did not acknowledge them in time \
+                 (leave_timeout is {} s)",
                 describe(cx, lanes),
-                cx.settings.leave_timeout.as_secs_f64()
+                timeout.as_secs_f64()
             )
         });
         if let Some(why) = &failure {

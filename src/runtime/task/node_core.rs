@@ -457,7 +457,7 @@ impl Shared {
     pub(crate) fn wait_flushed(&self) {
         let is_over = || !self.store.flush.is_running() || self.task_ended.load(Ordering::SeqCst);
         // The flush has its own deadline. This one counts if the task cannot run.
-        let timeout = self.store.settings().leave_timeout + FLUSH_MARGIN;
+        let timeout = self.store.flush_time_max() + FLUSH_MARGIN;
         self.signals.wait(Some(timeout), || is_over().then_some(()));
     }
 
@@ -566,7 +566,7 @@ impl Tenant for Shared {
         save();
         self.depart();
         if self.store.flush.is_running() {
-            self.keeper.extend_exit(self.store.settings().leave_timeout);
+            self.keeper.extend_exit(self.store.flush_time_max());
         }
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);

@@ -109,8 +109,6 @@ impl Store {
         });
         sent.inspect_err(|_| self.messages.requests.remove(&request))?;
         self.messages.counters.requests_sent.add(1);
-        // The engine keeps the deadline, even if this node is the only receiver.
-        self.wake_engine();
         Ok(request)
     }
 
@@ -217,7 +215,8 @@ impl Store {
         let remote = routing.receivers.len();
         let must_wake = remote > 0 && self.messages.buffer.push(&routing.receivers, &envelope)?;
         drop(routing);
-        if must_wake {
+        // The engine keeps a request's deadline, even if this node is the only receiver.
+        if must_wake || is_request {
             self.wake_engine();
         }
         if remote < count {
