@@ -324,7 +324,7 @@ proptest! {
     }
 
     #[test]
-    fn frame_of_any_bytes_does_not_panic(kind in 0u8..48, bytes in vec(any::<u8>(), 0..300)) {
+    fn frame_of_any_bytes_does_not_panic(kind in 0u8..64, bytes in vec(any::<u8>(), 0..300)) {
         let _ = Frame::decode(kind, &bytes);
     }
 }
@@ -486,4 +486,28 @@ fn frames_of_version_1_are_unchanged() {
         lines,
         "frames are encoded differently than before"
     );
+}
+
+#[test]
+fn message_frames_have_the_documented_encoding() {
+    use crate::wire::envelope::{Envelope, Kind};
+
+    let request = Envelope { kind: Kind::Request(9, 300), topic: "t", type_url: "u", value: b"v" };
+    let mut bytes = Vec::new();
+    request.put(&mut bytes);
+    assert_eq!(bytes, [10, 3, 9, 0xac, 2, 1, b't', 255, 1, b'u', b'v']);
+    assert_eq!((request.size(), Envelope::size_at(&bytes)), (11, Ok(Some(11))));
+    assert_eq!(Envelope::decode(&bytes), Ok(Some(request)));
+    assert_eq!(Envelope::decode(&[1, 99]), Ok(None), "unknown kinds are skipped");
+    assert_eq!(Envelope::size_at(&[0xff, 0xff, 0xff, 0x7f]), Err(Malformed));
+
+    let data = Messages { is_urgent: true, serial: 2, base: 3, offset: 7, bytes: b"x" };
+    let ack = MessagesAck { is_full: false, serial: 2, next: 3, ranges: vec![7..8, 10..15] };
+    for (frame, kind, body) in [
+        (Frame::Messages(data), 47, &[1, 2, 3, 4, b'x'][..]),
+        (Frame::MessagesAck(ack), 48, &[0, 2, 3, 2, 4, 1, 2, 5]),
+    ] {
+        assert_eq!((frame.kind(), &frame.encode()[..]), (kind, body));
+        assert_eq!(Frame::decode(kind, body).unwrap().encode(), body);
+    }
 }

@@ -41,7 +41,8 @@ impl Node {
         self.wait_async(Goal::Left).await
     }
 
-    /// Starts to leave the cluster. The notice is sent before this returns;
+    /// Starts to leave the cluster. The notice is sent before this returns, unless the node must
+    /// first withdraw its topics or deliver messages.
     /// [`Event::NodeState`](crate::Event::NodeState) reports the end.
     ///
     /// # Errors
@@ -77,6 +78,7 @@ impl Node {
 
     /// Ends the node, and waits until its tasks, sockets and callbacks have ended. Closing it again
     /// is no error. A subscriber of `tracing` gets the last log lines first, unless it is blocked.
+    /// Unacknowledged messages are flushed first.
     ///
     /// # Errors
     /// `WouldDeadlock` inside a callback that this call would wait for, or inside a waker that a
