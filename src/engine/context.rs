@@ -214,6 +214,14 @@ impl Context {
         }
     }
 
+    /// Sends one frame on a stream, without compression.
+    pub(super) fn send_uncompressed(&mut self, to: Target, kind: u8, body: &[u8]) {
+        for form in self.forms(to) {
+            self.trace_sent(to, kind, body);
+            self.outbox.uncompressed((to, form), kind, body, &mut self.counters);
+        }
+    }
+
     /// The forms in which to send to `to`.
     fn forms(&self, to: Target) -> Forms {
         // A copy of this node may have other keys by now.

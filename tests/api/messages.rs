@@ -72,6 +72,23 @@ fn values_keep_their_type_and_reach_the_chosen_listeners() {
 }
 
 #[test]
+fn burst_of_mixed_sizes_and_types_reaches_each_listener_in_order() {
+    let (a, b) = pair();
+    let listeners = [(); 2].map(|()| b.listen("t", ListenOptions::new()).unwrap());
+    await_listeners(&a, "t", 1);
+    let value = |n: usize| match n / 100 % 3 {
+        0 => Value::Int(n as i64),
+        1 => Value::Bytes(vec![n as u8; n % 1300]),
+        _ => Value::Text("x".repeat(n % 3)),
+    };
+    (0..5000).for_each(|n| assert_eq!(a.send(To::All, "t", value(n)), Ok(1)));
+    for mut listener in listeners {
+        (0..5000).for_each(|n| assert_eq!(next(&mut listener).value(), Some(value(n))));
+    }
+    assert_eq!(b.metrics().unwrap().get("direct_message_receive_buffer_bytes"), Some(0));
+}
+
+#[test]
 fn any_alternates_between_the_listeners_of_a_node() {
     let node = join("", "a", &[]);
     let mut listeners = [(); 2].map(|()| node.listen("t", ListenOptions::new()).unwrap());

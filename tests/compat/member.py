@@ -72,6 +72,8 @@ def roster():
 CALLS = {
     "address": lambda: node.address,
     "agreed": lambda: agreed.entry and agreed.entry.value,
+    "ask": lambda topic, value: node.request(topic, value, timeout=60).value,
+    "echo": lambda topic: bool(node.on_request(topic, lambda request: request.value)),
     "events": lambda: events,
     "get": lambda key: {member: shown(entry.value) for member, entry in node.get(key).items()},
     "get_shared": lambda key: (entry := node.get_shared(key)) and [entry.member, entry.value],

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cluster_gossip::config::settings::Settings;
 use cluster_gossip::{Status, To};
 use gossip_sim::checks::messages::Messengers;
 use gossip_sim::faults::forged_messages;
@@ -130,10 +131,15 @@ fn full_send_buffer_pushes_back_and_then_drops_only_the_stalled_receiver() {
 #[test]
 fn slow_listener_loses_its_oldest_messages_behind_one_gap() {
     let mut test = Test::new(0, 2, 256 << 10);
+    let settings =
+        Settings { max_message_buffer: LARGE, ..(*test.world.nodes[0].settings).clone() };
+    test.world.call(0, |engine, now| engine.reconfigure(now, settings.into()));
     for _ in 0..1000 {
         assert_eq!(test.send(To::All, 1000), Ok(1));
-        test.world.run(MS);
+        // Fast enough that some messages arrive in bundles.
+        test.world.run(MS / 100);
     }
+    test.world.run(SECOND);
     assert!(test.world.nodes[1].metric("direct_message_receive_buffer_bytes") <= 256 << 10);
     test.run(SECOND);
     assert_eq!(test.gaps_and_owed(1), (1, 0));

@@ -180,6 +180,20 @@ impl Outbox {
         self.open.push((target, form, bytes));
     }
 
+    /// Sends one frame on a stream, without compression.
+    pub(in crate::engine) fn uncompressed(
+        &mut self,
+        (target, form): (Target, Form),
+        kind: u8,
+        body: &[u8],
+        counters: &mut Counters,
+    ) {
+        let mut bytes = self.begin(target, form);
+        count(kind, body.len(), counters);
+        packet::put_frame(&mut bytes, kind, body);
+        self.send(target, Path::Stream, bytes, counters);
+    }
+
     /// Sends frames as one message on a stream, compressed if that makes it smaller.
     pub(in crate::engine) fn message(
         &mut self,

@@ -310,6 +310,10 @@ impl Sender {
         }
         match path {
             Path::Datagram => cx.send_encoded(to, kind::MESSAGES, &body),
+            // Compressing each receiver's copy takes longer than a local network needs to carry it.
+            Path::Stream if !cx.members.is_remote(to.nonce) => {
+                cx.send_uncompressed(to, kind::MESSAGES, &body)
+            }
             Path::Stream => cx.send_message(to, &[(kind::MESSAGES, body)]),
         }
         if !span.is_empty() {

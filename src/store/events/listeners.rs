@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::model::event::kind;
 use crate::store::entries::entry::Entry;
 use crate::store::events::hub::Hub;
+use crate::store::events::queue::bundle::{Cursor, Unread};
 use crate::store::events::table::Sub;
 
 /// Selects the listeners of a topic that may get a message.
@@ -43,8 +44,8 @@ impl Hub {
     }
 
     /// Gives messages of one topic to all its listeners. Returns whether there was a listener.
-    pub(in crate::store) fn offer_to_all(&self, messages: &[Entry], audience: Audience) -> bool {
-        let Some(first) = messages.first() else { return true };
+    pub(in crate::store) fn offer_to_all(&self, messages: &[Unread], audience: Audience) -> bool {
+        let Some((first, _)) = messages.first() else { return true };
         let table = self.registry.table.read();
         let listeners = table.of_topic(first.key()).filter(|sub| audience.includes(sub));
         listeners.filter(|sub| sub.queue.offer_messages(sub.ticket, messages)).count() > 0
@@ -63,7 +64,7 @@ impl Hub {
             return false;
         };
         sub.turn.store(turns.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
-        sub.queue.offer_messages(sub.ticket, &[message])
+        sub.queue.offer_messages(sub.ticket, &[(message, Cursor::default())])
     }
 
     /// Frees `bytes` of unread messages, starting with the fullest listener. Returns that

@@ -12,6 +12,7 @@ use crate::model::{LifeRef, ReplyStatus};
 use crate::store::Store;
 use crate::store::entries::entry::{ENTRY_OVERHEAD, Entry, EntryHead, Origin};
 use crate::store::events::listeners::Audience;
+use crate::store::events::queue::bundle::{Bundler, Cursor, Unread};
 use crate::store::messages::requests::{Incoming, TIMEOUT_MAX};
 use crate::time::Time;
 use crate::wire::envelope::{Envelope, Kind};
@@ -54,22 +55,21 @@ pub(crate) struct Delivery<'a> {
     now: Time,
     sender: &'a LifeRef,
     /// Consecutive messages of one topic. They are queued together, and wake a listener once.
-    run: Vec<Entry>,
+    run: Bundler,
 }
 
 impl<'a> Delivery<'a> {
     pub(crate) fn new(store: &'a Store, now: Time, sender: &'a LifeRef) -> Delivery<'a> {
-        Delivery { store, now, sender, run: Vec::new() }
+        Delivery { store, now, sender, run: Bundler::default() }
     }
 
     pub(crate) fn push(&mut self, envelope: Envelope<'_>) {
-        let (store, Envelope { kind, topic, value, .. }) = (self.store, envelope);
+        let (store, Envelope { kind, topic, type_url, value }) = (self.store, envelope);
         if allocation::check(2 * value.len()).is_err() {
             self.count(false, 1);
             return self.gap(topic);
         }
-        let is_other_topic = |last: &Entry| last.key_bytes() != topic.as_bytes();
-        if kind != Kind::Message || self.run.last().is_some_and(is_other_topic) {
+        if kind != Kind::Message || !self.run.has_topic(topic) {
             self.flush();
         }
         let fail = |id, status| {
@@ -77,7 +77,9 @@ impl<'a> Delivery<'a> {
             store.record_answer(id, self.sender.nonce, |_| Err((status, reason)));
         };
         match kind {
-            Kind::Message => self.run.push(self.entry(envelope, 0, Time::NEVER)),
+            Kind::Message => self.run.push(type_url, value, || {
+                Entry::new(store.message_head(self.now, self.sender, topic, type_url), topic, value)
+            }),
             Kind::MessageForOne => _ = self.offer_to_one(self.entry(envelope, 0, Time::NEVER)),
             Kind::Request(id, ms) => self.request(envelope, id, Duration::from_millis(ms)),
             Kind::Reply(id) => store.record_answer(id, self.sender.nonce, |topic| {
@@ -95,7 +97,8 @@ impl<'a> Delivery<'a> {
         let store = self.store;
         let topics = if topic.is_empty() { store.hub.topics() } else { vec![topic.to_owned()] };
         let gaps = topics.iter().map(|topic| store.valueless_entry(self.now, self.sender, topic));
-        let told = gaps.filter(|gap| self.offer_to_all(std::slice::from_ref(gap))).count();
+        let told =
+            gaps.filter(|gap| self.offer_to_all(&[(gap.clone(), Cursor::default())])).count();
         store.messages.counters.direct_message_gaps.add(told.min(1));
     }
 
@@ -126,7 +129,7 @@ impl<'a> Delivery<'a> {
         Audience { is_local: self.sender.nonce == self.store.own, is_request }
     }
 
-    fn offer_to_all(&self, messages: &[Entry]) -> bool {
+    fn offer_to_all(&self, messages: &[Unread]) -> bool {
         !self.store.messages.reception.is_closed()
             && self.store.hub.offer_to_all(messages, self.audience(false))
     }
@@ -141,9 +144,9 @@ impl<'a> Delivery<'a> {
     }
 
     fn flush(&mut self) {
-        if !self.run.is_empty() {
-            self.count(self.offer_to_all(&self.run), self.run.len());
-            self.run.clear();
+        let run = self.run.take();
+        if !run.is_empty() {
+            self.count(self.offer_to_all(&run), run.iter().map(|(_, cursor)| cursor.count()).sum());
         }
     }
 

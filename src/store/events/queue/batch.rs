@@ -8,6 +8,7 @@ use crate::model::MemberStatus;
 use crate::model::event::{kind, view_change};
 use crate::store::entries::entry::{Entry, EntryHead, EntryView, TypeUrl};
 use crate::store::entries::journals;
+use crate::store::events::queue::bundle::Cursor;
 use crate::store::events::queue::mark::MarkKind;
 use crate::store::events::queue::merging::Unmerged;
 use crate::store::events::queue::state::State;
@@ -15,6 +16,9 @@ use crate::store::events::queue::subscription::{Lists, Pending, Subscriber, is_u
 use crate::store::events::{Event, TopologyChange};
 use crate::store::members::Members;
 use crate::time::Time;
+
+/// Number of events for which a batch makes room at its first bundle, as more will likely follow.
+const BUNDLED_RESERVED: usize = 256;
 
 /// Events being taken. [`Batch::finish`] does the part of the work that needs no lock of the queue.
 #[derive(Default)]
@@ -31,8 +35,9 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// Takes the first mark, and appends its event if there is one.
-    pub(super) fn pop(&mut self, state: &mut State, now: Time) {
+    /// Takes the first mark, and appends its event if there is one. A bundle of messages has
+    /// several events, and stays in the queue if the batch would exceed `max`.
+    pub(super) fn pop(&mut self, state: &mut State, max: usize, now: Time) {
         let at = state.ready.head;
         let State { slab, ready, subs, ready_tags, .. } = state;
         let mark = slab.get(at);
@@ -47,7 +52,12 @@ impl Batch {
             return;
         };
         let mut lists = Lists { slab, ready };
-        let event = if let MarkKind::Appended(journal) = &lists.slab.get(at).what
+        let event = if let MarkKind::Message(bundle, cursor) = &mut lists.slab.get_mut(at).what
+            && cursor.count() > 1
+            && !pending.dead
+        {
+            self.unbundle(&pending.subscriber, (bundle, cursor), max, now)
+        } else if let MarkKind::Appended(journal) = &lists.slab.get(at).what
             && !pending.dead
         {
             let journal = journal.clone();
@@ -96,6 +106,22 @@ impl Batch {
         }
     }
 
+    /// Reads messages of a bundle except its last, which is taken with the mark. Appends their
+    /// events, but returns the final one.
+    fn unbundle(
+        &mut self,
+        subscriber: &Subscriber,
+        (bundle, cursor): (&Entry, &mut Cursor),
+        max: usize,
+        now: Time,
+    ) -> Event {
+        let count = (cursor.count() - 1).min(max - self.events.len());
+        self.events.reserve(max.min(BUNDLED_RESERVED).saturating_sub(self.events.len()));
+        self.events.extend((1..count).map(|_| message_event(subscriber, cursor.read(bundle), now)));
+        self.bytes += bundle.value().len();
+        message_event(subscriber, cursor.read(bundle), now)
+    }
+
     /// Merges values, fills in the statuses of members and removes the values of expired entries.
     /// The queue's lock is released.
     pub(super) fn finish(self, now: Time) -> Vec<Event> {
@@ -106,11 +132,14 @@ impl Batch {
         let mut start = 0;
         for (end, members) in self.runs {
             members.with_status(|status| {
-                for event in &mut events[start..end] {
-                    if let Some(view) = &mut event.entry {
-                        let status = status(view.entry.head().life.nonce);
-                        view.status = status.unwrap_or(MemberStatus::Left);
+                // Consecutive events are mostly of one member.
+                let mut last = (None, MemberStatus::Left);
+                for view in events[start..end].iter_mut().filter_map(|event| event.entry.as_mut()) {
+                    let life = view.entry.head().life.nonce;
+                    if last.0 != Some(life) {
+                        last = (Some(life), status(life).unwrap_or(MemberStatus::Left));
                     }
+                    view.status = last.1;
                 }
             });
             start = end;
@@ -141,6 +170,12 @@ impl Batch {
 /// An event of no kind, of which the host is not notified.
 pub(super) fn no_event(subscriber: &Subscriber, now: Time) -> Event {
     Event { tag: subscriber.tag, node: subscriber.node, sub: subscriber.sub, ..empty_event(now) }
+}
+
+fn message_event(subscriber: &Subscriber, entry: Entry, now: Time) -> Event {
+    let (status, gap) = (MemberStatus::Left, entry.head().deleted);
+    let entry = Some(EntryView { entry, status, read_at: now, gap });
+    Event { kind: kind::MESSAGE, entry, ..no_event(subscriber, now) }
 }
 
 /// An event of no kind and no subscription.
@@ -175,11 +210,9 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
             event.entry = Some(EntryView { entry, status, read_at: now, gap: false });
         }
         // Nobody waits for the reply to an expired request.
-        MarkKind::Message(entry) if entry.head().expires <= now => {}
-        MarkKind::Message(entry) => {
-            let (status, gap) = (MemberStatus::Left, entry.head().deleted);
-            event.kind = kind::MESSAGE;
-            event.entry = Some(EntryView { entry, status, read_at: now, gap });
+        MarkKind::Message(entry, _) if entry.head().expires <= now => {}
+        MarkKind::Message(entry, mut cursor) => {
+            event = message_event(&pending.subscriber, cursor.read(&entry), now)
         }
         MarkKind::Row(named) => put_row(&mut event, pending.take_row(&named, now)),
         MarkKind::Shared(mark) => put_row(&mut event, pending.take_shared(*mark, now)),

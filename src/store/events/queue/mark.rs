@@ -8,6 +8,7 @@ use std::sync::Arc;
 use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::store::entries::entry::Entry;
+use crate::store::events::queue::bundle::Cursor;
 use crate::store::members::MemberView;
 use crate::store::members::topology::Topology;
 
@@ -28,8 +29,8 @@ pub(super) enum MarkKind {
     Entry(Entry, u8),
     /// A row of a view that differs from what the host has; the entry names it.
     Row(Entry),
-    /// A message, a request or a gap for a listener.
-    Message(Entry),
+    /// A message, a request, a gap or a bundle of messages for a listener.
+    Message(Entry, Cursor),
     /// The newest version of a shared value.
     Shared(Box<SharedMark>),
     /// The newest view of a member.

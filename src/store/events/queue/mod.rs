@@ -10,6 +10,7 @@
 //! members. Under its lock the queue calls signals, and reads the members and the journals.
 
 mod batch;
+pub(in crate::store) mod bundle;
 mod delivered;
 mod followed;
 mod kept;
@@ -201,7 +202,7 @@ impl Queue {
     ) -> MutexGuard<'a, State> {
         let mut moved = 0;
         while batch.events.len() < max && batch.bytes < BATCH_BYTES && !state.ready.is_empty() {
-            batch.pop(&mut state, now);
+            batch.pop(&mut state, max, now);
             moved += 1;
             if moved % STRIDE == 0 {
                 state = self.after_others(state);
@@ -397,7 +398,7 @@ impl Queue {
     }
 
     /// Offers messages to a listener. Returns false if it has ended.
-    pub(super) fn offer_messages(&self, ticket: Ticket, messages: &[Entry]) -> bool {
+    pub(super) fn offer_messages(&self, ticket: Ticket, messages: &[bundle::Unread]) -> bool {
         self.offer(ticket, |pending, lists| pending.messages(lists, messages)) == Some(true)
     }
 

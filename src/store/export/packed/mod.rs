@@ -158,11 +158,12 @@ impl<'a> Record<'a> {
         self.code = i32::from(view.gap);
         let key = entry.key_with_nul();
         self.key = &key[..key.len() - 1];
+        let type_url = entry.type_url();
         if !deleted {
-            self.type_url = entry.type_url().as_bytes();
+            self.type_url = type_url.as_bytes();
             self.value = entry.value();
         }
-        let plain = value::read(entry.type_url(), entry.value(), deleted);
+        let plain = value::read(type_url, entry.value(), deleted);
         self.value_kind = plain.kind() as u32;
         match plain {
             Plain::Text(text) => {

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 
 use super::{GONE_LIVES, Lists, Pending};
 use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
+use crate::store::events::queue::bundle::{Cursor, Unread};
 use crate::store::events::queue::mark::MarkKind;
 
 /// Number of marks for which an empty mailbox keeps memory.
@@ -17,18 +18,18 @@ impl Pending {
     pub(in crate::store::events::queue) fn messages(
         &mut self,
         lists: &mut Lists<'_>,
-        messages: &[Entry],
+        messages: &[Unread],
     ) -> bool {
         let Some(mut mailbox) = self.mailbox.take_if(|_| self.ended.is_none()) else {
             return false;
         };
         let before = mailbox.bytes;
-        for message in messages {
+        for (message, cursor) in messages {
             let (sender, is_gap) = (message.head().life.nonce, message.head().deleted);
             if is_gap && mailbox.trailing_gaps.contains_key(&sender) {
                 continue;
             }
-            let at = self.push(lists, 0, 1, MarkKind::Message(message.clone()));
+            let at = self.push(lists, 0, 1, MarkKind::Message(message.clone(), *cursor));
             mailbox.marks.push_back((at, message.seq()));
             mailbox.bytes += message.memory();
             if is_gap {
@@ -78,11 +79,11 @@ impl Pending {
         let (kept, mut dropped) = (self.unread_bytes().saturating_sub(bytes), 0);
         while let Some(mailbox) = self.mailbox.as_mut().filter(|mailbox| mailbox.bytes > kept)
             && let Some(&(at, request)) = mailbox.marks.front()
-            && let MarkKind::Message(message) = &lists.slab.get(at).what
+            && let MarkKind::Message(message, cursor) = &lists.slab.get(at).what
         {
             let (message, gaps) = (message.clone(), &mailbox.leading_gaps);
             let sender = message.head().life.nonce;
-            dropped += usize::from(!message.head().deleted);
+            dropped += if message.head().deleted { 0 } else { cursor.count() };
             if request != 0 {
                 mailbox.all.leave(|leftovers| leftovers.requests.push(request));
             }
@@ -94,7 +95,8 @@ impl Pending {
             self.mailbox.iter_mut().for_each(|mailbox| _ = mailbox.leading_gaps.insert(sender, at));
             let (life, type_url) = (message.head().life.clone(), TypeUrl::new(""));
             let head = EntryHead { life, type_url, deleted: true, ..*message.head() };
-            lists.slab.get_mut(at).what = MarkKind::Message(Entry::new(head, message.key(), &[]));
+            lists.slab.get_mut(at).what =
+                MarkKind::Message(Entry::new(head, message.key(), &[]), Cursor::default());
         }
         dropped
     }

@@ -322,7 +322,7 @@ impl Pending {
                 Some(place) => *place = NIL,
                 None => self.forget_line(at),
             },
-            MarkKind::Message(message) => self.forget_message(at, message),
+            MarkKind::Message(message, _) => self.forget_message(at, message),
             MarkKind::Synced => self.synced = NIL,
             MarkKind::Free(_)
             | MarkKind::Row(_)

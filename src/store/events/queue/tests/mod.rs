@@ -722,6 +722,7 @@ impl Subscriptions for NoOwner {
 fn members_that_change_while_the_table_is_read() {
     let b = Bench::new();
     let subscriber = Subscriber {
+        mailboxes: None,
         view: false,
         shared: false,
         tag: 10,
