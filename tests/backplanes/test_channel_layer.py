@@ -10,6 +10,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable, Coroutine, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -85,6 +86,37 @@ def test_named_channel_delivers_each_message_to_one_worker(new_layer: NewLayer) 
         run(sender.send("jobs", {"n": n}) if n < 5 else sender.group_send("room", {"n": n}))
     received = [run(worker.receive("jobs"))["n"] for worker in workers * 5]
     assert sorted(received) == list(range(10))
+
+
+def test_group_reaches_a_named_channel_after_the_event_loop_has_ended(new_layer: NewLayer) -> None:
+    owner, worker = new_layer(), new_layer()
+    assert_empty(owner, run(owner.new_channel()))
+    run(owner.group_add("room", "jobs"))
+    assert_empty(worker, "jobs")
+    worker.get_node().wait_listening(TIMEOUT)
+    run(worker.group_send("room", ONE))
+    assert run(worker.receive("jobs")) == ONE
+
+
+@pytest.mark.parametrize("has_descriptor", [True, False])
+def test_event_loops_on_several_threads_receive_concurrently(
+    new_layer: NewLayer, monkeypatch: pytest.MonkeyPatch, has_descriptor: bool
+) -> None:
+    if not has_descriptor:  # as on macOS and Windows
+        monkeypatch.setattr("cluster_gossip._native.Queue.fd", lambda queue: None)
+    a, b = new_layer(), new_layer()
+    channels = [run(a.new_channel()) for _ in range(3)]
+    for channel in channels:
+        run(a.group_add("room", channel))
+
+    async def receive(channel: str) -> list[int]:
+        return [(await a.receive(channel))["n"] for _ in range(300)]
+
+    with ThreadPoolExecutor(3) as pool:
+        received = pool.map(run, map(receive, channels))
+        for n in range(300):
+            run(b.group_send("room", {"n": n}))
+        assert list(received) == [list(range(300))] * 3
 
 
 def test_full_channel(new_layer: NewLayer, caplog: pytest.LogCaptureFixture) -> None:

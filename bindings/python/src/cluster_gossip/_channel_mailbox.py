@@ -8,7 +8,7 @@ from collections import deque
 from contextlib import suppress
 from typing import Iterable
 
-from ._dispatch import Subscription
+from ._channel_reader import Unsubscribe
 
 
 class Mailbox:
@@ -20,7 +20,7 @@ class Mailbox:
         self.waiters: set[asyncio.Future[None]] = set()
         self.groups: set[str] = set()
         #: Set while this process receives on a named channel.
-        self.listener: Subscription | None = None
+        self.unsubscribe: Unsubscribe | None = None
         #: When the channel was last read or added to a group.
         self.last_used = time.monotonic()
         #: Whether the last receive was cancelled, which is how Channels ends a consumer.
@@ -47,7 +47,7 @@ class Mailbox:
 
 
 def wake(mailboxes: Iterable[Mailbox]) -> None:
-    """Wakes all waiting receivers, with one system call per event loop."""
+    """Wakes all waiting receivers, with at most one system call per event loop."""
     by_loop: dict[asyncio.AbstractEventLoop, list[asyncio.Future[None]]] = {}
     for mailbox in mailboxes:
         while mailbox.waiters:
@@ -55,6 +55,9 @@ def wake(mailboxes: Iterable[Mailbox]) -> None:
             by_loop.setdefault(waiter.get_loop(), []).append(waiter)
             mailbox.touch()
     for loop, waiters in by_loop.items():
+        if loop is asyncio._get_running_loop():
+            _resolve(waiters)
+            continue
         with suppress(RuntimeError):  # the loop is closed
             loop.call_soon_threadsafe(_resolve, waiters)
 

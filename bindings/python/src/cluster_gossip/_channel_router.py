@@ -23,7 +23,7 @@ import msgpack  # type: ignore
 from . import errors
 from ._backplane import TIMEOUT, log_gap, log_malformed, logger
 from ._channel_mailbox import Mailbox, wake
-from ._dispatch import Subscription
+from ._channel_reader import Reader, Unsubscribe
 from ._node import Node
 from ._records import Change
 
@@ -62,7 +62,7 @@ def owner_of(channel: str) -> str | None:
 
 @dataclass
 class Group:
-    listener: Subscription
+    unsubscribe: Unsubscribe
     channels: set[str] = field(default_factory=set)
     #: Whether the other members know that this process listens.
     is_announced: bool = False
@@ -81,8 +81,10 @@ class Router:
         self._groups: dict[str, Group] = {}
         self._last_sweep = time.monotonic()
         self._is_announced = False
+        self._reader = Reader(node, self._lock)
         self._listen(self.topic("p", self.id), self._put_or_log)
         node.on_request(self.topic("m", self.id), self._on_membership_request)
+        self._reader.start()
 
     def topic(self, kind: str, name: str) -> str:
         return f"{self._prefix}:{kind}:{name}"
@@ -104,7 +106,7 @@ class Router:
 
     def is_receiving(self, channel: str) -> bool:
         mailbox = self._mailboxes.get(channel)
-        return mailbox is not None and mailbox.listener is not None
+        return mailbox is not None and mailbox.unsubscribe is not None
 
     def put_group(self, name: str, body: bytes) -> None:
         """Delivers a message to the channels that have joined a group through this process."""
@@ -128,14 +130,15 @@ class Router:
                 self._sweep()
                 mailbox = self._mailbox(channel)
                 mailbox.touch()
-                if mailbox.listener is None and "!" not in channel:
-                    mailbox.listener = self._listen(
+                if mailbox.unsubscribe is None and "!" not in channel:
+                    mailbox.unsubscribe = self._listen(
                         self.topic("c", channel), self._put_or_log, channel
                     )
                 if (body := mailbox.take()) is not None:
                     return body
                 waiter = asyncio.get_running_loop().create_future()
                 mailbox.waiters.add(waiter)
+                self._reader.attach(waiter.get_loop())
             try:
                 # The waiter carries no message, so cancelling it cannot lose one.
                 await waiter
@@ -149,8 +152,8 @@ class Router:
         with self._lock:
             self._sweep()
             if name not in self._groups:
-                listener = self._listen(self.topic("g", name), self.put_group, name)
-                self._groups[name] = Group(listener)
+                unsubscribe = self._listen(self.topic("g", name), self.put_group, name)
+                self._groups[name] = Group(unsubscribe)
             self._groups[name].channels.add(channel)
             mailbox = self._mailbox(channel)
             mailbox.groups.add(name)
@@ -165,9 +168,10 @@ class Router:
             group.channels.remove(channel)
             self._mailboxes[channel].groups.remove(name)
             if not group.channels:
-                self._groups.pop(name).listener.unsubscribe(wait=False)
+                self._groups.pop(name).unsubscribe()
 
     def clear(self) -> None:
+        self._reader.catch_up()
         with self._lock:
             for channel, mailbox in self._mailboxes.items():
                 self._leave_groups(channel)
@@ -184,8 +188,8 @@ class Router:
 
     def _listen(
         self, topic: str, deliver: Callable[[str, bytes], None], name: str = ""
-    ) -> Subscription:
-        return self.node.on_message(topic, partial(_on_message, deliver, name))
+    ) -> Unsubscribe:
+        return self._reader.listen(topic, partial(_on_message, deliver, name))
 
     def _put_or_log(self, channel: str, body: bytes) -> None:
         if not self.put(channel, body):
@@ -205,6 +209,8 @@ class Router:
     def _on_membership_request(self, request: Change) -> None:
         if fields := _unpack(request, bool, str, str):
             is_added, name, channel = fields
+            # The caller's earlier messages must see the old membership.
+            self._reader.catch_up()
             if not is_added:
                 self.discard(name, channel)
             elif not (group := self.add(name, channel)).is_announced:
@@ -230,14 +236,14 @@ class Router:
                 _stop_listening(mailbox)
             if idle > limits.group_expiry or (mailbox.was_cancelled and idle > READER_TIMEOUT):
                 self._leave_groups(channel)
-            if not (mailbox.unread() or mailbox.groups or mailbox.listener):
+            if not (mailbox.unread() or mailbox.groups or mailbox.unsubscribe):
                 del self._mailboxes[channel]
 
 
 def _stop_listening(mailbox: Mailbox) -> None:
-    if mailbox.listener is not None:
-        mailbox.listener.unsubscribe(wait=False)
-        mailbox.listener = None
+    if mailbox.unsubscribe is not None:
+        mailbox.unsubscribe()
+        mailbox.unsubscribe = None
 
 
 def _on_message(deliver: Callable[[str, bytes], None], name: str, message: Change) -> None:
