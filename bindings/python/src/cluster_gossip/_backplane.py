@@ -48,7 +48,7 @@ def _with_defaults(settings: Mapping[str, Any]) -> dict[str, Any]:
         "bind": f":{_PORTS}" if _is_set("seeds", settings) else f"127.0.0.1:{_PORTS}",
         # A backplane has no state that an early bootstrap could miss.
         "bootstrap_timeout": "2s",
-        # Bounds the flush when a publisher exits.
+        # How long an exiting publisher waits for a stalled worker.
         "leave_timeout": "5s",
     }
     unset = {name: value for name, value in defaults.items() if not _is_set(name, settings)}
