@@ -1,4 +1,4 @@
-"""A price service with feature flags, a cache and a scheduled job. Each worker is a member."""
+"""A price service with feature flags, a cache, a rate limit and a scheduled job."""
 
 # mypy: disable-error-code="import-not-found, untyped-decorator"
 
@@ -13,10 +13,11 @@ from dataclasses import dataclass
 from typing import Annotated
 
 import database
+import limiter
 import reports
 from cache import Cache
 from cluster_gossip import GossipError, Node
-from fastapi import Body, Depends, FastAPI, HTTPException, Path, Request
+from fastapi import Body, Depends, FastAPI, Header, HTTPException, Path, Request
 from fastapi.responses import JSONResponse
 
 DEFAULT_FLAGS = {"sale": False}
@@ -40,19 +41,20 @@ async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
     await database.create_tables()
     # The block ends after the worker's last request. The node then stops the scheduled job, saves
     # the flags and leaves.
-    async with Node.from_env(shared_file=SHARED_FILE) as node:
+    async with Node.from_env(shared_file=SHARED_FILE, tags=limiter.TAG) as node:
         node.log_to()
         for name, enabled in DEFAULT_FLAGS.items():
             node.share_default(f"flags/{name}", enabled)
         prices = Cache(node, "invalidate/prices", database.load_price, CACHE_TTL)
         listener = asyncio.create_task(prices.listen())
+        counter = node.on_request_async(limiter.TOPIC, limiter.count)
         scheduler = asyncio.create_task(reports.run(node))
         # Until startup ends, requests go to the other workers or queue in the listen backlog.
         # The wait is bounded because uvicorn does not act on SIGTERM in the meantime.
         with suppress(TimeoutError):
             await node.wait_synced_async(STARTUP_TIMEOUT)
         yield {"worker": Worker(node, prices)}
-    await asyncio.gather(listener, scheduler)
+    await asyncio.gather(listener, counter, scheduler)
 
 
 async def synced_worker(request: Request) -> Worker:
@@ -65,7 +67,13 @@ async def synced_worker(request: Request) -> Worker:
 Synced = Annotated[Worker, Depends(synced_worker)]
 Name = Annotated[str, Path(pattern=r"^[a-z0-9-]{1,64}$")]
 
-app = FastAPI(lifespan=lifespan)
+
+async def rate_limit(worker: Synced, x_user: Annotated[str, Header(max_length=256)] = "") -> None:
+    if x_user and not await limiter.allows(worker.node, x_user):
+        raise HTTPException(429, "rate limit exceeded", {"Retry-After": str(limiter.WINDOW)})
+
+
+app = FastAPI(lifespan=lifespan, dependencies=[Depends(rate_limit)])
 
 
 @app.exception_handler(GossipError)

@@ -36,15 +36,17 @@ PROGRAMS = ROOT / "build" / "venv-servers" / "bin"
 OPTIONS = "--log-level warning --timeout-worker-healthcheck 600 --timeout-keep-alive 3600"
 WORKERS = 2
 MOST_REPLICAS = 8
+RATE_LIMIT = 5
 PRODUCTS = [f"product-{number}" for number in range(5)]
 # Starting many interpreters at once takes long on a small machine.
 START_SECONDS = 5 * LIMIT_SECONDS
 pytestmark = pytest.mark.slow
 
 
-def call(client, method, path, body=None):
+def call(client, method, path, body=None, user=None):
     data = None if body is None else json.dumps(body).encode()
-    client.request(method, path, data, {"Content-Type": "application/json"})
+    headers = {"Content-Type": "application/json", **({"X-User": user} if user else {})}
+    client.request(method, path, data, headers)
     response = client.getresponse()
     content = response.read()
     return response.status, json.loads(content) if response.status == 200 else None
@@ -64,6 +66,9 @@ class Replica:
             "DATABASE": str(service.database),
             # Expiry must not hide a lost invalidation.
             "CACHE_TTL": "86400",
+            "RATE_LIMIT": str(RATE_LIMIT),
+            "RATE_WINDOW": "86400",
+            "RATE_TIMEOUT": "30",
             "REPORT_INTERVAL": "0.2",
             "PYTHONDONTWRITEBYTECODE": "1",
             **service.variables,
@@ -84,9 +89,9 @@ class Replica:
     def connect(self) -> http.client.HTTPConnection:
         return http.client.HTTPConnection(*self.address, timeout=START_SECONDS)
 
-    def call(self, method, path, body=None):
+    def call(self, method, path, body=None, user=None):
         with contextlib.closing(self.connect()) as client:
-            return call(client, method, path, body)
+            return call(client, method, path, body, user)
 
     def until_ready(self) -> None:
         """Opens a connection to each worker, skipping those that were known before."""
@@ -210,11 +215,19 @@ class Service:
         fenced = re.findall(r"fenced off the report of term (\d+)", log)
         assert len(fenced) == len(set(fenced)), "a former leader kept working"
 
+    def check_rate_limit(self) -> None:
+        """A user gets exactly the limit, whichever workers serve the requests."""
+        clients = [one for replica in self.serving.values() for one in replica.workers.values()]
+        user, turns = os.urandom(8).hex(), (clients * RATE_LIMIT)[:RATE_LIMIT] + clients
+        statuses = [call(client, "GET", "/flags", user=user)[0] for client in turns]
+        assert statuses == [200] * RATE_LIMIT + [429] * len(clients)
+
     def check(self) -> None:
         """Every worker converges on the acknowledged writes. This also fills every cache."""
         self.until_one_cluster()
         self.until_job_runs()
         self.until_all("/flags", self.flags)
+        self.check_rate_limit()
         for product, cents in self.prices.items():
             price = cents * 9 // 10 if self.flags["sale"] else cents
             self.until_all(f"/prices/{product}", {"cents": price})
@@ -229,12 +242,12 @@ class Load:
         self.writes = 0
         self.done = threading.Event()
 
-    def send(self, method, path, body=None) -> int | None:
+    def send(self, method, path, body=None, user=None) -> int | None:
         """Returns None without a response: a stopping server resets its idle connections."""
         status = None
         if replicas := list(self.service.serving.values()):
             with contextlib.suppress(ConnectionError, http.client.IncompleteRead):
-                status, _ = self.random.choice(replicas).call(method, path, body)
+                status, _ = self.random.choice(replicas).call(method, path, body, user)
             self.statuses.append(status)
         return status
 
@@ -251,7 +264,8 @@ class Load:
         self.writes += 1
 
     def read(self) -> None:
-        self.send("GET", self.random.choice(["/flags", *(f"/prices/{one}" for one in PRODUCTS)]))
+        path = self.random.choice(["/flags", *(f"/prices/{one}" for one in PRODUCTS)])
+        self.send("GET", path, user=f"user-{self.random.randrange(200)}")
 
     def repeat(self, action, pause: float) -> None:
         while not self.done.wait(pause):
@@ -274,7 +288,7 @@ class Load:
         for client in clients:
             client.result()
         print(f"{step}: {dict(collections.Counter(self.statuses))}")
-        assert set(self.statuses) <= {200, 204, 503, None}
+        assert set(self.statuses) <= {200, 204, 429, 503, None}
         self.service.check()
 
     def until_more_writes(self) -> None:
@@ -356,6 +370,23 @@ def test_lost_invalidations_clear_the_cache(service: Service) -> None:
         service.change_price_unannounced("tea", 3)
         publisher.kill()
         service.until_all("/prices/tea", {"cents": 3})
+
+
+def test_rate_limit_fails_open_if_the_owner_is_silent(service: Service) -> None:
+    service.workers, service.variables = 1, {"RATE_LIMIT": "0", "RATE_TIMEOUT": "1"}
+    service.start(0)
+
+    def status(user: str) -> int:
+        return service.serving[0].call("GET", "/flags", user=user)[0]
+
+    assert status("x" * 300) == 422
+    settings = {"cluster": service.cluster, "seeds": service.ranges[0], "tags": "service=prices"}
+    with Node(bind="127.0.0.1:0", **settings) as owner:
+        requests = owner.listen("rate-limit", replies=True)
+        owner.wait_listening(LIMIT_SECONDS)
+        user = next(filter(owner.owns, map(str, range(1000))))
+        until("the owner is asked in vain", lambda: status(user) == 200 and requests.take(0))
+    until("the worker owns the user", lambda: status(user) == 429)
 
 
 def test_unsynced_worker_answers_503_and_bad_input_422(service: Service) -> None:
