@@ -89,6 +89,19 @@ def dead(cluster):
         yield ids
 
 
+def test_requests_between_all_bindings(cluster):
+    peers = {name: peer for name, peer in cluster.peers.items() if name not in ("C", "Rust")}
+    values = [value for kind, value in VALUES.items() if kind != "1 MB"]
+    values += ['json {"a":[1,null]}', "message:type.example.org/shop.Order 0801"]
+    for name, responder in peers.items():
+        responder.expect("echo n echo")
+        request = f"request n {escape(name)} echo"
+        for caller in peers.values():
+            until("the handler is known", lambda: caller.ask(f"{request} int 1") == "int 1")
+            for value in values:
+                caller.expect(f"{request} {value}", value, once=True)
+
+
 @pytest.mark.parametrize("kind", VALUES)
 def test_value(cluster, kind):
     cluster.exchange("value", VALUES[kind])

@@ -401,6 +401,17 @@ answer run(const words &w) {
     if (verb == "set") return done(node.try_set(w[2], parse(w[3], w[4])));
     if (verb == "append")
         return done(node.try_append(w[2], parse(w[3], w[4]), std::stoul(w[5])));
+    if (verb == "echo") {
+        auto handler = node.try_on_request(w[2], [](const cg::entry &it) { return it.value(); });
+        if (handler) handler->detach();
+        return done(handler);
+    }
+    if (verb == "request") {
+        const auto reply = node.try_request(cg::send_to::member(w[2]), w[3], parse(w[4], w[5]),
+                                            std::chrono::seconds(60));
+        if (!reply) return done(reply);
+        return std::visit(show{}, reply->value());
+    }
     if (verb == "journal") return journal(node, w[2], w[3]);
     if (verb == "journal_delete") return done(node.try_erase_journal(w[2]));
     if (verb == "follow") return follow(node, w);

@@ -71,6 +71,12 @@ const NODE_COMMANDS = {
     feeds[feed] = node.fold(key, (all) => [...all.values()].reduce((n, it) => n * it.value, 1));
   },
   append: (node, key, kind, word, n) => node.append(key, parse(kind, word), { keep: Number(n) }),
+  echo: (node, topic) =>
+    node.onRequest(topic, ({ value, typeUrl }) =>
+      typeUrl.endsWith("DoubleValue") ? new Double(value) : value,
+    ),
+  request: (node, to, topic, kind, word) =>
+    node.request(topic, parse(kind, word), { to, timeout: 60_000 }).then(show),
   async journal(node, member, key) {
     const entries = await node.readJournal(member, key);
     return entries.map((entry) => (entry.gap ? "gap " : "") + show(entry)).join(" ") || "none";

@@ -175,6 +175,10 @@ COMMANDS = {
     "member": status_of,
     "subscribe": subscribe,
     "append": lambda node, key, kind, word, keep: node.append(key, parse(kind, word), int(keep)),
+    "echo": lambda node, topic: node.on_request(topic, lambda request: request.value),
+    "request": lambda node, to, topic, kind, word: show(
+        node.request(topic, parse(kind, word), to=to, timeout=60).value
+    ),
     "journal": journal,
     "journal_delete": lambda node, key: node.delete_journal(key),
     "follow": follow,

@@ -86,6 +86,12 @@ internal static class Peer
             case "append":
                 node.Append(words[0], Parse(words[1], words[2]), int.Parse(words[3], Invariant));
                 return null;
+            case "echo":
+                node.OnRequest(words[0], request => request.Value);
+                return null;
+            case "request":
+                return Show(node.RequestAsync(words[1], Parse(words[2], words[3]), words[0],
+                    timeout: TimeSpan.FromSeconds(60)).GetAwaiter().GetResult().Value);
             case "journal":
                 return OrElse(string.Join(" ", node.ReadJournal(words[0], words[1]).Select(
                     each => (each.Gap ? "gap " : "") + Show(each.Value))), "none");

@@ -342,6 +342,12 @@ func run(command, name string, words []string) (string, error) {
 	case "append":
 		_, err := node.Append(words[0], parse(words[1], words[2]), int(integer(words[3])))
 		return "", err
+	case "echo":
+		echo := func(request cg.Change) (cg.Value, error) { return request.Value, nil }
+		return "", node.OnRequest(ctx, words[0], echo)
+	case "request":
+		reply, err := node.Request(ctx, cg.ToMember(words[0]), words[1], parse(words[2], words[3]))
+		return show(reply.Value), err
 	case "journal":
 		return journal(node, words[0], words[1])
 	case "journal_delete":
