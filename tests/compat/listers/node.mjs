@@ -41,6 +41,8 @@ for (const [module, file] of modules) {
 function describe(path, type, isRoot = false) {
   const isNamed = !isRoot && exported.has(type.aliasSymbol ?? type.symbol);
   if (!isNamed && type.isUnion()) return type.types.forEach((each) => describe(path, each));
+  const item = !isNamed && checker.isArrayType(type) && type.getNumberIndexType();
+  if (item && item.isUnion()) return describe(`${path}[]`, item);
   const isStructure =
     type.isIntersection() || type.objectFlags & ts.ObjectFlags.Mapped || isOwn(type.symbol);
   if (isNamed || !isStructure || type.isTypeParameter()) {
