@@ -390,6 +390,8 @@ TEST(throwing_forms_work_and_an_exception_resigns) {
 }
 #endif
 
+cg::entry entry_of(const cg::event &event) { return event.entry().value_or(cg::entry(nullptr)); }
+
 TEST(messages_and_requests_reach_the_selected_listeners) {
     using to = cg::send_to;
     auto a = open("a");
@@ -397,24 +399,24 @@ TEST(messages_and_requests_reach_the_selected_listeners) {
     auto inbox = std::move(*cg::queue::try_create());
     const auto echo = a.try_on_request("t", [](const cg::entry &it) { return it.value(); });
     const auto listener = b.try_listen("t", inbox, {false, true});
-    const auto next = [&] { return (*inbox.try_take(1, patience))[0].entry(); };
+    const auto next = [&] { return entry_of((*inbox.try_take(1, patience))[0]); };
     CHECK(*b.try_wait_listening(patience) && *a.try_wait_send_room(8, patience));
     CHECK_SOON(*a.try_listeners("t") == std::vector<std::string>({"a", "b"}));
     CHECK_EQ(*a.try_send(to::all(), "t", "all"), 2);
     CHECK_EQ(*a.try_send(to::all().no_self(), "t", cg::json{"[1]"}), 1);
-    CHECK(*a.try_wait_sent(patience) && next()->text() == "all" && next()->json() == "[1]");
+    CHECK(*a.try_wait_sent(patience) && next().text() == "all" && next().json() == "[1]");
     CHECK(a.try_request(to::member("a"), "t", "ping", patience)->text() == "ping");
     CHECK(fails(a.try_send(to::member("nobody"), "t", 1), GOSSIP_ERR_NOT_FOUND, "nobody"));
     CHECK(fails(a.try_request(to::all(), "t", 1), GOSSIP_ERR_INVALID_ARGUMENT, "request_all"));
 
     bool only_first_counts = false;
     std::thread responder([&] {
-        const auto number = next()->sequence_number();
+        const auto number = next().sequence_number();
         only_first_counts = *b.try_reply_error(number, "busy") && !*b.try_reply(number, 1);
     });
     const auto all = a.try_request_all(to::all(), "t", true, patience);
     responder.join();
-    CHECK(only_first_counts && all->size() == 2 && (*all)[0].entry()->boolean() == true);
+    CHECK(only_first_counts && all->size() == 2 && entry_of((*all)[0]).boolean() == true);
     CHECK(cg::reply_status_of((*all)[1]) == cg::reply_status::failed && (*all)[1].text() == "busy");
     CHECK_STATUS(a.try_request(to::any().no_self(), "t", 1, 20ms).status(), GOSSIP_ERR_TIMEOUT);
 #if CLUSTER_GOSSIP_EXCEPTIONS
