@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import re
 import socket
@@ -19,9 +20,9 @@ from driver import LIMIT_SECONDS, ROOT, until
 
 # isort: split
 # The driver has put the binding on the path.
-from cluster_gossip import Node, NotReadyError
+from cluster_gossip import Node, NotReadyError, RequestFailedError
 
-PAGES = ("state", "shared", "pubsub", "owners", "leader", "agreement", "redis-etcd")
+PAGES = ("state", "shared", "pubsub", "messages", "owners", "leader", "agreement", "redis-etcd")
 TEXT = "".join((ROOT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in PAGES)
 RECIPES = dict(re.findall(r"(?ms)^```python name=(\S+)\n(.*?)^```$", TEXT))
 JOBS = {f"job {number}" for number in range(30)}
@@ -76,6 +77,68 @@ def test_registry_follows_services(open_node: Open) -> None:
     server.kill()
     until("it disconnects", lambda: "disconnect from second" in names["lines"])
     assert list(names["orders"]) == ["client"]
+
+
+def until_listeners(nodes: list[Node], topic: str, count: int) -> None:
+    until("listeners are known", lambda: all(len(n.listeners(topic)) == count for n in nodes))
+
+
+def test_scatter_adds_replies_and_names_failures(open_node: Open) -> None:
+    nodes = cluster_of(open_node, "a", "b", "c")
+    a, b, c = (run("scatter", node) for node in nodes)
+    a["connections"], b["connections"], c["connections"] = [1], [2, 3], None
+    until_listeners(nodes, "connections", 3)
+    assert a["count_connections"](LIMIT_SECONDS) == 3
+    assert [line.split()[:3] for line in a["lines"]] == [["c", "FAILED", "TypeError:"]]
+
+
+def test_owner_counts_the_visits_at_all_members(open_node: Open) -> None:
+    nodes = cluster_of(open_node, "a", "b", "c")
+    visits = [run("ask-owner", node)["visit"] for node in nodes]
+    until_listeners(nodes, "visit", 3)
+    until("all own keys", lambda: all(len(node.owners("", 3)) == 3 for node in nodes))
+    assert [visit(user) for user in ("ada", "bob") for visit in visits] == [1, 2, 3] * 2
+
+
+def test_concurrent_handlers_overlap(open_node: Open) -> None:
+    (node,) = cluster_of(open_node, "a")
+
+    async def main() -> None:
+        second_has_run = asyncio.Event()
+
+        async def handler(number: int) -> int:
+            if number == 2:
+                second_has_run.set()
+            await second_has_run.wait()
+            return 4 // number
+
+        server = asyncio.create_task(run("concurrent", node)["serve"]("t", handler, 2))
+        await asyncio.sleep(0)
+        calls = [node.request_async("t", n, timeout=LIMIT_SECONDS) for n in (1, 2, 4)]
+        assert [reply.value for reply in await asyncio.gather(*calls)] == [4, 2, 1]
+        with pytest.raises(RequestFailedError, match="zero"):
+            await node.request_async("t", 0, timeout=LIMIT_SECONDS)
+        server.cancel()
+
+    asyncio.run(main())
+
+
+def test_blocking_send_outlasts_a_full_buffer(open_node: Open) -> None:
+    a, b = nodes = cluster_of(open_node, "a", "b")
+    messages, waits = b.listen("t"), []
+    until_listeners(nodes, "t", 1)
+    a.reconfigure(max_message_buffer="8MiB", test_cut=b.address)
+
+    def wait_send_room(size: int, timeout: float) -> None:
+        waits.append(size)
+        a.reset_setting("test_cut")
+        a.wait_send_room(size, timeout)
+
+    names = run("backpressure", a)
+    names["node"] = SimpleNamespace(send=a.send, wait_send_room=wait_send_room)
+    assert [names["send_blocking"]("t", bytes([n]) * (1 << 20)) for n in range(9)] == [1] * 9
+    assert waits
+    assert [next(messages).value[0] for _ in range(9)] == list(range(9))
 
 
 def done_by(node: Node) -> set[str]:

@@ -309,6 +309,15 @@ def test_broadcast_reaches_early_and_late_subscribers(desk):
     desk.start(command).shows(lines)
 
 
+def test_worker_gets_a_message_and_a_request(desk):
+    page = desk.open("docs/messages.md")
+    ((command, lines),) = page.transcript("worker")
+    worker = desk.start(command)
+    worker.shows(lines[:1])
+    desk.play(page, "client")
+    worker.shows(lines)
+
+
 def test_subscription_without_initial_leaves_out_kept_messages():
     with cluster_gossip.Node(bind="127.0.0.1:0") as node:
         node.append("deploys:shop", "kept")
