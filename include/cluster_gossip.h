@@ -518,7 +518,8 @@ gossip_status gossip_self(gossip_node node, gossip_members **out);
 //
 // The wait ends after leave_timeout or timeout_ms, whichever is shorter (-1: only leave_timeout,
 // 0: no wait). The node can still be read; close it afterwards. Leader jobs are stopped first, as
-// in gossip_stop_jobs.
+// in gossip_stop_jobs. Open requests and unacknowledged messages delay the announcement, and
+// extend the wait as the setting leave_timeout describes.
 //
 // GOSSIP_OK if enough members have acknowledged, or if there is no other member.
 // GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead, or if the flush has failed;
@@ -534,7 +535,8 @@ gossip_status gossip_leave_nowait(gossip_node node);
 // Returns at once if the node has nothing to flush. For destructors and exit handlers. Includes
 // gossip_abandon_leases and gossip_stop_jobs.
 //
-// GOSSIP_ERR_TIMEOUT if shared values, journal entries or bans may be lost. GOSSIP_ERR_FAILED.
+// GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
+// GOSSIP_ERR_FAILED.
 gossip_status gossip_leave_flush(gossip_node node);
 
 // Closes the node and waits for its end, also if another thread or gossip_close_nowait has closed
@@ -543,7 +545,8 @@ gossip_status gossip_leave_flush(gossip_node node);
 // Ends its sockets and subscriptions, and makes calls that wait for the node fail with
 // GOSSIP_ERR_CLOSED. When it returns, no callback of the node runs any more and every drop
 // function has run. Queues, lists and bytes stay valid. To other members, a node that closes
-// without gossip_leave has crashed. A flush that is still running is abandoned.
+// without gossip_leave has crashed. Messages are still flushed, but a running flush of entries is
+// abandoned.
 //
 // GOSSIP_ERR_CLOSED if another call closed the node. GOSSIP_ERR_WOULD_DEADLOCK inside a callback
 // of this node, which stays open; use gossip_close_nowait there. A callback may close another
