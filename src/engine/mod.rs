@@ -122,7 +122,7 @@ use members::role::Role;
 pub(crate) use membership::local::GENERATION_AHEAD_MAX;
 use membership::merge::MergeOutcome;
 use membership::revival::Revival;
-use membership::{local, merge, pieces, update};
+use membership::{deaths, local, merge, pieces, update};
 use messaging::Messaging;
 use pace::Pace;
 use pace::budgets::work::WorkBudget;
@@ -393,6 +393,7 @@ impl Engine {
                     self.sync.request(cx, life);
                     if is_newcomer {
                         self.sync.send_all_rows(cx, life);
+                        deaths::send_to_newcomer(cx, life);
                     }
                 }
                 Effect::NeedsProof(record) => self.detector.verify(cx, record),

@@ -54,6 +54,32 @@ fn crash_and_ban_reach_every_default_log_and_leaving_does_not() {
 }
 
 #[test]
+fn observer_of_newcomer_sees_earlier_death_until_the_id_rejoins() {
+    let accused_at = |world: &mut World, server| {
+        let observer = world.start("observer", &[server], |s| s.observer = true);
+        world.run(2 * SECOND);
+        let accused = world.call(observer, |engine, now| engine.accusations(now));
+        world.kill(observer);
+        accused.into_iter().map(|accusation| accusation.member).collect::<Vec<_>>()
+    };
+    for seed in seeds(3) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        world.kill(2);
+        world.run(30 * SECOND);
+        let mut newest = 0;
+        for id in ["first", "second"] {
+            newest = world.start(id, &[newest], |_| ());
+            world.run(5 * SECOND);
+            assert_eq!(accused_at(&mut world, newest), ["m2"], "seed {seed}, {id}");
+            assert!(world.nodes[newest].store.members.by_id("m2").is_none(), "seed {seed}");
+        }
+        world.start("m2", &[0], |_| ());
+        world.run(5 * SECOND);
+        assert_eq!(accused_at(&mut world, newest), [""; 0], "seed {seed}");
+    }
+}
+
+#[test]
 fn cut_between_two_members_is_published_while_it_lasts() {
     for seed in seeds(2) {
         let mut world = at_rest(seed, Network::default(), 5);

@@ -57,6 +57,11 @@ fn rare_frames() -> Coverage {
     apps.send(&mut world, owner, To::All, 8).unwrap();
     world.run(SECOND);
 
+    world.kill(reader);
+    world.run(30 * SECOND);
+    world.start("replacement", &[strict], |_| ());
+    world.run(SECOND);
+
     let stranger = Forger::stranger();
     let head = Head { cluster: ANY_CLUSTER, sender: stranger.life, target: LifeId::NONE };
     let request = forge::packet(head, &[(kind::CLUSTER, Vec::new()), raw(&Frame::Padding(300))]);

@@ -16,8 +16,8 @@ use crate::engine::link::outbox::{Form, Target};
 use crate::engine::link::sealing::Opened;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::role::Relation;
-use crate::engine::membership::inform;
 use crate::engine::membership::merge::{self, MergeOutcome};
+use crate::engine::membership::{deaths, inform};
 use crate::engine::sync::{Sync, Touched, cancel_pushes, largest_read};
 use crate::engine::telemetry::metrics;
 use crate::engine::{Engine, Path};
@@ -365,6 +365,7 @@ impl Engine {
             Frame::Refused(refused) => self.sync.on_refused(cx, &refused),
             Frame::Content(query) => self.sync.on_content(cx, life, query),
             Frame::ContentRows(rows) => self.sync.on_content_rows(cx, life, rows),
+            Frame::Deaths(records) => deaths::on_deaths(cx, &records),
             Frame::Orphans(records) => Sync::on_orphans(cx, &records, touched),
             Frame::Withholding => self.deliveries.on_withholding(cx, life),
             Frame::ReadableQuery(from) => proof::answer(cx, life, from),

@@ -6,7 +6,7 @@ use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::pace::repeat_guard::RepeatKey;
 use crate::model::{Cause, LifeId};
-use crate::wire::frame::{Frame, kind};
+use crate::wire::frame::{Frame, Record, kind};
 
 /// Sends the records of all lives in `lives` that are known. Those of observers stay here, and
 /// an observer sends none.
@@ -14,20 +14,27 @@ pub(in crate::engine) fn send_records(cx: &mut Context, to: Target, lives: &[Lif
     if !cx.members.role().informs() {
         return;
     }
+    let lives = with_successors(cx, lives).into_iter();
+    let listed = lives.filter(|life| cx.members.role_of(*life).is_listed());
+    let records = listed.filter_map(|life| Some(cx.members.claim(life)?.to_record(cx.now)));
+    let records = records.collect();
+    send_in_packets(cx, to, kind::MEMBERS, records);
+}
+
+/// Sends records in frames of the type `kind`, each of which fits in a datagram.
+pub(super) fn send_in_packets(cx: &mut Context, to: Target, kind: u8, records: Vec<Record>) {
     let mut body = Vec::new();
-    for life in &with_successors(cx, lives) {
-        let claim = cx.members.claim(*life).filter(|_| cx.members.role_of(*life).is_listed());
-        let Some(claim) = claim else { continue };
+    for record in records {
         let start = body.len();
-        claim.to_record(cx.now).put(&mut body);
+        record.put(&mut body);
         if body.len() > cx.outbox.room() && start > 0 {
             let last = body.split_off(start);
-            cx.send_encoded(to, kind::MEMBERS, &body);
+            cx.send_encoded(to, kind, &body);
             body = last;
         }
     }
     if !body.is_empty() {
-        cx.send_encoded(to, kind::MEMBERS, &body);
+        cx.send_encoded(to, kind, &body);
     }
 }
 

@@ -11,9 +11,10 @@
 //!
 //! The room changes the table of [`crate::engine::members`], may call the logs and the store, and
 //! reports to the rooms above by [`crate::engine::effects::Effect`]. Frames: `MEMBERS`,
-//! `MEMBERS_REQUEST`, `SIDE_QUERY`.
+//! `MEMBERS_REQUEST`, `SIDE_QUERY`, `DEATHS`.
 
 pub(in crate::engine) mod changes;
+pub(in crate::engine) mod deaths;
 pub(in crate::engine) mod follow;
 pub(in crate::engine) mod inform;
 pub(in crate::engine) mod local;

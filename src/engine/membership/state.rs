@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::collections::hash::HashMap;
 use crate::engine::log::Log;
-use crate::model::LifeId;
+use crate::model::{Claim, LifeId};
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
 
@@ -14,6 +14,8 @@ use crate::wire::frame::DigestRow;
 pub(in crate::engine) struct Membership {
     pub(super) backlog: Backlog,
     pub(super) following: Following,
+    /// Members that died before this node joined; see [`super::deaths`].
+    pub(super) earlier_deaths: Vec<Claim>,
 }
 
 /// Large logs that have pieces left; see [`super::pieces`].

@@ -127,6 +127,7 @@ frames! {
     51 BOOTSTRAP_VOTE "bootstrap_vote" "An unsynced member states whether its group may bootstrap.",
     52 FRAGMENT "fragment" "A part of a frame that is too large for one datagram.",
     53 FRAGMENT_NACK "fragment_nack" "Lists the missing fragments of a frame.",
+    63 DEATHS "deaths" "Records of members that died before the receiver joined.",
 }
 
 /// A decoded frame.
@@ -208,6 +209,8 @@ pub enum Frame<'a> {
     Refused(Refused),
     /// See [`kind::ORPHANS`].
     Orphans(Vec<Record>),
+    /// See [`kind::DEATHS`].
+    Deaths(Vec<Record>),
     /// See [`kind::WITHHOLDING`].
     Withholding,
     /// See [`kind::READABLE_QUERY`]: the number above which the answer begins.
@@ -288,6 +291,7 @@ impl<'a> Frame<'a> {
             kind::VOUCH => Frame::Vouch(Vouch::read(r)?),
             kind::SIDE_QUERY => Frame::SideQuery(SideQuery::read(r)?),
             kind::REFUSED => Frame::Refused(Refused::read(r)?),
+            kind::DEATHS => Frame::Deaths(Record::read_all(r)?),
             kind::ORPHANS => Frame::Orphans(Record::read_all(r)?),
             kind::WITHHOLDING => Frame::Withholding,
             kind::READABLE_QUERY => Frame::ReadableQuery(r.varint()?),
@@ -346,6 +350,7 @@ impl<'a> Frame<'a> {
             Frame::Vouch(_) => kind::VOUCH,
             Frame::SideQuery(_) => kind::SIDE_QUERY,
             Frame::Refused(_) => kind::REFUSED,
+            Frame::Deaths(_) => kind::DEATHS,
             Frame::Orphans(_) => kind::ORPHANS,
             Frame::Withholding => kind::WITHHOLDING,
             Frame::ReadableQuery(_) => kind::READABLE_QUERY,
@@ -372,7 +377,7 @@ impl<'a> Frame<'a> {
         match self {
             Frame::Join(join) => join.put(&mut out),
             Frame::Challenge(challenge) => challenge.put(&mut out),
-            Frame::Members(records) | Frame::Orphans(records) => {
+            Frame::Members(records) | Frame::Orphans(records) | Frame::Deaths(records) => {
                 records.iter().for_each(|record| record.put(&mut out))
             }
             Frame::MembersRequest(lives) => {

@@ -216,6 +216,7 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         }),
         vec(record(), 0..5).prop_map(Frame::Members),
         vec(record(), 0..5).prop_map(Frame::Orphans),
+        vec(record(), 0..5).prop_map(Frame::Deaths),
         any::<u64>().prop_map(Frame::ReadableQuery),
         lease_frame(),
         voters_frame(),

@@ -227,6 +227,7 @@ impl Script<'_> {
                 Frame::Challenge(Challenge { token, generation: self.number(), padding: 300 })
             }
             kind::MEMBERS => Frame::Members(self.list(Self::record)),
+            kind::DEATHS => Frame::Deaths(self.list(Self::record)),
             kind::ORPHANS => Frame::Orphans(self.list(Self::record)),
             kind::CLAIMS => {
                 Frame::Claims(Claims { range: self.range(), records: self.list(Self::record) })

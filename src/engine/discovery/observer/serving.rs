@@ -5,7 +5,6 @@
 //! that it lacks. No other member knows of it, so it costs the cluster nothing when it comes or
 //! goes.
 
-use std::cmp::Reverse;
 use std::time::Duration;
 
 use crate::engine::context::Context;
@@ -13,7 +12,7 @@ use crate::engine::discovery::joining::join::send_challenge;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::change_log;
 use crate::engine::members::member::Member;
-use crate::engine::membership::inform;
+use crate::engine::membership::{deaths, inform};
 use crate::engine::sync::Sync;
 use crate::model::{Claim, LifeId, MemberStatus};
 use crate::wire::frame::{DigestRow, Frame, Observe, Purpose, Record};
@@ -24,9 +23,6 @@ const LEASE: Duration = Duration::from_secs(5);
 
 /// Maximum number of rows in the notice of a change. The next comparison finds the others.
 const NOTICE_ROWS_MAX: usize = change_log::KEPT;
-
-/// Maximum number of dead members whose records a new observer gets: a few packets.
-const DEAD_MAX: usize = 32;
 
 /// Handles `OBSERVE`: challenges an unproven observer, serves a proven one or sends it on.
 pub(crate) fn on_observe(cx: &mut Context, sync: &mut Sync, from: Target, request: Observe) {
@@ -90,20 +86,10 @@ fn serve(cx: &mut Context, sync: &mut Sync, from: Target, claim: Claim) {
     observer.peer.contact_mut().heard = cx.now;
     cx.members.observers.insert(observer.claim.nonce, observer);
     cx.counters.observers_accepted += 1;
-    let lives: Vec<LifeId> = std::iter::once(cx.me()).chain(last_dead(cx)).collect();
-    inform::send_records(cx, from, &lives);
+    deaths::send_to_observer(cx, from);
     // Measures the round trip, for the time in which it acknowledges entries.
     sync.request(cx, from.nonce);
     sync.send_all_rows(cx, from.nonce);
-}
-
-/// The members that have died last. Comparisons cover present members only, but an operator starts
-/// an observer after a failure.
-fn last_dead(cx: &Context) -> impl Iterator<Item = LifeId> {
-    let dead = cx.members.dead.iter().filter_map(|life| cx.members.get(*life));
-    let mut dead: Vec<&Member> = dead.collect();
-    dead.sort_by_key(|member| Reverse(member.claim.since));
-    dead.into_iter().take(DEAD_MAX).map(|member| member.claim.nonce)
 }
 
 /// Notifies the observers of what has changed since their last notice.
