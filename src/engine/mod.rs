@@ -91,6 +91,7 @@ use coordination::roster::Roster;
 use coordination::shared::Carrier;
 use coordination::topology::Topology;
 use detector::Detector;
+use discovery::alerts::PublishedAlerts;
 use discovery::announcement::Announcement;
 use discovery::copies::Copies;
 use discovery::isolation::Isolation;
@@ -164,6 +165,7 @@ pub struct Engine {
     leases: Leases,
     carrier: Carrier,
     path_faults: PathFaults,
+    alerts: Option<PublishedAlerts>,
     deliveries: Deliveries,
     messaging: Messaging,
     latest: Latest,
@@ -265,6 +267,7 @@ impl Engine {
             leases: Leases::default(),
             carrier: Carrier::default(),
             path_faults: PathFaults::default(),
+            alerts: None,
             deliveries: Deliveries::default(),
             messaging: Messaging::default(),
             latest: Latest::default(),
@@ -290,6 +293,11 @@ impl Engine {
     /// Sets the IP versions of this node's sockets; both if this is not called.
     pub fn set_family(&mut self, family: Family) {
         self.cx.outbox.routes.family = family;
+    }
+
+    /// Makes this member publish its warnings. Without this call it only logs them.
+    pub fn publish_warnings(&mut self) {
+        self.alerts.get_or_insert_default();
     }
 
     /// Sets the library version that this member publishes. Without this call it publishes none.

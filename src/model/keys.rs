@@ -27,10 +27,12 @@ pub mod key {
     pub const SHARES: &str = "cluster:shares";
     /// The version of the library that the member runs, as text.
     pub const VERSION: &str = "cluster:version";
+    /// The member's current warnings, as text.
+    pub const WARNINGS: &str = "cluster:warnings";
 
     /// All reserved keys.
-    pub const ALL: [&str; 10] =
-        [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION];
+    pub const ALL: [&str; 11] =
+        [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION, WARNINGS];
 }
 
 /// Maximum size in bytes of a value under a reserved key. Fits a message whatever `max_value_size`

@@ -10,6 +10,7 @@
 //! members'. Changes are offered to subscriptions under the lock that orders the writes of their
 //! owner, so that each (member, key) is reported in order.
 
+mod alerts;
 mod announced;
 pub mod consensus;
 pub mod entries;
@@ -84,6 +85,7 @@ pub struct Store {
     pub contacts: Arc<contacts::Contacts>,
     /// The subscriptions.
     pub hub: hub::Hub,
+    pub(crate) alerts: alerts::Alerts,
     checks: consensus::Checks,
     announcements: announced::Tickets,
     /// The watches for goals that have no result yet, by their ids.
@@ -136,6 +138,7 @@ impl Store {
             own: life.nonce,
             news: hub.journals().news.clone(),
             hub,
+            alerts: alerts::Alerts::default(),
             checks: consensus::Checks::default(),
             announcements: announced::Tickets::default(),
             goals: Mutex::default(),
@@ -190,6 +193,7 @@ impl Store {
     ) {
         if !self.is_frozen() {
             let level = Some(level).filter(|level| self.logs(*level));
+            self.alerts.raise(cause, text);
             self.hub.warn(cause, level, status, target, text);
         }
     }

@@ -80,6 +80,37 @@ fn observer_of_newcomer_sees_earlier_death_until_the_id_rejoins() {
 }
 
 #[test]
+fn warning_is_published_once_while_its_cause_lasts() {
+    let mut world = at_rest(1, Network::default(), 3);
+    (0..3).for_each(|n| world.call(n, |engine, _| engine.publish_warnings()));
+    let published = |world: &World| world.nodes[2].store.get(world.now, None, key::WARNINGS, false);
+    world.run(10 * SECOND);
+    assert!(published(&world).is_empty());
+    let stranger = world.start("stranger", &[0], |s| s.cluster = "staging".into());
+    world.run(5 * SECOND);
+    let first = published(&world).remove(0);
+    let text = String::from_utf8_lossy(first.entry.value());
+    assert!(text.contains(&world.nodes[stranger].address.to_string()), "{text}");
+    world.run(300 * SECOND);
+    assert_eq!(published(&world)[0].seq(), first.seq());
+    world.kill(stranger);
+    world.run(65 * SECOND);
+    assert!(published(&world).is_empty());
+}
+
+#[test]
+fn refusal_is_published_while_the_entry_is_missing() {
+    let mut world = at_rest(1, Network::default(), 2);
+    let strict = world.start("strict", &[0], |s| s.max_value_size = 100);
+    world.call(strict, |engine, _| engine.publish_warnings());
+    for (size, expected) in [(500, 1), (50, 0)] {
+        world.set(0, "catalog", &vec![1; size], None);
+        world.run(100 * SECOND);
+        assert_eq!(world.nodes[1].store.get(world.now, None, key::WARNINGS, false).len(), expected);
+    }
+}
+
+#[test]
 fn cut_between_two_members_is_published_while_it_lasts() {
     for seed in seeds(2) {
         let mut world = at_rest(seed, Network::default(), 5);

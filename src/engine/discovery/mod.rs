@@ -4,6 +4,7 @@
 //! has the handshake and the seed list, which the others use. Frames: `COPY`, and those that the
 //! modules name.
 
+pub(in crate::engine) mod alerts;
 pub(in crate::engine) mod announcement;
 pub(in crate::engine) mod copies;
 pub(in crate::engine) mod isolation;

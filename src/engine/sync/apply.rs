@@ -159,6 +159,7 @@ fn report(cx: &mut Context, owner: LifeId, applied: Applied) {
         let Some(view) = cx.members.view(owner) else { break };
         let text =
             format!("{key:?} of member {} is not stored on this node: {reason}", view.label());
+        cx.store.alerts.raise("refused", &text);
         cx.store.hub.entry_refused(&view, &key, &text);
         if cx.warnings.allow(cx.now, "refused") {
             let count = cx.counters.entries_refused;

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::ops::Deref;
 use std::time::Duration;
 
-use crate::model::{MemberStatus, SealMode};
+use crate::model::{JoinStage, MemberStatus, SealMode};
 use crate::store::members::MemberView;
 use crate::time::Time;
 
@@ -65,6 +65,12 @@ impl Member {
     /// Time for which the member had this status when it was read.
     pub fn status_age(&self) -> Duration {
         self.read_at.since(self.view.since)
+    }
+
+    /// Whether the member has received the cluster's state. Always true for members of releases
+    /// that do not report it.
+    pub fn is_synced(&self) -> bool {
+        self.view.stage == JoinStage::Synced
     }
 
     /// Smoothed round-trip time, if one was measured.

@@ -114,6 +114,7 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
     let state_file = opened.start(&store, &net);
     let mut engine = Engine::with_hints(settings, identity, store.clone(), clock::now(), &nearby);
     engine.set_family(family);
+    engine.publish_warnings();
     engine.set_version(env!("CARGO_PKG_VERSION"));
     listen(&net, listener, store.clone(), nonce, engine.gate());
 

@@ -61,6 +61,7 @@ impl Store {
             };
             let excess = self.excess(&key, &request);
             let Some(mut victims) = self.hub.journals().evictable(self.own, &key, excess) else {
+                self.alerts.raise("limit", error.message());
                 return Err(error);
             };
             // Another thread has made room meanwhile.

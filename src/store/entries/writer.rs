@@ -229,7 +229,8 @@ impl Store {
                 (false, true) => (RESERVED_VALUE, "the limit for a reserved key"),
                 (false, false) => (settings.max_value_size, "max_value_size"),
             };
-            check_request(key, &request, limit)?;
+            check_request(key, &request, limit)
+                .inspect_err(|error| self.alerts.raise_if_too_large(error))?;
             // An entry is made from a copy of the value.
             allocation::check(2 * request.value.len())?;
         }

@@ -152,6 +152,7 @@ impl Store {
         let head = Head::SIZE_MAX + self.own_life().id.as_str().len();
         let limit = self.settings().max_value_size.saturating_sub(head);
         check_request(key, request, (limit, "max_value_size minus the shared value header"))
+            .inspect_err(|error| self.alerts.raise_if_too_large(error))
     }
 
     /// Deletes a shared value. Returns a sequence number as [`Store::share`] does.
@@ -214,7 +215,7 @@ impl Store {
 
     /// Publishes a version that this node has written, and makes it the winner.
     fn put_own(&self, index: &mut Index, version: &Entry) -> Result<u64> {
-        self.check_room(index, version)?;
+        self.check_room(index, version).inspect_err(|e| self.alerts.raise("limit", e.message()))?;
         let seq = self.publish_version(version.head().received, version)?;
         self.put_shared(index, version);
         Ok(seq)

@@ -1,0 +1,69 @@
+//! Publishes this member's current warnings for `check` and the dashboard. A healthy member
+//! publishes nothing.
+//!
+//! For example, node C has the wrong key and never joins. Only its seed A sees C's packets, so
+//! without this entry an operator would have to find and read A's log.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::engine::context::Context;
+use crate::engine::membership::local;
+use crate::engine::telemetry::warnings::WARNING_INTERVAL;
+use crate::model::keys::key;
+use crate::store::SetRequest;
+use crate::time::Time;
+use crate::wire::value::{self, Plain};
+
+/// How long a warning stays published. A lasting fault repeats it within this time.
+const HOLD: Duration = WARNING_INTERVAL.saturating_mul(2);
+
+#[derive(Debug)]
+struct Alert {
+    text: String,
+    written: Time,
+    raised: Time,
+}
+
+/// The warnings of the last [`HOLD`], by cause.
+#[derive(Debug, Default)]
+pub(crate) struct PublishedAlerts {
+    current: BTreeMap<&'static str, Alert>,
+    published: String,
+}
+
+impl PublishedAlerts {
+    /// Updates the entry. Call it about once a second.
+    pub(crate) fn update(&mut self, cx: &mut Context) {
+        let now = cx.now;
+        // Messages contain changing numbers. Even if all members share a fault, rewriting them
+        // must not cause more than about one write per second in the cluster.
+        let rewrite_after = WARNING_INTERVAL.max(Duration::from_secs(cx.members.len() as u64));
+        for (cause, text) in cx.store.alerts.take() {
+            match self.current.get_mut(cause) {
+                Some(alert) if now.since(alert.written) < rewrite_after => alert.raised = now,
+                _ => _ = self.current.insert(cause, Alert { text, written: now, raised: now }),
+            }
+        }
+        // A refused entry is reported once, but stays missing.
+        if let Some(alert) = self.current.get_mut("refused")
+            && cx.members.others().any(|(_, m)| m.is_present() && m.log.refused().next().is_some())
+        {
+            alert.raised = now;
+        }
+        self.current.retain(|_, alert| now.since(alert.raised) < HOLD);
+        if cx.settings.test_cut.is_empty() {
+            self.current.remove("test_cut");
+        }
+        let lines = self.current.iter().map(|(cause, alert)| format!("{cause} {}\n", alert.text));
+        let text: String = lines.collect();
+        if text == self.published || !cx.is_active() {
+            return;
+        }
+        let (type_url, value) = value::encode(Plain::Text(&text));
+        let request = (!text.is_empty()).then(|| SetRequest::if_changed(type_url, &value));
+        if local::publish(cx, key::WARNINGS, request).is_ok() {
+            self.published = text;
+        }
+    }
+}

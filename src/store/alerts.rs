@@ -1,0 +1,61 @@
+//! Collects the warnings that operators must be able to see from any member, until the engine
+//! publishes them.
+
+use std::collections::BTreeMap;
+
+use crate::error::{Error, Status};
+use crate::lock::Mutex;
+
+/// The causes that are published. The others are expected during routine operations, such as a
+/// silent seed, or already follow from the member list.
+const CAUSES: [&str; 20] = [
+    "bans",
+    "cluster",
+    "journal_limit",
+    "key",
+    "keys_file",
+    "leader_overrun",
+    "limit",
+    "max_members",
+    "memory",
+    "mtu",
+    "no_leader",
+    "plain",
+    "refused",
+    "replayed",
+    "resources",
+    "sealed",
+    "shared_file",
+    "test_cut",
+    "unreached",
+    "version",
+];
+
+/// Maximum number of characters of a message, so that a few of them fit in a datagram.
+const TEXT_MAX: usize = 400;
+
+/// One message per cause. No other lock is taken under this one.
+#[derive(Default)]
+pub(crate) struct Alerts(Mutex<BTreeMap<&'static str, String>>);
+
+impl Alerts {
+    /// Keeps a message as one line, unless its cause already has one or is not published.
+    pub(crate) fn raise(&self, cause: &str, text: &str) {
+        if let Some(cause) = CAUSES.iter().find(|known| **known == cause) {
+            let line = text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(TEXT_MAX);
+            self.0.lock().entry(cause).or_insert_with(|| line.collect());
+        }
+    }
+
+    /// Reports a write that failed because of `max_value_size`.
+    pub(super) fn raise_if_too_large(&self, error: &Error) {
+        if error.status() == Status::ValueTooLarge {
+            self.raise("limit", error.message());
+        }
+    }
+
+    /// Removes the messages that were raised since the last call.
+    pub(crate) fn take(&self) -> BTreeMap<&'static str, String> {
+        std::mem::take(&mut *self.0.lock())
+    }
+}
