@@ -155,6 +155,13 @@ def prettier(files: list[Path]) -> bool:
     return run("tools/with-node.sh", "prettier", *options, *files)
 
 
+def dashboard_types(files: list[Path]) -> bool:
+    """Checks the JSDoc types of the dashboard, which has no build step that would."""
+    project = Path("cli/src/serve/ui")
+    is_affected = any(file.parent == project for file in files)
+    return not is_affected or run("tools/with-node.sh", "tsc", "--project", project)
+
+
 LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [
     (ruff_check, (".py", ".pyi")),
     (ruff_format, (".py", ".pyi")),
@@ -165,6 +172,7 @@ LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [
     (dotnet_format, (".cs",)),
     (eslint, (".js", ".mjs", ".ts")),
     (prettier, (".mjs", ".ts")),
+    (dashboard_types, (".mjs", ".ts")),
 ]
 
 

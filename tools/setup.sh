@@ -312,6 +312,7 @@ if is_for node demo test bench lint; then
         conda_tools build/node "nodejs 22.*"
     fi
     is_for dist dist-test || npm_packages .
+    ! is_for test-all || npm_packages tests/dashboard
     ! is_for test-all || npm_packages tools/pm2
 fi
 

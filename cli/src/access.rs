@@ -3,7 +3,7 @@
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Config, ErrorKind, Node, NodeState, cluster_name};
+use cluster_gossip::{Config, ErrorKind, Member, Node, NodeState, cluster_name};
 
 use crate::failure::{Failure, Outcome};
 use crate::guest::{self, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
@@ -62,7 +62,7 @@ fn open(access: &Access, mut config: Config, spare: Option<&str>) -> Outcome<Nod
         config.set("cluster", &name)?;
     }
     let node = guest::open(&config, access)?;
-    match catch_up(&node, start, access.timeout, spare) {
+    match catch_up(&node, start, access.timeout, spare, Some(Progress::start())) {
         Ok(()) => Ok(node),
         Err(why) => Err(Failure::NoAccess(format!("cannot connect to the cluster {why}"))),
     }
@@ -140,7 +140,10 @@ pub fn resident(
         // address were chosen without a network.
         let why = match joined.take().map_or_else(|| guest::open(&config, access), Ok) {
             Ok(node) => {
-                let Err(why) = catch_up(&node, start, timeout, spare) else { return Ok(node) };
+                let Err(why) = catch_up(&node, start, timeout, spare, Some(Progress::start()))
+                else {
+                    return Ok(node);
+                };
                 let why = format!("cannot connect to the cluster {why}");
                 match node.state() {
                     state if !keeps_trying || state == NodeState::Failed => {
@@ -191,15 +194,36 @@ pub fn witness(access: &Access) -> Outcome<Node> {
     open(access, config, spare.as_deref())
 }
 
-/// Opens an observer that gets the view of the member at `address`.
-pub fn visit(access: &Access, cluster: &str, address: &str) -> Outcome<Node> {
-    let mut config = second_observer(access)?.config;
-    config.set("cluster", cluster)?;
-    config.set("seeds", address)?;
-    let node = guest::open(&config, access)?;
-    let failed = |why| Failure::NoAccess(format!("cannot connect {why}"));
-    catch_up(&node, Instant::now(), access.timeout, None).map_err(failed)?;
-    Ok(node)
+/// Asks individual members for their view of the cluster.
+pub struct Visitor {
+    access: Access,
+    config: Config,
+    is_quiet: bool,
+}
+
+impl Visitor {
+    /// Visits the members of the cluster that `node` observes.
+    pub fn new(access: &Access, node: &Node) -> Outcome<Visitor> {
+        let mut config = second_observer(access)?.config;
+        config.set("cluster", &node.setting("cluster")?)?;
+        Ok(Visitor { access: access.clone(), config, is_quiet: false })
+    }
+
+    /// Prints neither progress nor warnings, for visits in the background.
+    pub fn quiet(self) -> Visitor {
+        Visitor { is_quiet: true, ..self }
+    }
+
+    /// The member list of the member at `address`.
+    pub fn members_at(&self, address: &str) -> Outcome<Vec<Member>> {
+        let mut config = self.config.clone();
+        config.set("seeds", address)?;
+        let node = guest::open(&config, &self.access)?;
+        let bar = (!self.is_quiet).then(Progress::start);
+        let failed = |why| Failure::NoAccess(format!("cannot connect {why}"));
+        catch_up(&node, Instant::now(), self.access.timeout, None, bar).map_err(failed)?;
+        Ok(node.members()?)
+    }
 }
 
 /// Waits until the node has the state of the cluster, as long as more of it arrives. Shows the
@@ -209,11 +233,11 @@ fn catch_up(
     start: Instant,
     timeout: Duration,
     spare: Option<&str>,
+    mut bar: Option<Progress>,
 ) -> Result<(), String> {
     let failed = |why: &str| format!("after {:.1} s: {why}", start.elapsed().as_secs_f64());
     let broken = |error: cluster_gossip::Error| failed(error.message());
     let is_observer = node.setting("observer").map_err(broken)? == "on";
-    let mut bar = Progress::start();
     let (mut last, mut progress, mut names) = (start, (0, 0), None);
     loop {
         match node.wait_synced(Some(LOOK_INTERVAL)) {
@@ -231,8 +255,10 @@ fn catch_up(
         let left = timeout.saturating_sub(last.elapsed());
         if left.is_zero() && is_joined && is_observer && figure("members_unsynced") == now.0 {
             // Operators must be able to inspect members that are still waiting for their seeds.
-            drop(bar);
-            note("warning: no member is synced yet, so the cluster's state may be incomplete");
+            if let Some(bar) = bar {
+                drop(bar);
+                note("warning: no member is synced yet, so the cluster's state may be incomplete");
+            }
             return Ok(());
         } else if left <= NAME_TIMEOUT && names.is_none() {
             // A failure is near, and its cause must be known by then.
@@ -242,6 +268,7 @@ fn catch_up(
             let name = names.and_then(|names| names.try_recv().ok());
             return Err(failed(&explain(node, name.as_deref(), spare).map_err(broken)?));
         }
+        let Some(bar) = &mut bar else { continue };
         let (members, mib) = (now.0, now.1 as f64 / f64::from(1 << 20));
         if is_joined {
             // No member announces the size of the state.

@@ -69,13 +69,16 @@ impl Activity {
         self.events.truncate(EVENTS_MAX);
     }
 
+    /// Changes of an entry per second.
+    pub fn rate(&self, entry: &Entry, now: Instant) -> f64 {
+        let name = (entry.member().to_owned(), entry.key().to_owned());
+        self.rates.get(&name).map_or(0.0, |rate| rate.per_second(now))
+    }
+
     /// The entries that change most, with their changes per second, at most `max`.
     pub fn busiest(&self, entries: Vec<Entry>, max: usize, now: Instant) -> Vec<(f64, Entry)> {
-        let rate = |entry: &Entry| {
-            let name = (entry.member().to_owned(), entry.key().to_owned());
-            self.rates.get(&name).map_or(0.0, |rate| rate.per_second(now))
-        };
-        let mut entries: Vec<_> = entries.into_iter().map(|entry| (rate(&entry), entry)).collect();
+        let rated = entries.into_iter().map(|entry| (self.rate(&entry, now), entry));
+        let mut entries: Vec<_> = rated.collect();
         let order = |(a_rate, a): &(f64, Entry), (b_rate, b): &(f64, Entry)| {
             let by_name = || (a.key(), a.member()).cmp(&(b.key(), b.member()));
             b_rate.total_cmp(a_rate).then_with(by_name)

@@ -120,6 +120,11 @@ impl Directory {
         self.by_id.get(id).map_or("", |known| &known.name)
     }
 
+    /// The name of a member, or its short id if it has none. Not escaped.
+    pub fn display_name<'a>(&'a self, id: &'a str) -> &'a str {
+        Some(self.name(id)).filter(|name| !name.is_empty()).unwrap_or_else(|| self.short(id))
+    }
+
     /// A beginning of a random id that no other id has. Other ids stay whole. Not escaped.
     pub fn short<'a>(&self, id: &'a str) -> &'a str {
         if form(id) != Form::Random {

@@ -17,7 +17,7 @@ pub struct Options {
 }
 
 /// How to reach the cluster.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub struct Access {
     /// Address of a member, or any other seed such as dnssrv+NAME. Can be repeated.
     #[arg(short, long, visible_alias = "seeds", value_name = "HOST:PORT", global = true)]

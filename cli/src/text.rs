@@ -5,7 +5,7 @@ use std::fmt::Write;
 use cluster_gossip::has_key;
 
 /// Whether a character can change the terminal, reorder or break a line, or hide in a name.
-/// Joiners are none of these, because scripts and emoji need them. `page.js` has the same list.
+/// Joiners are none of these, because scripts and emoji need them. `dom.mjs` has the same list.
 fn is_unsafe(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{feff}')

@@ -467,54 +467,6 @@ fn serve_reports_how_long_a_change_was_held_up() {
     assert_eq!(entry().delay(), Duration::ZERO);
 }
 
-/// The page of `serve` after its script has run in a browser.
-fn browse(address: &str) -> String {
-    let port = address.rsplit(':').next().unwrap();
-    let profile = format!("cluster-gossip-{}-{port}", std::process::id());
-    let profile = std::env::temp_dir().join(profile);
-    let mut browser = Command::new("chromium");
-    browser.args(["--headless", "--disable-gpu", "--disable-background-networking", "--dump-dom"]);
-    // Scripts get this much time of a clock that stands still while requests are under way.
-    browser.args(["--virtual-time-budget=5000", "--no-first-run"]);
-    browser.arg(format!("--user-data-dir={}", profile.display()));
-    // Chromium refuses to run as root with its sandbox.
-    let id = Command::new("id").arg("-u").output().unwrap();
-    browser.args((id.stdout == b"0\n").then_some("--no-sandbox"));
-    let output = browser.arg(format!("http://{address}/")).output().unwrap();
-    let _ = std::fs::remove_dir_all(profile);
-    String::from_utf8(output.stdout).unwrap()
-}
-
-#[test]
-#[ignore = "slow: needs Chromium"]
-fn page_shows_the_cluster_in_a_browser() {
-    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-page"));
-    a.set("markup", "<b>bold</b>").unwrap();
-    a.wait_synced(Some(LONG)).unwrap();
-    a.share("<i>flag", "<u>on").unwrap();
-    let candidate = a.candidate("<s>cron", leaders::steady()).unwrap();
-    let term = candidate.lead(Some(LONG)).unwrap().term();
-    drop(third_member(&a, &seed));
-    until_dead(&a, "c");
-    let (_child, address) = serve(&seed);
-    until("the entry is served", || http(&address, "localhost", "/api/entries").1.contains("bold"));
-    until("a change is timed", || {
-        a.set("load", 1).unwrap();
-        http(&address, "localhost", "/api/spread").1.contains("load")
-    });
-    let page = browse(&address);
-    for text in ["joined, 2 members alive", "&lt;b&gt;bold&lt;/b&gt;", "role=web", " ms (load of "]
-    {
-        assert!(page.contains(text), "{text} is missing: {page}");
-    }
-    for text in [">&lt;i&gt;flag<", ">&lt;u&gt;on<", ">&lt;s&gt;cron<", &format!(">{term}<")] {
-        assert!(page.contains(text), "{text} is missing: {page}");
-    }
-    assert!(page.contains(r#"<div title="load of "#), "the change has no bar: {page}");
-    assert_eq!(page.matches(r#"class="alive"><title>"#).count(), 2, "dots of the ring: {page}");
-    assert!(page.contains(r#"class="dead">dead<"#), "the accused member is missing: {page}");
-}
-
 /// Runs the command in a terminal of its own.
 fn in_terminal(args: &str) -> Running {
     let program = env!("CARGO_BIN_EXE_cluster-gossip");

@@ -117,6 +117,7 @@ def suites(everything: bool) -> list[Step]:
         python("actors-guide", "tests/hosts/test_actors_guide.py", "build build-go build-csharp"),
         Step("outside", "tests/outside/test.sh", "setup build", closing_line, holds="labs"),
         python("agent-page", "tests/hosts/test_agent_page.py", "setup build build-rust"),
+        Step("dashboard", "tests/dashboard/test.sh", "setup build", closing_line),
         python("testing-page", "tests/hosts/test_testing_page.py", "setup build build-go"),
         python("recipes", "tests/hosts/test_recipe_schemas.py", "setup"),
         python("lead", "tests/hosts/test_lead.py", "setup build"),

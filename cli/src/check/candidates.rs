@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Election, LeaderOptions, Member, Node};
+use cluster_gossip::{Election, ErrorKind, LeaderOptions, Member, Node};
 
 use super::finding::{Finding, NAMES_MAX, names};
 use crate::elections::{common_options, lease_range, options_text, rules_text};
@@ -27,7 +27,7 @@ pub(super) fn settled(node: &Node, timeout: Duration) -> Outcome<Vec<Election>> 
             && uptime(election).saturating_add(timeout - waited) >= needed
     };
     loop {
-        let elections = node.elections()?;
+        let elections = or_empty(node.elections())?;
         if !elections.iter().any(is_in_progress) {
             return Ok(elections);
         }
@@ -35,7 +35,15 @@ pub(super) fn settled(node: &Node, timeout: Duration) -> Outcome<Vec<Election>> 
     }
 }
 
-fn election_time(election: &Election) -> Duration {
+/// A cluster in which no member is synced has no elections or shared values, but needs a diagnosis.
+pub(super) fn or_empty<T>(result: cluster_gossip::Result<Vec<T>>) -> Outcome<Vec<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::NotReady => Ok(Vec::new()),
+        result => Ok(result?),
+    }
+}
+
+pub(super) fn election_time(election: &Election) -> Duration {
     lease_range(election).1 + VOTING_TIME
 }
 
@@ -44,48 +52,48 @@ fn uptime(election: &Election) -> Duration {
     election.candidates.iter().map(|(member, _)| member.status_age()).max().unwrap_or_default()
 }
 
-/// The problem of an election, if it has one.
-pub(super) fn examine(election: &Election) -> Option<Finding> {
-    misconfiguration(election).or_else(|| missing_leader(election))
+/// The problem of an election, if it has one. `why` is a candidate's reason for not leading.
+pub(super) fn examine(election: &Election, why: Option<String>) -> Option<Finding> {
+    misconfiguration(election).or_else(|| missing_leader(election, why))
 }
 
-fn missing_leader(election: &Election) -> Option<Finding> {
+fn missing_leader(election: &Election, why: Option<String>) -> Option<Finding> {
     if election.leader.is_some() || uptime(election) < election_time(election) {
         return None;
     }
     let (name, count, rules) = (&election.name, election.candidates.len(), rules_text(election));
     let remedy = match common_options(election)?.is_auto_quorum() {
         true => {
-            "The candidates' warnings name the silent voters. Repair the network to them, or ban \
-             them if they are gone for good."
+            "A majority of the voters must respond. Repair the network to the silent voters, or \
+             `ban` them if they are gone for good."
         }
-        false => "Read the candidates' warnings, and repair the network between them.",
+        false => "Resume paused candidates, and repair the network between them.",
     };
-    Some(Finding {
-        kind: "leaderless",
-        subject: name.clone(),
-        text: format!("\"{name}\" has {count} candidate(s) but no leader ({rules})"),
-        remedy: remedy.to_owned(),
-    })
+    let why = why.map(|why| format!("; {why}")).unwrap_or_default();
+    let text = format!("\"{name}\" has {count} candidate(s) but no leader ({rules}){why}");
+    Some(Finding::new("leaderless", "Election has no leader", name, text, remedy))
 }
 
 fn misconfiguration(election: &Election) -> Option<Finding> {
     let (name, count) = (&election.name, election.candidates.len());
     let stand = |quorum| format!("\"{name}\" has quorum {quorum} and {count} candidate(s)");
-    let (kind, text, remedy) = match common_options(election).map(|options| options.quorum) {
+    let (kind, title, text, remedy) = match common_options(election).map(|options| options.quorum) {
         None => (
             "options",
+            "Candidates use different options",
             format!("the candidates for \"{name}\" use different options: {}", sides(election)),
             "Give all candidates the same quorum and lease. To change them, use a new name.".into(),
         ),
         Some(LeaderOptions::QUORUM_AUTO) => return None,
         Some(quorum) if count < quorum => (
             "quorum",
+            "Election has no quorum",
             format!("{}, so no leader can be elected", stand(quorum)),
-            format!("Start {} more, or repair the network to them.", quorum - count),
+            format!("Start {} more candidate(s), or repair the network to them.", quorum - count),
         ),
         Some(quorum) if quorum > 0 && count >= 2 * quorum => (
             "surplus",
+            "Quorum is too small",
             format!("{}, so a partition can produce two leaders", stand(quorum)),
             format!(
                 "Run at most {}, or use a new name with quorum auto or {}.",
@@ -95,7 +103,7 @@ fn misconfiguration(election: &Election) -> Option<Finding> {
         ),
         Some(_) => return None,
     };
-    Some(Finding { kind, subject: name.clone(), text, remedy })
+    Some(Finding::new(kind, title, name, text, remedy))
 }
 
 /// The first sets of options, each with its candidates.

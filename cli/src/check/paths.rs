@@ -3,17 +3,16 @@
 //! Members publish what they have noticed. They use TCP only for large transfers, so the command
 //! also connects to each of them itself.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::net::TcpStream;
 use std::time::Duration;
 
 use cluster_gossip::{Member, MemberStatus, Node, Value};
 
-use super::finding::{Finding, VISITS_MAX, names};
-use crate::access::visit;
+use super::finding::{Finding, VISITS_MAX, label, names};
+use crate::access::Visitor;
 use crate::failure::Outcome;
-use crate::options::Access;
 
 /// The key under which members publish the faults of their paths.
 const KEY: &str = "cluster:paths";
@@ -24,8 +23,13 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of connections at a time, well below the usual limit of open files.
 const CONNECTS_MAX: usize = 128;
 
-/// All faults of paths, one for each member that is hard to reach.
-pub(super) fn examine(access: &Access, node: &Node, members: &[Member]) -> Outcome<Vec<Finding>> {
+/// All faults of paths, one for each member that is hard to reach. `blocked` is the result of
+/// [`without_tcp`].
+pub(super) fn examine(
+    node: &Node,
+    members: &[Member],
+    blocked: &BTreeSet<String>,
+) -> Outcome<Vec<Finding>> {
     let alive: Vec<&Member> =
         members.iter().filter(|member| member.status() == MemberStatus::Alive).collect();
     let by_address: BTreeMap<String, &Member> =
@@ -47,15 +51,15 @@ pub(super) fn examine(access: &Access, node: &Node, members: &[Member]) -> Outco
         }
     }
     let is_new = |to: &&Member| !sources.contains_key(&("tcp".into(), to.address().to_string()));
-    let unreported: Vec<&Member> = alive.into_iter().filter(is_new).collect();
-    let blocked = without_tcp(access, &node.setting("cluster")?, &unreported);
-    findings.extend(blocked.into_iter().map(|to| of_tcp(to, "this host")));
+    let unreported = alive.into_iter().filter(|to| blocked.contains(to.id())).filter(is_new);
+    findings.extend(unreported.map(|to| of_tcp(to, "this host")));
     Ok(findings)
 }
 
 /// The members that answer this host over UDP only. One that does not answer at all may have just
 /// ended, or be in a network that this host does not reach.
-fn without_tcp<'a>(access: &Access, cluster: &str, members: &[&'a Member]) -> Vec<&'a Member> {
+pub(super) fn without_tcp(visitor: &Visitor, members: &[Member]) -> BTreeSet<String> {
+    let members = Vec::from_iter(members.iter().filter(|m| m.status() == MemberStatus::Alive));
     let mut closed = Vec::new();
     for some in members.chunks(CONNECTS_MAX) {
         closed.extend(select(some, is_closed));
@@ -65,9 +69,10 @@ fn without_tcp<'a>(access: &Access, cluster: &str, members: &[&'a Member]) -> Ve
     }
     closed.truncate(VISITS_MAX);
     // The second connection excuses a member that has restarted meanwhile.
-    select(&closed, |member| {
-        visit(access, cluster, &member.address().to_string()).is_ok() && is_closed(member)
-    })
+    let blocked = select(&closed, |member| {
+        visitor.members_at(&member.address().to_string()).is_ok() && is_closed(member)
+    });
+    blocked.into_iter().map(|member| member.id().to_owned()).collect()
 }
 
 /// Other errors, such as a lack of descriptors, say nothing about the member.
@@ -88,25 +93,15 @@ fn select<'a>(members: &[&'a Member], holds: impl Fn(&Member) -> bool + Sync) ->
     })
 }
 
-fn label(member: &Member) -> String {
-    format!("{} at {}", names(std::slice::from_ref(member)), member.address())
-}
-
 fn of_cut(to: &Member, from: &str) -> Finding {
-    Finding {
-        kind: "cut",
-        subject: to.id().to_owned(),
-        text: format!("{} responds to other members, but not to {from}", label(to)),
-        remedy: "Allow UDP and TCP between them, in both directions.".to_owned(),
-    }
+    let text = format!("{} responds to other members, but not to {from}", label(to));
+    let remedy = "Allow UDP and TCP between them, in both directions.";
+    Finding::new("cut", "Blocked path between members", to.id(), text, remedy)
 }
 
 fn of_tcp(to: &Member, from: &str) -> Finding {
     let port = to.address().port();
-    Finding {
-        kind: "tcp",
-        subject: to.id().to_owned(),
-        text: format!("{} responds over UDP, but TCP from {from} does not reach it", label(to)),
-        remedy: format!("Open port {port} for TCP too, and exclude it from proxies and sidecars."),
-    }
+    let text = format!("{} responds over UDP, but TCP from {from} does not reach it", label(to));
+    let remedy = format!("Open port {port} for TCP too, and exclude it from proxies and sidecars.");
+    Finding::new("tcp", "TCP is blocked", to.id(), text, remedy)
 }

@@ -1,5 +1,6 @@
 //! `top`: a live view of the cluster in the terminal.
 
+mod panes;
 mod screen;
 mod table;
 mod view;
@@ -12,9 +13,11 @@ use std::time::{Duration, Instant};
 
 use ratatui::crossterm::event::{self, Event as Input};
 use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::flag;
 
-use crate::access::observer;
+use crate::access::observer_and_spare;
 use crate::activity::Activity;
+use crate::check::Monitor;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use screen::{INTERVAL, Screen};
@@ -25,18 +28,24 @@ pub fn top(options: &Options) -> Outcome {
         let text = "top needs a terminal and has no JSON output. Use watch instead.";
         return Err(Failure::Usage(text.into()));
     }
-    let node = observer(&options.access)?;
-    let mut changes = node.changes(Activity::filter())?;
+    // As PID 1, the process would ignore these signals while it connects.
+    let is_connecting = Arc::new(AtomicBool::new(true));
     // The terminal must get its former mode back before the process ends.
     let is_over = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
-        signal_hook::flag::register(signal, is_over.clone()).map_err(failed)?;
+        flag::register_conditional_shutdown(signal, 0, is_connecting.clone()).map_err(failed)?;
+        flag::register(signal, is_over.clone()).map_err(failed)?;
     }
+    let (node, spare) = observer_and_spare(&options.access)?;
+    let node = Arc::new(node);
+    let mut changes = node.changes(Activity::filter())?;
+    let monitor = Monitor::new(&options.access, node.clone(), spare.as_deref())?;
+    is_connecting.store(false, Ordering::Relaxed);
     ratatui::run(|terminal| {
-        let (mut screen, inputs) = (Screen::new(&node)?, read_inputs());
+        let (mut screen, inputs) = (Screen::new(&node, monitor)?, read_inputs());
         while !is_over.load(Ordering::Relaxed) && !screen.has_ended {
-            terminal.draw(|frame| view::draw(frame, &screen)).map_err(failed)?;
-            if let Ok(input) = inputs.recv_timeout(INTERVAL)
+            terminal.draw(|frame| view::draw(frame, &mut screen)).map_err(failed)?;
+            if let Ok(input) = inputs.recv_timeout(INTERVAL.saturating_sub(screen.now.elapsed()))
                 && let Input::Key(key) = input.map_err(failed)?
                 && key.is_press()
             {
@@ -45,7 +54,10 @@ pub fn top(options: &Options) -> Outcome {
             while let Some(event) = changes.next_timeout(Duration::ZERO) {
                 screen.activity.add(event, Instant::now());
             }
-            screen.read(&node)?;
+            // Reading a large cluster at each key press would make scrolling slow.
+            if screen.now.elapsed() >= INTERVAL {
+                screen.read(&node)?;
+            }
         }
         Ok(())
     })

@@ -5,7 +5,9 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Election, Entry, Metrics, Node, NodeState, Query};
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
+use super::panes::Panes;
 use crate::activity::Activity;
+use crate::check::{Finding, Monitor};
 use crate::directory::Directory;
 use crate::failure::Outcome;
 use crate::members::{Listed, list};
@@ -23,10 +25,14 @@ pub struct Screen {
     pub bans: usize,
     pub elections: Vec<Election>,
     pub shared: Vec<Entry>,
-    pub entries: Vec<Entry>,
+    /// The busiest entries first, each with its changes per second.
+    pub entries: Vec<(f64, Entry)>,
     pub activity: Activity,
     pub traffic: Traffic,
-    /// Only entries whose key or member contains this text are shown.
+    monitor: Monitor,
+    pub findings: Vec<Finding>,
+    pub panes: Panes,
+    /// Only rows whose key or member contains this text are shown.
     pub filter: String,
     /// Whether keys go to the filter.
     pub is_typing: bool,
@@ -35,7 +41,7 @@ pub struct Screen {
 }
 
 impl Screen {
-    pub fn new(node: &Node) -> Outcome<Screen> {
+    pub fn new(node: &Node, monitor: Monitor) -> Outcome<Screen> {
         let now = Instant::now();
         let mut screen = Screen {
             cluster: node.setting("cluster")?,
@@ -48,6 +54,9 @@ impl Screen {
             entries: Vec::new(),
             activity: Activity::new(now),
             traffic: Traffic::new(&node.metrics()?, now),
+            monitor,
+            findings: Vec::new(),
+            panes: Panes::default(),
             filter: String::new(),
             is_typing: false,
             has_ended: false,
@@ -63,7 +72,8 @@ impl Screen {
         self.members = list(node)?;
         self.directory = Directory::read(node)?;
         self.bans = node.bans()?.chunk_by(|a, b| a.member == b.member).count();
-        self.entries = node.get(Query::prefix(""))?;
+        self.entries = self.activity.busiest(node.get(Query::prefix(""))?, usize::MAX, self.now);
+        self.findings = self.monitor.poll()?;
         // These fail while the observer is not synced. What was known last then stays.
         if let (Ok(elections), Ok(shared)) = (node.elections(), node.get_shared_prefix("")) {
             (self.elections, self.shared) = (elections, shared);
@@ -86,15 +96,25 @@ impl Screen {
             }
             KeyCode::Esc => {
                 self.is_typing = false;
+                self.panes.is_zoomed = false;
                 self.filter.clear();
             }
-            KeyCode::Enter => self.is_typing = false,
+            KeyCode::Enter if self.is_typing => self.is_typing = false,
+            KeyCode::Enter => self.panes.is_zoomed ^= true,
             KeyCode::Backspace if self.is_typing => {
                 self.filter.pop();
             }
             KeyCode::Char(c) if self.is_typing => self.filter.push(c),
             KeyCode::Char('/') => self.is_typing = true,
             KeyCode::Char('q') => self.has_ended = true,
+            KeyCode::Tab | KeyCode::Right => self.panes.move_focus(1),
+            KeyCode::BackTab | KeyCode::Left => self.panes.move_focus(-1),
+            KeyCode::Down | KeyCode::Char('j') => self.panes.scroll(1),
+            KeyCode::Up | KeyCode::Char('k') => self.panes.scroll(-1),
+            KeyCode::PageDown | KeyCode::Char(' ') => self.panes.scroll_pages(1),
+            KeyCode::PageUp => self.panes.scroll_pages(-1),
+            KeyCode::Home | KeyCode::Char('g') => self.panes.scroll(isize::MIN),
+            KeyCode::End | KeyCode::Char('G') => self.panes.scroll(isize::MAX),
             _ => {}
         }
     }

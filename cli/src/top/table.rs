@@ -20,7 +20,7 @@ const CELL_MAX: usize = 1024;
 ///
 /// If it is too wide, the `optional` columns go, in their order. Then the widest ones are cut.
 pub fn fitted<'a, const N: usize>(
-    head: [&'static str; N],
+    head: [&str; N],
     rows: impl Iterator<Item = [Span<'a>; N]>,
     optional: &[&str],
     width: u16,
@@ -54,7 +54,8 @@ pub fn fitted<'a, const N: usize>(
         };
         Row::new(shown.iter().map(cell))
     };
-    let heading = Row::new(shown.iter().map(|&i| head[i])).style(Style::new().bold().reversed());
+    let heading =
+        Row::new(shown.iter().map(|&i| head[i].to_owned())).style(Style::new().bold().reversed());
     let widths = shown.iter().map(|&i| u16::try_from(widths[i]).unwrap_or(width));
     Table::new(rows.iter().map(row), widths).header(heading).column_spacing(GAP)
 }

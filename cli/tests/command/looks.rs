@@ -189,24 +189,29 @@ fn top_shows_whole_names_and_admits_a_lost_cluster() {
 }
 
 #[test]
-#[ignore = "slow: needs Chromium"]
-fn page_shows_bans_and_exact_values_and_admits_a_lost_cluster() {
-    let (nodes, seed) = named("cli-page-odd", ["a\u{202e}b"]);
-    let a = &nodes[0];
-    a.set("nan", f64::NAN).unwrap();
-    a.ban_with("x", cluster_gossip::BanOptions::new().reason("disk full")).unwrap();
-    a.set("big\u{202e}", 9_007_199_254_740_993_i64).unwrap();
-    let (_child, address) = serve(&seed);
-    let page = browse(&address);
-    for text in [">9007199254740993<", ">NaN<", ">disk full<", r">big\u{202e}<", r#""alive""#] {
-        assert!(page.contains(text), "{text} is missing: {page}");
+fn top_at_80x24_shows_every_table_and_scrolls() {
+    let (nodes, seed) = named("cli-top-small", ["a-1", "a-2", "a-3", "b-1", "b-2", "b-3"]);
+    let first = &nodes[0];
+    for i in 0..40 {
+        first.set(&format!("queue/{i}"), i).unwrap();
     }
-    assert!(!page.contains(UNSAFE), "{page}");
-    let mut last = third_member(a, &seed);
-    until("it is served", || http(&address, "localhost", "/api/entries?key=k").1 != "[]");
-    a.close().unwrap();
-    last.0.kill().unwrap();
-    until("the cluster is lost", || http(&address, "localhost", "/healthz").0 == 503);
-    let page = browse(&address);
-    assert!(page.contains("no member responds") && !page.contains(r#""alive""#), "{page}");
+    first.set("zzzzzz", 1).unwrap();
+    for flag in ["flag-1", "flag-2", "flag-3"] {
+        first.share(flag, true).unwrap();
+    }
+    let candidate = first.candidate("cron", leaders::steady()).unwrap();
+    let _lead = candidate.lead(Some(LONG)).unwrap();
+    let program = env!("CARGO_BIN_EXE_cluster-gossip");
+    let mut top = shell_in_terminal(&format!("stty rows 24 cols 80; exec {program} -a {seed} top"));
+    let start = Instant::now();
+    let parts = BufReader::new(top.0.stdout.take().unwrap()).split(0x1b).map(Result::unwrap);
+    let parts = parts.map(|part| String::from_utf8_lossy(&part).into_owned());
+    let mut parts = parts.take_while(|_| start.elapsed() < LONG);
+    let screen: String = parts.by_ref().take_while(|part| !part.contains("quit")).collect();
+    for text in ["b-3", "cron", "flag-1", "flag-3", "queue/0", " of 47"] {
+        assert!(screen.contains(text), "{text} is missing: {screen}");
+    }
+    assert!(!screen.contains("zzzzzz"));
+    top.0.stdin.as_mut().unwrap().write_all(b"\t\t\tG").unwrap();
+    assert!(parts.any(|part| part.contains("zzzzzz")));
 }

@@ -1,0 +1,89 @@
+//! Derives the findings from an observer's state. `check`, `top` and the dashboard all use this.
+
+use cluster_gossip::{Accusation, Ban, Cause, Election, Member, MemberStatus, Node, SealMode};
+
+use super::finding::{Finding, names};
+use super::probes::Probes;
+use super::warnings::{self, Published};
+use super::{candidates, paths};
+use crate::directory::Directory;
+use crate::failure::Outcome;
+use crate::output::ban_text;
+
+/// All findings. Does not block.
+pub(super) fn diagnose(
+    node: &Node,
+    probes: &Probes,
+    elections: &[Election],
+) -> Outcome<Vec<Finding>> {
+    let (members, directory) = (node.members()?, Directory::read(node)?);
+    let published = Published::read(node)?;
+    let accused = |each: &Accusation| {
+        of_accusation(each, probes.sides.get(&each.member).map(|side| &side.names))
+    };
+    let mut findings: Vec<Finding> = node.accusations()?.iter().map(accused).collect();
+    findings.extend(probes.seeds.iter().cloned());
+    findings.extend(node.bans()?.iter().map(|ban| of_ban(&directory, ban)));
+    findings.extend(paths::examine(node, &members, &probes.without_tcp)?);
+    findings.extend(of_sealing(&members));
+    findings.extend(elections.iter().filter_map(|election| {
+        candidates::examine(election, published.explain_vacancy(&directory, &election.name))
+    }));
+    findings.extend(warnings::unsynced(&members));
+    findings.extend(published.findings(&directory, &members));
+    Ok(findings)
+}
+
+/// Finds members whose keys protect nothing, because they accept plaintext packets.
+fn of_sealing(members: &[Member]) -> Option<Finding> {
+    let is_open = |member: &&Member| member.has_keys() && member.seal() != SealMode::Require;
+    let open: Vec<Member> = members.iter().filter(is_open).cloned().collect();
+    let remedy = match members.iter().all(|member| member.seal() != SealMode::Off) {
+        true => "Set seal=require on all members.",
+        false => "Set keys and seal=accept on all members, and then seal=require.",
+    };
+    let text = format!("anyone can join, because encryption is not enforced on {}", names(&open));
+    Some(Finding::new("unsealed", "Encryption not enforced", open.first()?.id(), text, remedy))
+}
+
+/// `side`: the names in a visited member's list, if the accused member is alive in it.
+fn of_accusation(accusation: &Accusation, side: Option<&String>) -> Finding {
+    let finding = |kind, title, remedy: &str| {
+        Finding::new(kind, title, &accusation.member, accusation.to_string(), remedy)
+    };
+    let unreachable = |remedy| finding("unreachable", "Member unreachable", remedy);
+    match (side, accusation.cause) {
+        (Some(_), _) if accusation.status == MemberStatus::Suspect => finding(
+            "suspected",
+            "Member suspected",
+            "It is running. If this recurs, look for packet loss or an overloaded host.",
+        ),
+        (Some(side), _) => {
+            let repair = "Repair the network or firewall between the sides.";
+            let remedy = format!("It is running, and its side has {side}. {repair}");
+            finding("partition", "Network partition", &remedy)
+        }
+        (None, Cause::Refused | Cause::Replaced) => finding(
+            "crashed",
+            "Member crashed",
+            "It exited without leaving. Check its log, and restart it.",
+        ),
+        (None, Cause::Stalled) => finding(
+            "stalled",
+            "Member paused or stalled",
+            "Its process is paused or starved of CPU, or a firewall drops UDP. Resume or restart \
+             it, or allow UDP.",
+        ),
+        (None, Cause::None) => unreachable(
+            "Its host is down, or its process is paused or has exited. Check that host.",
+        ),
+        (None, _) => {
+            unreachable("Its host is down or partitioned. Run `cluster-gossip check` on that host.")
+        }
+    }
+}
+
+fn of_ban(directory: &Directory, ban: &Ban) -> Finding {
+    let text = format!("{}, so its entries are hidden", ban_text(directory, ban));
+    Finding::new("banned", "Member banned", &ban.member, text, "Run `unban` to lift the ban.")
+}

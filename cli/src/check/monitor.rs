@@ -1,0 +1,210 @@
+//! Runs the diagnosis continuously, for `top` and the dashboard.
+//!
+//! Unlike a single `check`, a monitor has a history. It can tell a failover from a lasting vacancy,
+//! and a crash that was repaired from one that still needs attention.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use cluster_gossip::{Accusation, Cause, Election, MemberStatus, Node, NodeState};
+
+use super::candidates::election_time;
+use super::diagnosis::diagnose;
+use super::finding::{Finding, Severity, VISITS_MAX};
+use super::probes::{self, Probes};
+use super::replacements::Replacements;
+use crate::access::Visitor;
+use crate::failure::Outcome;
+use crate::options::Access;
+
+/// Time without progress after which a visit fails, unless `--timeout` is given. It is long enough
+/// to learn why an address is silent.
+const VISIT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Time between probes while there are problems, and while there are none.
+const INTERVAL_UNHEALTHY: Duration = Duration::from_secs(5);
+const INTERVAL_HEALTHY: Duration = Duration::from_secs(30);
+
+/// Average bytes per second that visits may download, because each visit reads the whole state.
+const DOWNLOAD_RATE: f64 = (1 << 20) as f64;
+
+/// The facts whose change makes the last probes obsolete.
+#[derive(Default, PartialEq)]
+struct Symptoms {
+    is_connected: bool,
+    accused: Vec<(String, MemberStatus, Cause)>,
+}
+
+/// A continuous diagnosis. Probes run in the background.
+pub struct Monitor {
+    node: Arc<Node>,
+    visitor: Arc<Visitor>,
+    seeds: Vec<String>,
+    /// The seeds that have been members. Losing one is normal during a rollout.
+    proven_seeds: BTreeSet<String>,
+    /// Addresses beyond a partition. The cluster stops reporting them after `departed_grace`.
+    far_side: BTreeSet<String>,
+    probes: Probes,
+    probing: Option<JoinHandle<Outcome<Probes>>>,
+    probed_at: Instant,
+    probed_symptoms: Symptoms,
+    vacant_since: BTreeMap<String, Instant>,
+    elections: Vec<Election>,
+    replacements: Replacements,
+}
+
+impl Monitor {
+    /// `spare` is the seed that the user has not given.
+    pub fn new(access: &Access, node: Arc<Node>, spare: Option<&str>) -> Outcome<Monitor> {
+        let timeout = if access.is_timeout_given { access.timeout } else { VISIT_TIMEOUT };
+        let access = Access { timeout, ..access.clone() };
+        Ok(Monitor {
+            visitor: Arc::new(Visitor::new(&access, &node)?.quiet()),
+            seeds: probes::seeds(&node, spare)?,
+            node,
+            proven_seeds: BTreeSet::new(),
+            far_side: BTreeSet::new(),
+            probes: Probes::default(),
+            probing: None,
+            probed_at: Instant::now(),
+            probed_symptoms: Symptoms::default(),
+            vacant_since: BTreeMap::new(),
+            elections: Vec::new(),
+            replacements: Replacements::default(),
+        })
+    }
+
+    /// The last known elections.
+    pub fn elections(&self) -> &[Election] {
+        &self.elections
+    }
+
+    /// The current findings, most severe first. Does not block. Call it about once a second.
+    pub fn poll(&mut self) -> Outcome<Vec<Finding>> {
+        let accused = self.node.accusations()?;
+        self.collect_probes(&accused);
+        let is_connected = self.node.state() == NodeState::Joined;
+        let mut findings = if is_connected { self.examine(&accused)? } else { self.disconnected() };
+        findings.sort_by_key(|finding| finding.severity);
+        let is_healthy = findings.iter().all(|finding| finding.severity != Severity::Problem);
+        let interval = if is_healthy { INTERVAL_HEALTHY } else { INTERVAL_UNHEALTHY };
+        self.probe_if_due(&accused, is_connected, interval)?;
+        Ok(findings)
+    }
+
+    fn examine(&mut self, accused: &[Accusation]) -> Outcome<Vec<Finding>> {
+        // This fails for a moment whenever the observer changes its server.
+        if let Ok(elections) = self.node.elections() {
+            self.elections = elections;
+        }
+        self.replacements.update(&self.node)?;
+        let mut findings = diagnose(&self.node, &self.probes, &self.elections)?;
+        for finding in &mut findings {
+            match (finding.kind, self.replacements.of(&finding.subject)) {
+                ("crashed" | "unreachable", Some(successor)) => {
+                    let mut death = accused.iter().filter(|each| each.member == finding.subject);
+                    (finding.severity, finding.title) =
+                        if death.any(|each| self.replacements.is_crash_loop(each)) {
+                            (Severity::Warning, "Member keeps crashing")
+                        } else {
+                            (Severity::Notice, "Dead member replaced")
+                        };
+                    finding.text += &format!(". Replaced by {successor}");
+                    finding.remedy = "Check its log to find out why it stopped.".into();
+                }
+                ("seed", _) if self.proven_seeds.contains(&finding.subject) => {
+                    finding.severity = Severity::Notice;
+                }
+                _ => {}
+            }
+        }
+        self.review_vacancies(&mut findings);
+        findings.extend(self.incomplete_view()?);
+        Ok(findings)
+    }
+
+    /// Reports an election without a leader as a warning for as long as a failover may take.
+    fn review_vacancies(&mut self, findings: &mut Vec<Finding>) {
+        let before = std::mem::take(&mut self.vacant_since);
+        for election in self.elections.iter().filter(|election| election.leader.is_none()) {
+            let name = &election.name;
+            let since = before.get(name).copied().unwrap_or_else(Instant::now);
+            self.vacant_since.insert(name.clone(), since);
+            if since.elapsed() < election_time(election) {
+                findings.retain(|found| found.kind != "leaderless" || found.subject != *name);
+            }
+            if !findings.iter().any(|found| found.is_about_election() && found.subject == *name) {
+                let text = format!("\"{name}\" has no leader at the moment");
+                let remedy = "Wait for one lease. If it lasts longer, the cause is shown here.";
+                let finding = Finding::new("electing", "Election in progress", name, text, remedy);
+                findings.push(finding.with_severity(Severity::Warning));
+            }
+        }
+    }
+
+    fn incomplete_view(&self) -> Outcome<Option<Finding>> {
+        let metrics = self.node.metrics()?;
+        let refused = ["entries_refused", "members_refused"].map(|name| metrics.get(name));
+        Ok(refused.iter().any(|count| *count > Some(0)).then(|| {
+            let text = "the CLI has dropped entries or members that exceed its own limits".into();
+            let remedy = "Start it with the members' limits, for example with their `--config`.";
+            Finding::new("incomplete", "This view may be incomplete", "", text, remedy)
+                .with_severity(Severity::Notice)
+        }))
+    }
+
+    /// Everything else that the observer knows is stale.
+    fn disconnected(&self) -> Vec<Finding> {
+        let text = format!("no member responds to this host (seeds: {})", self.seeds.join(", "));
+        let remedy = "Check that the members are running, that this host can reach them, and that \
+                      their cluster name and keys are unchanged. The connection is retried.";
+        let lost = Finding::new("disconnected", "Cluster not reachable", "", text, remedy);
+        let causes = self.probes.seeds.iter().filter(|finding| finding.kind == "seed");
+        std::iter::once(lost).chain(causes.cloned()).collect()
+    }
+
+    fn collect_probes(&mut self, accused: &[Accusation]) {
+        if let Some(thread) = self.probing.take_if(|thread| thread.is_finished()) {
+            self.probes = thread.join().ok().and_then(Result::ok).unwrap_or_default();
+            self.probed_at = Instant::now();
+            let failed = &mut self.probes.seeds;
+            failed.retain(|found| found.kind == "split" || self.seeds.contains(&found.subject));
+            let has_failed = |seed: &String| failed.iter().any(|found| found.subject == *seed);
+            self.proven_seeds.extend(self.seeds.iter().filter(|seed| !has_failed(seed)).cloned());
+            self.far_side.retain(has_failed);
+            let running = self.probes.sides.values().take(VISITS_MAX);
+            self.far_side.extend(running.map(|side| side.address.to_string()));
+        }
+        self.probes.sides.retain(|id, _| accused.iter().any(|each| each.member == *id));
+    }
+
+    fn probe_if_due(
+        &mut self,
+        accused: &[Accusation],
+        is_connected: bool,
+        interval: Duration,
+    ) -> Outcome {
+        let symptom = |each: &Accusation| (each.member.clone(), each.status, each.cause);
+        let symptoms = Symptoms { is_connected, accused: accused.iter().map(symptom).collect() };
+        let state_bytes = self.node.metrics()?.get("state_bytes").unwrap_or(0) as f64;
+        let pause =
+            Duration::from_secs_f64(self.probes.downloads as f64 * state_bytes / DOWNLOAD_RATE);
+        let pause = if symptoms == self.probed_symptoms { pause.max(interval) } else { pause };
+        let mut targets: BTreeSet<String> = self.far_side.clone();
+        accused.iter().for_each(|each| _ = targets.remove(&each.address.to_string()));
+        targets.extend(self.seeds.iter().cloned());
+        if is_connected {
+            // A seed that is in the member list needs no visit.
+            self.node.members()?.iter().for_each(|m| _ = targets.remove(&m.address().to_string()));
+            self.probes.seeds.retain(|finding| targets.contains(&finding.subject));
+        }
+        if self.probing.is_none() && self.probed_at.elapsed() >= pause {
+            let (node, visitor) = (self.node.clone(), self.visitor.clone());
+            let run = move || Probes::run(&visitor, &node, &Vec::from_iter(targets));
+            (self.probing, self.probed_symptoms) = (Some(std::thread::spawn(run)), symptoms);
+        }
+        Ok(())
+    }
+}

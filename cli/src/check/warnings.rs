@@ -1,0 +1,141 @@
+//! What members report about themselves: their warnings, and that they are not synced.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use cluster_gossip::{Entry, Member, MemberStatus, Node, Value};
+
+use super::finding::{Finding, Severity, first_of, label};
+use crate::directory::Directory;
+use crate::failure::Outcome;
+use crate::output::{age, time};
+
+/// The key under which members publish their warnings.
+const KEY: &str = "cluster:warnings";
+
+/// A join that takes longer is reported. It exceeds the default `bootstrap_timeout`.
+const JOIN_TIME: Duration = Duration::from_secs(15);
+
+/// Cause, title and remedy of the warnings about a node that cannot join.
+#[rustfmt::skip]
+const ABOUT_STRANGERS: [[&str; 3]; 6] = [
+    ["cluster", "A node has the wrong cluster name",
+     "Set the same `cluster` on the sender, or remove this cluster from its seeds."],
+    ["key", "A node has the wrong encryption key",
+     "Give the sender the same `keys` and `cluster` as the members."],
+    ["plain", "A node has no encryption key", "Set `keys` and `seal` on the sender."],
+    ["sealed", "A node encrypts, but the cluster has no key",
+     "Use the same `keys` and `seal` on the sender and on the members."],
+    ["version", "A node runs an incompatible version", "Upgrade the older application."],
+    ["unreached", "A node advertises an unreachable address",
+     "Correct its `advertise` setting, or allow UDP through the firewall."],
+];
+
+/// The same for warnings about the member itself.
+#[rustfmt::skip]
+const ABOUT_MEMBERS: [[&str; 3]; 13] = [
+    ["limit", "Writes fail at a limit", "Raise the named limit on all members, or store less."],
+    ["refused", "Entries exceed a member's limit",
+     "Use the same limits on all members, and then write the entry again or delete it."],
+    ["memory", "Memory limit reached", "Raise `max_state_size`, or store less."],
+    ["max_members", "Member limit reached", "Raise `max_members` on all members."],
+    ["journal_limit", "Journal messages are evicted early",
+     "Lower `keep`, or raise the named limit on all members."],
+    ["bans", "Bans cannot be published", "Lift the bans that you no longer need."],
+    ["shared_file", "Shared values file has a problem",
+     "Check the disk space, and the path and permissions of `shared_file`."],
+    ["keys_file", "Keys file was not applied",
+     "Correct the file, or install the new key on the other members first."],
+    ["mtu", "Large packets are lost", "Lower `max_packet` on all members, or fix the MTU."],
+    ["resources", "Out of file descriptors or memory",
+     "Raise the limit (`ulimit -n`), or look for a leak in the application."],
+    ["replayed", "Packets are rejected as replays",
+     "Restart the named member if it was restored from a snapshot."],
+    ["leader_overrun", "A leader's work outlived its term",
+     "Check for cancellation more often, or use a longer lease."],
+    ["test_cut", "Traffic is cut by a test setting", "Clear `test_cut` on these members."],
+];
+
+/// The published messages by cause, each with the entry that carries it.
+pub(super) struct Published(BTreeMap<String, Vec<(String, Entry)>>);
+
+impl Published {
+    pub(super) fn read(node: &Node) -> Outcome<Published> {
+        let mut by_cause = BTreeMap::<_, Vec<_>>::new();
+        for entry in node.get(KEY)? {
+            let Some(Value::Text(lines)) = entry.value() else { continue };
+            for (cause, text) in lines.lines().filter_map(|line| line.split_once(' ')) {
+                by_cause.entry(cause.into()).or_default().push((text.into(), entry.clone()));
+            }
+        }
+        Ok(Published(by_cause))
+    }
+
+    fn of(&self, cause: &str) -> impl Iterator<Item = &(String, Entry)> {
+        self.0.get(cause).into_iter().flatten()
+    }
+
+    /// A candidate's own explanation of why an election has no leader.
+    pub(super) fn explain_vacancy(&self, directory: &Directory, name: &str) -> Option<String> {
+        let start = format!("election {name:?} ");
+        let (text, entry) = self.of("no_leader").find(|(text, _)| text.starts_with(&start))?;
+        let (_, why) = text.split_once("cannot lead: ")?;
+        Some(format!("{} cannot lead: {why}", directory.label(entry.member())))
+    }
+
+    /// One finding for each distinct message.
+    pub(super) fn findings(&self, directory: &Directory, members: &[Member]) -> Vec<Finding> {
+        let ages: BTreeMap<String, Duration> = members
+            .iter()
+            .filter(|member| member.status() == MemberStatus::Alive)
+            .map(|member| (member.address().to_string(), member.status_age()))
+            .collect();
+        // A warning about a stranger is obsolete once a member has joined at that address.
+        let has_joined = |text: &str, entry: &Entry| {
+            let mut named = text.split([' ', ',', ';']).filter_map(|word| ages.get(word));
+            named.any(|alive_for| *alive_for < age(entry))
+        };
+        let mut findings = Vec::new();
+        for row @ [kind, title, remedy] in ABOUT_STRANGERS.iter().chain(&ABOUT_MEMBERS) {
+            let mut reporters = BTreeMap::<&str, Vec<&str>>::new();
+            for (text, entry) in self.of(kind) {
+                if !(ABOUT_STRANGERS.contains(row) && has_joined(text, entry)) {
+                    reporters.entry(text).or_default().push(entry.member());
+                }
+            }
+            for (text, ids) in reporters {
+                let labels: Vec<String> = ids.iter().map(|id| directory.label(id)).collect();
+                let who = first_of(&labels.iter().map(String::as_str).collect::<Vec<_>>());
+                let remedy = format!("{remedy} This warning clears within a minute of the fix.");
+                // The reporter of a stranger is not at fault.
+                let subject = if ABOUT_STRANGERS.contains(row) { "" } else { ids[0] };
+                let text = format!("{who} reports: {text}");
+                let finding = Finding::new(kind, title, subject, text, remedy);
+                findings.push(finding.with_severity(Severity::Warning));
+            }
+        }
+        findings
+    }
+}
+
+/// Members that have joined, but do not get the cluster's state.
+pub(super) fn unsynced(members: &[Member]) -> impl Iterator<Item = Finding> {
+    let has_source = members.iter().any(Member::is_synced);
+    let remedy = if has_source {
+        "It owns no keys and cannot read shared values yet. Allow UDP and TCP between it and \
+         all members, and check that it is not overloaded."
+    } else {
+        "No member is synced, so the cluster is waiting for a silent seed. Start that seed, \
+         correct `seeds`, or set a `bootstrap_timeout` above 0."
+    };
+    let is_stuck = move |member: &&Member| {
+        member.status() == MemberStatus::Alive
+            && !member.is_synced()
+            && (!has_source || member.status_age() >= JOIN_TIME)
+    };
+    members.iter().filter(is_stuck).map(move |member| {
+        let text = format!("{} is not synced after {}", label(member), time(member.status_age()));
+        Finding::new("unsynced", "Member not synced", member.id(), text, remedy)
+            .with_severity(if has_source { Severity::Warning } else { Severity::Problem })
+    })
+}

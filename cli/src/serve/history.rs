@@ -1,0 +1,104 @@
+//! The dashboard's event log: membership changes, new leaders, and findings as they come and go.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+use cluster_gossip::{Election, Event};
+use serde_json::{Value, json};
+
+use crate::check::{Finding, Severity};
+use crate::directory::Directory;
+use crate::events;
+
+/// Enough for a rollout of a large cluster, in a few megabytes.
+const EVENTS_MAX: usize = 5000;
+
+#[derive(Default)]
+pub struct History {
+    /// The newest event is the first.
+    events: VecDeque<(Instant, Value)>,
+    last_id: u64,
+    /// The open findings, by kind and subject.
+    findings: BTreeMap<(&'static str, String), Finding>,
+    /// The last term of each election.
+    terms: BTreeMap<String, u64>,
+}
+
+impl History {
+    pub fn rows(&self) -> impl Iterator<Item = Value> {
+        self.events.iter().map(|(at, row)| {
+            let mut row = row.clone();
+            row["age"] = at.elapsed().as_secs_f64().into();
+            row
+        })
+    }
+
+    pub fn add_event(&mut self, event: &Event) {
+        // These events carry their member's name.
+        let directory = Directory::default();
+        if let Some((text, json)) =
+            events::text(&directory, event).zip(events::json(&directory, event))
+        {
+            self.push(
+                json!({ "kind": json["event"], "text": text, "member": json["member"]["id"] }),
+            );
+        }
+    }
+
+    pub fn track_findings(&mut self, findings: &[Finding]) {
+        let row = |kind: Value, finding: &Finding| {
+            json!({
+                "kind": kind,
+                "text": format!("{}: {}", finding.title, finding.text),
+                "remedy": finding.remedy,
+                "member": finding.is_about_member().then_some(&finding.subject),
+                "election": finding.is_about_election().then_some(&finding.subject),
+            })
+        };
+        let mut before = std::mem::take(&mut self.findings);
+        for finding in findings.iter().filter(|finding| finding.severity != Severity::Notice) {
+            let key = (finding.kind, finding.subject.clone());
+            if before.remove(&key).is_none() && !self.findings.contains_key(&key) {
+                self.push(row(json!(finding.severity), finding));
+            }
+            self.findings.insert(key, finding.clone());
+        }
+        let is_blind = findings.iter().any(|finding| finding.kind == "disconnected");
+        for (key, finding) in before {
+            // A finding that has only changed its kind, or is out of sight, is not resolved yet.
+            let is_open =
+                |open: &Finding| !open.subject.is_empty() && open.subject == finding.subject;
+            if is_blind {
+                self.findings.insert(key, finding);
+            } else if !self.findings.values().any(is_open) {
+                self.push(row("cleared".into(), &finding));
+            }
+        }
+    }
+
+    pub fn track_leaders(&mut self, elections: &[Election]) {
+        let before = std::mem::take(&mut self.terms);
+        for Election { name, leader, .. } in elections {
+            let Some((member, term)) = leader else { continue };
+            self.terms.insert(name.clone(), *term);
+            if before.get(name) != Some(term) {
+                let label = Directory::default().label_as(member.id(), member.name());
+                let text = format!("{label} leads \"{name}\" in term {term}");
+                let member = member.id();
+                self.push(
+                    json!({ "kind": "leader", "text": text, "member": member, "election": name }),
+                );
+            }
+        }
+    }
+
+    fn push(&mut self, mut row: Value) {
+        // IDs follow the clock, so that an old link shows no other event after a restart.
+        let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        self.last_id = (self.last_id + 1).max(clock.as_millis() as u64);
+        row["id"] = self.last_id.to_string().into();
+        row["time"] = events::now().into();
+        self.events.push_front((Instant::now(), row));
+        self.events.truncate(EVENTS_MAX);
+    }
+}

@@ -1,0 +1,188 @@
+// The columns of each table.
+
+/** @import { Column, Table } from "./table.mjs" */
+/** @import { Election, Entry } from "./types" */
+import { h } from "./dom.mjs";
+import {
+  NONE,
+  badge,
+  chips,
+  duration,
+  link,
+  memberLink,
+  number,
+  preview,
+  rate,
+} from "./format.mjs";
+
+/** @type {Column<Entry>[]} */
+const VALUE = [
+  ["Value", "text", preview, "wide"],
+  ["Type", "type", (row) => chips([row.type])],
+  ["Age", "age", (row) => duration(row.age), "time"],
+];
+
+/** @type {Column<Entry>} */
+const TTL = ["TTL", "ttl", (row) => (row.ttl === null ? NONE : duration(row.ttl)), "time"];
+
+/** @param {Election} election */
+export const leaderLink = ({ member, name }) =>
+  member && name ? memberLink({ member, name }) : NONE;
+
+/** @type {Table<"members">} */
+export const members = {
+  view: "members",
+  title: "Members",
+  empty: "No members.",
+  sort: "urgency",
+  key: (row) => row.member,
+  columns: [
+    [
+      "Name",
+      "name",
+      (row) => [memberLink(row), row.finding && h("small", {}, row.finding)],
+      "name",
+    ],
+    ["Status", "urgency", (row) => badge(row.status)],
+    ["Since", "since", (row) => (row.since === null ? NONE : duration(row.since)), "time"],
+    ["Address", "address", (row) => h("code", {}, row.address)],
+    ["Tags", "", (row) => chips(row.tags), "wide"],
+    ["Version", "version", (row) => row.version ?? NONE],
+    ["Writes/s", "rate", (row) => rate(row.rate)],
+  ],
+};
+
+/** @type {Table<"shared">} */
+export const shared = {
+  view: "shared",
+  title: "Shared values",
+  empty: "No shared values. Write one with: cluster-gossip share KEY VALUE",
+  sort: "key",
+  key: (row) => row.key,
+  columns: [
+    ["Key", "key", (row) => link(["shared", row.key], row.key), "name"],
+    ...VALUE,
+    TTL,
+    ["Writer", "name", memberLink, "name"],
+  ],
+};
+
+/** @type {Table<"entries">} */
+export const entries = {
+  view: "entries",
+  title: "Entries",
+  empty: "No member has set an entry.",
+  sort: "key",
+  key: (row) => `${row.member} ${row.key}`,
+  columns: [
+    ["Key", "key", (row) => link(["entries", row.key, row.member], row.key), "name"],
+    ["Member", "name", memberLink, "name"],
+    ...VALUE,
+    TTL,
+    ["Writes/s", "rate", (row) => rate(row.rate)],
+  ],
+};
+
+/** @type {Table<"journals">} */
+export const journals = {
+  view: "journals",
+  title: "Journals",
+  empty: "No member has appended to a journal.",
+  sort: "key",
+  key: entries.key,
+  columns: [
+    ["Journal", "key", (row) => link(["journals", row.key, row.member], row.key), "name"],
+    ["Publisher", "name", memberLink, "name"],
+    ["Messages", "count", (row) => number(row.count)],
+    ["Last message", "text", preview, "wide"],
+    ["Age", "age", (row) => duration(row.age), "time"],
+  ],
+};
+
+/** @type {Table<"messages">} */
+export const messages = {
+  view: "messages",
+  title: "Messages",
+  empty: "This journal has no messages.",
+  sort: "-seq",
+  key: (row) => `${row.member} ${row.seq}`,
+  columns: [
+    ["Position", "seq", (row) => link(["journals", row.key, row.member, row.seq], row.seq)],
+    ...VALUE,
+    ["Publisher", "name", memberLink, "name"],
+  ],
+};
+
+/** @type {Table<"elections">} */
+export const elections = {
+  view: "elections",
+  title: "Elections",
+  empty: "No member is a candidate in an election.",
+  sort: "-status",
+  key: (row) => row.key,
+  columns: [
+    ["Election", "key", (row) => link(["elections", row.key], row.key), "name"],
+    ["Status", "status", (row) => badge(row.status)],
+    ["Leader", "name", leaderLink, "name"],
+    ["Term", "term", (row) => row.term ?? NONE],
+    ["Candidates", "count", (row) => number(row.count)],
+    ["Options", "options", (row) => row.options, "wide"],
+  ],
+};
+
+/** @type {Table<"candidates">} */
+export const candidates = {
+  view: "candidates",
+  title: "Candidates",
+  empty: "No candidates.",
+  sort: "role",
+  key: (row) => row.member,
+  columns: [
+    ["Member", "name", memberLink, "name"],
+    ["Role", "role", (row) => badge(row.role)],
+    ["Status", "status", (row) => badge(row.status)],
+    ["Options", "options", (row) => row.options, "wide"],
+  ],
+};
+
+/** @type {Table<"topics">} */
+export const topics = {
+  view: "topics",
+  title: "Topics",
+  empty: "No member listens to a topic.",
+  sort: "key",
+  key: (row) => row.key,
+  columns: [
+    ["Topic", "key", (row) => link(["topics", row.key], row.key), "name"],
+    ["Listening members", "count", (row) => number(row.count)],
+    ["Answering requests", "responders", (row) => number(row.responders)],
+  ],
+};
+
+/** @type {Table<"listeners">} */
+export const listeners = {
+  view: "listeners",
+  title: "Listeners",
+  empty: "No member listens to this topic.",
+  sort: "name",
+  key: (row) => row.member,
+  columns: [
+    ["Member", "name", memberLink, "name"],
+    ["Receives", "role", (row) => row.role],
+  ],
+};
+
+/** @type {Table<"events">} */
+export const events = {
+  view: "events",
+  title: "Events",
+  empty: "Nothing has happened since the dashboard started.",
+  sort: "-id",
+  key: (row) => row.id,
+  columns: [
+    ["Time", "id", (row) => link(["events", row.id], new Date(row.time).toLocaleTimeString())],
+    ["Age", "age", (row) => duration(row.age), "time"],
+    ["Kind", "kind", (row) => badge(row.kind)],
+    ["Event", "text", (row) => row.text, "wide"],
+  ],
+};

@@ -1,0 +1,181 @@
+// The page's frame: navigation, polling and keyboard shortcuts.
+
+/** @import { Context, Health, Params, Result } from "./types" */
+/** @import { Table } from "./table.mjs" */
+import * as details from "./details.mjs";
+import { escapeText, h, render } from "./dom.mjs";
+import { badge, icon, link } from "./format.mjs";
+import { banner } from "./health.mjs";
+import * as lists from "./lists.mjs";
+import { overview } from "./overview.mjs";
+import { currentRoute, href, hrefWith } from "./route.mjs";
+import { table } from "./table.mjs";
+
+const INTERVAL_MS = 2000;
+/** Without a timeout, a paused server would leave the last state standing as true. */
+const TIMEOUT_MS = 5000;
+
+/** @type {[list: Table<any>, detail: details.Detail, icon: string][]} */
+const SECTIONS = [
+  [lists.members, details.member, "M4 4h16v6H4zM4 14h16v6H4zM7.5 7h.01M7.5 17h.01"],
+  [lists.shared, details.shared, "M5 21V4h14l-3 4.5 3 4.5H5"],
+  [lists.entries, details.entry, "M4 5h16v14H4zM4 10h16M10 5v14"],
+  [lists.journals, details.journal, "M5 3h14v18H5zM9 8h6M9 12h6M9 16h3"],
+  [lists.elections, details.election, "M5 18L3 7l5.5 4L12 5l3.5 6L21 7l-2 11z"],
+  [lists.topics, details.topic, "M4 5h16v11H9l-5 4z"],
+  [lists.events, details.event, "M12 3a9 9 0 1 0 .01 0zM12 7v5l3 2"],
+];
+
+const root = /** @type {HTMLElement} */ (document.getElementById("app"));
+
+/** @typedef {Result<any> & { url: string, isLoading?: boolean }} Feed */
+/** @type {Feed} */
+const healthFeed = { url: "api/health" };
+/** The views that the current page shows. @type {Map<string, Feed>} */
+let feeds = new Map();
+/** Those of the previous page, so that Back can restore its scroll position at once. */
+let previous = { page: "", feeds, top: 0 };
+let page = href(currentRoute().path);
+
+/** A feed has one request at a time, so fast typing cannot pile them up. @param {Feed} feed */
+async function load(feed) {
+  if (feed.isLoading) return;
+  const { url } = feed;
+  feed.isLoading = true;
+  try {
+    const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (!response.ok) throw new Error((await response.text()).trim() || `HTTP ${response.status}`);
+    [feed.data, feed.error] = [await response.json(), undefined];
+  } catch (error) {
+    feed.error = /** @type {Error} */ (error).message;
+  }
+  feed.isLoading = false;
+  if (feed.url !== url) load(feed);
+  draw();
+}
+
+/** @param {string} view @param {Params} params */
+function subscribe(view, params = {}) {
+  const url = `ui/${view}?${new URLSearchParams(params)}`;
+  const feed = feeds.get(view) ?? { url: "" };
+  feeds.set(view, feed);
+  if (feed.url !== url) load(Object.assign(feed, { url }));
+  return feed;
+}
+
+/** @returns {Health | undefined} */
+function currentHealth() {
+  const { data, error } = healthFeed;
+  if (!error) return data;
+  const finding = {
+    title: "Dashboard server not responding",
+    text: `The browser cannot reach ${location.host}: ${error}. The cluster itself may be fine.`,
+    remedy: "Restart `cluster-gossip serve`, or your tunnel to it. This page keeps retrying.",
+  };
+  return {
+    cluster: data?.cluster ?? "",
+    status: "unknown",
+    findings: [{ severity: "problem", ...finding }],
+  };
+}
+
+/** @param {Context} context @param {string[]} path */
+function content(context, [view, ...rest]) {
+  if (!view) return overview(context);
+  const [list, detail] = SECTIONS.find(([list]) => list.view === view) ?? [];
+  if (!list || !detail) return [h("h1", {}, "Page not found"), link([], "Go to the overview")];
+  const parts = rest.length
+    ? [h("p.back", {}, link([view], `‹ ${list.title}`)), ...detail(context, rest)]
+    : [h("h1", {}, list.title), table(context, list)];
+  return [banner(context.health), ...parts];
+}
+
+/** @param {Health} health */
+function sidebar({ cluster, status }, current = "") {
+  const items = [
+    ["", "Overview", "M3 12h4l3-7 4 14 3-7h4"],
+    ...SECTIONS.map(([list, , symbol]) => [list.view, list.title, symbol]),
+  ];
+  const links = items.map(([view, title, symbol]) =>
+    h("a", { href: href([view]), "aria-current": view === current && "page" }, icon(symbol), title),
+  );
+  return h(
+    "header",
+    {},
+    h("button.skip", {}, "Skip to content"),
+    h(
+      "div.brand",
+      {},
+      h("small", {}, "Cluster Gossip"),
+      h("strong", {}, cluster),
+      h("span", { role: "status" }, badge(status)),
+    ),
+    h("nav", { "aria-label": "Views" }, links),
+    h("small.hint", {}, "Press / to search · ", h("a", { href: "metrics" }, "Metrics")),
+  );
+}
+
+function draw() {
+  const [{ path, params }, health] = [currentRoute(), currentHealth()];
+  // A response can arrive between a change of the URL and its event.
+  if (!health || href(path) !== page) return;
+  const context = { health, params, rows: subscribe, overview: () => subscribe("overview") };
+  const attributes = { key: page, tabindex: -1, class: health.status === "unknown" && "stale" };
+  render(root, [sidebar(health, path[0]), h("main", attributes, content(context, path))]);
+  const heading = root.querySelector("h1")?.firstChild?.textContent;
+  document.title = escapeText(`${heading} · ${health.cluster} · Cluster Gossip`);
+}
+
+function refresh() {
+  load(healthFeed);
+  if (!document.hidden) feeds.forEach(load);
+}
+
+const focusContent = () => root.querySelector("main")?.focus({ preventScroll: true });
+
+function navigate() {
+  // Sorting and paging must not keep selected rows in their places.
+  getSelection()?.removeAllRanges();
+  const target = href(currentRoute().path);
+  if (target === page) return draw();
+  const restored = previous.page === target ? previous : { feeds: new Map(), top: 0 };
+  previous = { page, feeds, top: scrollY };
+  [page, feeds] = [target, restored.feeds];
+  draw();
+  refresh();
+  focusContent();
+  scrollTo(0, restored.top);
+}
+
+/** @param {HTMLInputElement} input */
+function search({ value, dataset: { scope } }) {
+  history.replaceState(null, "", hrefWith({ [`${scope}q`]: value, [`${scope}offset`]: "" }));
+  draw();
+}
+
+/** @param {KeyboardEvent} event */
+function press(event) {
+  const { key, target } = event;
+  if (event.ctrlKey || event.metaKey || event.altKey || !(target instanceof Element)) return;
+  const [row, isTyping] = [target.closest("tbody tr"), target instanceof HTMLInputElement];
+  const below = isTyping
+    ? target.closest("section")?.querySelector("tbody tr")
+    : row?.nextElementSibling;
+  const next = {
+    "/": isTyping ? null : root.querySelector("input"),
+    ArrowDown: below?.querySelector("a"),
+    ArrowUp: row?.previousElementSibling?.querySelector("a"),
+  }[key];
+  if (!next) return;
+  event.preventDefault();
+  next.focus();
+}
+
+history.scrollRestoration = "manual";
+addEventListener("hashchange", navigate);
+addEventListener("keydown", press);
+addEventListener("input", ({ target }) => target instanceof HTMLInputElement && search(target));
+addEventListener("click", ({ target }) => target === root.querySelector(".skip") && focusContent());
+document.addEventListener("visibilitychange", refresh);
+setInterval(refresh, INTERVAL_MS);
+refresh();

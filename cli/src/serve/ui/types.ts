@@ -1,0 +1,120 @@
+// The server's responses, for the type checker. This file is not served.
+
+export interface Finding {
+  severity: "problem" | "warning" | "notice";
+  title: string;
+  text: string;
+  remedy: string;
+  member?: string | null;
+  election?: string | null;
+}
+
+export interface Health {
+  cluster: string;
+  status: "healthy" | "degraded" | "unhealthy" | "unknown";
+  findings: Finding[];
+}
+
+export interface MemberRef {
+  member: string;
+  name: string;
+  /** False for the departed writer of a value, which has no page. */
+  known?: boolean;
+}
+
+export interface MemberBrief extends MemberRef {
+  status: string;
+  zone: string | null;
+}
+
+export interface Member extends MemberBrief {
+  finding: string | null;
+  since: number | null;
+  address: string;
+  tags: string[];
+  version: string | null;
+  seal: string | null;
+  rate: number;
+}
+
+export interface Entry extends MemberRef {
+  key: string;
+  type: string;
+  type_url: string | null;
+  text: string;
+  truncated: boolean;
+  size: number;
+  age: number;
+  ttl: number | null;
+  seq: string;
+  rate: number;
+}
+
+export interface Election {
+  key: string;
+  status: string;
+  member: string | null;
+  name: string | null;
+  term: string | null;
+  count: number;
+  options: string;
+}
+
+export interface ClusterEvent {
+  id: string;
+  kind: string;
+  text: string;
+  time: string;
+  age: number;
+  remedy?: string;
+  member?: string | null;
+  election?: string | null;
+}
+
+/** The row type of each table. */
+export interface Rows {
+  members: Member;
+  entries: Entry;
+  shared: Entry;
+  journals: Entry & { count: number };
+  messages: Entry;
+  elections: Election;
+  candidates: MemberRef & { status: string; role: string; options: string };
+  topics: { key: string; count: number; responders: number };
+  listeners: MemberRef & { role: string };
+  events: ClusterEvent;
+}
+
+export interface Page<Row> {
+  total: number;
+  matching: number;
+  offset: number;
+  size: number;
+  rows: Row[];
+}
+
+export interface Overview {
+  members: MemberBrief[];
+  entries: number;
+  shared: number | null;
+  elections: number | null;
+  leaders: number;
+  events: ClusterEvent[];
+  spread: { median: number; max: number; changes: { key: string; delay: number }[] };
+}
+
+export type Params = Record<string, string>;
+
+/** A view's last response, and the error if the last request failed. */
+export interface Result<Data> {
+  data?: Data;
+  error?: string;
+}
+
+/** What a page is rendered from. Its functions subscribe the page to a view's updates. */
+export interface Context {
+  health: Health;
+  params: Params;
+  overview(): Result<Overview>;
+  rows<View extends keyof Rows>(view: View, params: Params): Result<Page<Rows[View]>>;
+}

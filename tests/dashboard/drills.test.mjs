@@ -1,0 +1,211 @@
+// Each drill breaks a real cluster. The first screen must name the cause and the remedy, and must
+// return to healthy after the repair.
+
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { after, describe, test } from "node:test";
+import { Lab, PODS, campaign, firstLine, launch } from "./lab.mjs";
+
+const browser = await launch();
+after(() => browser.close());
+
+const newKey = () => randomBytes(32).toString("base64");
+const cut = (from, to) =>
+  from.forEach((node) => node.reconfigure({ testCut: to.map((peer) => peer.address) }));
+
+function drill(name, run, settings) {
+  test(name, async (t) => {
+    const lab = new Lab(browser, { cluster: name.replaceAll(" ", "-"), ...settings });
+    t.after(() => lab.close());
+    const nodes = await lab.members(3);
+    await lab.open();
+    await lab.headline("Healthy");
+    await run(lab, nodes);
+    await lab.headline("Healthy");
+  });
+}
+
+/** The exit status of `check`, and the kinds of its problems and warnings. */
+async function check(lab) {
+  const child = lab.cli("--json", "--timeout", "3", "check");
+  const [line, [status]] = await Promise.all([firstLine(child), once(child, "exit")]);
+  const { problems, warnings = [] } = JSON.parse(line);
+  return [status, ...[...problems, ...warnings].map(({ kind }) => kind)];
+}
+
+describe("drills", { concurrency: 4 }, () => {
+  drill("limits", async (lab, [a, b, c]) => {
+    b.reconfigure({ maxKeysPerMember: 1 });
+    b.set("first", 1);
+    assert.throws(() => b.set("second", 2));
+    await lab.shows(".finding", PODS[1], "max_keys_per_member is 1", "Raise the named limit");
+    c.reconfigure({ maxValueSize: 1024 });
+    a.set("catalog", "x".repeat(2000));
+    await lab.shows(".finding", PODS[2], "catalog", "max_value_size", "same limits");
+    a.reconfigure({ maxMembers: 3, maxSharedSize: 1024 });
+    assert.throws(() => a.share("big", "x".repeat(2000)));
+    await lab.shows(".finding", PODS[0], "max_shared_size");
+    lab.add(PODS[3]);
+    await lab.shows(".finding", "Member limit reached", "Raise max_members");
+    a.delete("catalog");
+    a.reconfigure({ maxMembers: 100 });
+  });
+
+  drill("killed member", async (lab) => {
+    const victim = await lab.agent(PODS[3]);
+    await lab.shows(".node", PODS[3]);
+    victim.kill("SIGKILL");
+    await lab.shows(".finding", "Member crashed", PODS[3], "dead for", "restart it");
+    lab.add("unrelated-0");
+    await lab.shows(".node.good", "unrelated-0");
+    assert.deepEqual(await check(lab), [5, "crashed"]);
+    await lab.headline("Unhealthy");
+    await lab.agent("payments-gateway-5c6b7f9d88-zz9kd");
+    await lab.shows(".finding", PODS[3], "Replaced by payments-gateway-5c6b7f9d88-zz9kd");
+  });
+
+  drill("crash loop", async (lab) => {
+    let victim = await lab.agent("worker");
+    for (const title of ["Dead member replaced", "Dead member replaced (2)", "keeps crashing"]) {
+      await lab.shows(".node.good", "worker");
+      victim.kill("SIGKILL");
+      victim = await lab.agent("worker");
+      await lab.shows(".finding", title, "Check its log");
+    }
+    await lab.headline("Degraded");
+  });
+
+  drill("paused member", async (lab) => {
+    const victim = await lab.agent(PODS[3]);
+    victim.kill("SIGSTOP");
+    await lab.shows(".finding", "paused or stalled", PODS[3], "dead for", "Resume");
+    victim.kill("SIGCONT");
+  });
+
+  drill(
+    "partition that outlasts the death records",
+    async (lab, [a, b, c]) => {
+      cut([a, b], [c]);
+      cut([c], [a, b]);
+      await lab.shows(".finding", "Network partition", PODS[2], "Repair the network");
+      await lab.shows(".finding", "Split brain", c.address);
+      cut([a, b, c], []);
+    },
+    { departedGrace: "20s" },
+  );
+
+  drill("one-way cut", async (lab, [, b, c]) => {
+    cut([b], [c]);
+    await lab.shows(".finding", "Clear test_cut", PODS[1]);
+    await lab.shows(".finding", "Blocked path", PODS[1], PODS[2], "both directions");
+    cut([b], []);
+  });
+
+  drill("election without quorum", async (lab, [a, b]) => {
+    campaign(a, "billing", { quorum: 2 });
+    await lab.shows(".finding", "no quorum", "billing", "Start 1 more");
+    await lab.headline("Unhealthy");
+    campaign(b, "billing", { quorum: 2 });
+  });
+
+  drill("election without a majority of voters", async (lab, [a, b, c]) => {
+    for (const node of [a, b, c]) campaign(node, "billing");
+    await lab.shows(".tile", "1 with a leader");
+    cut([a], [b, c]);
+    cut([b, c], [a]);
+    await lab.shows(".finding", "has no leader", "billing", "cannot lead", "majority");
+    cut([a, b, c], []);
+  });
+
+  for (const [kind, title, wrong, settings] of [
+    ["cluster", "wrong cluster name", { cluster: "staging" }],
+    ["key", "wrong encryption key", { keys: newKey() }, { keys: newKey(), seal: "require" }],
+    ["plain", "no encryption key", { keys: "", seal: "off" }, { keys: newKey(), seal: "require" }],
+  ]) {
+    drill(
+      title,
+      async (lab) => {
+        const stranger = lab.add(PODS[3], wrong);
+        const bind = stranger.address;
+        await lab.shows(".finding", title, bind, "sender");
+        await lab.headline("Degraded");
+        assert.deepEqual(await check(lab), [0, kind]);
+        await stranger.close();
+        lab.add(PODS[3], { bind });
+      },
+      settings,
+    );
+  }
+
+  drill("ban", async (lab, [a, b]) => {
+    a.ban(b.id, { reason: "disk full" });
+    await lab.shows(".finding", "Member banned", PODS[1], "disk full", "unban");
+    a.unban(b.id);
+  });
+
+  drill("lost cluster", async (lab, nodes) => {
+    const bind = nodes[0].address;
+    for (const node of nodes.toReversed()) await node.close();
+    await lab.headline("Health unknown");
+    await lab.shows(".finding", "Cluster not reachable", bind);
+    const renamed = lab.add(PODS[0], { bind, cluster: "renamed" });
+    await lab.shows(".finding", 'is named "renamed"');
+    await renamed.close();
+    lab.add(PODS[0], { bind });
+  });
+
+  drill("crash of all members", async (lab, nodes) => {
+    const bind = nodes[0].address;
+    for (const node of nodes) node.kill();
+    await lab.headline("Health unknown");
+    await lab.shows(".node", "(unknown)");
+    nodes.forEach((_, i) => lab.add(PODS[i], i ? {} : { bind }));
+    await lab.shows(".finding", "Dead member replaced (3)");
+  });
+
+  drill("paused dashboard server", async (lab) => {
+    lab.server.kill("SIGSTOP");
+    await lab.shows(".finding", "Dashboard server not responding", "Restart");
+    await lab.headline("Health unknown");
+    lab.server.kill("SIGCONT");
+  });
+
+  drill("rollout", async (lab, nodes) => {
+    for (const node of nodes) campaign(node, "billing");
+    await lab.shows(".tile", "1 with a leader");
+    for (const [i, old] of nodes.entries()) {
+      campaign(lab.add(`next-${i}`), "billing");
+      await lab.shows(".node.good", `next-${i}`);
+      await old.close();
+    }
+    await lab.shows(".finding", "Seed not available", "notice");
+    const { rows } = await (await fetch(`${lab.url}/ui/events`)).json();
+    assert.deepEqual(
+      rows.filter(({ kind }) => kind === "problem"),
+      [],
+    );
+  });
+
+  test("members that wait for a silent seed", async (t) => {
+    const lab = new Lab(browser, { bootstrapTimeout: 0 });
+    t.after(() => lab.close());
+    const tcp = createServer((socket) => socket.unref().on("error", () => {}))
+      .listen(0, "127.0.0.1")
+      .unref();
+    await once(tcp, "listening");
+    const udp = createSocket("udp4").bind(tcp.address().port, "127.0.0.1").unref();
+    const bind = `127.0.0.1:${tcp.address().port}`;
+    lab.add(PODS[0], { seeds: bind });
+    lab.add(PODS[1]);
+    await lab.open("--timeout", "3");
+    await lab.shows(".finding", "Member not synced", PODS[0], PODS[1], "Start that seed");
+    assert.deepEqual(await check(lab), [5, "unsynced", "unsynced"]);
+    tcp.close();
+    await once(udp.close(), "close");
+    lab.add(PODS[2], { bind, seeds: [] });
+    await lab.headline("Healthy");
+  });
+});

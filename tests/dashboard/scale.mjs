@@ -1,0 +1,68 @@
+// Measures the dashboard with 1,000 members and 100,000 entries: node tests/dashboard/scale.mjs
+//
+// One machine cannot hold 1,000 replicas of that state. So 999 members join from a second process,
+// which is paused before the first member writes the entries. Failure detection is slowed down so
+// that they stay in the member list.
+
+import { fileURLToPath } from "node:url";
+import { Lab, PODS, firstLine, inRepository, launch } from "./lab.mjs";
+
+const [MEMBERS, ENTRIES, RUNS] = [1000, 100_000, 5];
+const SETTINGS = {
+  probeInterval: "1h",
+  probeRandomInterval: "24h",
+  suspicionMin: "10m",
+  suspicionSilent: "1h",
+  suspicionStalled: "1h",
+};
+
+const VIEWS = [
+  ["", ".tile", "100,000"],
+  ["members", ".pager", "of 1,000"],
+  ["entries", ".pager", "of 100,000"],
+  ["entries?sort=-text", "td", "user-99999"],
+  ["entries?q=user-77777", ".pager", "1 of 100,000"],
+];
+
+async function join(seeds) {
+  const lab = new Lab(null, SETTINGS);
+  for (let i = 1; i < MEMBERS; i++) lab.add(PODS[i % PODS.length].slice(0, -3) + i, { seeds });
+  for (const node of lab.nodes) await node.waitSynced();
+  console.log("synced");
+  setInterval(() => lab, 1000);
+}
+
+async function measure(lab) {
+  const [first] = await lab.members(1);
+  const crowd = lab.spawn(process.execPath, [fileURLToPath(import.meta.url), first.address]);
+  await firstLine(crowd);
+  const page = await lab.open();
+  await lab.shows(".tile", "1,000");
+  crowd.kill("SIGSTOP");
+  for (let i = 0; i < ENTRIES; i++) first.set(`sessions/user-${i}`, { cart: i, region: "eu" });
+  await lab.shows(".tile", "100,000");
+  for (const [path, selector, text] of VIEWS) {
+    const times = [];
+    for (let run = 0; run < RUNS; run++) {
+      await page.goto("about:blank");
+      await lab.go(path);
+      const shownAt = ([selector, text]) =>
+        [...globalThis.document.querySelectorAll(selector)].some((element) =>
+          element.innerText.includes(text),
+        ) && performance.now();
+      let time;
+      while (!(time = await page.evaluate(shownAt, [selector, text])))
+        await page.waitForTimeout(10);
+      times.push(Math.round(time));
+    }
+    console.log(`/#/${path}: median ${times.sort((a, b) => a - b)[RUNS >> 1]} ms of ${times}`);
+    if (!path) await page.screenshot({ path: inRepository("build/dashboard-scale.png") });
+  }
+}
+
+if (process.argv[2]) {
+  await join(process.argv[2]);
+} else {
+  const lab = new Lab(await launch(), SETTINGS);
+  await measure(lab).finally(() => lab.close().finally(() => lab.browser.close()));
+}
