@@ -74,7 +74,7 @@ pub enum Command {
     },
     /// Show members, leaders, entries and events in a live terminal display.
     Top,
-    /// Serve a web UI, metrics and a health check over HTTP.
+    /// Serve a dashboard, metrics and a health check over HTTP.
     ///
     /// The server is read-only and has no authentication: anyone who can connect to it can read the
     /// cluster's state.

@@ -8,7 +8,7 @@ use crate::lock::Mutex;
 
 /// The causes that are published. The others are expected during routine operations, such as a
 /// silent seed, or already follow from the member list.
-const CAUSES: [&str; 20] = [
+const CAUSES: [&str; 22] = [
     "bans",
     "cluster",
     "journal_limit",
@@ -26,6 +26,8 @@ const CAUSES: [&str; 20] = [
     "resources",
     "sealed",
     "shared_file",
+    "slow_listener",
+    "stalled_receiver",
     "test_cut",
     "unreached",
     "version",

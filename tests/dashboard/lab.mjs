@@ -172,8 +172,10 @@ export async function shop(lab) {
     node.set("load", 0.25 + i / 8);
     node.set("service/http", { url: `http://10.42.${i}.17:8080`, ready: true });
     node.set("sessions/active", 120 + i, { ttl: 3_600_000 });
+    node.listen("cache/invalidate");
     if (i < 3) campaign(node, "invoice-scheduler");
   }
+  nodes[4].onRequest("stock/reserve", () => true);
   nodes[0].share("flags/new-checkout", true);
   nodes[0].share("flags/legacy-cart", "true");
   nodes[1].share("banner", "Free shipping until midnight", { ttl: 7_200_000 });

@@ -6,7 +6,7 @@ import axeCore from "axe-core";
 import { formatJson } from "../../cli/src/serve/ui/format.mjs";
 import { Lab, PODS, campaign, launch, shop } from "./lab.mjs";
 
-const VIEWS = ["members", "shared", "entries", "journals", "elections", "events"];
+const VIEWS = ["members", "shared", "entries", "journals", "elections", "topics", "events"];
 
 const lab = new Lab(await launch());
 after(() => lab.close().finally(() => lab.browser.close()));
@@ -51,6 +51,13 @@ test("a journal lists new messages first", async () => {
   await lab.shows("tbody tr:first-child", '"order":1044');
   await page.click(firstLink);
   await lab.shows("pre", '"order": 1044');
+});
+
+test("a topic lists its listeners", async () => {
+  await lab.go("topics");
+  await lab.shows("tr", /^cache.invalidate50$/);
+  await page.click("text=stock/reserve");
+  await lab.shows("tr", PODS[4], "messages and requests");
 });
 
 test("every view has search, and detail pages that survive a reload", async () => {
@@ -114,6 +121,7 @@ test("users' text stays text", async () => {
   const node = lab.add(text);
   await node.waitSynced();
   for (const write of ["set", "share", "append"]) node[write](text, text);
+  node.listen(text);
   campaign(node, text, { quorum: 2 });
   for (const view of VIEWS) {
     await openList(`${view}?q=bold`);

@@ -80,7 +80,7 @@ fn observer_of_newcomer_sees_earlier_death_until_the_id_rejoins() {
 }
 
 #[test]
-fn warning_is_published_once_while_its_cause_lasts() {
+fn warning_is_published_while_its_cause_lasts() {
     let mut world = at_rest(1, Network::default(), 3);
     (0..3).for_each(|n| world.call(n, |engine, _| engine.publish_warnings()));
     let published = |world: &World| world.nodes[2].store.get(world.now, None, key::WARNINGS, false);
@@ -91,8 +91,9 @@ fn warning_is_published_once_while_its_cause_lasts() {
     let first = published(&world).remove(0);
     let text = String::from_utf8_lossy(first.entry.value());
     assert!(text.contains(&world.nodes[stranger].address.to_string()), "{text}");
-    world.run(300 * SECOND);
-    assert_eq!(published(&world)[0].seq(), first.seq());
+    assert!(!world.run_until(300 * SECOND, SECOND, |w| published(w).is_empty()));
+    // The message changes, because the stranger also retries from other ports.
+    assert!(published(&world)[0].seq() - first.seq() <= 300 / 30);
     world.kill(stranger);
     world.run(65 * SECOND);
     assert!(published(&world).is_empty());

@@ -10,6 +10,7 @@ use cluster_gossip::{Accusation, Member, MemberStatus, Node, Query};
 
 use super::finding::label;
 use crate::failure::Outcome;
+use crate::guest::is_transient;
 use crate::output::age;
 
 /// Time without another death after which a crash loop counts as over.
@@ -29,7 +30,9 @@ impl Replacements {
             return Ok(());
         }
         let mut running = node.members()?;
-        running.retain(|member| member.status() == MemberStatus::Alive && member.is_synced());
+        running.retain(|member| {
+            member.status() == MemberStatus::Alive && member.is_synced() && !is_transient(member)
+        });
         let mut free = running.clone();
         free.retain(|member| self.predecessor(member.id()).is_none());
         // A refuted suspicion resets the status age, but a member writes its version only once.

@@ -33,7 +33,7 @@ const ABOUT_STRANGERS: [[&str; 3]; 6] = [
 
 /// The same for warnings about the member itself.
 #[rustfmt::skip]
-const ABOUT_MEMBERS: [[&str; 3]; 13] = [
+const ABOUT_MEMBERS: [[&str; 3]; 15] = [
     ["limit", "Writes fail at a limit", "Raise the named limit on all members, or store less."],
     ["refused", "Entries exceed a member's limit",
      "Use the same limits on all members, and then write the entry again or delete it."],
@@ -41,6 +41,10 @@ const ABOUT_MEMBERS: [[&str; 3]; 13] = [
     ["max_members", "Member limit reached", "Raise `max_members` on all members."],
     ["journal_limit", "Journal messages are evicted early",
      "Lower `keep`, or raise the named limit on all members."],
+    ["slow_listener", "A slow listener loses messages",
+     "Make the listener read faster, or raise `max_message_buffer`."],
+    ["stalled_receiver", "A member does not acknowledge messages",
+     "Resume the receiver or repair the network to it, or raise `max_message_buffer`."],
     ["bans", "Bans cannot be published", "Lift the bans that you no longer need."],
     ["shared_file", "Shared values file has a problem",
      "Check the disk space, and the path and permissions of `shared_file`."],

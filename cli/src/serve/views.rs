@@ -8,10 +8,10 @@ use axum::Router;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::get;
-use cluster_gossip::{Election, MemberStatus, NodeState};
+use cluster_gossip::{Election, Listener, MemberStatus, NodeState};
 use serde_json::{Value, json};
 
-use super::paging::Params;
+use super::paging::{Params, Rank};
 use super::response::{Answer, Json, Refusal};
 use super::site::Site;
 use super::values;
@@ -44,6 +44,8 @@ async fn view(
         "messages" => values::messages(&site, &params),
         "elections" => elections(&site, &params),
         "candidates" => candidates(&site, &params),
+        "topics" => topics(&site, &params),
+        "listeners" => listeners(&site, &params),
         "events" => Ok(events(&site, &params)),
         _ => Err(Refusal(StatusCode::NOT_FOUND, format!("there is no view {name:?}"))),
     };
@@ -151,6 +153,37 @@ fn candidates(site: &Site, params: &Params) -> Answer<Value> {
             })
         }));
     }
+    Ok(params.page_of_json(rows, "key"))
+}
+
+fn topics(site: &Site, params: &Params) -> Answer<Value> {
+    let listeners = site.node.listeners(None)?;
+    let mut topics = Vec::from_iter(listeners.chunk_by(|a, b| a.topic == b.topic));
+    topics.retain(|group| group.iter().any(|listener| params.selects_member(&listener.member)));
+    let responders = |group: &[Listener]| group.iter().filter(|each| each.replies).count();
+    let rank = |group: &&[Listener]| match params.sort.as_str() {
+        "count" => Rank::number(group.len() as f64),
+        "responders" => Rank::number(responders(group) as f64),
+        _ => Rank::text(&group[0].topic),
+    };
+    let row = |group: &&[Listener]| {
+        let (key, count) = (&group[0].topic, group.len());
+        json!({ "key": key, "count": count, "responders": responders(group) })
+    };
+    Ok(params.page(topics, |group| group[0].topic.clone(), rank, row))
+}
+
+fn listeners(site: &Site, params: &Params) -> Answer<Value> {
+    let directory = Directory::read(&site.node)?;
+    let row = |listener: &Listener| {
+        json!({
+            "key": listener.topic,
+            "member": listener.member,
+            "name": directory.display_name(&listener.member),
+            "role": if listener.replies { "messages and requests" } else { "messages" },
+        })
+    };
+    let rows = site.node.listeners(params.key.as_deref())?.iter().map(row).collect();
     Ok(params.page_of_json(rows, "key"))
 }
 
