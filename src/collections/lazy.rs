@@ -9,7 +9,7 @@ pub(crate) trait Empty: Default + 'static {
 }
 
 /// A `T` that is allocated by [`Lazy::get_or_alloc`] and reads as [`Empty::empty`] before.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Lazy<T>(Option<Box<T>>);
 
 impl<T> Lazy<T> {

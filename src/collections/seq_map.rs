@@ -98,6 +98,9 @@ impl<T> SeqMap<T> {
     }
 
     pub(crate) fn insert(&mut self, key: u64, value: T) {
+        if self.0.capacity() == 0 {
+            self.0.reserve_exact(1); // Most maps never get a second chunk.
+        }
         if self.last_key().is_none_or(|last| last < key) {
             match self.0.back_mut().filter(|chunk| chunk.rows.len() < CHUNK_MAX) {
                 Some(chunk) => {

@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::time::Duration;
 
-use crate::collections::lazy::Empty;
+use crate::collections::lazy::{Empty, Lazy};
 use crate::collections::seq_map::SeqMap;
 use crate::model::{Held, LifeRef};
 use crate::store::Store;
@@ -71,20 +71,20 @@ pub(super) struct Applied {
     pub is_full: bool,
 }
 
-/// Entries of one owner.
+/// Entries of one owner. Every node has a log for every member, so rare state is boxed.
 #[derive(Debug, Default)]
 pub(super) struct Log {
     items: SeqMap<Item>,
     held: Held,
     /// Tombstones up to this number are collected.
     floor: u64,
-    reset: Option<Reset>,
+    reset: Option<Box<Reset>>,
     /// Entries in doubt after a reset.
     doubts: Doubts,
     /// Hidden entries of an owner that has returned.
     quarantine: Option<Box<Quarantine>>,
     /// A raised generation of the owner that is being adopted.
-    relabel: Option<Relabel>,
+    relabel: Option<Box<Relabel>>,
     /// A value of which a part has arrived.
     partial: Option<Box<PartialValue>>,
     keys: usize,
@@ -95,7 +95,7 @@ pub(super) struct Log {
     tombstones: BTreeSet<u64>,
     /// Entries with a time to live, by its end.
     expiries: BTreeSet<(Time, u64)>,
-    stubs: Stubs,
+    stubs: Lazy<Stubs>,
     /// Entries or tombstones were dropped for lack of memory, and their owner has not sent all of
     /// them again since.
     lacks_entries: bool,
@@ -127,7 +127,7 @@ impl Empty for Log {
             memory: 0,
             tombstones: BTreeSet::new(),
             expiries: BTreeSet::new(),
-            stubs: Stubs::new(),
+            stubs: Lazy::new(),
             lacks_entries: false,
             serve_after: 0,
             stated: 0,
@@ -280,7 +280,7 @@ impl Log {
     fn remove(&mut self, seq: u64) -> Option<Entry> {
         self.doubts.seqs.remove(&seq);
         let Item::Entry(entry) = self.items.remove(&seq)? else {
-            self.stubs.remove(seq);
+            self.stubs.get_mut()?.remove(seq);
             return None;
         };
         if let Some(quarantine) = &mut self.quarantine {
@@ -307,7 +307,7 @@ impl Log {
 
     fn insert_stub(&mut self, seq: u64, key: &str) {
         self.items.insert(seq, Item::Stub);
-        self.stubs.insert(seq, key);
+        self.stubs.get_or_alloc().insert(seq, key);
         let lowest = self.stubs.iter().next().map(|(seq, _)| seq);
         if let Some(lowest) = lowest.filter(|_| self.stubs.len() > STUBS_MAX) {
             self.remove(lowest);

@@ -219,7 +219,7 @@ mod tests {
         let mut log = Log::default();
         let held_and_reset = |log: &mut Log, watermark, pos: Option<u64>| {
             log.held = Held { watermark, above: Vec::new() };
-            log.reset = pos.map(|pos| Reset { floor: 9, pos, ..Reset::default() });
+            log.reset = pos.map(|pos| Box::new(Reset { floor: 9, pos, ..Reset::default() }));
         };
         let cases = [
             // Watermark, position of the reset, needed if no reset, needed in one with floor 9.

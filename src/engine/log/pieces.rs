@@ -27,7 +27,7 @@ pub(super) struct Relabel {
 impl Log {
     /// Begins to adopt a raised generation of the owner. Entries and numbers stay.
     pub(crate) fn raise_generation(&mut self, life: &LifeRef, store: &Store) {
-        self.relabel = Some(Relabel { life: life.clone(), done: 0 });
+        self.relabel = Some(Box::new(Relabel { life: life.clone(), done: 0 }));
         self.relabel(store);
     }
 

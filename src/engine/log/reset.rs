@@ -64,12 +64,9 @@ impl Log {
         let is_free = self.reset.is_none();
         if is_free {
             self.partial = None; // others may have sent it
+            let floor = self.held.watermark;
+            self.reset = Some(Box::new(Reset { floor, is_repair: true, ..Reset::default() }));
         }
-        self.reset.get_or_insert(Reset {
-            floor: self.held.watermark,
-            is_repair: true,
-            ..Reset::default()
-        });
         is_free
     }
 

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included};
 use std::sync::Arc;
 
+use crate::collections::lazy::Empty;
+
 /// Stubs by number and by key. A key has at most one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Stubs {
@@ -13,12 +15,14 @@ pub(super) struct Stubs {
     seqs: BTreeMap<Arc<str>, u64>,
 }
 
-impl Stubs {
-    /// No stubs, as a constant.
-    pub(super) const fn new() -> Stubs {
-        Stubs { keys: BTreeMap::new(), seqs: BTreeMap::new() }
+impl Empty for Stubs {
+    fn empty() -> &'static Stubs {
+        static EMPTY: Stubs = Stubs { keys: BTreeMap::new(), seqs: BTreeMap::new() };
+        &EMPTY
     }
+}
 
+impl Stubs {
     pub(super) fn len(&self) -> usize {
         self.keys.len()
     }
