@@ -99,16 +99,19 @@ impl InFlight {
             self.after = piece.to;
         }
         let (to, part_end, reset_floor) = (piece.to, piece.part_end, piece.reset_floor);
-        Sent { to, part_end, reset_floor, bytes: piece.body.len(), at: now }
+        // A peer ignores a part, and the numbers before it, if it already has the value.
+        let first = if part_end > 0 { to } else { piece.first };
+        Sent { first, to, part_end, reset_floor, bytes: piece.body.len(), at: now }
     }
 }
 
 impl Sent {
-    /// Whether a peer acknowledges the piece with this row.
+    /// Whether a peer acknowledges the piece with this row. Its last number alone proves nothing,
+    /// because that may belong to a hot key that was sent ahead.
     pub(crate) fn has_arrived(&self, row: &DigestRow) -> bool {
         let has_part = self.part_end > 0
             && row.part.is_some_and(|(seq, bytes)| seq == self.to && bytes >= self.part_end);
-        has_part || has_passed(row, self.to, self.reset_floor)
+        has_part || [self.first, self.to].iter().all(|seq| has_passed(row, *seq, self.reset_floor))
     }
 }
 

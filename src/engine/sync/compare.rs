@@ -250,11 +250,14 @@ fn commit(cx: &mut Context, (sender, relation): (LifeId, Relation), row: &Digest
 fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     let Some(flight) = recent.in_flight.get_mut(&row.nonce) else { return false };
     let reset_floor = flight.reset_floor;
-    let end = Sent { to: flight.part.0, part_end: flight.part.1, reset_floor, bytes: 0, at: now };
+    let (to, part_end) = flight.part;
+    let end = Sent { first: to, to, part_end, reset_floor, bytes: 0, at: now };
     // If the end of a part was sent last, the numbers before it arrived with it or are sent again.
     let has_part = flight.after < flight.to && end.has_arrived(row);
     let is_complete = has_part
-        || has_passed(row, flight.first, reset_floor) && has_passed(row, flight.to, reset_floor);
+        || has_passed(row, flight.first, reset_floor)
+            && has_passed(row, flight.to, reset_floor)
+            && flight.pieces.back().is_none_or(|last| last.has_arrived(row));
     // Such a peer may never acknowledge a push, which would block its repair until the timeout.
     let needs_repair =
         row.reset.is_some() || row.held.watermark < flight.floor || row.held.is_full();

@@ -47,6 +47,8 @@ const ANNOUNCED_MAX: Duration = Duration::from_secs(15);
 /// A piece under way to a peer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sent {
+    /// First number that the peer must acknowledge.
+    pub first: u64,
     /// Last number.
     pub to: u64,
     /// End of the part in the value of that number; 0 if the piece has whole entries.
@@ -253,7 +255,8 @@ mod tests {
     fn findings(events: &str) -> Vec<(usize, Finding)> {
         let mut watch = Watch::default();
         watch.on_sent(START, PEER);
-        let missing = (PEER, Sent { to: 1, part_end: 0, reset_floor: 0, bytes: 1, at: START });
+        let missing =
+            (PEER, Sent { first: 1, to: 1, part_end: 0, reset_floor: 0, bytes: 1, at: START });
         let step = |(second, event): (usize, char)| {
             let now = START + Duration::from_secs(second as u64);
             if event == 'p' {
