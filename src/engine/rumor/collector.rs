@@ -116,11 +116,10 @@ impl Choice {
                 && cx.outbox.routes.reaches(member.claim.address)
         });
         let is_fit = |member: &&Member| !way.needs_established || member.is_established(cx.now);
-        // No member of a new cluster is established. In a surge, its seeds fill groups themselves.
+        // No member of a new cluster is established, and each one announces that it is synced.
         let oldest = || {
             let synced = usable.clone().filter(|member| member.claim.stage == JoinStage::Synced);
-            let oldest = synced.min_by_key(|member| member.claim.life.generation);
-            oldest.filter(|_| !cx.pace.surge.is_high(cx.now))
+            synced.min_by_key(|member| member.claim.life.generation)
         };
         usable.clone().find(is_fit).or_else(oldest).map_or(cx.me(), |member| member.claim.nonce)
     }

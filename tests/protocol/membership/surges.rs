@@ -231,3 +231,17 @@ fn halves_die_in_groups_and_are_revived() {
     assert!(world.sum("members_revived") > 0);
     check(&mut world, 1);
 }
+
+/// A tree for each member's stage would cost every member a frame for each of the others.
+#[test]
+fn members_of_a_new_cluster_announce_their_stages_together() {
+    const MEMBERS: u64 = 80;
+    for seed in seeds(1) {
+        let mut world = World::new(seed, Network::default());
+        world.tuning.surge_members = 16;
+        gossip_sim::run::cluster(&mut world, MEMBERS as usize);
+        converge(&mut world, seed, 30 * SECOND);
+        let frames = world.sum("frames_sent_group") / MEMBERS;
+        assert!(frames < MEMBERS / 3, "seed {seed}: {frames} frames per member");
+    }
+}
