@@ -6,10 +6,12 @@
 use cluster_gossip::model::{Cause, Held, LifeId, MemberStatus, RingRange};
 use cluster_gossip::wire::frame::{
     Accusation, Announcement, Batch, Buckets, Challenge, Claims, ContentQuery, ContentRow,
-    ContentRows, DigestRow, Frame, Group, Join, Observe, Part, Ping, PingReq, Purpose, Record,
-    Rumor, Segments, SideQuery, Statement, Vouch, VouchQuery, kind,
+    ContentRows, DigestRow, Fragment, FragmentNack, Frame, Group, Join, Observe, Part, Ping,
+    PingReq, Purpose, Record, Rumor, Segments, SideQuery, Statement, Vouch, VouchQuery, kind,
 };
+use cluster_gossip::wire::packet;
 use cluster_gossip::wire::segment::{Segment, SegmentBuilder, WireEntry};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::forge::{Forger, RawFrame, compressed, raw, record_of, record_of_nobody};
 use crate::checks::{self, aftermath};
@@ -259,6 +261,46 @@ impl Script<'_> {
         })
     }
 
+    /// A rumor or any other frame in fragments. Some are lost, repeated or replaced by polls.
+    fn fragments(&mut self) -> Vec<RawFrame> {
+        let (kind, body) = match self.flag() {
+            true => self.frame(),
+            false => (kind::RUMOR, Rumor::encode(self.range(), &self.segment(b"false"))),
+        };
+        let frame = [&[kind], &body[..]].concat();
+        let (id, size, count) = (xxh3_64(&frame) as u32, frame.len() as u16, self.pick(&[1, 2, 3]));
+        let fragment = |next| {
+            let (index, round) = (self.pick(&[next, next, next, 0]), self.number() as u8);
+            let delay_ms = self.number() as u16;
+            let poll = Fragment { id, size, count, index, round, delay_ms, bytes: &[] };
+            let part = Fragment { bytes: &frame[poll.span()], ..poll };
+            raw(&Frame::Fragment(self.pick(&[part, part, part, poll])))
+        };
+        (0..count).map(fragment).collect()
+    }
+
+    /// Lets a member push a value, and returns false reports about its fragments.
+    fn nacks(&mut self, world: &mut World, node: usize) -> Vec<RawFrame> {
+        world.record = true;
+        world.set(node, self.pick(&KEYS), &[1; 3000], None);
+        world.run(MS / 10);
+        world.record = false;
+        let (sent, tag) = (std::mem::take(&mut world.recorded), packet::cluster_tag("default"));
+        let packets = sent.iter().filter_map(|bytes| packet::open(bytes, tag).ok());
+        let own = packets.filter(|(head, _)| head.target == world.nodes[LIAR].nonce);
+        let id =
+            own.flat_map(|(_, frames)| frames.flatten()).find_map(
+                |(kind, body)| match Frame::decode(kind, body) {
+                    Ok(Frame::Fragment(fragment)) => Some(fragment.id),
+                    _ => None,
+                },
+            );
+        self.list(|s| {
+            let (id, round, missing) = (id.unwrap_or(0), s.number() as u8, s.number());
+            raw(&Frame::FragmentNack(FragmentNack { id, round, missing }))
+        })
+    }
+
     /// Lets time pass, lets a host write, or sends a packet to an honest member.
     fn step(&mut self, world: &mut World) {
         let node = usize::from(self.byte()) % LIAR;
@@ -274,6 +316,11 @@ impl Script<'_> {
             4 => {
                 let frames = [self.frame(), raw(&Frame::Padding(8192))];
                 sender.stream(world, node, &[compressed(&frames)]);
+            }
+            6 => _ = sender.send(world, node, &self.fragments()),
+            7 => {
+                let nacks = self.nacks(world, node);
+                sender.send(world, node, &nacks);
             }
             _ => _ = sender.send(world, node, &self.list(Self::frame)),
         }
