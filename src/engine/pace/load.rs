@@ -96,11 +96,12 @@ impl LoadMeter {
         self.strained_until = now + LOAD_KEPT;
     }
 
-    /// Notes the time that entries of this node have needed to return to it in a batch.
-    pub(in crate::engine) fn note_return(&mut self, now: Time, time: Duration) {
+    /// Notes the time that entries of this node have needed to return to it in a batch. `rtt`: the
+    /// usual RTT, half of which each hop takes even without queues.
+    pub(in crate::engine) fn note_return(&mut self, now: Time, time: Duration, rtt: Duration) {
         self.return_time = time.min(QUEUE_TIME_MAX);
         // Overloaded members pass on few entries. That must not look like the end of the load.
-        if time >= REPAIR_DELAY_MIN && now.since(self.changed) <= time {
+        if time >= REPAIR_DELAY_MIN + rtt * HOPS / 2 && now.since(self.changed) <= time {
             self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * HOPS);
         }
     }
@@ -121,10 +122,8 @@ impl LoadMeter {
 
     /// Notes that this node has more entries than its flight carries. Flights keep the rumors few,
     /// which must not look like the end of the load while other owners write too.
-    pub(in crate::engine) fn note_demand(&mut self, now: Time) {
-        if now.since(self.changed) <= LOAD_KEPT {
-            self.high_until = self.high_until.max(now + LOAD_KEPT);
-        }
+    pub(in crate::engine) fn note_demand(&mut self) {
+        self.high_until = self.high_until.max(self.changed + LOAD_KEPT);
     }
 
     /// Notes how long a timer or a packet may have waited for this node.
@@ -197,7 +196,7 @@ mod tests {
                 meter.note(now, LifeId(1 + n % owners), 50, Duration::ZERO, &Tuning::default());
             }
             assert_eq!(meter.is_high(now), is_high, "{owners} owners, {pause_ms} ms");
-            meter.note_return(now + LOAD_KEPT, LOAD_KEPT / 2);
+            meter.note_return(now + LOAD_KEPT, LOAD_KEPT / 2, Duration::ZERO);
             assert!(!meter.is_high(now + LOAD_KEPT), "a long path alone is no load");
         }
     }

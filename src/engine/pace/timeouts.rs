@@ -212,7 +212,8 @@ impl Pace {
 
     /// Doubles the expected time of a flight after one is lost, in case that queues are the cause.
     pub(in crate::engine) fn note_lost_flight(&mut self, now: Time) {
-        self.load.note_return(now, Backoff::new(FLIGHT_MIN).after(self.load.queue_time(now)));
+        let time = Backoff::new(FLIGHT_MIN).after(self.load.queue_time(now));
+        self.load.note_return(now, time, Duration::ZERO);
     }
 
     /// Time for which a packet and its answer may wait in queues, under load or for a processor.

@@ -74,7 +74,8 @@ impl Flight {
         }
         // A collector gets its own segments back at once. Other members are about two hops away.
         let time_min = cx.pace.load.ack_delay() * 2;
-        cx.pace.load.note_return(cx.now, cx.now.since(self.sent).max(time_min));
+        let rtt = cx.members.usual_rtt(cx.me()).unwrap_or_default();
+        cx.pace.load.note_return(cx.now, cx.now.since(self.sent).max(time_min), rtt);
         cx.times.note_acknowledged(cx.now, to);
         // One segment for each return time, so that queues hold one of each owner on average. The
         // random part keeps owners from sending together.

@@ -220,7 +220,7 @@ impl OwnEntries {
         if batches::are_on(cx) {
             let (until, room) = (batches.flight.blocked_until(cx)?, rumor_room(cx));
             if cx.members.local().log.missing_bytes(&self.held(), room) >= room {
-                cx.pace.load.note_demand(cx.now);
+                cx.pace.load.note_demand();
             }
             Some(until)
         } else if cx.is_staying() && self.window.is_full(cx) {
