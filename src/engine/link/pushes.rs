@@ -29,6 +29,8 @@ pub(in crate::engine) struct Push {
     pub bytes: usize,
     /// When the acknowledgement arrives if nothing is queued or lost.
     pub due: Time,
+    /// Whether `due` is based on a measured RTT. If not, a delay says nothing about queues.
+    pub is_timed: bool,
     /// Set while lost fragments can be retransmitted.
     pub fragments: Option<Outgoing>,
 }
@@ -85,7 +87,9 @@ impl Pushes {
             && let Some((push, queued)) = self.open.remove(&key)
         {
             self.in_flight -= push.bytes;
-            self.window.on_ack(now, queued, now.since(push.due));
+            if push.is_timed {
+                self.window.on_ack(now, queued, now.since(push.due));
+            }
         }
     }
 

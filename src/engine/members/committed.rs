@@ -87,6 +87,7 @@ impl Committed {
     /// Keeps the owners for which `stays` holds.
     pub(crate) fn retain(&mut self, stays: impl Fn(LifeId) -> bool) {
         self.0.retain(|(owner, _)| stays(*owner));
+        self.0.shrink_to_fit();
     }
 
     /// Number of owners.

@@ -12,6 +12,10 @@ use crate::model::LifeId;
 /// as long or more, which is enough between continents.
 const REMOTE_RTT_US: u32 = 100_000;
 
+/// The RTT that pushes assume until the first measurement. Taking a short path for a long one costs
+/// microseconds, and the opposite error costs whole hops.
+pub(crate) const RTT_UNMEASURED: Duration = Duration::from_micros(REMOTE_RTT_US as u64);
+
 impl Members {
     /// The zone of a member; the same for all members unless zones apply.
     pub(crate) fn zone(&self, life: LifeId) -> ZoneId {

@@ -42,9 +42,13 @@ impl Member {
 
     /// Whether it has answered the last request and no member suspects it.
     pub(crate) fn is_responsive(&self) -> bool {
-        self.claim.status == MemberStatus::Alive
-            && self.peer.contact().unanswered == 0
-            && !self.peer.contact().missed_ack
+        self.acknowledges() && self.peer.contact().unanswered == 0
+    }
+
+    /// Whether it has acknowledged the last rumor and no member suspects it. An unanswered request
+    /// is weaker evidence, because a joining node may send several within one RTT.
+    pub(crate) fn acknowledges(&self) -> bool {
+        self.claim.status == MemberStatus::Alive && !self.peer.contact().missed_ack
     }
 
     /// Whether it is responsive, and probably knows all members.

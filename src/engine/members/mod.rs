@@ -10,7 +10,7 @@ pub(in crate::engine) mod change_log;
 pub(in crate::engine) mod claim;
 pub(in crate::engine) mod committed;
 pub(in crate::engine) mod departed;
-mod distance;
+pub(crate) mod distance;
 pub(in crate::engine) mod member;
 pub(in crate::engine) mod memory;
 pub(in crate::engine) mod peer;

@@ -33,6 +33,9 @@ pub(crate) struct Request {
     pub digest: u64,
     /// The second request of an exchange, which carries rows.
     pub with_rows: bool,
+    /// ID and send time of the oldest request that this one replaces, or else its own. On a long
+    /// path, a joining node replaces every request before its answer arrives.
+    pub oldest: (u32, Time),
 }
 
 /// What has started a transfer, and may extend it.
@@ -323,15 +326,22 @@ impl Peer {
         self.contact.get_mut()?.request.take_if(|r| answered(r))
     }
 
+    /// Returns once when the oldest replaced request was sent, if it has this ID.
+    pub(crate) fn take_replaced(&mut self, id: u32) -> Option<Time> {
+        let request = self.contact.get_mut()?.request.as_mut().filter(|r| r.oldest.0 == id)?;
+        Some(std::mem::replace(&mut request.oldest, (request.id, request.sent)).1)
+    }
+
     /// Smoothed round-trip time in µs.
     pub(crate) fn srtt_us(&self) -> Option<u32> {
         self.contact.srtt_us.map(NonZeroU32::get)
     }
 
-    /// Forgets statements about single owners, because the peer was proven equal.
-    pub(crate) fn forget_committed(&mut self) {
+    /// Forgets statements about single owners, because the peer was proven equal. Keeps those
+    /// about the sorted owners in `newer`, which the proof does not cover.
+    pub(crate) fn forget_committed(&mut self, newer: &[LifeId]) {
         if let Some(recent) = self.recent_if_any() {
-            recent.committed = Committed::default();
+            recent.committed.retain(|owner| newer.binary_search(&owner).is_ok());
             // A push may be newer than the digest that the peer has matched.
             let flights = std::mem::take(&mut recent.in_flight).into_iter();
             recent.in_flight = flights.filter(|(_, flight)| flight.is_pushed()).collect();

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
+use crate::engine::members::distance::RTT_UNMEASURED;
 use crate::engine::pace::budgets::push::QUEUE_DELAY_MAX;
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload, Receipt};
@@ -119,7 +120,7 @@ impl News {
         if self.is_large() && receivers().filter(must_pull).nth(cx.tuning.uploads).is_some() {
             return TREE_FANOUT; // This node would refuse some of their requests.
         }
-        let rtt = cx.members.usual_rtt(cx.me()).unwrap_or_default();
+        let rtt = cx.members.usual_rtt(cx.me()).unwrap_or(RTT_UNMEASURED);
         fanout::fastest(receivers().count(), bytes, rtt, affordable)
     }
 }
@@ -333,5 +334,6 @@ fn holds(cx: &Context, owner: LifeId, to: u64) -> bool {
 fn peer_holds(cx: &Context, peer: LifeId, owner: LifeId, to: u64) -> bool {
     let Some(member) = cx.members.get(peer) else { return false };
     cx.members.get(owner).is_some_and(|o| o.position() <= member.peer.contact().proven)
+        || owner == cx.me() && to <= member.peer.contact().held_of_local
         || member.peer.recent().committed.get(owner).is_some_and(|held| held.has(to))
 }

@@ -5,6 +5,7 @@ use crate::engine::context::Context;
 use crate::engine::link::fragments::Outgoing;
 use crate::engine::link::outbox::Target;
 use crate::engine::link::pushes::Push;
+use crate::engine::members::distance::RTT_UNMEASURED;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::policy::RUMOR_HEAD_BYTES;
 use crate::engine::sync;
@@ -51,14 +52,16 @@ pub(super) fn affordable(cx: &Context, bytes: usize) -> usize {
 
 /// The transport to a member. `None`: it gets an announcement, and pulls at its own pace.
 pub(super) fn transport(cx: &Context, peer: LifeId, span: Span) -> Option<Transport> {
-    let member = cx.members.get(peer).filter(|member| member.is_responsive())?;
+    let member = cx.members.get(peer).filter(|member| member.acknowledges())?;
     let wait = cx.timeout(peer, Wait::Hop) + cx.pushes.queue_allowance(cx.now);
     if cx.pushes.is_congested(cx.now, peer, wait) {
         return None;
     }
-    // A transfer that is in progress may already have these entries.
+    // A transfer that is in progress may already have these entries, and a stream goes on to them.
     let flight = member.peer.recent().in_flight.get(&span.owner);
-    let is_transferring = flight.is_some_and(|flight| flight.until > cx.now);
+    let is_transferring = flight.is_some_and(|flight| {
+        flight.until > cx.now && (flight.to > span.after || !flight.pieces.is_empty())
+    });
     let in_flight: usize = cx.pushes.to(peer).map(|(_, _, push)| push.bytes).sum();
     let fits = span.bytes <= SEGMENT_MAX && in_flight + span.bytes <= PEER_BYTES_MAX;
     if fits && !is_transferring && member.claim.versions.1 >= VERSION_FRAGMENTS {
@@ -72,6 +75,8 @@ pub(super) fn send_fragments(cx: &mut Context, to: Target, span: Span, rumor: &[
     let room = cx.outbox.room().min(cx.outbox.room_to(to.nonce));
     let Some(frame) = Outgoing::new(cx.now, kind::RUMOR, rumor, room) else { return false };
     frame.fragments(cx.now, u64::MAX).for_each(|fragment| cx.send(to, &Frame::Fragment(fragment)));
+    // Otherwise the last fragment would wait behind the copies for all other members.
+    cx.outbox.flush(&mut cx.counters);
     track(cx, to.nonce, span, 1, Some(frame));
     true
 }
@@ -93,11 +98,13 @@ pub(super) fn track(
     round_trips: u32,
     fragments: Option<Outgoing>,
 ) {
-    if fragments.is_none() && !cx.members.get(peer).is_some_and(|member| member.is_responsive()) {
+    if fragments.is_none() && !cx.members.get(peer).is_some_and(|member| member.acknowledges()) {
         return; // Its silence says nothing about this node's link.
     }
-    let due = cx.now + cx.members.rtt(peer).unwrap_or_default() * round_trips;
-    cx.pushes.add((peer, owner, to), Push { after, bytes, due, fragments });
+    let rtt = cx.members.rtt(peer);
+    let due = cx.now + rtt.unwrap_or(RTT_UNMEASURED) * round_trips;
+    cx.pushes
+        .add((peer, owner, to), Push { after, bytes, due, is_timed: rtt.is_some(), fragments });
 }
 
 /// Asks a member which fragments of a push it is missing. Returns false if it was sent none.

@@ -109,10 +109,9 @@ fn split_range(
     for (range, mut members) in pieces {
         // A wide tree has parts with one member. A member that does not respond to this node joins
         // its neighbor's part instead, because the neighbor may still reach it.
-        let is_responsive =
-            |life: &LifeId| cx.members.get(*life).is_some_and(|m| m.is_responsive());
-        if shape.fanout > TREE_FANOUT && members.iter().any(is_responsive) {
-            members.retain(is_responsive);
+        let acknowledges = |life: &LifeId| cx.members.get(*life).is_some_and(|m| m.acknowledges());
+        if shape.fanout > TREE_FANOUT && members.iter().any(acknowledges) {
+            members.retain(acknowledges);
         }
         let parts = (shape.fanout * members.len()).div_ceil(total.max(1)).min(members.len());
         let mut from = range.from;

@@ -29,7 +29,7 @@ use crate::engine::sync::compare::Plan;
 use crate::engine::sync::{Sync, ranges, refused};
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
-use crate::model::{LifeId, MemberStatus};
+use crate::model::{JoinStage, LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Statement};
 
@@ -191,7 +191,9 @@ impl Sync {
         if contact.request.is_some() {
             contact.unanswered = contact.unanswered.saturating_add(1);
         }
-        let request = Request { id, sent: cx.now, position, digest, with_rows: !rows.is_empty() };
+        let oldest = contact.request.as_ref().map_or((id, cx.now), |replaced| replaced.oldest);
+        let request =
+            Request { id, sent: cx.now, position, digest, with_rows: !rows.is_empty(), oldest };
         contact.request = Some(Box::new(request));
         let to = member.claim.target();
         cx.counters.exchanges_started += 1;
@@ -216,6 +218,9 @@ impl Sync {
         if let Some(request) = &request {
             cx.add_rtt(sender, cx.now.since(request.sent));
         } else if is_answer {
+            if let Some(sent) = member.peer.take_replaced(statement.id) {
+                cx.add_rtt(sender, cx.now.since(sent));
+            }
             // The answer is late. Its digest is outdated, but its rows are still useful.
             statement.purpose = Purpose::Inform;
             statement.digest = None;
@@ -260,8 +265,7 @@ impl Sync {
         } else {
             // The peer has probably received a pushed value since it wrote its row.
             let may_wait = is_comparison && relation == Relation::Member;
-            let is_pushed =
-                |owner: &LifeId| may_wait && cx.pushes.spreading(cx.now, *owner).is_some();
+            let is_pushed = |owner: &LifeId| may_wait && is_spreading(cx, sender, *owner);
             let (pushed, missing): (Vec<_>, _) = plan.send.into_iter().partition(is_pushed);
             offer(cx, to, &pushed);
             self.uploads.send_missing(cx, sender, missing);
@@ -426,6 +430,7 @@ impl Sync {
         // After this node has left, the digest no longer covers its own entries.
         let has_left = local.claim.status == MemberStatus::Left;
         let held = (local.position() <= position).then(|| local.log.held().watermark);
+        let newer = stated_since(cx, peer, position);
         if let Some(member) = cx.members.get_mut(peer).filter(|_| !has_left) {
             if let Some(held) = held.filter(|_| !is_outdated && !is_observer) {
                 member.peer.contact_mut().held_of_local = held;
@@ -434,7 +439,7 @@ impl Sync {
                 member.peer.contact_mut().proven = position;
                 cx.counters.equal_proofs += 1;
             }
-            member.peer.forget_committed();
+            member.peer.forget_committed(&newer);
         }
         if is_observer {
             return;
@@ -462,6 +467,25 @@ impl Sync {
             self.request(cx, other);
         }
     }
+}
+
+/// Whether a rumor of an owner may have reached `peer` since it wrote its latest row.
+fn is_spreading(cx: &Context, peer: LifeId, owner: LifeId) -> bool {
+    let latest = cx.members.get(owner).and_then(|m| m.log.entry(m.log.held().end()));
+    let age = latest.map_or(Duration::MAX, |entry| cx.now.since(entry.head().received));
+    // A joining peer has missed earlier rumors, and an offer would delay it by one RTT.
+    let is_synced = cx.members.claim(peer).is_some_and(|claim| claim.stage == JoinStage::Synced);
+    cx.pushes.spreading(cx.now, owner).is_some()
+        || cx.settings.rumors && is_synced && cx.members.rtt(peer).is_some_and(|rtt| age <= rtt)
+}
+
+/// The owners with a row from `peer` that have changed after `position`. A proof is one RTT old, so
+/// these rows may acknowledge later rumors.
+fn stated_since(cx: &Context, peer: LifeId, position: u64) -> Vec<LifeId> {
+    let mut owners =
+        cx.members.get(peer).map_or(Vec::new(), |m| m.peer.recent().committed.owners());
+    owners.retain(|owner| cx.members.get(*owner).is_some_and(|m| m.position() > position));
+    owners
 }
 
 /// States what this node holds of owners, so that a peer requests the entries if it still lacks

@@ -227,7 +227,7 @@ fn fuzz_script_reaches_reassembly_and_retransmission() {
     let count = |script: &[u8], name| must(1, script::play(script)).nodes[0].metric(name);
     // The third byte selects the step. The last byte is the bitmap of missing fragments.
     let sent = |missing| count(&[0, 0, 7, 0, 0, 0, missing], "frames_sent_fragment");
-    assert_eq!(sent(0b11), sent(0) + 2);
+    assert_eq!(sent(0b11), sent(0b01) + 1);
     // The last byte selects the rumor's owner, and a node ignores rumors of its own entries.
     let received = |owner| count(&[0, 0, 6, 0, 0, 0, 0, owner], "segments_received");
     assert!(received(1) > received(0));

@@ -6,7 +6,7 @@ use cluster_gossip::time::Time;
 use gossip_sim::run::{MS, SECOND, converge, seeds};
 use gossip_sim::world::{Latency, Uplink, World};
 
-use crate::helpers::{deployment, has, noise};
+use crate::helpers::{deployment, has, noise, until_whole};
 
 /// 5 Mbit/s in bytes per second.
 const SLOW_RATE: f64 = 625e3;
@@ -104,6 +104,36 @@ fn writes_faster_than_the_rtt_all_take_one_hop() {
             assert!(outcome.worst < 21 * MS, "seed {seed}, {size} B: {outcome:?}");
             assert!(outcome.amplification < 1.3, "seed {seed}, {size} B: {outcome:?}");
         }
+    }
+}
+
+/// The writes start before the first probe has measured an RTT.
+#[test]
+fn young_cluster_on_a_long_path_takes_one_hop() {
+    for (seed, members) in seeds(3).into_iter().zip([2, 5, 20]) {
+        let mut world = deployment(seed);
+        world.net.latency = Latency::uniform(100 * MS, MS / 20);
+        gossip_sim::run::cluster(&mut world, members);
+        until_whole(&mut world, seed, 10 * SECOND);
+        let outcome = WRITES.run(&mut world);
+        assert!(outcome.median < 101 * MS, "seed {seed}: {outcome:?}");
+        assert!(outcome.amplification < 1.3, "seed {seed}: {outcome:?}");
+    }
+}
+
+/// Probes and exchanges prove an older state equal while newer values are being acknowledged.
+#[test]
+fn acknowledged_values_are_not_retransmitted_on_a_long_path() {
+    for seed in seeds(1) {
+        let mut world = cluster(seed, (5, 0), 200 * MS);
+        let repeats = |world: &World| ["rumors_repeated", "segments_sent"].map(|n| world.sum(n));
+        let before = repeats(&world);
+        for _ in 0..3 {
+            Writes { size: 100, ..WRITES }.run(&mut world);
+        }
+        let [rumors, segments] = repeats(&world);
+        assert_eq!(rumors, before[0], "seed {seed}");
+        assert!(segments - before[1] < 8, "seed {seed}: anti-entropy repeats 3% of 240 deliveries");
     }
 }
 
