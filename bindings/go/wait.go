@@ -140,6 +140,8 @@ func (n *Node) Err() error {
 // setting leave_timeout. Subscriptions and channels of the node end after the last change, and
 // calls that wait for the node fail with ErrClosed. Because the node leaves first, that error may
 // match ErrLeft too. A second call only waits for the first one.
+//
+// Pending direct messages and requests can extend the wait.
 func (n *Node) Close() error {
 	return n.end(true)
 }

@@ -101,11 +101,11 @@ public:
     }
     /// Leaves the cluster: announces the departure and waits for acknowledgements. Returns false if
     /// too few members have acknowledged within the timeout or the setting leave_timeout. The
-    /// departure is announced in both cases.
+    /// departure is announced in both cases. Pending messages can take longer than leave_timeout.
     result<bool> try_leave(milliseconds timeout) { return detail::c::gossip_leave(raw(), timeout); }
     /// Leaves the cluster without waiting. event_kind::node_state reports the end.
     result<void> try_leave_nowait() { return detail::c::gossip_leave_nowait(raw()); }
-    /// Leaves the cluster, which takes at most the setting leave_timeout, and closes the node. When
+    /// Leaves the cluster, normally within the setting leave_timeout, and closes the node. When
     /// it returns, no callback of the node runs any more. Inside a callback of this node it does
     /// not wait for the end. Succeeds if the node is closed already.
     result<void> try_close() {

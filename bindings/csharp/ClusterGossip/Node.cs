@@ -263,7 +263,7 @@ namespace ClusterGossip
 
         /// <summary>
         /// Leaves the cluster, waiting at most for the setting <c>leave_timeout</c>, and closes the
-        /// node.
+        /// node. Pending direct messages and requests can extend the wait.
         /// </summary>
         /// <remarks>
         /// When it returns, no synchronous handler of the node runs any more. Inside such a handler

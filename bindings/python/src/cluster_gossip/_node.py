@@ -300,6 +300,7 @@ class Node(Members, Messaging):
         not written.
 
         Leader jobs are stopped first, and their work gets up to ``leave_timeout`` to return.
+        Pending direct messages and requests can extend the wait beyond ``leave_timeout``.
         """
         end, stop_jobs = deadline(timeout), partial(self._library.gossip_stop_jobs, self._id)
         while stop_jobs(0) == _constants.ERR_TIMEOUT and (slice_ms := wait_slice(end)):
@@ -316,7 +317,7 @@ class Node(Members, Messaging):
         return await on_own_thread(lambda: self.leave(timeout))
 
     def close(self) -> None:
-        """Leaves the cluster, then closes the node. Waits at most ``leave_timeout`` to leave.
+        """Leaves the cluster, then closes the node. Waits as long as :meth:`leave`.
 
         When it returns, no callback of the node runs or will run, except a callback that called it.
         A second call waits for the same end; inside a callback it returns at once. If an exception
