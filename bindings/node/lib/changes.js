@@ -41,8 +41,10 @@ const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const constants_1 = require("./generated/constants");
-const waker_1 = require("./waker");
-// A reader that waits is reachable from the waker, so only abandoned subscriptions are collected.
+const poller_1 = require("./poller");
+const waker = __importStar(require("./waker"));
+const take = (0, poller_1.createPoller)() ?? waker.take;
+// A reader that waits is reachable from `take`, so only abandoned subscriptions are collected.
 const free = (queue) => (0, errors_1.attempt)(() => c.gossip_queue_free(queue), "CLOSED");
 const abandoned = new FinalizationRegistry(free);
 const warn = (error) => process.emitWarning((0, node_util_1.inspect)(error), "GossipWarning");
@@ -76,7 +78,7 @@ class Changes {
         return { done: true, value: undefined };
     }
     async fill() {
-        const batch = await (0, waker_1.take)(this.queue);
+        const batch = await take(this.queue);
         this.filling = undefined;
         if (this.end || !batch.length)
             return;

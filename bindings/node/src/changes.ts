@@ -5,13 +5,16 @@ import { attempt, GossipError } from "./errors";
 import * as c from "./generated/calls";
 import { ErrorCode } from "./generated/constants";
 import type { Change } from "./generated/records";
-import { take } from "./waker";
+import { createPoller } from "./poller";
+import * as waker from "./waker";
+
+const take = createPoller() ?? waker.take;
 
 export interface Abortable {
   signal?: AbortSignal;
 }
 
-// A reader that waits is reachable from the waker, so only abandoned subscriptions are collected.
+// A reader that waits is reachable from `take`, so only abandoned subscriptions are collected.
 const free = (queue: number) => attempt(() => c.gossip_queue_free(queue), "CLOSED");
 const abandoned = new FinalizationRegistry(free);
 export const warn = (error: unknown): void => process.emitWarning(inspect(error), "GossipWarning");

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import { waitUntil } from "cluster-gossip/testing";
-import { slowTest, start } from "./support.mjs";
+import { slowTest, start, temporaryFile } from "./support.mjs";
 
 const PACKAGE = createRequire(import.meta.url).resolve("cluster-gossip");
 const program = (code) => `const { Node } = require(${JSON.stringify(PACKAGE)}); ${code}`;
@@ -58,6 +58,21 @@ test("an exit inside leader work flushes shared values and leaves", async (t) =>
   await waitUntil(() => node.members({ departed: true })[0].status === "left");
   assert.equal(node.sharedValue("k", 0), 1);
 });
+
+if (process.platform === "linux") {
+  test("events arrive while libuv's thread pool is blocked", async (t) => {
+    const { stdout } = await run(
+      `const [fs, fifo] = [require("node:fs"), process.env.FIFO];
+      require("node:child_process").execFileSync("mkfifo", [fifo]);
+      fs.open(fifo, "r", () => {});
+      const node = new Node({ bind: "127.0.0.1:0" });
+      node.changes().on(({ value }) => (console.log(value), fs.openSync(fifo, "w"), node.close()));
+      node.set("k", "seen");`,
+      { UV_THREADPOOL_SIZE: "1", UV_USE_IO_URING: "0", FIFO: temporaryFile(t, "fifo") },
+    );
+    assert.equal(stdout, "seen\n");
+  });
+}
 
 test("a callback survives garbage collection, and closing its node ends the process", async () => {
   const { stdout } = await run(`
