@@ -9,7 +9,7 @@ export default defineConfig(
   { languageOptions: { globals: globals.node } },
   { files: ["cli/**"], languageOptions: { globals: globals.browser } },
   {
-    files: ["bindings/node/src/*.ts"],
+    files: ["bindings/node/src/**/*.ts"],
     extends: [ts.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true } },
   },

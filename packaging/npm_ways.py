@@ -22,6 +22,13 @@ def npm(folder: Path) -> Command:
     return install(folder, ["--ignore-scripts", f"{DIST}/cluster-gossip-{VERSION}.tgz"], {})
 
 
+@way("*.tgz", "node")
+def npm_socketio(folder: Path) -> None:
+    tarball = f"{DIST}/cluster-gossip-{VERSION}.tgz"
+    install(folder, ["--ignore-scripts", tarball, "socket.io@4", "socket.io-client@4"], {})
+    run(WITH_NODE, "node", shutil.copy(PROGRAMS / "socketio.mjs", folder), cwd=folder)
+
+
 @way(needs="node")
 def npm_git(folder: Path) -> Command:
     return install(folder, [f"git+{git_url(folder)}"], shared_build())

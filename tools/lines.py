@@ -17,7 +17,7 @@ BINDINGS = {
     "C#": ["csharp/ClusterGossip/*.cs", "csharp/ClusterGossip/*/*.cs"],
     "Go": ["go/*.go", "go/*.h"],
     "Python": ["python/src/cluster_gossip/*.py"],
-    "Node.js": ["node/src/**/*.ts"],
+    "Node.js": ["node/src/*.ts", "node/src/generated/*.ts"],
     "C++": ["cpp/*.hpp", "cpp/cluster_gossip/*.h*"],
 }
 # Add-ons that lie among these files, because they need a protobuf or Prometheus library.

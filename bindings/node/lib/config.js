@@ -34,9 +34,8 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.snakeCase = void 0;
+exports.resolve = exports.open = exports.snakeCase = void 0;
 exports.asPairs = asPairs;
-exports.open = open;
 // Converts settings to the strings that the library parses.
 const convert_1 = require("./convert");
 const c = __importStar(require("./generated/calls"));
@@ -64,7 +63,13 @@ function asPairs(settings) {
     const given = Object.entries((0, convert_1.named)(settings)).filter(([, value]) => value != null);
     return given.map(([name, value]) => [(0, exports.snakeCase)(name), asText(name, value)]);
 }
-function open(settings, { text, file, load, env }) {
+const open = (settings, sources) => withConfig(settings, sources, c.gossip_open);
+exports.open = open;
+/** Returns the value that a node would get for a setting. */
+const resolve = (name, settings, sources) => withConfig(settings, sources, (config) => c.gossip_config_get(config, name).toString());
+exports.resolve = resolve;
+function withConfig(settings, sources, use) {
+    const { text, file, load, env } = sources;
     const config = c.gossip_config_new();
     try {
         if (text !== undefined)
@@ -78,7 +83,7 @@ function open(settings, { text, file, load, env }) {
             c.gossip_config_read_env(config, (0, convert_1.cStrings)(variables, "the environment"));
         for (const [name, value] of asPairs(settings))
             c.gossip_config_set(config, name, value);
-        return c.gossip_open(config);
+        return use(config);
     }
     finally {
         c.gossip_config_free(config);

@@ -37,7 +37,15 @@ export function asPairs(settings: object): [string, string][] {
   return given.map(([name, value]) => [snakeCase(name), asText(name, value)]);
 }
 
-export function open(settings: Settings, { text, file, load, env }: Sources): number {
+export const open = (settings: Settings, sources: Sources): number =>
+  withConfig(settings, sources, c.gossip_open);
+
+/** Returns the value that a node would get for a setting. */
+export const resolve = (name: string, settings: Settings, sources: Sources): string =>
+  withConfig(settings, sources, (config) => c.gossip_config_get(config, name).toString());
+
+function withConfig<T>(settings: Settings, sources: Sources, use: (config: number) => T): T {
+  const { text, file, load, env } = sources;
   const config = c.gossip_config_new();
   try {
     if (text !== undefined) c.gossip_config_read_text(config, text);
@@ -46,7 +54,7 @@ export function open(settings: Settings, { text, file, load, env }: Sources): nu
     const variables = Object.entries(env ? process.env : {}).map((pair) => pair.join("="));
     if (env) c.gossip_config_read_env(config, cStrings(variables, "the environment"));
     for (const [name, value] of asPairs(settings)) c.gossip_config_set(config, name, value);
-    return c.gossip_open(config);
+    return use(config);
   } finally {
     c.gossip_config_free(config);
   }
