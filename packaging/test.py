@@ -351,8 +351,19 @@ def go_program(folder: Path, *flags: str, **environment: str) -> Command:
 
 @way("*.nupkg", "dotnet")
 def csharp(folder: Path) -> Command:
+    return dotnet_program(folder, "Member.cs", "ClusterGossip.Protobuf", "Microsoft.NET.Sdk")
+
+
+@way("*.SignalR.*.nupkg", "dotnet")
+def csharp_signalr(_: Path) -> None:
+    with tempfile.TemporaryDirectory(prefix="dist-test-") as outside:
+        package, sdk = "ClusterGossip.SignalR", "Microsoft.NET.Sdk.Web"
+        run(*dotnet_program(Path(outside), "SignalR.cs", package, sdk), cwd=Path(outside))
+
+
+def dotnet_program(folder: Path, source: str, package: str, sdk: str) -> Command:
     """The packages come from dist/, and the folder for packages is a new one."""
-    shutil.copy(PROGRAMS / "Member.cs", folder)
+    shutil.copy(PROGRAMS / source, folder)
     # Where dist.py has made Google.Protobuf, NuGet is out of reach.
     others = f'<clear /><add key="others" value="{LOCAL}" />' if LOCAL.exists() else ""
     (folder / "nuget.config").write_text(f"""
@@ -362,12 +373,12 @@ def csharp(folder: Path) -> Command:
     """)
     version = output(DOTNET, "--version").split(".")[0]
     (folder / "member.csproj").write_text(f"""
-        <Project Sdk="Microsoft.NET.Sdk">
+        <Project Sdk="{sdk}">
           <PropertyGroup>
             <OutputType>Exe</OutputType><TargetFramework>net{version}.0</TargetFramework>
           </PropertyGroup>
           <ItemGroup>
-            <PackageReference Include="ClusterGossip.Protobuf" Version="{VERSION}" />
+            <PackageReference Include="{package}" Version="{VERSION}" />
           </ItemGroup>
         </Project>
     """)

@@ -148,6 +148,7 @@ def build_references() -> None:
         PROJECT_NAME = "Cluster Gossip for C#"
         INPUT = bindings/csharp/ClusterGossip bindings/csharp/ClusterGossip.Protobuf \\
             bindings/csharp/ClusterGossip.Extensions.Hosting \\
+            bindings/csharp/ClusterGossip.SignalR \\
             bindings/csharp/ClusterGossip.ProtoActor \\
             bindings/csharp/ClusterGossip.ProtoActor.Provider
         FILE_PATTERNS = *.cs

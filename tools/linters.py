@@ -45,6 +45,7 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
     <RestoreSources>.</RestoreSources>
   </PropertyGroup>
   <ItemGroup>
+    <FrameworkReference Include="Microsoft.AspNetCore.App" />
     <EditorConfigFiles Include="others.globalconfig" />
 {sources}
   </ItemGroup>

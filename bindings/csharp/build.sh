@@ -3,8 +3,8 @@
 #
 #     bindings/csharp/build.sh PART...
 #
-# A PART is library, tests, hosting, protoactor, bench, bench-servers, demo, peer, guest, mono,
-# standard, or a FILE.cs.
+# A PART is library, tests, hosting, signalr, protoactor, bench, bench-servers, demo, peer, guest,
+# mono, standard, or a FILE.cs.
 #
 # Without arguments it builds all but protoactor, which needs sources from Debian. The program of a
 # FILE.cs goes beside it.
@@ -28,6 +28,10 @@ flags=(-nologo -noconfig -nostdlib -deterministic -optimize -debug:portable -uns
 net=(-d:NET,NETCOREAPP,NET8_0_OR_GREATER)
 for file in "$framework"/*.dll; do
     net+=("-r:$file")
+done
+asp=("${net[@]}")
+for file in "${framework/Microsoft.NETCore.App/Microsoft.AspNetCore.App}"/*.dll; do
+    asp+=("-r:$file")
 done
 mono=(-r:/usr/lib/mono/4.5/{mscorlib,System,System.Core}.dll)
 
@@ -78,10 +82,7 @@ JSON
 
 # The .NET host and its tests, with ASP.NET Core
 hosting() {
-    local asp=("${net[@]}") file name=ClusterGossip.Extensions.Hosting tests=bindings/csharp/tests
-    for file in "${framework/Microsoft.NETCore.App/Microsoft.AspNetCore.App}"/*.dll; do
-        asp+=("-r:$file")
-    done
+    local name=ClusterGossip.Extensions.Hosting tests=bindings/csharp/tests
     assembly "$out" "$name" "${asp[@]}" "-r:$out/ClusterGossip.dll"
     local parts=("$tests-hosting" "$tests"/{Runner,Fixture,Children}.cs)
     parts+=(examples/dotnet/{Leader,Service,Worker})
@@ -105,6 +106,16 @@ hosting() {
         "-r:$out/$name.dll" -langversion:10.0 -nullable:enable
     runtime=Microsoft.AspNetCore.App program "$out" GetDocument.Insider "$tests-build-tool" \
         "${net[@]}"
+}
+
+# The SignalR backplane, and its application for tests/backplanes
+signalr() {
+    local hosting=ClusterGossip.Extensions.Hosting
+    assembly "$out" "$hosting" "${asp[@]}" "-r:$out/ClusterGossip.dll"
+    local uses=("${asp[@]}" "-r:$out/$hosting.dll" -langversion:12.0)
+    assembly "$out" ClusterGossip.SignalR "${uses[@]}" "-r:$out/ClusterGossip.dll"
+    runtime=Microsoft.AspNetCore.App program "$out" SignalRApp tests/backplanes/apps/signalr \
+        "${uses[@]}" "-r:$out/ClusterGossip.SignalR.dll" -nullable:enable
 }
 
 # The names of Proto.Actor and their tests, with Google.Protobuf from its sources
@@ -136,13 +147,14 @@ protoactor() {
         "-r:$google" "-r:$out/$name.dll" "-r:$out/ClusterGossip.Protobuf.dll"
 }
 
-(($#)) || set -- tests hosting bench bench-servers demo peer guest mono standard
+(($#)) || set -- tests hosting signalr bench bench-servers demo peer guest mono standard
 [[ $* == mono ]] || assembly "$out" ClusterGossip "${net[@]}"
 for part in "$@"; do
     case $part in
     library) ;;
     tests) program "$out" ClusterGossip.Tests bindings/csharp/tests "${net[@]}" ;;
     hosting) hosting ;;
+    signalr) signalr ;;
     protoactor) protoactor ;;
     bench) program "$out" bench bindings/csharp/bench "${net[@]}" ;;
     bench-servers) program "$out" bench-servers bindings/csharp/bench-servers "${net[@]}" ;;

@@ -36,7 +36,7 @@ offline=
 [[ ! -d $root/build/dotnet/sdk ]] || "$root/tools/nuget-reachable.sh" || offline=true
 export ClusterGossipOffline=${offline:-false}
 pytest=("$root/build/venv/bin/python" -m pytest -q -p no:cacheprovider)
-projects=(ClusterGossip ClusterGossip.{Extensions.Hosting,Protobuf,ProtoActor})
+projects=(ClusterGossip ClusterGossip.{Extensions.Hosting,SignalR,Protobuf,ProtoActor})
 pack=(--output "$work/source" -clp:NoSummary)
 if [[ $offline ]]; then
     check "pack Google.Protobuf" "$root/packaging/google-protobuf.sh" "$work/others"

@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics.CodeAnalysis;
 using System.IO;
 using System.Linq;
 using System.Text;
@@ -80,6 +81,7 @@ namespace ClusterGossip.Tests
             Check.True(!error.Contains(key), "the key is not shown");
         }
 
+        [SuppressMessage("Performance", "CA1822", Justification = "Tests are instance methods.")]
         public void ChainedLayersThatContradictAreRefused()
         {
             IConfiguration inner = Layers(new ConfigurationBuilder(),

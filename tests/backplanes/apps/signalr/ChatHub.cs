@@ -1,0 +1,49 @@
+using System;
+using System.Threading;
+using System.Threading.Tasks;
+using Microsoft.AspNetCore.SignalR;
+
+namespace Chat;
+
+internal class ChatHub : Hub
+{
+    public override Task OnConnectedAsync() => Join("all");
+
+    public Task Join(string room) => Add(Context.ConnectionId, room);
+
+    public Task Add(string connection, string room) => Groups.AddToGroupAsync(connection, room);
+
+    public Task Remove(string connection, string room) =>
+        Groups.RemoveFromGroupAsync(connection, room);
+
+    public Task Say(string room, string text) => Clients.Group(room).SendAsync("said", text);
+
+    public Task Share(byte[] bytes) => Clients.Others.SendAsync("said", new { Content = bytes });
+
+    public Task SayTo(string audience, string[] names) => (audience switch
+    {
+        "all" => Clients.All,
+        "allExcept" => Clients.AllExcept(names),
+        "client" => Clients.Client(names[0]),
+        "clients" => Clients.Clients(names),
+        "groups" => Clients.Groups(names),
+        "groupExcept" => Clients.GroupExcept(names[0], names[1..]),
+        "user" => Clients.User(names[0]),
+        "users" => Clients.Users(names),
+        _ => throw new ArgumentOutOfRangeException(nameof(audience)),
+    }).SendAsync("said", audience);
+
+    public async Task<int> Ask(string connection, int timeoutMs)
+    {
+        using var timeout = new CancellationTokenSource(timeoutMs);
+        return await Clients.Client(connection).InvokeAsync<int>("question", 20, timeout.Token);
+    }
+}
+
+internal sealed class OtherHub : ChatHub;
+
+internal sealed class UserFromQuery : IUserIdProvider
+{
+    public string? GetUserId(HubConnectionContext connection) =>
+        connection.GetHttpContext()!.Request.Query["user"];
+}
