@@ -112,6 +112,7 @@ bench-servers: ## Compares with Redis and NATS, with one process for each member
 	@$(MAKE) --no-print-directory library
 	benches/servers/run.py --json build/bench/servers.json $(OPTIONS) $(ROWS)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/channel_layers.py)
+	$(if $(ROWS)$(OPTIONS),,benches/servers/socketio_adapters.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/network.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/messages.py)
 
