@@ -12,9 +12,11 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from clients import Client, SocketIOClient
+from clients import Client, SignalRClient, SocketIOClient
 
 APPS = Path(__file__).resolve().parent / "apps"
+ROOT = APPS.parents[2]
+NODE = [ROOT / "tools/with-node.sh", "node"]
 
 
 @dataclass(frozen=True)
@@ -35,4 +37,10 @@ ADAPTERS = {
     "python-socketio-asyncio": python_socketio("socketio_asyncio_app.py"),
     "python-socketio-threading": python_socketio("socketio_wsgi_app.py", "threading"),
     "python-socketio-gevent": python_socketio("socketio_wsgi_app.py", "gevent"),
+    "node-socketio": Adapter([*NODE, APPS / "socketio_app.mjs"], SocketIOClient, "socket.io"),
+    "signalr": Adapter(
+        [ROOT / "tools/dotnet.sh", ROOT / "build/csharp/SignalRApp.exe"],
+        SignalRClient,
+        "signalr/Chat.ChatHub",
+    ),
 }

@@ -76,3 +76,29 @@ class SocketIOClient(Client):
         elif frame.startswith(self.EVENT):
             self.texts.append(json.loads(frame[2:])[1])
         return frame.startswith((self.CONNECT, self.ACK))
+
+
+class SignalRClient(Client):
+    path = "/chat"
+    INVOCATION, COMPLETION, SEPARATOR = 1, 3, "\x1e"
+
+    def handshake(self) -> None:
+        self.send(protocol="json", version=1)
+        # SignalR answers the handshake before OnConnectedAsync, but runs calls only after it.
+        self.call("join", "connected")
+
+    def send(self, **message: object) -> None:
+        self.socket.send(json.dumps(message) + self.SEPARATOR)
+
+    def write(self, event: str, *arguments: str) -> None:
+        self.send(type=self.INVOCATION, invocationId="1", target=event, arguments=arguments)
+
+    def read(self) -> bool:
+        data = ""
+        while not data.endswith(self.SEPARATOR):
+            data += self.socket.recv(TIMEOUT, decode=True)
+        messages = [json.loads(text) for text in data.split(self.SEPARATOR)[:-1]]
+        for message in messages:
+            assert "error" not in message
+            self.texts.extend(message.get("arguments", []))
+        return any(message.get("type") == self.COMPLETION for message in messages)

@@ -12,6 +12,7 @@ fi
 shift
 cd "$(dirname "$0")"
 root=$(cd ../.. && pwd)
+"$root/bindings/csharp/build.sh" signalr
 ip link set lo up
 BACKPLANES_NAMESPACE=$(readlink /proc/self/ns/net)
 export BACKPLANES_NAMESPACE

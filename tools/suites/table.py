@@ -122,7 +122,7 @@ def suites(everything: bool) -> list[Step]:
         python("recipes", "tests/hosts/test_recipe_schemas.py", "setup"),
         python("lead", "tests/hosts/test_lead.py", "setup build"),
         python("servers", "tests/hosts/test_servers.py", "setup build"),
-        Step("backplanes", "tests/backplanes/run.sh", "setup build", pytest),
+        Step("backplanes", "tests/backplanes/run.sh", "setup build build-csharp", pytest),
         python("flags-service", "tests/hosts/test_flags_service.py", "setup build"),
         python("bench-servers", "tests/hosts/test_bench_servers.py", "setup build build-csharp"),
         python("generic-ffi", "tests/hosts/test_generic_ffi.py"),
