@@ -140,6 +140,13 @@ describe("drills", { concurrency: 4 }, () => {
     );
   }
 
+  drill("member that cannot sync", async (lab) => {
+    const node = lab.add(PODS[3], { maxMembers: 2 });
+    await lab.shows(".finding", "Member not synced", PODS[3]);
+    await lab.shows(".finding", "Member limit reached", PODS[3]);
+    await node.close();
+  });
+
   drill("ban", async (lab, [a, b]) => {
     a.ban(b.id, { reason: "disk full" });
     await lab.shows(".finding", "Member banned", PODS[1], "disk full", "unban");

@@ -1,14 +1,16 @@
 // Measures the dashboard with 1,000 members and 100,000 entries: node tests/dashboard/scale.mjs
 //
-// One machine cannot hold 1,000 replicas of that state. So 999 members join from a second process,
-// which is paused before the first member writes the entries. Failure detection is slowed down so
-// that they stay in the member list.
+// One machine cannot hold 1,000 replicas of that state. So 999 members join and stop at once, and
+// the first member writes all entries. Its failure detection is slowed down so that the others stay
+// in the member list.
 
-import { fileURLToPath } from "node:url";
-import { Lab, PODS, firstLine, inRepository, launch } from "./lab.mjs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Lab, PODS, inRepository, launch } from "./lab.mjs";
 
 const [MEMBERS, ENTRIES, RUNS] = [1000, 100_000, 5];
 const SETTINGS = {
+  rumors: false,
+  suspicionRefused: "10m",
   probeInterval: "1h",
   probeRandomInterval: "24h",
   suspicionMin: "10m",
@@ -24,22 +26,20 @@ const VIEWS = [
   ["entries?q=user-77777", ".pager", "1 of 100,000"],
 ];
 
-async function join(seeds) {
-  const lab = new Lab(null, SETTINGS);
-  for (let i = 1; i < MEMBERS; i++) lab.add(PODS[i % PODS.length].slice(0, -3) + i, { seeds });
-  for (const node of lab.nodes) await node.waitSynced();
-  console.log("synced");
-  setInterval(() => lab, 1000);
-}
-
 async function measure(lab) {
   const [first] = await lab.members(1);
-  const crowd = lab.spawn(process.execPath, [fileURLToPath(import.meta.url), first.address]);
-  await firstLine(crowd);
-  const page = await lab.open();
-  await lab.shows(".tile", "1,000");
-  crowd.kill("SIGSTOP");
+  const joins = first.changes({ kinds: ["member_joined"] })[Symbol.asyncIterator]();
+  for (let i = 1; i < MEMBERS; i++) {
+    // A reused address would reveal that its previous member has stopped.
+    const bind = `127.1.${Math.floor(i / 250)}.${1 + (i % 250)}:0`;
+    const node = lab.add(PODS[i % PODS.length].slice(0, -3) + i, { bind });
+    await joins.next();
+    node.kill();
+  }
+  await joins.return();
   for (let i = 0; i < ENTRIES; i++) first.set(`sessions/user-${i}`, { cart: i, region: "eu" });
+  console.log(`${first.members().length} members have joined`);
+  const page = await lab.open();
   await lab.shows(".tile", "100,000");
   for (const [path, selector, text] of VIEWS) {
     const times = [];
@@ -51,8 +51,7 @@ async function measure(lab) {
           element.innerText.includes(text),
         ) && performance.now();
       let time;
-      while (!(time = await page.evaluate(shownAt, [selector, text])))
-        await page.waitForTimeout(10);
+      while (!(time = await page.evaluate(shownAt, [selector, text]))) await sleep(10);
       times.push(Math.round(time));
     }
     console.log(`/#/${path}: median ${times.sort((a, b) => a - b)[RUNS >> 1]} ms of ${times}`);
@@ -60,9 +59,5 @@ async function measure(lab) {
   }
 }
 
-if (process.argv[2]) {
-  await join(process.argv[2]);
-} else {
-  const lab = new Lab(await launch(), SETTINGS);
-  await measure(lab).finally(() => lab.close().finally(() => lab.browser.close()));
-}
+const lab = new Lab(await launch(), SETTINGS);
+await measure(lab).finally(() => lab.close().finally(() => lab.browser.close()));
