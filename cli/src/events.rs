@@ -1,7 +1,6 @@
 //! Events as lines for people, or as JSON.
 
 use std::io::{IsTerminal, stdout};
-use std::sync::LazyLock;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use cluster_gossip::{Entry, Event, MemberStatus};
@@ -112,8 +111,7 @@ pub fn json(directory: &Directory, event: &Event) -> Option<Value> {
 
 /// The value of an event. Strings are quoted only on a terminal, because scripts parse the lines.
 fn shown_value(entry: &Entry) -> String {
-    static IS_TERMINAL: LazyLock<bool> = LazyLock::new(|| stdout().is_terminal());
-    let format = if *IS_TERMINAL { show_typed } else { show };
+    let format = if stdout().is_terminal() { show_typed } else { show };
     format(entry.value().as_ref())
 }
 

@@ -1,7 +1,7 @@
 //! SIGINT and SIGTERM, for the commands that have no signal handling of their own.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -13,7 +13,7 @@ use crate::failure::{Failure, Outcome};
 pub const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Cleared once the command has taken over the signals.
-static EXITS_ON_SIGNAL: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| Arc::new(true.into()));
+static EXITS_ON_SIGNAL: OnceLock<Arc<AtomicBool>> = OnceLock::new();
 
 fn install_failed(error: std::io::Error) -> Failure {
     Failure::Other(format!("cannot install signal handlers: {error}"))
@@ -22,8 +22,9 @@ fn install_failed(error: std::io::Error) -> Failure {
 /// Lets the signals terminate PID 1, to which the kernel delivers only signals with a handler.
 pub fn emulate_default_as_init() -> Outcome {
     if std::process::id() == 1 {
+        let exits = EXITS_ON_SIGNAL.get_or_init(|| Arc::new(true.into()));
         for signal in [SIGINT, SIGTERM] {
-            flag::register_conditional_shutdown(signal, 128 + signal, EXITS_ON_SIGNAL.clone())
+            flag::register_conditional_shutdown(signal, 128 + signal, exits.clone())
                 .map_err(install_failed)?;
         }
     }
@@ -41,7 +42,9 @@ impl Interrupt {
         for signal in [SIGINT, SIGTERM] {
             flag::register(signal, received.clone()).map_err(install_failed)?;
         }
-        EXITS_ON_SIGNAL.store(false, Ordering::SeqCst);
+        if let Some(exits) = EXITS_ON_SIGNAL.get() {
+            exits.store(false, Ordering::SeqCst);
+        }
         Ok(Interrupt(received))
     }
 

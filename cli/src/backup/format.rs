@@ -166,7 +166,7 @@ fn render_row(key: &str, record: &Record) -> String {
     let mut row =
         vec![("key", json!(key)), ("type", json!(type_word(&record.value))), ("value", value)];
     row.extend(record.ttl.map(|ttl| ("ttl", json!(ttl.as_millis().max(1) as f64 / 1000.0))));
-    row.extend(record.is_default.then(|| ("default", json!(true))));
+    row.extend(record.is_default.then_some(("default", json!(true))));
     format!("\n    {{{}}}", fields(&row, ", "))
 }
 
