@@ -4,12 +4,12 @@ use axum::Router;
 use axum::http::header;
 use axum::routing::get;
 
-const SCRIPT: &str = "text/javascript; charset=utf-8";
+const SCRIPT: &str = "text/javascript";
 
 /// Path, media type and content.
 const FILES: [(&str, &str, &str); 11] = [
     ("/", "text/html; charset=utf-8", include_str!("ui/index.html")),
-    ("/page.css", "text/css; charset=utf-8", include_str!("ui/page.css")),
+    ("/page.css", "text/css", include_str!("ui/page.css")),
     ("/page.js", SCRIPT, include_str!("ui/main.mjs")),
     ("/details.mjs", SCRIPT, include_str!("ui/details.mjs")),
     ("/dom.mjs", SCRIPT, include_str!("ui/dom.mjs")),

@@ -45,7 +45,8 @@ impl Panes {
         if lines < 2 * PANES.len() {
             order.sort_by_key(|i| *i != focus);
         }
-        for _ in 0..lines {
+        let rounds = lines;
+        for _ in 0..rounds {
             for &i in &order {
                 let cost = if self.heights[i] == 0 { 2 } else { 1 };
                 if self.heights[i] < lengths[i] && cost <= lines {
