@@ -202,9 +202,9 @@ fn flush_outlasts_leave_timeout_only_for_receivers_that_make_progress() {
     let mut test = Test::new(0, 3, LARGE);
     (test.world.net.loss, test.world.nodes[1].tcp_blocked) = (0.2, true);
     test.world.pause(2, 20 * SECOND);
-    (0..100).for_each(|_| assert_eq!(test.send(To::All, 100_000), Ok(2)));
+    (0..100).for_each(|_| assert_eq!(test.send(To::All, 200_000), Ok(2)));
     test.world.leave(0);
-    test.run(1500 * MS);
+    test.run(1200 * MS);
     assert!(test.apps.received < 100);
     test.run(15 * SECOND);
     assert_eq!(test.apps.received, 100);

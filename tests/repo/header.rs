@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cluster_gossip::error::Code;
 use cluster_gossip::ffi;
 use cluster_gossip::model::event::{Level, kind, view_change};
-use cluster_gossip::model::{MemberStatus, NodeState};
+use cluster_gossip::model::{MemberStatus, NodeState, ReplyStatus};
 use cluster_gossip::wire::value::Plain;
 
 fn committed() -> String {
@@ -124,6 +124,7 @@ fn header_constants_match_library() {
         ("GOSSIP_EVENT_ENTRY_CHANGED", kind::ENTRY_CHANGED),
         ("GOSSIP_EVENT_ENTRY_DELETED", kind::ENTRY_DELETED),
         ("GOSSIP_EVENT_ENTRY_REFUSED", kind::ENTRY_REFUSED),
+        ("GOSSIP_EVENT_MESSAGE", kind::MESSAGE),
         ("GOSSIP_EVENT_MEMBER_JOINED", kind::MEMBER_JOINED),
         ("GOSSIP_EVENT_MEMBER_SUSPECTED", kind::MEMBER_SUSPECTED),
         ("GOSSIP_EVENT_MEMBER_ALIVE", kind::MEMBER_ALIVE),
@@ -165,6 +166,9 @@ fn header_constants_match_library() {
         ("GOSSIP_GET_SHARED", ffi::state::GOSSIP_GET_SHARED),
         ("GOSSIP_GET_SYNCED", ffi::state::GOSSIP_GET_SYNCED),
         ("GOSSIP_SUB_SHARED", ffi::sub::GOSSIP_SUB_SHARED),
+        ("GOSSIP_SUB_REPLIES", ffi::messages::GOSSIP_SUB_REPLIES),
+        ("GOSSIP_SEND_ANY", ffi::messages::GOSSIP_SEND_ANY),
+        ("GOSSIP_SEND_NO_SELF", ffi::messages::GOSSIP_SEND_NO_SELF),
         ("GOSSIP_OWNERS_ZONES", ffi::owners::GOSSIP_OWNERS_ZONES),
         ("GOSSIP_WATCH_NEXT", ffi::watch::GOSSIP_WATCH_NEXT),
         ("GOSSIP_WATCH_BRIEF", ffi::watch::GOSSIP_WATCH_BRIEF),
@@ -197,6 +201,14 @@ fn header_constants_match_library() {
     put("GOSSIP_WAIT_TOPOLOGY", ffi::node::GOSSIP_WAIT_TOPOLOGY.into());
     put("GOSSIP_WAIT_SAVED", ffi::node::GOSSIP_WAIT_SAVED.into());
     put("GOSSIP_WAIT_ANNOUNCED", ffi::node::GOSSIP_WAIT_ANNOUNCED.into());
+    put("GOSSIP_WAIT_SENT", ffi::node::GOSSIP_WAIT_SENT.into());
+    put("GOSSIP_WAIT_LISTENING", ffi::node::GOSSIP_WAIT_LISTENING.into());
+    put("GOSSIP_WAIT_SEND_ROOM", ffi::node::GOSSIP_WAIT_SEND_ROOM.into());
+    put("GOSSIP_REPLY_OK", ReplyStatus::Ok as i64);
+    put("GOSSIP_REPLY_FAILED", ReplyStatus::Failed as i64);
+    put("GOSSIP_REPLY_REFUSED", ReplyStatus::Refused as i64);
+    put("GOSSIP_REPLY_DEPARTED", ReplyStatus::Departed as i64);
+    put("GOSSIP_REPLY_SILENT", ReplyStatus::Silent as i64);
     put("GOSSIP_SHARE_DEFAULT", ffi::shared::GOSSIP_SHARE_DEFAULT.into());
     put("GOSSIP_WAIT_TERM_END", ffi::node::GOSSIP_WAIT_TERM_END.into());
     put("GOSSIP_JOB_ONCE", ffi::leader_job::GOSSIP_JOB_ONCE.into());

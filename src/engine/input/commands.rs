@@ -72,6 +72,8 @@ impl Engine {
         if self.observes() {
             self.leave_as_observer();
         } else if self.cx.is_staying() {
+            // Leadership ends with the call, and does not wait for the drain.
+            self.leases.on_leave(&mut self.cx);
             // Without messages in flight, the drain ends within this call.
             self.messaging.stop(&self.cx, true);
         }
@@ -84,7 +86,6 @@ impl Engine {
             housekeeping::expire(&mut self.cx);
             self.remembering.write(&mut self.cx);
             self.bans.on_leave(&mut self.cx);
-            self.leases.on_leave(&mut self.cx);
             self.carrier.on_leave(&mut self.cx);
             self.rumors.on_leave(&mut self.cx);
             leave::publish(&mut self.cx);

@@ -180,6 +180,11 @@ impl Store {
     /// Fails if this node can neither send nor listen.
     pub(super) fn check_messaging(&self) -> Result<()> {
         self.check_writable()?;
+        self.check_not_draining()
+    }
+
+    /// Fails once the application has begun to leave, even if the departure is not announced yet.
+    pub(crate) fn check_not_draining(&self) -> Result<()> {
         let is_leaving = self.messages.interest.is_withdrawn() && !self.is_frozen();
         if is_leaving { Err(Status::Left.into()) } else { Ok(()) }
     }

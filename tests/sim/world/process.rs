@@ -172,6 +172,7 @@ impl SimNode {
     pub fn takes_part(&self) -> bool {
         self.running()
             && !self.settings.observer
+            && !self.leaving
             && !matches!(
                 self.store.state(),
                 NodeState::Left | NodeState::Leaving | NodeState::Failed

@@ -20,8 +20,10 @@ struct Stream {
 #[derive(Default)]
 pub struct Ledger {
     streams: BTreeMap<Pair, Stream>,
-    /// The first node has considered the second one departed or banned.
+    /// The first node has considered the second one dead or banned.
     separated: BTreeSet<Pair>,
+    /// The first node has seen the second one leave.
+    left: BTreeSet<Pair>,
     /// Messages for any one listener that have arrived.
     taken: BTreeSet<u64>,
     /// Requests with the nodes that have handled them, and that have refused them.
@@ -40,6 +42,10 @@ impl Ledger {
 
     pub fn separate(&mut self, pair: Pair) {
         self.separated.insert(pair);
+    }
+
+    pub fn on_left(&mut self, pair: Pair) {
+        self.left.insert(pair);
     }
 
     fn were_separated(&self, (a, b): Pair) -> bool {
@@ -92,7 +98,7 @@ impl Ledger {
         let is_true = match status {
             ReplyStatus::Ok | ReplyStatus::Failed => was_handled,
             ReplyStatus::Refused => self.refused.insert((number, pair.1)) && !was_handled,
-            ReplyStatus::Departed => self.separated.contains(&pair),
+            ReplyStatus::Departed => self.separated.contains(&pair) || self.left.contains(&pair),
             _ => true,
         };
         ensure(is_true, || format!("request {number} has the false outcome {status:?} on {pair:?}"))
@@ -112,7 +118,8 @@ impl Ledger {
                     format!("{last} was lost without a gap on {pair:?}")
                 })?;
             }
-            ensure(stream.gaps == 0 || self.were_separated(*pair), || {
+            let has_failed = !runs(pair.0) && !has_flushed(pair.0);
+            ensure(stream.gaps == 0 || has_failed || self.were_separated(*pair), || {
                 format!("a gap on {pair:?}, although both were always present")
             })?;
         }

@@ -15,7 +15,7 @@ use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::store::messages::requests::Request;
 use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::time::Time;
-use cluster_gossip::{Error, ListenOptions, ReplyStatus, To};
+use cluster_gossip::{Error, ListenOptions, MemberStatus, ReplyStatus, To};
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 
@@ -168,7 +168,9 @@ impl Messengers {
                 || event.kind == kind::MEMBER_RESTARTED)
         {
             let instances = (0..world.nodes.len()).filter(|n| world.nodes[*n].id == member.id());
-            instances.for_each(|other| self.ledger.separate((node, other)));
+            let has_left = member.status == MemberStatus::Left && event.conflated == 1;
+            let note = if has_left { Ledger::on_left } else { Ledger::separate };
+            instances.for_each(|other| note(&mut self.ledger, (node, other)));
         }
         let Some(view) = &event.entry else { return Ok(()) };
         let sender =
