@@ -7,7 +7,7 @@ use cluster_gossip::{Status, To};
 use gossip_sim::checks::messages::Messengers;
 use gossip_sim::faults::forged_messages;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
-use gossip_sim::world::World;
+use gossip_sim::world::{Latency, World};
 
 use crate::helpers::{deployment, noise, until_dead, until_whole};
 
@@ -79,6 +79,19 @@ fn hundred_thousand_messages_arrive_once_and_in_order_at_20_percent_loss() {
         assert_eq!(test.gaps_and_owed(1), (0, 0));
         assert!(test.world.sum("direct_message_retransmits") > 0);
     }
+}
+
+#[test]
+fn reordering_alone_causes_few_retransmissions() {
+    let mut test = Test::new(0, 2, LARGE);
+    test.world.net.latency = Latency::exponential(MS / 5, 3 * MS);
+    test.world.nodes[1].tcp_blocked = true;
+    test.run(60 * SECOND);
+    assert_eq!(test.send(To::All, 2 << 20), Ok(1));
+    test.expect(1);
+    let [all, repeated] =
+        ["frames_sent_messages", "direct_message_retransmits"].map(|name| test.world.sum(name));
+    assert!(repeated < all / 4, "{repeated} of {all}");
 }
 
 #[test]

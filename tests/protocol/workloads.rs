@@ -86,6 +86,12 @@ fn messages_and_requests_keep_their_guarantees_at_further_seeds() {
 }
 
 #[test]
+fn clean_exits_lose_no_message() {
+    let only = [Fault::CleanExit, Fault::Join, Fault::Loss];
+    adversary(0..6, |_| focused(Workload::Messages, 6, &only));
+}
+
+#[test]
 fn permanent_bans_survive_an_outage() {
     let settings = vec![("departed_grace".to_owned(), "3s".to_owned())];
     let how = Adversary { settings, faults: 3, ..focused(Workload::Bans, 12, &[Fault::Outage]) };

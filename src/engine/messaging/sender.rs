@@ -32,6 +32,9 @@ const FLIGHTS_MAX: usize = 128;
 /// A datagram is lost once this many later frames have overtaken it, as in RFC 9002.
 const REORDER_FRAMES: u64 = 3;
 
+/// On a path that has reordered datagrams, a datagram is lost only after this many round trips.
+const REORDER_RTTS: u32 = 3;
+
 /// Time without progress, besides round trips, after which a peer or its TCP connection is late.
 pub(super) const LATE: Duration = Duration::from_millis(250);
 
@@ -83,6 +86,8 @@ pub(super) struct Sender {
     serial_acked: u64,
     /// The last frame asked for an immediate acknowledgement.
     was_urgent: bool,
+    /// A datagram has arrived after a later frame.
+    has_reordered: bool,
     /// When `acked` last advanced, or the backlog began.
     progress: Time,
     /// Number of losses of the oldest bytes since then.
@@ -158,6 +163,7 @@ impl Sender {
         if ack.serial < self.serial_acked || ack.next < self.acked {
             return;
         }
+        let overtaken_below = self.serial_acked;
         (self.serial_acked, self.polls, self.poll_at) = (ack.serial, 0, None);
         if ack.next > self.acked {
             (self.acked, self.progress, self.losses) = (ack.next, cx.now, 0);
@@ -173,6 +179,8 @@ impl Sender {
             if flight.path == Path::Stream {
                 self.stream.delivered += flight.span.end - flight.span.start;
                 self.stream.overtaken = None;
+            } else {
+                self.has_reordered |= flight.serial < overtaken_below;
             }
         }
         self.lost.retain(|span| !has_arrived(span));
@@ -198,11 +206,14 @@ impl Sender {
             let pause = STREAM_RETRY.after(if has_worked { Duration::ZERO } else { stream.pause });
             *stream = Stream { retry_at: now + pause, pause, ..Stream::default() };
         }
-        let reorder_time = cx.members.rtt(peer).unwrap_or_default() * 5 / 4;
+        let rtt = cx.members.rtt(peer).unwrap_or_default();
         let is_lost = |flight: &mut Flight| match flight.path {
             Path::Stream => is_stream_lost,
+            Path::Datagram if self.has_reordered => {
+                is_overtaken(flight) && now.since(flight.sent) > rtt * REORDER_RTTS
+            }
             Path::Datagram => {
-                let is_old = now.since(flight.sent) > reorder_time;
+                let is_old = now.since(flight.sent) > rtt * 5 / 4;
                 is_overtaken(flight) && (is_old || flight.serial + REORDER_FRAMES <= ack.serial)
             }
         };
