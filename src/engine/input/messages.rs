@@ -20,7 +20,7 @@ impl Engine {
     /// Sends what is due, and takes the next steps of a shutdown.
     pub(in crate::engine) fn advance_messaging(&mut self) {
         self.messaging.advance(&mut self.cx);
-        if self.messaging.end_drain(&self.cx) {
+        if self.messaging.end_drain(&mut self.cx) {
             self.announce_departure();
             self.settle();
             self.messaging.advance(&mut self.cx);

@@ -90,6 +90,12 @@ impl Lanes {
         busy.filter(|(_, sender)| sender.oldest().is_some())
     }
 
+    /// The lanes on which a frame has arrived lately.
+    pub(super) fn recent_senders(&self, now: Time) -> impl Iterator<Item = (LifeId, &Receiver)> {
+        let all = self.lanes.iter().map(|(life, lane)| (*life, &lane.receiver));
+        all.filter(move |(_, receiver)| now < receiver.heard + STALLED)
+    }
+
     pub(super) fn push(&mut self, now: Time, life: LifeId, chunk: Arc<Chunk>) {
         self.touch(life).0.sender.push(now, chunk);
     }

@@ -190,7 +190,7 @@ impl Messaging {
     }
 
     /// Returns true once, when a leaving node must announce its departure.
-    pub(crate) fn end_drain(&mut self, cx: &Context) -> bool {
+    pub(crate) fn end_drain(&mut self, cx: &mut Context) -> bool {
         self.shutdown.end_drain(cx, &self.lanes)
     }
 

@@ -11,6 +11,8 @@
 use crate::engine::context::Context;
 use crate::engine::messaging::lanes::Lanes;
 use crate::engine::messaging::sender::LATE;
+use crate::engine::pace::timeouts::Wait;
+use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::time::Time;
 
@@ -21,7 +23,14 @@ const NAMED_MAX: usize = 4;
 pub(super) enum Shutdown {
     #[default]
     NotStarted,
+    /// Peers may not know yet that the topics are withdrawn.
+    Withdrawing {
+        until: Time,
+        flush_until: Time,
+    },
     Draining {
+        /// Until then, a request that a peer's confirmation has overtaken may still arrive.
+        stragglers: Option<Time>,
         until: Time,
         flush_until: Time,
     },
@@ -50,21 +59,37 @@ impl Shutdown {
             return Shutdown::Flushing { until: flush_until };
         }
         cx.store.withdraw_interests(cx.now);
-        Shutdown::Draining { until: cx.now + cx.settings.leave_timeout, flush_until }
+        Shutdown::Withdrawing { until: cx.now + cx.settings.leave_timeout, flush_until }
     }
 
     pub(super) fn due(self) -> Time {
         match self {
-            Shutdown::Draining { until, .. } | Shutdown::Flushing { until } => until,
+            Shutdown::Draining { stragglers, until, .. } => stragglers.unwrap_or(until),
+            Shutdown::Withdrawing { until, .. } | Shutdown::Flushing { until } => until,
             Shutdown::NotStarted | Shutdown::Done => Time::NEVER,
         }
     }
 
     /// Returns true once, when the node must announce its departure.
-    pub(super) fn end_drain(&mut self, cx: &Context, lanes: &Lanes) -> bool {
-        let Shutdown::Draining { until, flush_until } = *self else { return false };
+    pub(super) fn end_drain(&mut self, cx: &mut Context, lanes: &Lanes) -> bool {
         let messages = &cx.store.messages;
-        let is_drained = (messages.interest.unconfirmed().is_none() || !cx.store.is_synced())
+        if let Shutdown::Withdrawing { until, flush_until } = *self
+            && (messages.interest.unconfirmed().is_none()
+                || !cx.store.is_synced()
+                || until <= cx.now)
+        {
+            let delay =
+                lanes.recent_senders(cx.now).map(|(life, _)| cx.timeout(life, Wait::Path)).max();
+            let stragglers = delay.map(|delay| until.min(cx.now + delay));
+            *self = Shutdown::Draining { stragglers, until, flush_until };
+            cx.timers.hasten(Timer::Messages, self.due());
+        }
+        let Shutdown::Draining { ref mut stragglers, until, flush_until } = *self else {
+            return false;
+        };
+        stragglers.take_if(|end| *end <= cx.now);
+        let is_drained = stragglers.is_none()
+            && !lanes.recent_senders(cx.now).any(|(_, lane)| lane.is_incomplete())
             && (messages.reception.is_closed() || !messages.requests.has_incoming(cx.now))
             && !messages.buffer.is_due()
             && lanes.unacknowledged().all(|(life, lane)| lane.is_stuck(cx, life, LATE));

@@ -92,6 +92,11 @@ impl Workloads {
         }
         world.durability = Some(Durability::default());
         let has = |workload| how.workloads.contains(&workload);
+        let sends = has(Workload::Messages) || has(Workload::Requests);
+        if sends {
+            // After an outage, megabytes of backlog may cross a narrow path in small datagrams.
+            world.most_between_two *= 4;
+        }
         let is_strict = world.rng.random_bool(0.25);
         let rule = if is_strict { RosterRule::Strict } else { RosterRule::Majority };
         Workloads {
@@ -101,8 +106,7 @@ impl Workloads {
             sibling: None,
             roster: has(Workload::Roster).then(|| (Hosts::default(), rule)),
             bans: has(Workload::Bans).then(PermanentBans::default),
-            messengers: (has(Workload::Messages) || has(Workload::Requests))
-                .then(Messengers::default),
+            messengers: sends.then(Messengers::default),
             is_recovering: false,
             exclusions: 0,
             next_poll: Some(world.now),
