@@ -114,11 +114,12 @@ impl Seeds {
 
     /// Whether another node that a seed leads to is a present member.
     pub(in crate::engine::discovery) fn have_led_to_member(&self, cx: &Context) -> bool {
+        // Idle nodes ask every second, so the usual case must not visit all members.
+        if self.list.iter().any(|s| cx.members.get(s.answerer).is_some_and(|m| m.is_present())) {
+            return true;
+        }
         let present = present(cx);
-        self.list.iter().any(|seed| {
-            cx.members.get(seed.answerer).is_some_and(|m| m.is_present())
-                || seed.addresses.iter().any(|at| is_taken(cx, seed, *at, &present))
-        })
+        self.list.iter().any(|s| s.addresses.iter().any(|at| is_taken(cx, s, *at, &present)))
     }
 
     /// Whether a first look-up is running, or an address without a known member has not had its
