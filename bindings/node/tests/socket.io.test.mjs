@@ -1,6 +1,7 @@
 // The Socket.IO adapter within one process. tests/backplanes covers separate workers.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { createSocket } from "node:dgram";
 import { EventEmitter, on, once } from "node:events";
 import { createServer } from "node:http";
 import { test } from "node:test";
@@ -164,6 +165,18 @@ slowTest("malformed and oversized messages are logged and dropped", async (t) =>
   assert.match(await a.logged(), /emit was not sent/);
   a.io.emit("news", "valid");
   assert.deepEqual(await b.next(), ["valid"]);
+});
+
+slowTest("an event that cannot be sent is logged with the silent seed", async (t) => {
+  const seed = createSocket("udp4").bind(0, "127.0.0.1");
+  t.after(() => seed.close());
+  await once(seed, "listening");
+  const seeds = `127.0.0.1:${seed.address().port}`;
+  const line = await new Promise((error) => {
+    const options = { cluster: "chat", bind: "127.0.0.1:0", seeds, writeOnly: true };
+    new Server({ adapter: createAdapter({ ...options, logger: { error } }) }).emit("news");
+  });
+  assert.match(line, new RegExp(`emit was not sent: .*seed ${seeds}`));
 });
 
 slowTest("a custom parser keeps other types", async (t) => {

@@ -97,6 +97,10 @@ class Outbox {
         catch (error) {
             const code = error instanceof errors_1.GossipError && error.code;
             const timeout = Math.ceil(message.deadline - performance.now());
+            if (timeout <= 0 && code === "NOT_READY") {
+                // Throws an error that names the cause, such as an unreachable seed.
+                c.gossip_wait_explain(this.node, k.WAIT_SYNCED, 0, exports.READY_TIMEOUT_MS);
+            }
             if (timeout <= 0 || (code !== "NOT_READY" && code !== "LIMIT"))
                 throw error;
             const [goal, size] = code === "LIMIT" ? [k.WAIT_SEND_ROOM, message.size] : [k.WAIT_SYNCED, 0];
