@@ -244,6 +244,7 @@ impl Engine {
         cx.timers.set(Timer::Housekeeping, now + housekeeping::INTERVAL);
         let (sync, detector) = (Sync::new(&mut cx), Detector::new(&mut cx));
         let (hints, beacons) = (Hints::new(&mut cx, nearby), Beacons::new(&mut cx));
+        let search_end = hints.search_end(&cx).max(beacons.search_end());
         let mut engine = Engine {
             cluster,
             sync,
@@ -252,7 +253,7 @@ impl Engine {
             revival: Revival::new(now),
             detector,
             remembering: Remembering::new(&mut cx, nearby),
-            joining: Joining::new(&mut cx, hints.search_end().max(beacons.search_end())),
+            joining: Joining::new(&mut cx, search_end),
             hints,
             beacons,
             readiness: Readiness::default(),

@@ -83,7 +83,7 @@ public static class ClusterGossipSignalRExtensions
         }
         string host = settings.Resolve("seeds").Length == 0 ? "127.0.0.1" : "";
         settings.SetDefault("bind", $"{host}:{Ports}");
-        settings.SetDefault("bootstrap_timeout", "2s");
+        settings.SetDefault("bootstrap_timeout", host.Length == 0 ? "2s" : "500ms");
         settings.SetDefault("leave_timeout", "5s");
     }
 }

@@ -157,6 +157,19 @@ fn state_files_replace_a_dead_seed_with_the_default_name_too() {
 }
 
 #[test]
+fn short_bootstrap_timeout_limits_the_search_of_a_port_range() {
+    for (timeout, expected) in [(300, 300), (0, 1000), (5000, 1000)] {
+        let mut world = new_world(1, Network::default());
+        world.base.bootstrap_timeout = timeout * MS;
+        let node = worker(&mut world, 4711, "shop", &[]);
+        world.run((expected - 10) * MS);
+        assert!(!world.nodes[node].store.is_synced(), "{timeout} ms");
+        world.run(20 * MS);
+        assert!(world.nodes[node].store.is_synced(), "{timeout} ms");
+    }
+}
+
+#[test]
 fn first_worker_is_not_warned_of_the_free_ports_of_its_range() {
     let mut world = new_world(1, Network::default());
     world.dns.set("db", (4711..=4720).map(|port| ([10, 9, 9, 9], port).into()).collect());

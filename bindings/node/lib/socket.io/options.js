@@ -14,6 +14,7 @@ function openNode(settings) {
             'call createAdapter({ cluster: "chat" }), or set CLUSTER_GOSSIP_CLUSTER');
     }
     const host = (0, config_1.resolve)("seeds", settings, { env: true }) ? "" : "127.0.0.1";
-    const text = `bind=${host}:${PORTS}\nbootstrap_timeout=2s\nleave_timeout=5s`;
+    const bootstrap = host ? "500ms" : "2s";
+    const text = `bind=${host}:${PORTS}\nbootstrap_timeout=${bootstrap}\nleave_timeout=5s`;
     return new node_1.Node(settings, { text, env: true });
 }

@@ -34,6 +34,7 @@ export function openNode(settings: Settings): Node {
     );
   }
   const host = resolve("seeds", settings, { env: true }) ? "" : "127.0.0.1";
-  const text = `bind=${host}:${PORTS}\nbootstrap_timeout=2s\nleave_timeout=5s`;
+  const bootstrap = host ? "500ms" : "2s";
+  const text = `bind=${host}:${PORTS}\nbootstrap_timeout=${bootstrap}\nleave_timeout=5s`;
   return new Node(settings, { text, env: true });
 }

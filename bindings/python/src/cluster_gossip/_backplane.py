@@ -47,7 +47,7 @@ def _with_defaults(settings: Mapping[str, Any]) -> dict[str, Any]:
         # The workers on one host find each other in the port range, so they need no seeds.
         "bind": f":{_PORTS}" if _is_set("seeds", settings) else f"127.0.0.1:{_PORTS}",
         # A backplane has no state that an early bootstrap could miss.
-        "bootstrap_timeout": "2s",
+        "bootstrap_timeout": "2s" if _is_set("seeds", settings) else "500ms",
         # How long an exiting publisher waits for a stalled worker.
         "leave_timeout": "5s",
     }

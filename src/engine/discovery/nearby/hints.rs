@@ -101,9 +101,15 @@ impl Hints {
         }
     }
 
-    /// End of the first search.
-    pub(crate) fn search_end(&self) -> Time {
-        if self.hints.is_empty() { self.started } else { self.started + SEARCH_TIME }
+    /// End of the first search. A shorter `bootstrap_timeout` limits a search on this host only,
+    /// because other hosts may need the full time to answer.
+    pub(crate) fn search_end(&self, cx: &Context) -> Time {
+        if self.hints.is_empty() {
+            return self.started;
+        }
+        let is_local = cx.settings.seeds.is_empty() && self.hints.iter().all(|hint| hint.is_port);
+        let limit = Some(cx.settings.bootstrap_timeout).filter(|time| is_local && !time.is_zero());
+        self.started + limit.map_or(SEARCH_TIME, |limit| limit.min(SEARCH_TIME))
     }
 
     /// Knocks at all hints while this node is new or alone, and at one of them otherwise.
