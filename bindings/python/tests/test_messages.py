@@ -107,6 +107,25 @@ def test_silent_listener_is_named(pair: list[Node]) -> None:
     assert reply[:3] == (b.id, ReplyStatus.SILENT, None)
 
 
+def test_cancelled_handler_fails_only_its_own_request(pair: list[Node]) -> None:
+    a, b = pair
+
+    async def handle(request: Change) -> str:
+        if request.value == "cancel":
+            raise asyncio.CancelledError
+        return "done"
+
+    async def main() -> None:
+        server = a.on_request_async("t", handle)
+        announce(a, b)
+        [reply] = await b.request_all_async("t", "cancel", timeout=PATIENCE)
+        assert reply.status == ReplyStatus.FAILED
+        assert (await b.request_async("t", "run", timeout=PATIENCE)).value == "done"
+        server.cancel()
+
+    asyncio.run(main())
+
+
 def test_asyncio_requests_and_cancellation(pair: list[Node]) -> None:
     a, b = pair
 

@@ -81,7 +81,12 @@ class Messaging(OpenNode):
             async for request in requests:
                 if not request.gap:
                     with self._answering(request) as answer:
-                        answer(await handler(request))
+                        # A task of its own, so that its cancellation does not end the listener.
+                        work = asyncio.ensure_future(handler(request))
+                        await asyncio.gather(work, return_exceptions=True)
+                        if work.cancelled():
+                            raise RuntimeError("the handler was cancelled")
+                        answer(work.result())
 
         task = loop.create_task(serve())
         task.add_done_callback(lambda _: requests.close())
