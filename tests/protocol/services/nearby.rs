@@ -158,10 +158,12 @@ fn state_files_replace_a_dead_seed_with_the_default_name_too() {
 
 #[test]
 fn short_bootstrap_timeout_limits_the_search_of_a_port_range() {
-    for (timeout, expected) in [(300, 300), (0, 1000), (5000, 1000)] {
+    for (port, timeout, expected) in
+        [(4711, 300, 300), (4711, 0, 1000), (4711, 5000, 1000), (4712, 300, 1000)]
+    {
         let mut world = new_world(1, Network::default());
         world.base.bootstrap_timeout = timeout * MS;
-        let node = worker(&mut world, 4711, "shop", &[]);
+        let node = worker(&mut world, port, "shop", &[]);
         world.run((expected - 10) * MS);
         assert!(!world.nodes[node].store.is_synced(), "{timeout} ms");
         world.run(20 * MS);

@@ -101,14 +101,17 @@ impl Hints {
         }
     }
 
-    /// End of the first search. A shorter `bootstrap_timeout` limits a search on this host only,
-    /// because other hosts may need the full time to answer.
+    /// End of the first search. A shorter `bootstrap_timeout` limits it if nothing suggests another
+    /// member: no seed, no saved address, and no process on the first port of the range.
     pub(crate) fn search_end(&self, cx: &Context) -> Time {
         if self.hints.is_empty() {
             return self.started;
         }
-        let is_local = cx.settings.seeds.is_empty() && self.hints.iter().all(|hint| hint.is_port);
-        let limit = Some(cx.settings.bootstrap_timeout).filter(|time| is_local && !time.is_zero());
+        let port = cx.members.local().claim.address.port();
+        let is_first = self.ports.as_ref().is_some_and(|ports| *ports.start() == port)
+            && cx.settings.seeds.is_empty()
+            && self.hints.iter().all(|hint| hint.is_port);
+        let limit = Some(cx.settings.bootstrap_timeout).filter(|time| is_first && !time.is_zero());
         self.started + limit.map_or(SEARCH_TIME, |limit| limit.min(SEARCH_TIME))
     }
 
