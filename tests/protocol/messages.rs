@@ -142,6 +142,26 @@ fn full_send_buffer_pushes_back_and_then_drops_only_the_stalled_receiver() {
 }
 
 #[test]
+fn receiver_that_lags_behind_the_others_is_dropped_but_a_lone_one_pushes_back() {
+    for members in [3, 2] {
+        let mut test = Test::new(0, members, 4 << 20);
+        test.world.nodes[1].tcp_blocked = true;
+        for _ in 0..20 {
+            // Node 1 runs only for an instant between pauses, in which it acknowledges one window.
+            test.world.pause(1, 200 * MS - MS / 100);
+            for _ in 0..40 {
+                assert!(matches!(test.send(To::All, 20_000), Ok(_) | Err(Status::Limit)));
+                test.run(5 * MS);
+            }
+        }
+        test.run(10 * SECOND);
+        let (gaps, owed) = test.gaps_and_owed(1);
+        assert_eq!((gaps > 0, owed), (members == 3, 0), "{members} members");
+        assert_eq!(test.gaps_and_owed(members - 1), (0, 0));
+    }
+}
+
+#[test]
 fn slow_listener_loses_its_oldest_messages_behind_one_gap() {
     let mut test = Test::new(0, 2, 256 << 10);
     let settings =

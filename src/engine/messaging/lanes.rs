@@ -150,10 +150,11 @@ impl Lanes {
         self.touched.extend(due.map(|(_, life)| *life));
     }
 
-    /// Drops the backlogs of stalled receivers, largest first, until `wanted` bytes fit.
+    /// Drops the backlogs of stalled or lagging receivers, largest first, until `wanted` bytes fit.
     pub(super) fn make_room(&mut self, cx: &mut Context, wanted: usize) {
-        let stalled =
-            self.unacknowledged().filter(|(life, lane)| lane.is_stuck(cx, *life, STALLED));
+        let stalled = self
+            .unacknowledged()
+            .filter(|(life, lane)| lane.is_stuck(cx, *life, STALLED) || lane.is_lagging(cx));
         let mut stalled: Vec<_> = stalled.map(|(life, lane)| (lane.backlog(), life)).collect();
         stalled.sort_unstable();
         while !cx.store.messages.buffer.fits(wanted)
@@ -163,8 +164,8 @@ impl Lanes {
             let name = cx.members.claim(life).map(|claim| claim.label()).unwrap_or_default();
             cx.warn("stalled_receiver", Status::Limit, || {
                 format!(
-                    "member {name} does not acknowledge messages and max_message_buffer is full, \
-                     so {bytes} bytes for it were dropped; its listeners will see a gap"
+                    "member {name} does not keep up with messages and max_message_buffer is \
+                     full, so {bytes} bytes for it were dropped; its listeners will see a gap"
                 )
             });
         }

@@ -123,6 +123,16 @@ impl Sender {
         self.backlog() > 0 && waited >= time && waited >= time + cx.timeout(peer, Wait::Path)
     }
 
+    /// Whether this receiver holds up faster ones: it is [`STALLED`] behind another receiver, which
+    /// already has most of the backlog. For example, A broadcasts to B and C. If only B is slow, B
+    /// lags. If A's own link is slow, both have a similar backlog, and neither lags.
+    pub(super) fn is_lagging(&self, cx: &Context) -> bool {
+        let is_old = |at: &Time| cx.now.since(cx.pace.health.woke().max(*at)) >= STALLED;
+        let middle = self.chunks.get(self.chunks.len() / 2);
+        self.oldest().and_then(|chunk| chunk.first_ack.get()).is_some_and(is_old)
+            && middle.is_some_and(|(_, chunk)| chunk.first_ack.get().is_some())
+    }
+
     pub(super) fn due(&self) -> Time {
         self.poll_at.unwrap_or(Time::NEVER)
     }
@@ -169,7 +179,9 @@ impl Sender {
             (self.acked, self.progress, self.losses) = (ack.next, cx.now, 0);
             let is_done =
                 |(start, chunk): &(u64, Arc<Chunk>)| start + chunk.bytes.len() as u64 <= ack.next;
-            self.chunks.drain(..self.chunks.partition_point(is_done));
+            for (_, chunk) in self.chunks.drain(..self.chunks.partition_point(is_done)) {
+                chunk.first_ack.get_or_init(|| cx.now);
+            }
         }
         let has_arrived = |span: &Range<u64>| {
             span.end <= ack.next

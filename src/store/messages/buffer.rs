@@ -3,14 +3,15 @@
 //!
 //! Consecutive messages to the same receivers share one chunk, so the engine's cost is per chunk.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::sync::{Arc, OnceLock};
 
 use crate::collections::hash::HashSet;
 use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
 use crate::model::LifeId;
+use crate::time::Time;
 use crate::wire::envelope::{Envelope, HEAD_MAX, Kind};
 use crate::wire::frame::Messages;
 
@@ -29,6 +30,8 @@ pub(crate) struct Chunk {
     /// Number of the application's envelopes in this chunk, and in all earlier chunks.
     pub count: usize,
     pub preceding: u64,
+    /// When its fastest receiver acknowledged it.
+    pub first_ack: OnceLock<Time>,
     cost: usize,
     used: Option<Arc<AtomicUsize>>,
 }
@@ -119,7 +122,8 @@ impl SendBuffer {
         self.admit(&queued, receivers, envelope.kind, cost)?;
         if !is_appended {
             let (bytes, used) = (Vec::with_capacity(size), Some(self.used.clone()));
-            let chunk = Chunk { bytes, count: 0, preceding: queued.total, cost: 0, used };
+            let (preceding, first_ack) = (queued.total, OnceLock::new());
+            let chunk = Chunk { bytes, count: 0, preceding, first_ack, cost: 0, used };
             queued.chunks.push((receivers.to_vec(), chunk));
         }
         let (_, chunk) = queued.chunks.last_mut().expect("a chunk exists or was just added");
