@@ -152,7 +152,9 @@ fn state_files_replace_a_dead_seed_with_the_default_name_too() {
         world.run(10 * SECOND);
         let start = Start { address: Some(world.nodes[old[0]].address), ..start(&world, &[]) };
         nodes.push(world.spawn(start, |_| ()));
-        until_one(&mut world, &nodes, 60 * SECOND);
+        // Each member tries one saved address per interval, in a random order.
+        let one_pass = world.base.seed_interval * old.len() as u32;
+        until_one(&mut world, &nodes, one_pass);
     }
 }
 
