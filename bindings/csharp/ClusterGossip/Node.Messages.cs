@@ -147,6 +147,11 @@ namespace ClusterGossip
 
         private Watch Ask(string topic, object value, string? to, uint flags, TimeSpan? timeout)
         {
+            if (timeout <= TimeSpan.Zero || timeout > TimeSpan.FromSeconds(60))
+            {
+                throw new ArgumentOutOfRangeException(nameof(timeout), timeout,
+                    "a request's timeout must be from 1 ms to 60 s");
+            }
             NewValue made = NewValue.Of(value, Codecs);
             return new Watch(this, Calls.gossip_watch_request(this, to, topic, (int)made.Kind,
                 made.TypeUrl, made.Content, flags, timeout ?? TimeSpan.FromSeconds(5)));

@@ -63,6 +63,8 @@ namespace ClusterGossip.Tests
             Check.Equal((2, 1), (got[a.Id].Entry.As<int>(), failures));
             Check.Equal((ReplyStatus.Failed, "busy"), (got[b.Id].Status, got[b.Id].Reason));
 
+            Check.Equal("timeout", Check.Throws<ArgumentOutOfRangeException>(
+                () => Result(a.RequestAsync("t", 1, timeout: Timeout.InfiniteTimeSpan))).ParamName);
             TimeSpan brief = TimeSpan.FromMilliseconds(20);
             Check.Throws<GossipTimeoutException>(
                 () => Result(a.RequestAsync("t", 1, b.Id, timeout: brief)));

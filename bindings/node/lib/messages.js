@@ -77,7 +77,8 @@ class Messaging extends state_1.State {
     }
     /** Returns the IDs of the members that listen to a topic. */
     listeners(topic) {
-        return c.gossip_listeners(this.handle, topic).map(([, , member = ""]) => member);
+        const rows = c.gossip_listeners(this.handle, (0, convert_1.utf8)(topic, "the topic"));
+        return rows.map(([, , member = ""]) => member);
     }
     /**
      * Sends to all listeners, to any one, or to a member, and returns the number of receivers.
@@ -114,7 +115,8 @@ class Messaging extends state_1.State {
         const { to, noSelf, signal, timeout = 5000 } = (0, convert_1.named)(options);
         signal?.throwIfAborted();
         const flags = k.sendFlags({ any, noSelf });
-        const watch = c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, timeout);
+        const ms = (0, convert_1.integer)((0, convert_1.millis)(timeout, "the timeout"), 1, 60_001, "the timeout in milliseconds");
+        const watch = c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, ms);
         try {
             await (0, wait_1.wait)(watch, { signal }, (brief) => c.gossip_watch_wait(watch, brief, 0));
             return read(watch);

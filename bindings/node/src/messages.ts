@@ -1,5 +1,5 @@
 import { type Abortable, Changes } from "./changes";
-import { callable, named } from "./convert";
+import { callable, integer, millis, named, utf8 } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -50,7 +50,8 @@ export class Messaging extends State {
 
   /** Returns the IDs of the members that listen to a topic. */
   listeners(topic: string): string[] {
-    return c.gossip_listeners(this.handle, topic).map(([, , member = ""]) => member);
+    const rows = c.gossip_listeners(this.handle, utf8(topic, "the topic"));
+    return rows.map(([, , member = ""]) => member);
   }
 
   /**
@@ -99,7 +100,8 @@ export class Messaging extends State {
     const { to, noSelf, signal, timeout = 5000 } = named(options);
     signal?.throwIfAborted();
     const flags = k.sendFlags({ any, noSelf });
-    const watch = c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, timeout);
+    const ms = integer(millis(timeout, "the timeout"), 1, 60_001, "the timeout in milliseconds");
+    const watch = c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, ms);
     try {
       await wait(watch, { signal }, (brief) => c.gossip_watch_wait(watch, brief, 0));
       return read(watch);

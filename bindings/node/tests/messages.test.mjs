@@ -27,6 +27,9 @@ test("messages reach the selected listeners in order", async (t) => {
   assert.equal(a.send("t", "any", { any: true }), 1);
   assert.throws(() => a.send("t", 1, { to: "nobody" }), { code: "NOT_FOUND" });
   assert.throws(() => a.send("t", 1, b.id), INVALID);
+  assert.throws(() => a.listeners(), INVALID);
+  await assert.rejects(a.request("t", 1, { timeout: Infinity }), /1 to 60000, got Infinity/);
+  await assert.rejects(a.request("t", 1, { timeout: null }), /the timeout must be a number/);
 });
 
 test("a slow listener gets a gap", async (t) => {

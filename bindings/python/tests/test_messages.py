@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import queue
+import sys
 from itertools import islice
 
 import pytest
@@ -95,6 +96,38 @@ def test_failing_handler_fails_only_its_request(pair: list[Node], caplog) -> Non
     reply = a.request("t", "ok", to=b.id, timeout=PATIENCE)
     assert (reply.member, reply.value) == (b.id, 7)
     assert len(caplog.records) == 3
+
+
+def test_wrong_arguments_name_the_remedy(node: Node) -> None:
+    for method, arguments, options, text in [
+        ("request", ("t", 1), {"timeout": None}, "up to 60 seconds, not None"),
+        ("request_all", ("t", 1), {"timeout": None}, "up to 60 seconds, not None"),
+        ("listeners", (None,), {}, "the topic must be str or bytes"),
+        ("on_request", ("t", asyncio.sleep), {}, "use on_request_async"),
+        ("on_message", ("t", asyncio.sleep), {}, "use listen_async"),
+        ("on_request_async", ("t", 3), {}, "must be an async function, not int"),
+    ]:
+        with pytest.raises(TypeError, match=text):
+            getattr(node, method)(*arguments, **options)
+    assert node.listeners("t") == []
+
+
+def test_interrupted_handler_fails_its_request(node: Node) -> None:
+    async def main() -> None:
+        async def handle(_: Change) -> None:
+            server.cancel()
+            await asyncio.Event().wait()
+
+        server = node.on_request_async("cancel", handle)
+        with pytest.raises(errors.RequestFailedError, match="CancelledError"):
+            await node.request_async("cancel", 1, timeout=PATIENCE)
+        assert server.cancelled()
+
+    node.on_request("t", lambda _: sys.exit(1))
+    announce(node)
+    with pytest.raises(errors.RequestFailedError, match="SystemExit"):
+        node.request("t", 1, timeout=PATIENCE)
+    asyncio.run(main())
 
 
 def test_silent_listener_is_named(pair: list[Node]) -> None:

@@ -47,7 +47,7 @@ def _report(text: str, *arguments: object) -> None:
             pass
 
 
-def check_callback(callback: object) -> None:
+def check_callback(callback: object, async_method: str = "changes_async") -> None:
     """Raises TypeError unless this is a plain function."""
     if not callable(callback):
         raise TypeError(f"the callback must be a function, not {type(callback).__name__}")
@@ -56,7 +56,7 @@ def check_callback(callback: object) -> None:
     ):
         raise TypeError(
             f"the callback {callback!r} is a coroutine function and would never be awaited: "
-            "use changes_async()"
+            f"use {async_method}()"
         )
 
 

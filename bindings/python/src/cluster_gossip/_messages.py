@@ -10,6 +10,7 @@ from . import _calls, _constants, _encoding, errors
 from ._constants import SEND_ANY, SEND_NO_SELF, SUB_NO_SELF, SUB_REPLIES, ReplyStatus
 from ._dispatch import Callback, Subscription, check_callback, dispatcher, logger
 from ._feeds import AsyncChanges, Changes
+from ._marshal import c_bytes
 from ._native import Subscribe
 from ._open_node import OpenNode
 from ._records import Change, Entry, ReadValue, Value
@@ -58,11 +59,12 @@ class Messaging(OpenNode):
 
     def on_message(self, topic: str, callback: Callback, *, no_self: bool = False) -> Subscription:
         """Like :meth:`listen`, with a callback that runs as in :meth:`on_change`."""
+        check_callback(callback, "listen_async")
         return dispatcher().subscribe(self._id, callback, self._listener(topic, no_self), self)
 
     def on_request(self, topic: str, handler: Callable[[Change], Value | None]) -> Subscription:
         """Replies to each request with the handler's result. An exception fails the request."""
-        check_callback(handler)
+        check_callback(handler, "on_request_async")
 
         def serve(request: Change) -> None:
             if not request.gap:
@@ -75,6 +77,8 @@ class Messaging(OpenNode):
         self, topic: str, handler: Callable[[Change], Awaitable[Value | None]]
     ) -> asyncio.Task[None]:
         """Like :meth:`on_request`, in a new task. Cancel the task to stop listening."""
+        if not callable(handler):
+            raise TypeError(f"the handler must be an async function, not {type(handler).__name__}")
         loop, requests = asyncio.get_running_loop(), self.listen_async(topic, replies=True)
 
         async def serve() -> None:
@@ -94,7 +98,8 @@ class Messaging(OpenNode):
 
     def listeners(self, topic: str) -> list[str]:
         """Returns the IDs of the members that listen to a topic."""
-        return [texts[1] for texts, _ in _calls.gossip_listeners(self._id, topic)]
+        rows = _calls.gossip_listeners(self._id, c_bytes("the topic", topic))
+        return [texts[1] for texts, _ in rows]
 
     def send(
         self,
@@ -204,6 +209,8 @@ class Messaging(OpenNode):
     def _request(
         self, topic: str, value: Value, to: str | None, flags: int, timeout: Seconds
     ) -> closing[Watch]:
+        if timeout is None:
+            raise TypeError("a request needs a timeout of up to 60 seconds, not None")
         arguments = (to, topic, *_encode(value), flags, milliseconds("timeout", timeout))
         return closing(Watch(self, _calls.gossip_watch_request, *arguments))
 
@@ -211,7 +218,10 @@ class Messaging(OpenNode):
     def _answering(self, request: Change) -> Iterator[Callable[[Value | None], object]]:
         try:
             yield lambda value: request.seq and self.reply(request, value)
-        except Exception as error:  # noqa: BLE001 (one request must not end the listener)
+        except BaseException as error:
             with suppress(errors.GossipError):
                 self.reply_error(request, f"{type(error).__name__}: {error}")
+            # One request must not end the listener, but a cancellation or an exit must propagate.
+            if not isinstance(error, Exception):
+                raise
             logger.exception("exception in the request handler of %r", request.key)
