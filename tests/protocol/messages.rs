@@ -3,8 +3,13 @@
 use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
-use cluster_gossip::{Status, To};
-use gossip_sim::checks::messages::Messengers;
+use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::wire::envelope::{Envelope, Kind};
+use cluster_gossip::wire::frame::{Frame, Messages, MessagesAck};
+use cluster_gossip::{ListenOptions, Status, To};
+use gossip_sim::checks::messages::{Messengers, WORK};
+use gossip_sim::faults::forge::{Forger, raw};
 use gossip_sim::faults::forged_messages;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
 use gossip_sim::world::{Latency, World};
@@ -54,6 +59,24 @@ impl Test {
         self.run(3 * SECOND);
         assert_eq!(self.apps.received, count);
         must(self.seed, self.apps.at_rest(&self.world));
+    }
+
+    /// Lets member 1 ask member 0, and returns the ID with which member 0 can reply.
+    fn open_request(&mut self) -> u64 {
+        let queue = Queue::new(0);
+        let filter = Filter::listener(WORK, ListenOptions::new().replies());
+        self.world.nodes[0].store.listen(self.world.now, filter, &queue, (1 << 40, 0)).unwrap();
+        self.world.call(0, |engine, now| engine.handle_dirty(now));
+        self.run(SECOND);
+        self.apps.request(&mut self.world, 1, To::Member("m0"), (8, 5 * SECOND)).unwrap();
+        self.run(100 * MS);
+        let now = self.world.now;
+        let events = queue.take(0, Some(Duration::ZERO), &|| now).unwrap();
+        events[0].entry.as_ref().unwrap().entry.seq()
+    }
+
+    fn forge(&mut self, from: usize, to: usize, frame: &Frame<'_>) {
+        Forger::member(&self.world, from).send(&mut self.world, to, &[raw(frame)]);
     }
 
     fn gaps_and_owed(&self, node: usize) -> (usize, usize) {
@@ -308,6 +331,79 @@ fn idle_cluster_and_members_without_listeners_get_no_message_frames() {
     split_and_heal(&mut test);
     test.world.run(60 * SECOND);
     assert_eq!(frames(&test.world), 4, "one frame and one acknowledgement per receiver");
+}
+
+fn data_frame(offset: u64, bytes: &[u8]) -> Frame<'_> {
+    Frame::Messages(Messages { is_urgent: false, serial: offset + 1, base: 0, offset, bytes })
+}
+
+#[test]
+fn frame_full_of_gap_markers_reports_one_gap() {
+    let (mut test, mut bytes) = (Test::new(0, 2, LARGE), Vec::new());
+    Envelope { kind: Kind::Gap, topic: "", type_url: "", value: &[] }.put(&mut bytes);
+    test.forge(0, 1, &data_frame(0, &bytes.repeat(100)));
+    test.world.run(SECOND);
+    assert_eq!(test.world.nodes[1].metric("direct_message_gaps"), 1);
+}
+
+#[test]
+fn lane_keeps_a_bounded_number_of_out_of_order_frames() {
+    let mut test = Test::new(0, 2, LARGE);
+    let [first, second] = [1..5000, 5000..5100].map(|numbers| {
+        for number in numbers {
+            test.forge(0, 1, &data_frame(2 * number, &[0]));
+            test.world.run(MS / 10);
+        }
+        test.world.nodes[1].metric("direct_message_receive_buffer_bytes")
+    });
+    assert!(first > 0);
+    assert_eq!(first, second);
+}
+
+#[test]
+fn bytes_that_the_receiver_acknowledged_but_lacks_are_retransmitted() {
+    let mut test = Test::new(0, 2, LARGE);
+    test.world.net.loss = 1.0;
+    assert_eq!(test.send(To::All, 100), Ok(1));
+    test.run(MS);
+    test.world.net.loss = 0.0;
+    let ranges = std::iter::once(0..1000).collect();
+    let ack = MessagesAck { is_full: false, serial: 1, next: 0, ranges };
+    test.forge(1, 0, &Frame::MessagesAck(ack));
+    test.expect(1);
+}
+
+#[test]
+fn failure_fits_after_messages_have_filled_the_send_buffer() {
+    let mut test = Test::new(0, 5, 64 << 10);
+    let request = test.open_request();
+    // The first backlog fills the buffer, and the others fill its reserve.
+    for node in 2..5 {
+        test.world.pause(node, SECOND);
+        while test.send(To::Member(&format!("m{node}")), 8).is_ok() {
+            test.world.run(MS / 10);
+        }
+    }
+    let (store, now) = (&test.world.nodes[0].store, test.world.now);
+    let error = store.reply(now, request, "", &[0; 100]).unwrap_err();
+    assert_eq!(store.reply_error(now, request, error.message()), Ok(()));
+    assert!(error.message().starts_with("the reply does not fit"), "{error}");
+}
+
+#[test]
+fn reply_after_the_flush_is_dropped_whole() {
+    let mut test = Test::new(0, 2, LARGE);
+    let request = test.open_request();
+    test.world.leave(0);
+    // The drain ends after leave_timeout, and the node then repeats its departure notice.
+    test.world.pause(1, 3 * SECOND);
+    let timeout = test.world.nodes[0].settings.leave_timeout;
+    test.world.run(timeout + 5 * MS);
+    test.world.nodes[0].store.reply(test.world.now, request, "", &[0; 100_000]).unwrap();
+    test.world.call(0, |engine, now| engine.handle_dirty(now));
+    test.run(10 * SECOND);
+    assert_eq!(test.world.nodes[0].metric("direct_messages_dropped"), 1);
+    assert_eq!(test.gaps_and_owed(1), (0, 0));
 }
 
 #[test]

@@ -150,7 +150,8 @@ impl Messaging {
             chunk.bytes.shrink_to_fit();
             let chunk = Arc::new(chunk);
             for life in receivers {
-                if is_reachable(cx, life) {
+                // After the flush, a late reply could be cut off, which would look like a gap.
+                if self.shutdown != Shutdown::Done && is_reachable(cx, life) {
                     self.lanes.push(cx.now, life, chunk.clone());
                 } else {
                     cx.store.messages.counters.direct_messages_dropped.add(chunk.count);

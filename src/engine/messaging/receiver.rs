@@ -20,6 +20,10 @@ const ACK_FRAMES: usize = 32;
 /// Memory in bytes of an out-of-order frame besides its data.
 const EARLY_OVERHEAD: usize = 64;
 
+/// Maximum number of out-of-order frames in a lane, because each acknowledgement scans them. It
+/// covers a whole window on the path with the smallest datagrams.
+const EARLY_FRAMES_MAX: usize = 4096;
+
 /// The memory in bytes that all lanes hold for incomplete messages.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
@@ -103,6 +107,7 @@ impl Receiver {
         let size = frame.bytes.len();
         if frame.offset + size as u64 <= self.next + Messages::WINDOW
             && memory.early + size <= memory.limit
+            && self.early.len() < EARLY_FRAMES_MAX
             && self.early.get(&frame.offset).map_or(0, Vec::len) < size
         {
             memory.early += size + EARLY_OVERHEAD;

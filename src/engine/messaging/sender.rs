@@ -196,6 +196,11 @@ impl Sender {
             }
         }
         self.lost.retain(|span| !has_arrived(span));
+        let hole = self.acked..ack.ranges.first().map_or(self.sent, |r| r.start.min(self.sent));
+        if !hole.is_empty() && self.flights.is_empty() && self.lost.is_empty() {
+            // The receiver lacks bytes that it has selectively acknowledged ("reneging", RFC 2018).
+            self.lost.push_back(hole);
+        }
         if !ack.is_full {
             self.detect_losses(cx, peer, ack);
         }

@@ -20,7 +20,8 @@ const CHUNK_OVERHEAD: usize = 128;
 const RECEIVER_OVERHEAD: usize = 24;
 
 /// One part in this many is reserved for receivers that keep up. If B is paused and its backlog
-/// fills the rest, A can still send to C.
+/// fills the rest, A can still send to C. The same part of that reserve is kept for failures, so
+/// that a caller learns of a reply that did not fit.
 const RESERVE_PARTS: usize = 8;
 
 /// Whole envelopes that the lanes of their receivers share. Dropping it frees its buffer space.
@@ -145,19 +146,29 @@ impl SendBuffer {
             let text = format!("the message needs {cost} bytes; max_message_buffer is {limit}");
             return Err(Error::new(Status::ValueTooLarge, text));
         }
-        let may_use_reserve = || {
-            matches!(kind, Kind::Failure(_) | Kind::Refusal(_))
-                || queued.cost <= self.backlog_max()
+        let fits_reserve = || match kind {
+            Kind::Failure(_) | Kind::Refusal(_) => used + cost <= limit,
+            _ => {
+                used + cost <= limit - limit / RESERVE_PARTS / RESERVE_PARTS
+                    && queued.cost <= self.backlog_max()
                     && !receivers.iter().any(|life| queued.slow.contains(life))
+            }
         };
-        if self.fits(cost) || used + cost <= limit && may_use_reserve() {
+        if self.fits(cost) || fits_reserve() {
             return Ok(());
         }
         self.wanted.fetch_max(cost, SeqCst);
-        let text = format!(
-            "the send buffer is full: {used} bytes are not acknowledged yet, and \
-             max_message_buffer is {limit}; wait for room and send again"
-        );
+        let text = match kind {
+            // The caller reads this too, and must not be told to repeat a request that was handled.
+            Kind::Reply(_) => format!(
+                "the reply does not fit into the responder's send buffer; raise its \
+                 max_message_buffer ({limit} bytes), or make fewer concurrent requests"
+            ),
+            _ => format!(
+                "the send buffer is full: {used} bytes are not acknowledged yet, and \
+                 max_message_buffer is {limit}; wait for room and send again"
+            ),
+        };
         Err(Error::new(Status::Limit, text))
     }
 

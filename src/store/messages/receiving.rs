@@ -56,11 +56,12 @@ pub(crate) struct Delivery<'a> {
     sender: &'a LifeRef,
     /// Consecutive messages of one topic. They are queued together, and wake a listener once.
     run: Bundler,
+    has_reported_all_topics: bool,
 }
 
 impl<'a> Delivery<'a> {
     pub(crate) fn new(store: &'a Store, now: Time, sender: &'a LifeRef) -> Delivery<'a> {
-        Delivery { store, now, sender, run: Bundler::default() }
+        Delivery { store, now, sender, run: Bundler::default(), has_reported_all_topics: false }
     }
 
     pub(crate) fn push(&mut self, envelope: Envelope<'_>) {
@@ -87,6 +88,9 @@ impl<'a> Delivery<'a> {
             }),
             Kind::Failure(id) => fail(id, ReplyStatus::Failed),
             Kind::Refusal(id) => fail(id, ReplyStatus::Refused),
+            // This marker always starts a backlog, so a second one repeats the same loss. Skipping
+            // it keeps a frame full of markers from costing one pass over all topics for each.
+            Kind::Gap if topic.is_empty() && self.has_reported_all_topics => {}
             Kind::Gap => self.gap(topic),
         }
     }
@@ -94,6 +98,7 @@ impl<'a> Delivery<'a> {
     /// Reports a loss to the listeners of a topic, or to all listeners if `topic` is empty.
     pub(crate) fn gap(&mut self, topic: &str) {
         self.flush();
+        self.has_reported_all_topics |= topic.is_empty();
         let store = self.store;
         let topics = if topic.is_empty() { store.hub.topics() } else { vec![topic.to_owned()] };
         let gaps = topics.iter().map(|topic| store.valueless_entry(self.now, self.sender, topic));
