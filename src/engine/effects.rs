@@ -52,6 +52,8 @@ pub(super) enum Effect {
     Removed(MemberId),
     /// The address in a record is proven, so that it counts.
     Proven(Box<Proven>),
+    /// Others have vouched for a member that has not answered this node since this time.
+    Unanswered(LifeId, Time),
     /// Another life of this node's id has, or had, this generation.
     GenerationSeen(u64),
     /// This node has raised its generation from this one.

@@ -410,6 +410,7 @@ impl Engine {
                     self.joining.challenge(cx, &record, sender, source)
                 }
                 Effect::Proven(proven) => self.on_proven(*proven),
+                Effect::Unanswered(life, since) => self.messaging.on_unanswered(cx, life, since),
                 Effect::Removed(id) => self.bans.on_removed(&id),
                 Effect::GenerationSeen(generation) => local::raise_generation(cx, generation),
                 Effect::GenerationRaised(former) => self.on_generation_raised(former),

@@ -313,6 +313,22 @@ fn wait_for_listeners_skips_a_paused_peer() {
     }
 }
 
+#[test]
+fn joining_node_waits_for_a_paused_peer_only_once() {
+    for seed in seeds(24) {
+        let members = [2, 3, 6][seed as usize % 3];
+        let mut test = Test::new(seed, members, LARGE);
+        test.world.pause(1, 3 * SECOND);
+        let node = test.world.start("new", &[0], |_| ());
+        test.apps.listen(&mut test.world, node);
+        let store = test.world.nodes[node].store.clone();
+        let ticket = store.request_listening();
+        assert!(!test.world.run_until(240 * MS, MS, |_| store.is_listening(ticket)));
+        assert!(test.world.run_until(60 * MS, MS, |_| store.is_listening(ticket)));
+        assert_eq!(test.send(To::Member("new"), 8), Ok(1));
+    }
+}
+
 /// A member of an older release never listens, like member 0 here.
 #[test]
 fn idle_cluster_and_members_without_listeners_get_no_message_frames() {

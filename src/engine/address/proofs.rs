@@ -163,7 +163,7 @@ pub(super) fn request_proof(cx: &mut Context, claim: &Claim, is_from_member: boo
             cx.answer(to, &frame);
         }
     }
-    cx.addresses.unproven.start_proving(claim, due);
+    cx.addresses.unproven.start_proving(cx.now, claim, due);
     cx.timers.hasten(Timer::Unproven, cx.now + SEARCH_INTERVAL);
     true
 }
@@ -240,6 +240,9 @@ pub(super) fn accept(cx: &mut Context, place: Place, proof: ClaimSource) {
     let Pending { claim, source, .. } = pending;
     let record = claim.to_record(cx.now);
     cx.effects.push(Effect::Proven(Box::new(Proven { record, proof, source, senders })));
+    if let Some(since) = pending.contacted.filter(|_| proof == ClaimSource::Vouched) {
+        cx.effects.push(Effect::Unanswered(place.0, since));
+    }
 }
 
 /// Handles a new member. If this node lacks the IP version that it advertises, packets go to the

@@ -46,6 +46,8 @@ pub(super) struct Pending {
     /// Number of rounds in this stage, and the earliest time of the next one.
     pub rounds: u8,
     pub due: Time,
+    /// When the address got its `PROVE`.
+    pub contacted: Option<Time>,
 }
 
 /// Members that probably know a candidate.
@@ -72,7 +74,17 @@ pub(in crate::engine) struct Unproven {
 impl Pending {
     fn new(claim: Claim, stage: Stage, source: ClaimSource, due: Time) -> Pending {
         let (senders, vouchers) = (Vec::new(), Vec::new());
-        Pending { claim, stage, source, is_own: false, senders, vouchers, rounds: 0, due }
+        Pending {
+            claim,
+            stage,
+            source,
+            is_own: false,
+            senders,
+            vouchers,
+            rounds: 0,
+            due,
+            contacted: None,
+        }
     }
 
     pub(super) fn is_candidate(&self) -> bool {
@@ -174,11 +186,12 @@ impl Unproven {
 
     /// Starts [`Stage::Proving`] at the place of a claim. A candidate there keeps its own claim
     /// and its vouchers.
-    pub(super) fn start_proving(&mut self, claim: &Claim, due: Time) {
+    pub(super) fn start_proving(&mut self, now: Time, claim: &Claim, due: Time) {
         let new = || Pending::new(claim.clone(), Stage::Proving, ClaimSource::Peer, due);
         let pending = self.records.entry((claim.nonce, claim.address)).or_insert_with(new);
         self.candidates -= usize::from(pending.is_candidate());
         (pending.stage, pending.rounds, pending.due) = (Stage::Proving, 0, due);
+        pending.contacted = Some(now);
     }
 
     /// The candidates that were added since the last call.

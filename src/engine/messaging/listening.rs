@@ -2,6 +2,9 @@
 //!
 //! All waits share one round of queries, which every release answers. A peer that is late is
 //! skipped until it catches up, so a paused member delays one round and not each new listener.
+//!
+//! The wait during the join counts too. For example, C joins through A, and waits 150 ms for the
+//! paused member B to prove its address. C's first round then waits only 100 ms more for B.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,6 +23,10 @@ use crate::wire::frame::{DigestRow, Purpose};
 /// loss alone does not get it skipped.
 const INTERVALS: Backoff = Backoff::new(HOP_MIN).up_to(Duration::from_millis(25));
 
+/// Number of queries that a peer gets even if it is already late, because its silence during the
+/// join may be a single lost packet.
+const TRIES_MIN: u32 = 3;
+
 /// Maximum number of queries at a time, so that the answers fit the socket buffer.
 const QUERIES_MAX: usize = 256;
 
@@ -29,6 +36,8 @@ struct Peer {
     holds: u64,
     /// The goal of the round that it has missed. It is late while it holds less.
     missed: u64,
+    /// When this node, while joining, sent it a packet that got no answer.
+    unanswered: Option<Time>,
 }
 
 #[derive(Debug)]
@@ -64,10 +73,17 @@ impl Listening {
             && row.status.is_present()
             && cx.members.ring.contains(peer)
         {
-            self.peers.entry(peer).or_default().holds = row.held.watermark;
+            let state = self.peers.entry(peer).or_default();
+            (state.holds, state.unanswered) = (row.held.watermark, None);
             if let Some(round) = self.round.as_mut().filter(|r| r.goal <= row.held.watermark) {
                 round.missing.remove(&peer);
             }
+        }
+    }
+
+    pub(super) fn on_unanswered(&mut self, cx: &Context, life: LifeId, since: Time) {
+        if !cx.store.is_synced() && is_reachable(cx, life) {
+            self.peers.entry(life).or_default().unanswered = Some(since);
         }
     }
 
@@ -104,8 +120,11 @@ impl Listening {
     }
 
     fn skip_late_peers(&mut self, cx: &Context, round: &mut Round) {
-        let waited = cx.now.since(round.began.max(cx.pace.health.woke()));
         round.missing.retain(|life| {
+            let heard = cx.members.get(*life).map(|member| member.peer.contact().heard);
+            let unanswered = self.peers.get(life).and_then(|peer| peer.unanswered);
+            let since = unanswered.filter(|at| heard < Some(*at) && round.queries >= TRIES_MIN);
+            let waited = cx.now.since(since.unwrap_or(round.began).max(cx.pace.health.woke()));
             let is_late = waited >= LATE.max(cx.timeout(*life, Wait::Path));
             if is_late {
                 self.peers.entry(*life).or_default().missed = round.goal;

@@ -62,6 +62,10 @@ impl Messaging {
         self.listening.on_rows(cx, peer, rows);
     }
 
+    pub(crate) fn on_unanswered(&mut self, cx: &Context, life: LifeId, since: Time) {
+        self.listening.on_unanswered(cx, life, since);
+    }
+
     pub(crate) fn on_member_changed(&mut self, cx: &Context, life: LifeId) {
         if life == cx.me() {
             return;
