@@ -444,7 +444,7 @@ gossip_status gossip_config_load(gossip_config config,
 // Value of `wait`: the node is synced, and its peers know every listener that it had when the
 // watch began. A peer that is 250 ms late is skipped until it catches up.
 #define GOSSIP_WAIT_LISTENING 9
-// Value of `wait`: the send buffer has room for a value of `number` bytes.
+// Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 #define GOSSIP_WAIT_SEND_ROOM 11
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.

@@ -66,7 +66,7 @@ const waitSent = C.GOSSIP_WAIT_SENT
 // began. A peer that is 250 ms late is skipped until it catches up.
 const waitListening = C.GOSSIP_WAIT_LISTENING
 
-// Value of `wait`: the send buffer has room for a value of `number` bytes.
+// Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 const waitSendRoom = C.GOSSIP_WAIT_SEND_ROOM
 
 // Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state

@@ -157,7 +157,7 @@ func (n *Node) WaitListening(ctx context.Context) error { return n.await(ctx, wa
 // WaitSent waits until all messages sent so far are acknowledged or dropped.
 func (n *Node) WaitSent(ctx context.Context) error { return n.await(ctx, waitSent, 0) }
 
-// WaitSendRoom waits until a message of size bytes fits into the send buffer.
+// WaitSendRoom waits until the node is synced and size bytes fit into the send buffer.
 func (n *Node) WaitSendRoom(ctx context.Context, size int) error {
 	return n.await(ctx, waitSendRoom, uint64(max(size, 0)))
 }

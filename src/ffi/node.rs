@@ -72,7 +72,7 @@ pub const GOSSIP_WAIT_SENT: i32 = 7;
 /// Value of `wait`: the node is synced, and its peers know every listener that it had when the
 /// watch began. A peer that is 250 ms late is skipped until it catches up.
 pub const GOSSIP_WAIT_LISTENING: i32 = 9;
-/// Value of `wait`: the send buffer has room for a value of `number` bytes.
+/// Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 pub const GOSSIP_WAIT_SEND_ROOM: i32 = 11;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.

@@ -35,7 +35,7 @@ pub(crate) enum Goal {
     Announced,
     /// At most this many bytes of messages are unacknowledged. With 0, later messages do not count.
     Sent(usize),
-    /// The send buffer has room for a value of this size.
+    /// The node is synced, and the send buffer has room for a value of this size.
     SendRoom(usize),
     /// The peers know the listeners that the node had when the wait began.
     Listening,
@@ -57,7 +57,9 @@ impl Goal {
                 ticket
             })),
             Goal::Sent(bytes) => store.messages.buffer.is_within(bytes),
-            Goal::SendRoom(bytes) => store.messages.buffer.has_room(bytes, store.members.present()),
+            Goal::SendRoom(bytes) => {
+                store.is_synced() && store.messages.buffer.has_room(bytes, store.members.present())
+            }
             Goal::Listening => {
                 store.is_listening(*ticket.get_or_init(|| store.request_listening()))
             }

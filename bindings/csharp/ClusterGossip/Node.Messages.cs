@@ -119,7 +119,7 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default) =>
             WaitAsync(Constants.WaitSent, 0, timeout, cancellationToken);
 
-        /// <summary>Waits until a message of this many bytes fits into the send buffer.</summary>
+        /// <summary>Waits until this node is synced and can buffer this many bytes.</summary>
         public void WaitSendRoom(int size, TimeSpan? timeout = null,
             CancellationToken cancellationToken = default) => Wait(Constants.WaitSendRoom,
                 (ulong)Arguments.Size(size, nameof(size)), timeout, cancellationToken);

@@ -36,24 +36,26 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
             let progress = shared.with_engine(|engine, _| engine.announcement_progress())?;
             format!("not all members have this node's weight and tags{after}: {progress}")
         }
+        Goal::Synced => not_synced(shared, &after)?,
+        Goal::Listening | Goal::SendRoom(_) if !shared.store.is_synced() => {
+            not_synced(shared, &after)?
+        }
         Goal::Sent(_) | Goal::SendRoom(_) => {
             let members = shared.with_engine(|engine, _| engine.message_progress())?;
             let bytes = shared.store.messages.buffer.used();
             format!("{bytes} bytes of messages are not acknowledged by {members}{after}")
         }
-        Goal::Listening if shared.store.is_synced() => {
-            format!("not all members know this node's listeners{after}")
-        }
-        Goal::Synced | Goal::Listening => {
-            let present = shared.store.members.present();
-            let why = shared.with_engine(|engine, _| engine.sync_progress())?;
-            format!(
-                "this node is not synced with another member{after}: {why}; members \
-                 present: {present}; {}",
-                seeds(shared)?
-            )
-        }
+        Goal::Listening => format!("not all members know this node's listeners{after}"),
     })
+}
+
+fn not_synced(shared: &Shared, after: &str) -> Result<String> {
+    let present = shared.store.members.present();
+    let why = shared.with_engine(|engine, _| engine.sync_progress())?;
+    Ok(format!(
+        "this node is not synced with another member{after}: {why}; members present: {present}; {}",
+        seeds(shared)?
+    ))
 }
 
 fn seeds(shared: &Shared) -> Result<String> {

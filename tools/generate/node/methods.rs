@@ -69,7 +69,12 @@ const WAITS: &[(&str, &str, &str, &str)] = &[
     ("waitAnnounced", "ANNOUNCED", "", "all members have this node's weight and tags"),
     ("waitListening", "LISTENING", "", "the node is synced and its peers know its listeners"),
     ("waitSent", "SENT", "", "all messages sent so far are acknowledged or dropped"),
-    ("waitSendRoom", "SEND_ROOM", "size: number, ", "`size` bytes fit into the send buffer"),
+    (
+        "waitSendRoom",
+        "SEND_ROOM",
+        "size: number, ",
+        "the node is synced and can buffer `size` bytes",
+    ),
     ("waitSaved", "SAVED", "", "the current shared values are saved in `sharedFile`"),
 ];
 

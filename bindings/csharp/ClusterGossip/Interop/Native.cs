@@ -96,7 +96,8 @@ namespace ClusterGossip.Interop
         internal const int WaitListening = 9;
 
         /// <summary>
-        /// Value of `wait`: the send buffer has room for a value of `number` bytes.
+        /// Value of `wait`: the node is synced, and the send buffer has room for a value of
+        /// `number` bytes.
         /// </summary>
         internal const int WaitSendRoom = 11;
 

@@ -55,7 +55,7 @@ export declare class Methods {
     waitListening(options?: WaitOptions): Promise<void>;
     /** Waits until all messages sent so far are acknowledged or dropped. */
     waitSent(options?: WaitOptions): Promise<void>;
-    /** Waits until `size` bytes fit into the send buffer. */
+    /** Waits until the node is synced and can buffer `size` bytes. */
     waitSendRoom(size: number, options?: WaitOptions): Promise<void>;
     /** Waits until the current shared values are saved in `sharedFile`. */
     waitSaved(options?: WaitOptions): Promise<void>;

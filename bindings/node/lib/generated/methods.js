@@ -150,7 +150,7 @@ class Methods {
     waitSent(options) {
         return (0, wait_1.waitFor)(this.handle, k.WAIT_SENT, 0, options);
     }
-    /** Waits until `size` bytes fit into the send buffer. */
+    /** Waits until the node is synced and can buffer `size` bytes. */
     waitSendRoom(size, options) {
         return (0, wait_1.waitFor)(this.handle, k.WAIT_SEND_ROOM, size, options);
     }

@@ -142,7 +142,7 @@ export class Methods {
     return waitFor(this.handle, k.WAIT_SENT, 0, options);
   }
 
-  /** Waits until `size` bytes fit into the send buffer. */
+  /** Waits until the node is synced and can buffer `size` bytes. */
   waitSendRoom(size: number, options?: WaitOptions) {
     return waitFor(this.handle, k.WAIT_SEND_ROOM, size, options);
   }

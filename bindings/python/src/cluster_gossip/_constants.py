@@ -113,7 +113,7 @@ WAIT_SENT = 7
 #: Value of `wait`: the node is synced, and its peers know every listener that it had when the watch
 #: began. A peer that is 250 ms late is skipped until it catches up.
 WAIT_LISTENING = 9
-#: Value of `wait`: the send buffer has room for a value of `number` bytes.
+#: Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 WAIT_SEND_ROOM = 11
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.

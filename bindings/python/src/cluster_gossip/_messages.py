@@ -195,7 +195,7 @@ class Messaging(OpenNode):
         await goal(self, _constants.WAIT_SENT).wait_once_async(timeout)
 
     def wait_send_room(self, size: int, timeout: Seconds | None = None) -> None:
-        """Waits until a message of ``size`` bytes fits into the send buffer."""
+        """Waits until this node is synced and ``size`` bytes fit into the send buffer."""
         goal(self, _constants.WAIT_SEND_ROOM, size).wait_once(timeout)
 
     async def wait_send_room_async(self, size: int, timeout: Seconds | None = None) -> None:

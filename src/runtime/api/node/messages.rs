@@ -130,8 +130,8 @@ impl Node {
         self.wait_async(Goal::Sent(0)).await
     }
 
-    /// Waits until the send buffer has room for a value of `bytes`. Call it after `Limit`, and then
-    /// send again.
+    /// Waits until this node is synced and the send buffer has room for a value of `bytes`. Call it
+    /// after `NotReady` or `Limit`, and then send again.
     ///
     /// # Errors
     /// Those of [`Node::wait_sent`].
