@@ -196,4 +196,7 @@ type Options struct {
 	// Maximum memory for messages in each direction: sent but not acknowledged, and received but
 	// not read. Default: 64MiB. Allowed: 64KiB..1GiB.
 	MaxMessageBuffer int `gossip:"max_message_buffer"`
+	// Configures this node to carry messages between the workers of a web application. Default:
+	// false.
+	Backplane bool `gossip:"backplane"`
 }

@@ -17,11 +17,9 @@ impl Config {
     /// The profile, unless it is the default one, and the settings that differ from it.
     #[cfg(feature = "serde")]
     pub(crate) fn dumped_changes(&self) -> Vec<(&'static str, String)> {
-        let (plain, of_profile) = (Config::new(), Config::new().profile(self.settings.profile));
         let changed = |row: &Setting| {
-            let default = if row.name() == "profile" { &plain } else { &of_profile };
             let value = self.dumped(row);
-            (value != default.dumped(row)).then(|| (row.name(), value))
+            (value != self.settings.default_of(row)).then(|| (row.name(), value))
         };
         ROWS.iter().filter_map(changed).collect()
     }

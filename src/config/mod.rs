@@ -6,6 +6,7 @@
 //! the layers below it. Nothing here locks or waits.
 
 pub mod address;
+mod backplane;
 mod declare;
 pub(crate) mod document;
 mod dump;
@@ -94,16 +95,16 @@ impl Config {
         Ok(())
     }
 
-    /// Notes that a setting was set. A profile gives its defaults to all that were not.
+    /// Notes that a setting was set, and updates the defaults that depend on it.
     fn note_given(&mut self, name: &'static str) {
         self.given.insert(name);
-        if name != "profile" {
+        if !matches!(name, "profile" | "backplane" | "seeds") {
             return;
         }
-        let follows = |row: &&Setting| !row.profiles.is_empty() && !self.given.contains(row.name());
-        for row in ROWS.iter().filter(follows) {
-            let default = row.default_with(self.settings.profile);
-            self.settings.write(row, default).expect("profiles have valid defaults");
+        let varies = |row: &&Setting| !row.profiles.is_empty() || backplane::affects(row);
+        for row in ROWS.iter().filter(varies).filter(|row| !self.given.contains(row.name())) {
+            let default = self.settings.default_of(row);
+            self.settings.write(row, default).expect("all defaults are valid");
         }
     }
 
@@ -300,6 +301,7 @@ fn check_relations(settings: &Settings) -> Result<()> {
         let text = "observer=on needs seeds: the addresses of one or more members";
         return Err(Error::new(Status::BadSetting, text));
     }
+    backplane::check(settings)?;
     nearby::check(settings)?;
     check_record(settings)
 }

@@ -22,9 +22,10 @@ pub struct Reloaded {
 /// Gives all live settings the values of `config`. A failure changes nothing.
 pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloaded> {
     let given = config.settings()?;
-    // The profile is not live, so the defaults that it chooses stay too.
-    let mut wanted = *config.clone().profile(settings.profile).settings;
-    wanted.profile = given.profile;
+    // These two settings are not live, so the defaults that they choose stay too.
+    let mut wanted =
+        *config.clone().profile(settings.profile).backplane(settings.backplane).settings;
+    (wanted.profile, wanted.backplane) = (given.profile, given.backplane);
     // The keys follow the file that the node has opened, or stay until it opens one.
     if !settings.keys_file.is_empty() || !wanted.keys_file.is_empty() {
         wanted.keys = settings.keys.clone();

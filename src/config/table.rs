@@ -131,6 +131,13 @@ settings! {
         /// the idle traffic. The wan profile tolerates round trips of up to 400 ms and outages of a
         /// few seconds: it takes three times as long to detect crashes, with half the idle traffic.
         53 profile: Profile = "lan", Choice(&Profile::ALL) in "local lan wan", Fixed;
+
+        /// Configures this node to carry messages between the workers of a web application. The
+        /// framework adapters turn it on. It requires a cluster name, and changes three defaults:
+        /// bind to 127.0.0.1:4711-4774, bootstrap_timeout to 500ms and leave_timeout to 5s. With
+        /// seeds, bind is :4711-4774 and bootstrap_timeout is 2s. A node that knows no listener
+        /// also waits up to 30 s for paused workers and unreachable seeds before it bootstraps.
+        71 backplane: bool = "off", Switch in "on off", Fixed;
     }
 
     "Joining and leaving" {

@@ -318,6 +318,9 @@ public:
     result<void> try_max_message_buffer(std::uint64_t value) {
         return put("max_message_buffer", setting_text(value));
     }
+    /// Configures this node to carry messages between the workers of a web application. Default:
+    /// off. Allowed: on off.
+    result<void> try_backplane(bool value) { return put("backplane", setting_text(value)); }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -428,6 +431,7 @@ public:
     C &test_cut(const std::vector<std::string> &value) { return checked(try_test_cut(value)); }
     C &voter_timeout(std::chrono::milliseconds value) { return checked(try_voter_timeout(value)); }
     C &max_message_buffer(std::uint64_t value) { return checked(try_max_message_buffer(value)); }
+    C &backplane(bool value) { return checked(try_backplane(value)); }
 #endif
 
 private:

@@ -690,5 +690,15 @@ namespace ClusterGossip
             get => Typed<long?>("max_message_buffer");
             set => this["max_message_buffer"] = value;
         }
+
+        /// <summary>
+        /// Configures this node to carry messages between the workers of a web application.
+        /// Default: off. Allowed: on off.
+        /// </summary>
+        public bool? Backplane
+        {
+            get => Typed<bool?>("backplane");
+            set => this["backplane"] = value;
+        }
     }
 }

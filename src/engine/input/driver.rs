@@ -297,6 +297,7 @@ impl Engine {
         self.cx.counters.unreachables += u64::from(!matches!(report, Report::TooBig(_)));
         if report == Report::PortClosed {
             self.messaging.on_process_gone(&self.cx, to, None);
+            self.joining.seeds.on_port_closed(to);
         }
         match report {
             Report::TooBig(size) => narrow(&mut self.cx, to, |_| size),

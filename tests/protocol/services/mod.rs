@@ -18,4 +18,5 @@ mod readiness;
 mod roster;
 mod shared;
 mod shared_file;
+mod silent_ports;
 mod topology;

@@ -295,6 +295,11 @@ export interface Settings extends LiveSettings {
    * Default: none. Allowed: path of a file.
    */
   sharedFile?: string | undefined;
+  /**
+   * Configures this node to carry messages between the workers of a web application. Default: off.
+   * Allowed: on off.
+   */
+  backplane?: boolean | undefined;
 }
 
 /** Describes all settings of the loaded library. */

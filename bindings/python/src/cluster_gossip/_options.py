@@ -200,6 +200,9 @@ class Settings(TypedDict, total=False):
     #: Maximum memory for messages in each direction: sent but not acknowledged, and received but
     #: not read. Default: 64MiB. Allowed: 64KiB..1GiB.
     max_message_buffer: Optional[Union[int, str]]
+    #: Configures this node to carry messages between the workers of a web application. Default:
+    #: off. Allowed: on off.
+    backplane: Optional[Union[bool, str]]
 
 
 class LiveSettings(TypedDict, total=False):

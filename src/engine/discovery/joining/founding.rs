@@ -11,6 +11,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::seed::{Seed, present};
 use crate::engine::discovery::joining::signs::Signs;
+use crate::engine::discovery::joining::silent_ports::SilentPorts;
 use crate::engine::membership::update;
 use crate::error::Status;
 use crate::model::NodeState;
@@ -29,6 +30,9 @@ pub(in crate::engine::discovery) struct Founding {
     pub(super) signs: Signs,
     /// Until when hints or beacons may lead to members.
     searches_until: Time,
+    pub(super) silent_ports: SilentPorts,
+    /// The time of the next check, while this node waits for silent ports.
+    next_port_check: Option<Time>,
 }
 
 /// Whether this node is looking for a cluster, and may bootstrap one. Observers never do.
@@ -58,11 +62,22 @@ impl Founding {
         cx: &mut Context,
         seeds: &[Seed],
     ) -> Time {
-        if !is_searching(cx) || cx.members.has_company() {
+        if !is_searching(cx) {
+            return Time::NEVER;
+        }
+        if self.searches_until <= cx.now {
+            self.next_port_check = self.silent_ports.advance(cx, seeds);
+        }
+        if cx.members.has_company() {
             return Time::NEVER;
         }
         if cx.now < self.searches_until {
             return self.searches_until;
+        }
+        if let Some(next) = self.next_port_check {
+            // The wait counts toward `bootstrap_timeout`.
+            self.since.get_or_insert(cx.now);
+            return next;
         }
         if seeds.iter().all(Seed::is_self) {
             let why = match cx.settings.lan_ports().is_empty() {
@@ -94,7 +109,8 @@ impl Founding {
     ) -> (Search, Time) {
         let since = *self.since.get_or_insert(cx.now);
         let last_sign = self.signs.end(cx);
-        let expects_until = last_sign.max(self.searches_until);
+        let expects_until =
+            last_sign.max(self.searches_until).max(self.next_port_check.unwrap_or_default());
         if cx.now < expects_until || !is_searching(cx) {
             return (Search::Expecting, expects_until);
         }

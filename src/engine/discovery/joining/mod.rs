@@ -18,6 +18,7 @@ pub(in crate::engine) mod readiness;
 pub(in crate::engine) mod seed;
 pub(in crate::engine) mod seeds;
 mod signs;
+mod silent_ports;
 mod survey;
 mod sweep;
 mod turns;

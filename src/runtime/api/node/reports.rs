@@ -49,7 +49,7 @@ impl Node {
     /// Those of [`Node::reconfigure`].
     pub fn reset_setting(&self, name: &str) -> Result<()> {
         self.open_shared()?.reconfigure(|settings| {
-            let default = config::find(name)?.default_with(settings.profile);
+            let default = settings.default_of(config::find(name)?);
             config::apply_live(settings, name, default)
         })
     }

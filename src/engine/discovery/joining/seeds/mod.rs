@@ -19,6 +19,7 @@ use crate::engine::discovery::joining::first_request::{
 use crate::engine::discovery::joining::founding::{Founding, is_searching};
 use crate::engine::discovery::joining::pauses::{group_pause, jitter, look_up_pause, next_pause};
 use crate::engine::discovery::joining::seed::{CONNECT_TIMEOUT, Seed, present};
+use crate::engine::discovery::joining::silent_ports::SilentPorts;
 use crate::engine::discovery::joining::survey::Survey;
 use crate::engine::discovery::joining::sweep::{FEW, Sweep};
 use crate::engine::discovery::joining::turns::Turns;
@@ -74,6 +75,7 @@ impl Seeds {
     /// Starts to try the seeds of the settings.
     pub(in crate::engine::discovery) fn new(cx: &mut Context, search_end: Time) -> Seeds {
         let mut seeds = Seeds::default();
+        seeds.founding.silent_ports = SilentPorts::new(cx);
         seeds.await_search(search_end);
         seeds.on_settings(cx);
         seeds
@@ -165,6 +167,11 @@ impl Seeds {
             results.push(format!("and {more} more seeds"));
         }
         results
+    }
+
+    /// Names an address that keeps this node from bootstrapping, for an error message.
+    pub(crate) fn silent_port(&self, cx: &Context) -> Option<String> {
+        self.founding.silent_ports.describe().filter(|_| is_searching(cx))
     }
 
     /// Founds a cluster if it is time for that, and sets the timer. Ends each change of the seeds.

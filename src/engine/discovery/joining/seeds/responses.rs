@@ -100,6 +100,8 @@ impl Seeds {
         if reached == Reached::Refused {
             self.founding.signs.on_refused(cx, to);
         }
+        let seed = self.list.iter().find(|seed| seed.has(to) && !seed.leads_back(to));
+        self.founding.silent_ports.on_connected(cx, seed, to, reached);
         for seed in self.at_mut(to).filter(|s| !s.leads_back(to)) {
             let is_member = matches!(reached, Reached::Accepted | Reached::Proxy);
             if is_member {
@@ -125,10 +127,16 @@ impl Seeds {
 
     /// Notes that the process which has accepted a connection does not answer on it.
     pub(crate) fn on_greeting_unanswered(&mut self, cx: &mut Context, to: SocketAddr) {
+        self.founding.silent_ports.on_greeting_unanswered(cx, to);
         let connections = self.list.iter_mut().filter_map(|seed| seed.connection.as_mut());
         connections.filter(|c| c.to == to).for_each(|c| c.is_member = false);
         self.at_mut(to).for_each(|seed| _ = seed.vacant.insert(to, false));
         self.schedule(cx);
+    }
+
+    /// Notes that no process has the UDP port of an address.
+    pub(crate) fn on_port_closed(&mut self, address: SocketAddr) {
+        self.founding.silent_ports.on_port_closed(address);
     }
 
     /// Notes that sending to an address failed.
