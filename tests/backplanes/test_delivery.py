@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import pickle
 import signal
+import socket
+import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import hosts
+import pytest
 from clients import TIMEOUT, Client
 from cluster_gossip import Node
 from harness import Service, until
@@ -25,6 +28,11 @@ def assert_connected(*clients: Client) -> None:
         assert [client.take() for client in clients] == [[f"from {number}"]] * len(clients)
 
 
+def is_bound(port: int) -> bool:
+    sockets = [line.split()[1] for line in Path("/proc/net/udp").read_text("ascii").splitlines()]
+    return f"0100007F:{port:04X}" in sockets
+
+
 def peer(service: Service) -> Node:
     node = service.enter_context(Node(cluster=service.cluster, bind="127.0.0.1:4711-4774"))
     node.wait_synced(TIMEOUT)
@@ -34,8 +42,7 @@ def peer(service: Service) -> Node:
 def test_workers_that_start_together_form_one_cluster_on_loopback(service: Service) -> None:
     with ThreadPoolExecutor(3) as pool:
         assert_connected(*pool.map(service.connect, service.start(3)))
-    sockets = [line.split()[1] for line in Path("/proc/net/udp").read_text("ascii").splitlines()]
-    assert f"0100007F:{4711:04X}" in sockets
+    assert is_bound(4711)
 
 
 def test_two_applications_on_one_host_do_not_mix(service: Service) -> None:
@@ -130,6 +137,41 @@ def test_publisher_that_exits_immediately_loses_nothing(service: Service) -> Non
         for client in clients:
             assert client.take(count) == numbers(count)
     assert_connected(*clients)
+
+
+def test_publisher_waits_for_a_paused_worker_and_then_fails(service: Service) -> None:
+    (worker,) = service.start(1)
+    client = service.connect(worker)
+    worker.signal(signal.SIGSTOP)
+    publisher = service.run("publish", "all", "3")
+    until("the publisher has a node", lambda: is_bound(4712))
+    with pytest.raises(subprocess.TimeoutExpired):
+        publisher.process.wait(3)
+    worker.signal(signal.SIGCONT)
+    assert publisher.process.wait(TIMEOUT) == 0
+    assert client.take(3) == numbers(3)
+
+    worker.signal(signal.SIGSTOP)
+    failed = service.run("publish", "all", "1")
+    assert failed.process.wait(TIMEOUT) != 0
+    assert "127.0.0.1:4711 does not respond, and may be a paused" in failed.log()
+
+
+def test_worker_starts_beside_a_paused_worker_and_warns(service: Service) -> None:
+    (paused,) = service.start(1)
+    service.connect(paused)
+    paused.signal(signal.SIGSTOP)
+    (worker,) = service.start(1)
+    assert_connected(service.connect(worker))
+    until("it warns", lambda: "127.0.0.1:4711 does not respond" in worker.log())
+    assert "bootstraps now" not in worker.log()
+
+
+def test_publisher_does_not_wait_for_other_programs(service: Service) -> None:
+    service.enter_context(Node(cluster="other", backplane=True))
+    service.enter_context(socket.create_server(("127.0.0.1", 4712)))
+    service.enter_context(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 4713))
+    service.publish("all", 1)
 
 
 class CreatesFileWhenUnpickled:

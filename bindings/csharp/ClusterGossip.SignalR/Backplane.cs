@@ -8,9 +8,6 @@ using Microsoft.Extensions.Logging;
 
 namespace ClusterGossip.SignalR;
 
-/// <summary>The node that all hubs use, as a service.</summary>
-internal sealed record BackplaneNode(Node Node);
-
 /// <summary>Carries one hub's envelopes between servers.</summary>
 /// <remarks>
 /// A hub has a single topic. With a topic per user or group, each connect and join would have to
@@ -31,27 +28,22 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
     private readonly SemaphoreSlim sendLock = new(1);
     private Changes? messages;
     private Subscription? departures;
+    private Lazy<Task>? receiving;
     private volatile Task? listening;
 
     /// <param name="handle">Gets the sender too. Returns whether the connection is here.</param>
     /// <param name="lost">Gets a server that has departed, or whose messages were lost.</param>
-    internal void Listen(Func<Envelope, string, bool> handle, Action<string> lost)
-    {
-        messages = node.Listen(topic, noSelf: true, replies: true);
-        departures = node.Subscribe(new ChangeFilter { Kinds = Departures }, it => lost(it.Member));
-        // The loop must not keep the context of the request that happened to create the hub.
-        using (ExecutionContext.SuppressFlow())
-        {
-            _ = Task.Run(() => ReceiveAsync(messages, handle, lost));
-        }
-        // Starts now, so that the first client does not have to wait.
-        _ = WaitListeningAsync();
-    }
+    internal void SetHandlers(Func<Envelope, string, bool> handle, Action<string> lost) =>
+        receiving = new(() => Listen(handle, lost));
 
-    /// <summary>Waits until the other servers know of this server.</summary>
-    internal Task WaitListeningAsync() => listening is { IsFaulted: false } current
-        ? current
-        : listening = node.WaitListeningAsync(ReadyTimeout);
+    /// <summary>Starts listening, and waits until the other servers know of this server.</summary>
+    internal Task WaitListeningAsync()
+    {
+        _ = receiving!.Value;
+        return listening is { IsFaulted: false } current
+            ? current
+            : listening = node.WaitListeningAsync(ReadyTimeout);
+    }
 
     internal bool IsRunning(string server) => node.Listeners(topic).Contains(server);
 
@@ -69,6 +61,8 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
     /// </summary>
     internal async Task<string?> AskOwnerAsync(Envelope envelope, CancellationToken token)
     {
+        // A background job must find the servers before it listens: see BackplaneNode.
+        await node.WaitSyncedAsync(ReadyTimeout, token).ConfigureAwait(false);
         await WaitListeningAsync().WaitAsync(token).ConfigureAwait(false);
         byte[] data = envelope.Encode();
         using var found = CancellationTokenSource.CreateLinkedTokenSource(token);
@@ -97,6 +91,17 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
     {
         messages?.Dispose();
         departures?.Dispose();
+    }
+
+    private Task Listen(Func<Envelope, string, bool> handle, Action<string> lost)
+    {
+        messages = node.Listen(topic, noSelf: true, replies: true);
+        departures = node.Subscribe(new ChangeFilter { Kinds = Departures }, it => lost(it.Member));
+        // The loop must not keep the context of the request that happened to start it.
+        using (ExecutionContext.SuppressFlow())
+        {
+            return Task.Run(() => ReceiveAsync(messages, handle, lost));
+        }
     }
 
     private async Task<bool> AskAsync(string server, byte[] data, CancellationToken token)
@@ -136,9 +141,7 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
                 catch (GossipException error) when (left > TimeSpan.Zero
                     && error.Status is GossipStatus.NotReady or GossipStatus.Limit)
                 {
-                    await (error.Status == GossipStatus.Limit
-                        ? node.WaitSendRoomAsync(size, left, token)
-                        : node.WaitSyncedAsync(left, token)).ConfigureAwait(false);
+                    await node.WaitSendRoomAsync(size, left, token).ConfigureAwait(false);
                 }
             }
         }

@@ -17,9 +17,6 @@ public static class ClusterGossipSignalRExtensions
 {
     private const string NodeName = "signalr";
 
-    // Servers on one host find each other within this range.
-    private const string Ports = "4711-4774";
-
     /// <summary>
     /// Adds a backplane on the application's <see cref="Node"/> if that is already registered, and
     /// otherwise on a node that only the environment configures.
@@ -54,9 +51,8 @@ public static class ClusterGossipSignalRExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services
-            .AddClusterGossip(settings => settings.ReadEnvironment = true, NodeName)
-            .Configure(NodeName, configure)
-            .PostConfigure<NodeSettings>(NodeName, AddDefaults);
+            .AddClusterGossip(it => (it.ReadEnvironment, it.Backplane) = (true, true), NodeName)
+            .Configure(NodeName, configure);
         return AddManager(builder, services => services.GetRequiredKeyedService<Node>(NodeName));
     }
 
@@ -68,22 +64,5 @@ public static class ClusterGossipSignalRExtensions
             .AddSingleton<IStartupFilter, ListeningStartupFilter>()
             .AddSingleton(typeof(HubLifetimeManager<>), typeof(GossipHubLifetimeManager<>));
         return builder;
-    }
-
-    private static void AddDefaults(NodeSettings settings)
-    {
-        const string Unset = "(unset)";
-        settings.SetDefault("cluster", Unset);
-        if (settings.Resolve("cluster") == Unset)
-        {
-            throw new InvalidOperationException(
-                "The SignalR backplane needs a cluster name, which keeps applications on one host"
-                + " apart. Call AddClusterGossip(\"chat\"), set CLUSTER_GOSSIP_CLUSTER, or register"
-                + " the application's node first.");
-        }
-        string host = settings.Resolve("seeds").Length == 0 ? "127.0.0.1" : "";
-        settings.SetDefault("bind", $"{host}:{Ports}");
-        settings.SetDefault("bootstrap_timeout", host.Length == 0 ? "2s" : "500ms");
-        settings.SetDefault("leave_timeout", "5s");
     }
 }

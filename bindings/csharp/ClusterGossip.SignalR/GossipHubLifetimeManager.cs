@@ -30,7 +30,8 @@ internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>,
         // Unlike FullName, this has no assembly versions, which differ during a rollout.
         backplane = new Backplane(node.Node, $"signalr/{typeof(THub)}", logger);
         results = new ClientResults(backplane, protocols, logger);
-        backplane.Listen(Handle, results.Abandon);
+        backplane.SetHandlers(Handle, results.Abandon);
+        node.Serving.Register(() => _ = backplane.WaitListeningAsync());
     }
 
     public override async Task OnConnectedAsync(HubConnectionContext connection)

@@ -8,8 +8,17 @@ namespace ClusterGossip.SignalR;
 /// Delays the web server's start until the other servers know of the mapped hubs. SignalR confirms
 /// a connection before it tells the backplane, so the first clients could otherwise miss messages.
 /// </summary>
-internal sealed class ListeningStartupFilter(BackplaneNode backplane) : IStartupFilter
+internal sealed class ListeningStartupFilter : IStartupFilter
 {
+    private readonly BackplaneNode backplane;
+
+    // A web host creates its filters before it starts any hosted service.
+    public ListeningStartupFilter(BackplaneNode backplane)
+    {
+        this.backplane = backplane;
+        backplane.StartServing();
+    }
+
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app =>
     {
         next(app);

@@ -77,6 +77,11 @@ class Changes {
             throw new errors_1.GossipError("FAILED", end.text);
         return { done: true, value: undefined };
     }
+    /** @internal Takes the next changes without waiting. Do not combine it with `next`. */
+    poll() {
+        const batch = (0, errors_1.attempt)(() => c.gossip_queue_take.poll(this.queue, 256, 0), "CLOSED") ?? [];
+        return this.select(batch.filter(({ kind }) => kind !== "closed"));
+    }
     async fill() {
         const batch = await take(this.queue);
         this.filling = undefined;

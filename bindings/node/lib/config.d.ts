@@ -16,6 +16,4 @@ export interface Sources {
 }
 export declare const snakeCase: (name: string) => string;
 export declare function asPairs(settings: object): [string, string][];
-export declare const open: (settings: Settings, sources: Sources) => number;
-/** Returns the value that a node would get for a setting. */
-export declare const resolve: (name: string, settings: Settings, sources: Sources) => string;
+export declare function open(settings: Settings, sources: Sources): number;

@@ -34,8 +34,9 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.resolve = exports.open = exports.snakeCase = void 0;
+exports.snakeCase = void 0;
 exports.asPairs = asPairs;
+exports.open = open;
 // Converts settings to the strings that the library parses.
 const convert_1 = require("./convert");
 const c = __importStar(require("./generated/calls"));
@@ -63,12 +64,7 @@ function asPairs(settings) {
     const given = Object.entries((0, convert_1.named)(settings)).filter(([, value]) => value != null);
     return given.map(([name, value]) => [(0, exports.snakeCase)(name), asText(name, value)]);
 }
-const open = (settings, sources) => withConfig(settings, sources, c.gossip_open);
-exports.open = open;
-/** Returns the value that a node would get for a setting. */
-const resolve = (name, settings, sources) => withConfig(settings, sources, (config) => c.gossip_config_get(config, name).toString());
-exports.resolve = resolve;
-function withConfig(settings, sources, use) {
+function open(settings, sources) {
     const { text, file, load, env } = sources;
     const config = c.gossip_config_new();
     try {
@@ -83,7 +79,7 @@ function withConfig(settings, sources, use) {
             c.gossip_config_read_env(config, (0, convert_1.cStrings)(variables, "the environment"));
         for (const [name, value] of asPairs(settings))
             c.gossip_config_set(config, name, value);
-        return use(config);
+        return c.gossip_open(config);
     }
     finally {
         c.gossip_config_free(config);

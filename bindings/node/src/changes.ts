@@ -49,6 +49,12 @@ export class Changes<T = Change> implements AsyncIterableIterator<T> {
     return { done: true, value: undefined };
   }
 
+  /** @internal Takes the next changes without waiting. Do not combine it with `next`. */
+  poll(): T[] {
+    const batch = attempt(() => c.gossip_queue_take.poll(this.queue, 256, 0), "CLOSED") ?? [];
+    return this.select(batch.filter(({ kind }) => kind !== "closed"));
+  }
+
   private async fill(): Promise<void> {
     const batch = await take(this.queue);
     this.filling = undefined;

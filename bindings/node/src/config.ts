@@ -37,14 +37,7 @@ export function asPairs(settings: object): [string, string][] {
   return given.map(([name, value]) => [snakeCase(name), asText(name, value)]);
 }
 
-export const open = (settings: Settings, sources: Sources): number =>
-  withConfig(settings, sources, c.gossip_open);
-
-/** Returns the value that a node would get for a setting. */
-export const resolve = (name: string, settings: Settings, sources: Sources): string =>
-  withConfig(settings, sources, (config) => c.gossip_config_get(config, name).toString());
-
-function withConfig<T>(settings: Settings, sources: Sources, use: (config: number) => T): T {
+export function open(settings: Settings, sources: Sources): number {
   const { text, file, load, env } = sources;
   const config = c.gossip_config_new();
   try {
@@ -54,7 +47,7 @@ function withConfig<T>(settings: Settings, sources: Sources, use: (config: numbe
     const variables = Object.entries(env ? process.env : {}).map((pair) => pair.join("="));
     if (env) c.gossip_config_read_env(config, cStrings(variables, "the environment"));
     for (const [name, value] of asPairs(settings)) c.gossip_config_set(config, name, value);
-    return use(config);
+    return c.gossip_open(config);
   } finally {
     c.gossip_config_free(config);
   }

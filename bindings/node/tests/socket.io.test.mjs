@@ -1,10 +1,12 @@
 // The Socket.IO adapter within one process. tests/backplanes covers separate workers.
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { EventEmitter, on, once } from "node:events";
 import { createServer } from "node:http";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import { deserialize, serialize } from "node:v8";
 import { createAdapter } from "cluster-gossip/socket.io";
 import { Server } from "socket.io";
@@ -52,8 +54,8 @@ test("remote clients receive the same values as local clients", async (t) => {
 
 test("invalid options are reported", async (t) => {
   const [{ node }] = await servers(t, 1);
+  assert.throws(() => new Server({ adapter: createAdapter() }), /needs a cluster name/);
   for (const [options, message] of [
-    [{}, /needs a cluster name/],
     [{ node, cluster: "chat" }, /got a node and cluster/],
     [{ node, requestsTimeout: 0 }, /requestsTimeout/],
     [{ node }, /already listens/],
@@ -167,16 +169,19 @@ slowTest("malformed and oversized messages are logged and dropped", async (t) =>
   assert.deepEqual(await b.next(), ["valid"]);
 });
 
-slowTest("an event that cannot be sent is logged with the silent seed", async (t) => {
+slowTest("an event that cannot be sent is logged, and fails a script", async (t) => {
   const seed = createSocket("udp4").bind(0, "127.0.0.1");
   t.after(() => seed.close());
   await once(seed, "listening");
   const seeds = `127.0.0.1:${seed.address().port}`;
-  const line = await new Promise((error) => {
-    const options = { cluster: "chat", bind: "127.0.0.1:0", seeds, writeOnly: true };
-    new Server({ adapter: createAdapter({ ...options, logger: { error } }) }).emit("news");
-  });
-  assert.match(line, new RegExp(`emit was not sent: .*seed ${seeds}`));
+  const options = { cluster: "chat", bind: "127.0.0.1:0", seeds, writeOnly: true };
+  const script = `const { createAdapter } = require("cluster-gossip/socket.io");
+    const { Server } = require("socket.io");
+    new Server({ adapter: createAdapter(${JSON.stringify(options)}) }).emit("news");`;
+  const cwd = new URL(".", import.meta.url);
+  const run = (end) => promisify(execFile)(process.execPath, ["-e", script + end], { cwd });
+  const failure = { code: 1, stderr: new RegExp(`emit was not sent: .*seed ${seeds}`) };
+  await Promise.all(["", "process.exit(0)"].map((end) => assert.rejects(run(end), failure)));
 });
 
 slowTest("a custom parser keeps other types", async (t) => {

@@ -39,9 +39,9 @@ const convert_1 = require("../convert");
 const errors_1 = require("../errors");
 const c = __importStar(require("../generated/calls"));
 const k = __importStar(require("../generated/constants"));
+const node_1 = require("../node");
 const wait_1 = require("../wait");
 const commands_1 = require("./commands");
-const options_1 = require("./options");
 const outbox_1 = require("./outbox");
 const parser_1 = require("./parser");
 // The library's limit.
@@ -59,6 +59,7 @@ class Backplane {
     outbox;
     receivers = new Map();
     subscriptions = [];
+    warnings;
     listening;
     constructor(options) {
         const { node, topic, writeOnly, requestsTimeout, parser, logger, ...settings } = options;
@@ -71,8 +72,9 @@ class Backplane {
         (0, convert_1.integer)(this.requestsTimeout, 1, REQUEST_MAX_MS + 1, "requestsTimeout");
         this.parser = parser ?? parser_1.jsonParser;
         this.logger = logger ?? console;
-        this.node = node ?? (this.ownNode = (0, options_1.openNode)(settings));
+        this.node = node ?? (this.ownNode = new node_1.Node({ backplane: true, ...settings }, { env: true }));
         this.outbox = new outbox_1.Outbox(this.node.handle);
+        this.warnings = this.ownNode?.changes({ kinds: ["warning"] });
         if (!this.writeOnly)
             this.listen();
     }
@@ -113,7 +115,16 @@ class Backplane {
     /** Sends to all other servers, or to one. Failures are logged, because `emit` has no result. */
     send(namespace, command, to) {
         const data = this.parser.encode([namespace, ...command]);
-        this.outbox.add(data.length, () => this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly }), (error) => this.logger.error(`cluster-gossip: ${command[0]} was not sent: ${String(error)}`));
+        this.outbox.add(data.length, () => {
+            // Waiting for warnings would keep a script alive.
+            if (this.writeOnly)
+                this.warnings?.poll().forEach(this.logWarning);
+            this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly });
+        }, (error) => {
+            if (this.writeOnly)
+                (0, outbox_1.failAtExit)();
+            this.logger.error(`cluster-gossip: ${command[0]} was not sent: ${String(error)}`);
+        });
     }
     /** Collects the responses of all other servers, except for servers that stop meanwhile. */
     async request(namespace, command, timeout) {
@@ -171,9 +182,8 @@ class Backplane {
         }
         const messages = this.node.listen(this.topic, { noSelf: true, replies: true });
         this.subscriptions.push(messages.on((message) => this.receive(message), this.report));
-        const warnings = this.ownNode?.changes({ kinds: ["warning"] });
-        if (warnings)
-            this.subscriptions.push(warnings.on(({ text }) => this.warn("warning", text)));
+        if (this.warnings)
+            this.subscriptions.push(this.warnings.on(this.logWarning));
         // Starts now, so that the first client does not have to wait.
         void this.waitListening();
     }
@@ -206,6 +216,7 @@ class Backplane {
             throw error;
         }
     }
+    logWarning = ({ text }) => this.warn("warning", text);
     report = (error) => {
         const details = error instanceof Error ? error.stack : String(error);
         this.logger.error(`cluster-gossip: failed to handle another server's message: ${details}`);

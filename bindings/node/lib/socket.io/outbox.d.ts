@@ -7,6 +7,8 @@ interface Pending {
     send(): void;
     fail(error: unknown): void;
 }
+/** Makes the exit status 1 instead of 0, even if the program calls `process.exit(0)`. */
+export declare function failAtExit(): void;
 export declare class Outbox {
     private readonly node;
     /** Resolves when every message added so far is sent or has failed. */
@@ -18,8 +20,8 @@ export declare class Outbox {
     /** After `process.exit()`, no promise settles any more. */
     drainBlocking(): void;
     private drain;
-    /** Yields whatever the oldest message has to wait for. */
+    /** Yields a watch whenever the oldest message has to wait. */
     private sendAll;
-    private trySend;
+    private drop;
 }
 export {};

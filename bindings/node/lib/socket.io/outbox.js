@@ -35,6 +35,7 @@ var __importStar = (this && this.__importStar) || (function () {
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Outbox = exports.READY_TIMEOUT_MS = void 0;
+exports.failAtExit = failAtExit;
 // `io.emit()` cannot wait, so this holds messages, in order, until the node accepts them.
 const errors_1 = require("../errors");
 const c = __importStar(require("../generated/calls"));
@@ -43,8 +44,17 @@ const wait_1 = require("../wait");
 /** How long a message or a new client waits for the node. Exceeds the bootstrap timeout. */
 exports.READY_TIMEOUT_MS = 15_000;
 const waiting = new Set();
+let hasFailed = false;
 // Runs first, because the handler in node.ts leaves the cluster.
-process.prependListener("exit", () => waiting.forEach((outbox) => outbox.drainBlocking()));
+process.prependListener("exit", (code) => {
+    waiting.forEach((outbox) => outbox.drainBlocking());
+    if (hasFailed && !code)
+        process.exitCode = 1;
+});
+/** Makes the exit status 1 instead of 0, even if the program calls `process.exit(0)`. */
+function failAtExit() {
+    hasFailed = true;
+}
 class Outbox {
     node;
     /** Resolves when every message added so far is sent or has failed. */
@@ -61,51 +71,41 @@ class Outbox {
     }
     /** After `process.exit()`, no promise settles any more. */
     drainBlocking() {
-        for (const { watch, timeout } of this.sendAll()) {
+        for (const { message, watch, timeout } of this.sendAll()) {
             try {
                 c.gossip_watch_wait(watch, 0, timeout);
             }
-            catch {
-                // The next attempt to send reports the cause.
+            catch (error) {
+                this.drop(message, error);
             }
         }
     }
     async drain() {
         waiting.add(this);
-        for (const { watch, timeout } of this.sendAll()) {
-            await (0, wait_1.waitOnce)(watch, { timeout }).catch(() => { });
+        for (const { message, watch, timeout } of this.sendAll()) {
+            await (0, wait_1.waitOnce)(watch, { timeout }).catch((error) => this.drop(message, error));
         }
         waiting.delete(this);
     }
-    /** Yields whatever the oldest message has to wait for. */
+    /** Yields a watch whenever the oldest message has to wait. */
     *sendAll() {
         for (const message of this.queue) {
+            const send = () => (message.send(), this.queue.delete(message));
             try {
-                for (let obstacle; (obstacle = this.trySend(message));)
-                    yield obstacle;
+                while (this.queue.has(message) && !(0, errors_1.attempt)(send, "NOT_READY", "LIMIT")) {
+                    const watch = c.gossip_watch_node(this.node, k.WAIT_SEND_ROOM, message.size, undefined);
+                    const timeout = Math.max(0, Math.ceil(message.deadline - performance.now()));
+                    yield { message, watch, timeout };
+                }
             }
             catch (error) {
-                message.fail(error);
+                this.drop(message, error);
             }
-            this.queue.delete(message);
         }
     }
-    trySend(message) {
-        try {
-            message.send();
-        }
-        catch (error) {
-            const code = error instanceof errors_1.GossipError && error.code;
-            const timeout = Math.ceil(message.deadline - performance.now());
-            if (timeout <= 0 && code === "NOT_READY") {
-                // Throws an error that names the cause, such as an unreachable seed.
-                c.gossip_wait_explain(this.node, k.WAIT_SYNCED, 0, exports.READY_TIMEOUT_MS);
-            }
-            if (timeout <= 0 || (code !== "NOT_READY" && code !== "LIMIT"))
-                throw error;
-            const [goal, size] = code === "LIMIT" ? [k.WAIT_SEND_ROOM, message.size] : [k.WAIT_SYNCED, 0];
-            return { watch: c.gossip_watch_node(this.node, goal, size, undefined), timeout };
-        }
+    drop(message, error) {
+        this.queue.delete(message);
+        message.fail(error);
     }
 }
 exports.Outbox = Outbox;

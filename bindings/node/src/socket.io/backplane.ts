@@ -9,11 +9,11 @@ import { attempt, tolerate } from "../errors";
 import * as c from "../generated/calls";
 import * as k from "../generated/constants";
 import type { Change } from "../generated/records";
-import type { Node } from "../node";
+import { Node } from "../node";
 import { wait } from "../wait";
 import { type Command, validate } from "./commands";
-import { type AdapterOptions, openNode } from "./options";
-import { Outbox, READY_TIMEOUT_MS } from "./outbox";
+import type { AdapterOptions } from "./options";
+import { failAtExit, Outbox, READY_TIMEOUT_MS } from "./outbox";
 import { jsonParser, type Parser } from "./parser";
 
 /** `error` is set if a running server has not responded. */
@@ -39,6 +39,7 @@ export class Backplane {
   private readonly outbox: Outbox;
   private readonly receivers = new Map<string, Receiver>();
   private readonly subscriptions: Changes[] = [];
+  private readonly warnings?: Changes;
   private listening?: Promise<boolean>;
 
   constructor(options: AdapterOptions) {
@@ -51,8 +52,9 @@ export class Backplane {
     integer(this.requestsTimeout, 1, REQUEST_MAX_MS + 1, "requestsTimeout");
     this.parser = parser ?? jsonParser;
     this.logger = logger ?? console;
-    this.node = node ?? (this.ownNode = openNode(settings));
+    this.node = node ?? (this.ownNode = new Node({ backplane: true, ...settings }, { env: true }));
     this.outbox = new Outbox(this.node.handle);
+    this.warnings = this.ownNode?.changes({ kinds: ["warning"] });
     if (!this.writeOnly) this.listen();
   }
 
@@ -100,8 +102,15 @@ export class Backplane {
     const data = this.parser.encode([namespace, ...command]);
     this.outbox.add(
       data.length,
-      () => this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly }),
-      (error) => this.logger.error(`cluster-gossip: ${command[0]} was not sent: ${String(error)}`),
+      () => {
+        // Waiting for warnings would keep a script alive.
+        if (this.writeOnly) this.warnings?.poll().forEach(this.logWarning);
+        this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly });
+      },
+      (error) => {
+        if (this.writeOnly) failAtExit();
+        this.logger.error(`cluster-gossip: ${command[0]} was not sent: ${String(error)}`);
+      },
     );
   }
 
@@ -160,8 +169,7 @@ export class Backplane {
     }
     const messages = this.node.listen(this.topic, { noSelf: true, replies: true });
     this.subscriptions.push(messages.on((message) => this.receive(message), this.report));
-    const warnings = this.ownNode?.changes({ kinds: ["warning"] });
-    if (warnings) this.subscriptions.push(warnings.on(({ text }) => this.warn("warning", text)));
+    if (this.warnings) this.subscriptions.push(this.warnings.on(this.logWarning));
     // Starts now, so that the first client does not have to wait.
     void this.waitListening();
   }
@@ -191,6 +199,8 @@ export class Backplane {
       throw error;
     }
   }
+
+  private readonly logWarning = ({ text }: Change) => this.warn("warning", text);
 
   private readonly report = (error: unknown) => {
     const details = error instanceof Error ? error.stack : String(error);

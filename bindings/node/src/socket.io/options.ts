@@ -1,9 +1,6 @@
-// The adapter's options, and the node that they describe.
+// The adapter's options.
 import type { AttachedNode, Logger } from "../cluster";
-import { resolve } from "../config";
-import { invalid } from "../convert";
 import type { Settings } from "../generated/settings";
-import { Node } from "../node";
 import type { Parser } from "./parser";
 
 /** Node settings override the `CLUSTER_GOSSIP_*` variables. One of the two must set `cluster`. */
@@ -20,21 +17,4 @@ export interface AdapterOptions extends Settings {
   parser?: Parser;
   /** Receives warnings and delivery failures. The default is `console`. */
   logger?: Pick<Logger, "warn" | "error">;
-}
-
-// Workers on one host find each other within this range.
-const PORTS = "4711-4774";
-
-/** @internal */
-export function openNode(settings: Settings): Node {
-  if (!settings.cluster && !process.env.CLUSTER_GOSSIP_CLUSTER) {
-    invalid(
-      "the adapter needs a cluster name, which keeps applications on one host apart: " +
-        'call createAdapter({ cluster: "chat" }), or set CLUSTER_GOSSIP_CLUSTER',
-    );
-  }
-  const host = resolve("seeds", settings, { env: true }) ? "" : "127.0.0.1";
-  const bootstrap = host ? "500ms" : "2s";
-  const text = `bind=${host}:${PORTS}\nbootstrap_timeout=${bootstrap}\nleave_timeout=5s`;
-  return new Node(settings, { text, env: true });
 }

@@ -1,5 +1,5 @@
 // `io.emit()` cannot wait, so this holds messages, in order, until the node accepts them.
-import { GossipError } from "../errors";
+import { attempt } from "../errors";
 import * as c from "../generated/calls";
 import * as k from "../generated/constants";
 import { waitOnce } from "../wait";
@@ -15,8 +15,17 @@ interface Pending {
 }
 
 const waiting = new Set<Outbox>();
+let hasFailed = false;
 // Runs first, because the handler in node.ts leaves the cluster.
-process.prependListener("exit", () => waiting.forEach((outbox) => outbox.drainBlocking()));
+process.prependListener("exit", (code) => {
+  waiting.forEach((outbox) => outbox.drainBlocking());
+  if (hasFailed && !code) process.exitCode = 1;
+});
+
+/** Makes the exit status 1 instead of 0, even if the program calls `process.exit(0)`. */
+export function failAtExit(): void {
+  hasFailed = true;
+}
 
 export class Outbox {
   /** Resolves when every message added so far is sent or has failed. */
@@ -33,48 +42,41 @@ export class Outbox {
 
   /** After `process.exit()`, no promise settles any more. */
   drainBlocking(): void {
-    for (const { watch, timeout } of this.sendAll()) {
+    for (const { message, watch, timeout } of this.sendAll()) {
       try {
         c.gossip_watch_wait(watch, 0, timeout);
-      } catch {
-        // The next attempt to send reports the cause.
+      } catch (error) {
+        this.drop(message, error);
       }
     }
   }
 
   private async drain(): Promise<void> {
     waiting.add(this);
-    for (const { watch, timeout } of this.sendAll()) {
-      await waitOnce(watch, { timeout }).catch(() => {});
+    for (const { message, watch, timeout } of this.sendAll()) {
+      await waitOnce(watch, { timeout }).catch((error) => this.drop(message, error));
     }
     waiting.delete(this);
   }
 
-  /** Yields whatever the oldest message has to wait for. */
-  private *sendAll(): Generator<{ watch: number; timeout: number }> {
+  /** Yields a watch whenever the oldest message has to wait. */
+  private *sendAll(): Generator<{ message: Pending; watch: number; timeout: number }> {
     for (const message of this.queue) {
+      const send = () => (message.send(), this.queue.delete(message));
       try {
-        for (let obstacle; (obstacle = this.trySend(message));) yield obstacle;
+        while (this.queue.has(message) && !attempt(send, "NOT_READY", "LIMIT")) {
+          const watch = c.gossip_watch_node(this.node, k.WAIT_SEND_ROOM, message.size, undefined);
+          const timeout = Math.max(0, Math.ceil(message.deadline - performance.now()));
+          yield { message, watch, timeout };
+        }
       } catch (error) {
-        message.fail(error);
+        this.drop(message, error);
       }
-      this.queue.delete(message);
     }
   }
 
-  private trySend(message: Pending) {
-    try {
-      message.send();
-    } catch (error) {
-      const code = error instanceof GossipError && error.code;
-      const timeout = Math.ceil(message.deadline - performance.now());
-      if (timeout <= 0 && code === "NOT_READY") {
-        // Throws an error that names the cause, such as an unreachable seed.
-        c.gossip_wait_explain(this.node, k.WAIT_SYNCED, 0, READY_TIMEOUT_MS);
-      }
-      if (timeout <= 0 || (code !== "NOT_READY" && code !== "LIMIT")) throw error;
-      const [goal, size] = code === "LIMIT" ? [k.WAIT_SEND_ROOM, message.size] : [k.WAIT_SYNCED, 0];
-      return { watch: c.gossip_watch_node(this.node, goal, size, undefined), timeout };
-    }
+  private drop(message: Pending, error: unknown): void {
+    this.queue.delete(message);
+    message.fail(error);
   }
 }

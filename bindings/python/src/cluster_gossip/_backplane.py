@@ -1,4 +1,4 @@
-"""The node behind the framework adapters: default settings, lazy opening and back pressure."""
+"""The node behind the framework adapters: lazy opening and back pressure."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ logger = logging.getLogger("cluster_gossip")
 
 #: Seconds that a connect or a send waits for the cluster before it raises TimeoutError.
 TIMEOUT = 15.0
-_PORTS = "4711-4774"
+_MUST_WAIT = (errors.NotReadyError, errors.LimitError)
 
 # Adapters with equal settings share a node. Django creates a new layer whenever a test overrides
 # its settings, and a node for each layer would exhaust the port range.
@@ -33,26 +33,6 @@ _locks: dict[int, threading.RLock] = {}
 def setup_lock() -> threading.RLock:
     """Returns this process's lock. A lock inherited through fork might never be released."""
     return _locks.setdefault(os.getpid(), threading.RLock())
-
-
-def _is_set(name: str, settings: Mapping[str, Any]) -> bool:
-    value = settings.get(name)
-    if value is None:
-        value = os.environ.get(f"CLUSTER_GOSSIP_{name.upper()}")
-    return value not in (None, "", [], ())
-
-
-def _with_defaults(settings: Mapping[str, Any]) -> dict[str, Any]:
-    defaults = {
-        # The workers on one host find each other in the port range, so they need no seeds.
-        "bind": f":{_PORTS}" if _is_set("seeds", settings) else f"127.0.0.1:{_PORTS}",
-        # A backplane has no state that an early bootstrap could miss.
-        "bootstrap_timeout": "2s" if _is_set("seeds", settings) else "500ms",
-        # How long an exiting publisher waits for a stalled worker.
-        "leave_timeout": "5s",
-    }
-    unset = {name: value for name, value in defaults.items() if not _is_set(name, settings)}
-    return {**settings, **unset}
 
 
 class Backplane:
@@ -67,13 +47,14 @@ class Backplane:
             )
         if node is not None and settings:
             raise TypeError(f"pass either a node or settings ({', '.join(settings)}), not both")
-        if node is None and not _is_set("cluster", settings):
+        # The library checks this too, but only when the first client opens the node.
+        if node is None and not (settings.get("cluster") or os.getenv("CLUSTER_GOSSIP_CLUSTER")):
             raise ValueError(
                 "the cluster name is missing: set the option cluster, or CLUSTER_GOSSIP_CLUSTER, "
                 "to a name that is unique to this application"
             )
         self._node = node
-        self._settings = _with_defaults(settings) if node is None else None
+        self._settings = {"backplane": True, **settings} if node is None else None
         # An event loop has an entry only while one of its tasks is waiting to send.
         self._turns: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
 
@@ -88,12 +69,9 @@ class Backplane:
         """Sends to all listeners, once the node is synced and has buffer space."""
         node, end = self.node(), time.monotonic() + TIMEOUT
         while True:
-            try:
+            with suppress(*_MUST_WAIT):
                 return node.send(topic, data)
-            except errors.NotReadyError:
-                node.wait_synced(_remaining(end))
-            except errors.LimitError:
-                node.wait_send_room(len(data), _remaining(end))
+            node.wait_send_room(len(data), _remaining(end))
 
     async def send_async(
         self, topic: str, data: bytes, *, any_one: bool = False, no_self: bool = False
@@ -101,17 +79,14 @@ class Backplane:
         """Like :meth:`send`. A message never overtakes a waiting message of the same event loop."""
         node, loop = self.node(), asyncio.get_running_loop()
         if loop not in self._turns:
-            with suppress(errors.NotReadyError, errors.LimitError):
+            with suppress(*_MUST_WAIT):
                 return node.send(topic, data, any_one=any_one, no_self=no_self)
         end = time.monotonic() + TIMEOUT
         async with self._turns.setdefault(loop, asyncio.Lock()):
             while True:
-                try:
+                with suppress(*_MUST_WAIT):
                     return node.send(topic, data, any_one=any_one, no_self=no_self)
-                except errors.NotReadyError:
-                    await node.wait_synced_async(_remaining(end))
-                except errors.LimitError:
-                    await node.wait_send_room_async(len(data), _remaining(end))
+                await node.wait_send_room_async(len(data), _remaining(end))
 
 
 @takes_secrets

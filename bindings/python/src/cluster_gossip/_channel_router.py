@@ -80,10 +80,8 @@ class Router:
         self._mailboxes: dict[str, Mailbox] = {}
         self._groups: dict[str, Group] = {}
         self._last_sweep = time.monotonic()
-        self._is_announced = False
+        self._is_listening = self._is_announced = False
         self._reader = Reader(node, self._lock)
-        self._listen(self.topic("p", self.id), self._put_or_log)
-        node.on_request(self.topic("m", self.id), self._on_membership_request)
         self._reader.start()
 
     def topic(self, kind: str, name: str) -> str:
@@ -92,6 +90,12 @@ class Router:
     async def wait_announced(self) -> None:
         """Waits until other processes can send to this process's channels."""
         if not self._is_announced:
+            # Not in the constructor: only a node without listeners waits for paused workers.
+            with self._lock:
+                if not self._is_listening:
+                    self._listen(self.topic("p", self.id), self._put_or_log)
+                    self.node.on_request(self.topic("m", self.id), self._on_membership_request)
+                    self._is_listening = True
             await self.node.wait_listening_async(TIMEOUT)
             self._is_announced = True
 

@@ -1,0 +1,33 @@
+using System;
+using System.Threading;
+
+namespace ClusterGossip.SignalR;
+
+/// <summary>The node that all hubs use, as a service.</summary>
+/// <remarks>
+/// A background job must not listen, because only a node without listeners waits for paused
+/// servers. Hubs therefore start listening with the web server, or on demand.
+/// </remarks>
+internal sealed class BackplaneNode(Node node) : IDisposable
+{
+    private readonly CancellationTokenSource serving = new();
+    private Changes? placeholder;
+
+    internal Node Node => node;
+
+    /// <summary>Triggered when this process starts a web server.</summary>
+    internal CancellationToken Serving => serving.Token;
+
+    internal void StartServing()
+    {
+        // A Startup class maps its hubs only after the host has waited for the sync.
+        placeholder ??= node.Listen("signalr");
+        serving.Cancel();
+    }
+
+    public void Dispose()
+    {
+        placeholder?.Dispose();
+        serving.Dispose();
+    }
+}
