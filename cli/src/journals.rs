@@ -16,12 +16,8 @@ use crate::options::Options;
 use crate::output::{Output, age, count_of, note, time};
 use crate::text::escape;
 
-/// The journals of departed publishers arrive after a node is synced, and nothing marks their end.
-/// They count as complete after this long without a message, which covers a slow round trip.
-const QUIET_PERIOD: Duration = Duration::from_millis(300);
-
-/// A member offers a new node the journals of about this many departed publishers at once.
-const OFFERED_PUBLISHERS: usize = 100;
+/// Interval at which the transfer of journals is checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The arguments of `append`.
 #[derive(Args, Debug)]
@@ -89,28 +85,28 @@ pub fn append(options: &Options, out: &mut Output, args: &Append) -> Outcome {
     out.result(&text, &json)
 }
 
-/// Opens an observer that also has the journals of departed publishers, such as `append`.
-fn connect(options: &Options) -> Outcome<Node> {
-    let node = observer(&options.access)?;
+/// Waits for the journals of departed publishers, such as `append`, which can arrive after the node
+/// is synced. Fails after `timeout` without progress.
+fn wait_for_departed(node: &Node, timeout: Duration) -> Outcome {
     let mut changes = node.changes(Filter::new(EventKinds::APPENDED).initial())?;
-    let (start, mut departed) = (Instant::now(), BTreeSet::new());
-    let mut last_arrival = start;
-    while start.elapsed() < options.access.timeout
-        && let Some(left) = QUIET_PERIOD.checked_sub(last_arrival.elapsed())
-        && let Some(event) = changes.next_timeout(left)
-    {
-        if let Some(entry) = event.entry().filter(|entry| !entry.member_status().is_present()) {
-            departed.insert(entry.member().to_owned());
-            last_arrival = Instant::now();
+    let mut last_arrival = Instant::now();
+    while node.metrics()?.get("journals_pending") > Some(0) {
+        if last_arrival.elapsed() >= timeout {
+            let text = "messages may be missing, because the journals of stopped publishers have \
+                        not all arrived\nRaise --timeout, or pass the members' settings with \
+                        --config if they have higher limits or a longer departed_grace.";
+            return Err(Failure::Other(text.into()));
+        }
+        let next_poll = Instant::now() + POLL_INTERVAL;
+        while let Some(left) = next_poll.checked_duration_since(Instant::now())
+            && let Some(event) = changes.next_timeout(left)
+        {
+            if event.entry().is_some_and(|entry| !entry.member_status().is_present()) {
+                last_arrival = Instant::now();
+            }
         }
     }
-    if departed.len() >= OFFERED_PUBLISHERS {
-        note(
-            "warning: many publishers have stopped recently, so some of their messages may arrive \
-             only with `journal --follow`",
-        );
-    }
-    Ok(node)
+    Ok(())
 }
 
 /// Takes the retained messages, oldest first.
@@ -133,7 +129,13 @@ fn retained(changes: &mut Changes) -> Vec<Entry> {
 /// Prints the messages of a journal.
 pub fn read(options: &Options, out: &mut Output, args: &ReadJournal) -> Outcome {
     out.check_raw(args.raw)?;
-    let node = connect(options)?;
+    let node = observer(&options.access)?;
+    let mut complete = wait_for_departed(&node, options.access.timeout);
+    if args.follow
+        && let Err(failure) = std::mem::replace(&mut complete, Ok(()))
+    {
+        note(&format!("warning: {}", failure.text().unwrap_or_default()));
+    }
     let mut filter = Filter::journal(&args.key);
     if args.prefix {
         filter = filter.prefix(&args.key);
@@ -145,7 +147,7 @@ pub fn read(options: &Options, out: &mut Output, args: &ReadJournal) -> Outcome 
     let old = retained(&mut changes);
     if old.is_empty() && !args.follow {
         let text = format!("no messages in the journal {:?}; `journals` lists them all", args.key);
-        return Err(Failure::NotFound(text));
+        return complete.and(Err(Failure::NotFound(text)));
     }
     let skipped = args.tail.map_or(0, |tail| old.len().saturating_sub(tail));
     let new = args.follow.then_some(changes).into_iter().flatten();
@@ -165,12 +167,13 @@ pub fn read(options: &Options, out: &mut Output, args: &ReadJournal) -> Outcome 
             out.line(&line)?;
         }
     }
-    Ok(())
+    complete
 }
 
 /// Lists the journals that have messages.
 pub fn list(options: &Options, out: &mut Output) -> Outcome {
-    let node = connect(options)?;
+    let node = observer(&options.access)?;
+    let complete = wait_for_departed(&node, options.access.timeout);
     let messages = retained(&mut node.changes(Filter::new(EventKinds::APPENDED).initial())?);
     let mut journals = BTreeMap::<_, Vec<_>>::new();
     for entry in &messages {
@@ -191,5 +194,6 @@ pub fn list(options: &Options, out: &mut Output) -> Outcome {
     } else if !rows.is_empty() {
         out.table(["KEY", "PUBLISHERS", "MESSAGES", "NEWEST"], &rows)?;
     }
+    complete?;
     if rows.is_empty() { Err(Failure::NotFound("no journal has messages".into())) } else { Ok(()) }
 }

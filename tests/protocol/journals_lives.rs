@@ -150,6 +150,28 @@ fn newcomer_gets_the_journal_of_a_departed_writer_and_nothing_else() {
 }
 
 #[test]
+fn observer_knows_when_it_has_the_journals_of_departed_writers() {
+    for seed in seeds(12) {
+        let mut world = writer_departs(seed, seed % 2 == 0);
+        world.net = Network { bandwidth: 50_000.0, ..lossy(0.3) };
+        let observer = world.start("observer", &[1], |settings| settings.observer = true);
+        let is_complete = |world: &World| world.nodes[observer].metric("journals_pending") == 0;
+        assert!(world.run_until(200 * SECOND, 20 * MS, is_complete), "seed {seed}");
+        assert_eq!(read(&world, observer, 0), "1 2 3", "seed {seed}");
+    }
+}
+
+#[test]
+fn observer_that_refuses_a_journal_never_counts_as_complete() {
+    let mut world = writer_departs(0, true);
+    let observer = world.start("observer", &[1], |settings| {
+        (settings.observer, settings.departed_grace) = (true, 10 * SECOND);
+    });
+    let is_complete = |world: &World| world.nodes[observer].metric("journals_pending") == 0;
+    assert!(!world.run_until(60 * SECOND, 100 * MS, is_complete));
+}
+
+#[test]
 fn journal_of_a_departed_writer_gives_way_to_its_return() {
     for restarts in [false, true] {
         let mut world = at_rest(1, Network::default(), 3);

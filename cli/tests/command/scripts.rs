@@ -118,16 +118,13 @@ fn journal_of_departed_commands_is_read_in_order() {
     let first: Value = shop.text("append log 1 -t int --json").parse().unwrap();
     let output = shop.pipe("append log --file - --lines -t int", "2\r\n\n3\nx\n5");
     assert!(String::from_utf8_lossy(&output.stderr).contains("line 4"), "{output:?}");
-    // Nothing marks the arrival of the last departed publisher's messages.
-    let prints = |line: &str, text: &[u8]| until(line, || shop.pipe(line, "").stdout == text);
+    let prints = |line: &str, text: &[u8]| assert_eq!(shop.text(line).as_bytes(), text, "{line}");
     prints("journal log --raw", b"1\n2\n3\n");
     prints("journal l --prefix --raw --tail 1", b"3\n");
     let position = format!("{}={}", first["member"].as_str().unwrap(), first["seq"]);
     prints(&format!("journal log --raw --after {position}"), b"2\n3\n");
-    until("it is listed", || {
-        let list: Value = serde_json::from_slice(&shop.pipe("journals --json", "").stdout).unwrap();
-        list[0]["key"] == "log" && list[0]["messages"] == 3
-    });
+    let list: Value = shop.text("journals --json").parse().unwrap();
+    assert!(list[0]["key"] == "log" && list[0]["messages"] == 3, "{list}");
 }
 
 #[test]

@@ -18,7 +18,7 @@ use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::role::Relation;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::{deaths, inform};
-use crate::engine::sync::{Sync, Touched, cancel_pushes, largest_read};
+use crate::engine::sync::{Touched, cancel_pushes, largest_read};
 use crate::engine::telemetry::metrics;
 use crate::engine::{Engine, Path};
 use crate::model::{LifeId, MemberStatus, NodeState, SealMode, claim_rank};
@@ -366,7 +366,7 @@ impl Engine {
             Frame::Content(query) => self.sync.on_content(cx, life, query),
             Frame::ContentRows(rows) => self.sync.on_content_rows(cx, life, rows),
             Frame::Deaths(records) => deaths::on_deaths(cx, &records),
-            Frame::Orphans(records) => Sync::on_orphans(cx, &records, touched),
+            Frame::Orphans(records) => self.sync.on_orphans(cx, &records, touched),
             Frame::Withholding => self.deliveries.on_withholding(cx, life),
             Frame::ReadableQuery(from) => proof::answer(cx, life, from),
             Frame::Readable(readable) => self.handle_readable(life, &readable),

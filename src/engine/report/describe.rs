@@ -308,6 +308,11 @@ impl Engine {
         let mut all = self.cx.counters.readings();
         all.extend(self.cx.counters.frame_readings());
         all.extend(self.gauges());
+        all.push(Reading::gauge(
+            "journals_pending",
+            "1 while this observer may lack journals of departed members",
+            self.sync.awaits_journals(&self.cx).into(),
+        ));
         all.extend(self.cx.store.message_readings());
         all
     }

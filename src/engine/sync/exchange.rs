@@ -211,6 +211,7 @@ impl Sync {
         (sender, relation): (LifeId, Relation),
         mut statement: Statement,
     ) {
+        self.offers.on_statement(cx, (sender, relation), &statement);
         let Some(member) = cx.members.get_mut(sender) else { return };
         let to = member.claim.target();
         let is_answer = matches!(statement.purpose, Purpose::Reply | Purpose::Equal);

@@ -30,7 +30,7 @@ mod stalls;
 use std::net::SocketAddr;
 
 use crate::engine::context::Context;
-use crate::engine::membership::orphans;
+use crate::engine::membership::{follow, orphans};
 use crate::model::LifeId;
 use crate::wire::frame::{
     Announcement, Buckets, ContentQuery, ContentRows, DigestRow, Frame, Part, Purpose, Record,
@@ -172,7 +172,7 @@ impl Sync {
 
     /// Whether a peer is sending entries on a stream.
     pub(super) fn is_receiving(&self, cx: &Context) -> bool {
-        self.requests.is_receiving(cx)
+        self.requests.arriving(cx).next().is_some()
     }
 
     /// Handles `REFUSED`.
@@ -227,9 +227,24 @@ impl Sync {
     }
 
     /// Handles `ORPHANS`. The rows of the touched lives request their entries.
-    pub(super) fn on_orphans(cx: &mut Context, records: &[Record], touched: &mut Touched) {
+    pub(super) fn on_orphans(
+        &mut self,
+        cx: &mut Context,
+        records: &[Record],
+        touched: &mut Touched,
+    ) {
+        self.offers.on_offer();
         let kept = records.iter().filter(|record| orphans::adopt(cx, record));
         touched.lives.extend(kept.map(|record| record.nonce));
+    }
+
+    /// Whether this node is an observer that may lack journals of departed members.
+    pub(super) fn awaits_journals(&self, cx: &Context) -> bool {
+        // A server of an older release stops its offers even if a transfer is still in progress.
+        let is_departed = |owner| cx.members.get(owner).is_some_and(|m| !m.is_present());
+        cx.members.role().follows_server()
+            && (!self.offers.is_completed_by(follow::server(cx))
+                || self.requests.arriving(cx).any(is_departed))
     }
 
     /// Notes a gap below the entries of a rumor.

@@ -181,12 +181,12 @@ impl Requests {
         }
     }
 
-    /// Whether a transfer on a stream is under way.
-    pub(super) fn is_receiving(&self, cx: &Context) -> bool {
-        let is_under_way = |(owner, r): (&LifeId, &Request)| {
+    /// The owners whose entries are arriving on a stream.
+    pub(super) fn arriving(&self, cx: &Context) -> impl Iterator<Item = LifeId> {
+        let is_under_way = |&(owner, r): &(&LifeId, &Request)| {
             r.announced > 0 && is_open(cx, r) && !has_arrived(cx, *owner, r.announced)
         };
-        self.open.iter().any(is_under_way)
+        self.open.iter().filter(is_under_way).map(|(owner, _)| *owner)
     }
 
     /// Closes all requests to a peer.
