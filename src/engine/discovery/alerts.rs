@@ -39,6 +39,10 @@ impl PublishedAlerts {
         // Messages contain changing numbers. Even if all members share a fault, rewriting them
         // must not cause more than about one write per second in the cluster.
         let rewrite_after = WARNING_INTERVAL.max(Duration::from_secs(cx.members.len() as u64));
+        // A failing save is logged only once.
+        if let Some(error) = cx.store.save_failure() {
+            cx.store.alerts.raise("shared_file", error.message());
+        }
         for (cause, text) in cx.store.alerts.take() {
             match self.current.get_mut(cause) {
                 Some(alert) if now.since(alert.written) < rewrite_after => alert.raised = now,

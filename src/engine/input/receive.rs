@@ -55,6 +55,7 @@ impl Engine {
         }
         match opened {
             Ok((head, _)) if self.cx.sealer.refuses_plain(head.sender) => {
+                self.foreign_key.on_plain(&self.cx, from, head);
                 self.reject(from, Reject::Plain);
             }
             Ok((head, frames)) => {

@@ -29,6 +29,8 @@ pub(in crate::engine) struct ForeignKey {
     sender: Option<Failing>,
     /// Sender and time of the last genuine packet.
     genuine: (LifeId, Time),
+    /// A sender that has sent only plaintext so far, and since when.
+    plain: Option<(LifeId, SocketAddr, Time)>,
 }
 
 /// A sender of which no packet has opened since one has failed.
@@ -46,6 +48,21 @@ impl ForeignKey {
     pub(in crate::engine) fn on_genuine(&mut self, now: Time, life: LifeId) {
         self.genuine = (life, now);
         self.sender.take_if(|sender| sender.head.sender == life);
+        self.plain.take_if(|(sender, ..)| *sender == life);
+    }
+
+    /// Notes a refused plaintext packet. A node with `seal=accept`, such as the CLI, sends its
+    /// first request in both forms, so this alone does not show that the sender lacks keys.
+    pub(in crate::engine) fn on_plain(
+        &mut self,
+        cx: &Context,
+        from: SocketAddr,
+        head: packet::Head,
+    ) {
+        let has_keys = head.target == LifeId::NONE && cx.sealer.arrivals.contains(head.sender);
+        if cx.settings.seal == SealMode::Require && !has_keys {
+            self.plain.get_or_insert((head.sender, from, cx.now));
+        }
     }
 
     /// Notes a sealed packet that has not opened.
@@ -78,6 +95,15 @@ impl ForeignKey {
 
     /// Warns if that is due. Call it about once a second.
     pub(in crate::engine) fn look(&mut self, cx: &mut Context) {
+        if let Some((_, from, _)) = self.plain.take_if(|(.., at)| cx.now.since(*at) >= KEY_TIMEOUT)
+        {
+            cx.warn("plain", Status::BadSetting, || {
+                format!(
+                    "received plaintext packets from {from}, but this node has seal=require. Set \
+                     `keys` and `seal` on the sender too"
+                )
+            });
+        }
         let is_over = |sender: &mut Failing| {
             cx.now.since(sender.since)
                 >= if sender.missing == 0 { KEY_TIMEOUT } else { FORGED_TIMEOUT }
@@ -166,18 +192,7 @@ pub(in crate::engine) fn count(cx: &mut Context, from: SocketAddr, reject: Rejec
             });
         }
         Reject::Key(_) => cx.counters.dropped_key += 1,
-        Reject::Plain => {
-            cx.counters.dropped_plain += 1;
-            if cx.settings.seal != SealMode::Require {
-                return; // somebody uses the name of a member that seals, or it joins in both forms
-            }
-            cx.warn("plain", Status::BadSetting, || {
-                format!(
-                    "received plaintext packets from {from}, but this node has seal=require. Set \
-                     `keys` and `seal` on the sender too"
-                )
-            });
-        }
+        Reject::Plain => cx.counters.dropped_plain += 1,
         Reject::Forged => cx.counters.dropped_forged += 1,
         Reject::Replayed => cx.counters.dropped_replayed += 1,
     }

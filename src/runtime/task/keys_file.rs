@@ -54,9 +54,13 @@ pub(crate) async fn follow(shared: Arc<Shared>, path: String) {
             Ok(())
         });
         let error = adopted.err().map(|e| e.message().to_owned());
-        if let Some(text) = error.as_ref().filter(|_| error != reported) {
+        if let Some(text) = &error {
             let text = format!("{text}; keeping the previous keys");
-            shared.store.warn("keys_file", Level::Warn, Status::BadSetting, TARGET, &text);
+            // The log needs the fault once, but the dashboard for as long as it lasts.
+            shared.store.alerts.raise("keys_file", &text);
+            if error != reported {
+                shared.store.warn("keys_file", Level::Warn, Status::BadSetting, TARGET, &text);
+            }
         }
         reported = error;
     }

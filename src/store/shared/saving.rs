@@ -152,6 +152,11 @@ impl Store {
         self.report_saves();
     }
 
+    /// Why the file is not up to date, until a save succeeds.
+    pub(crate) fn save_failure(&self) -> Option<Error> {
+        self.shared.saving.progress.lock().failure.as_ref().map(|(_, error)| error.clone())
+    }
+
     /// Warns once if this node stops, and shared values end with it.
     pub(crate) fn warn_if_last_holder(&self) {
         let settings = self.settings();
