@@ -82,6 +82,9 @@ pub enum Command {
         /// Address to listen on.
         #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:4780")]
         listen: SocketAddr,
+        /// If the cluster is unreachable at startup, show the cause on the page and keep trying.
+        #[arg(long)]
+        retry: bool,
     },
     /// Print a report on members, their entries, and bans.
     Describe,

@@ -93,7 +93,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Leader { name } => elections::leader(options, &mut out, name),
         Command::Check => check::check(options, &mut out),
         Command::Top => top::top(options),
-        Command::Serve { listen } => serve::serve(options, &mut out, *listen),
+        Command::Serve { listen, retry } => serve::serve(options, &mut out, *listen, *retry),
         Command::Describe => look::describe(options, &mut out),
         Command::Metrics => look::metrics(options, &mut out),
         Command::Snapshot { file } => look::snapshot(options, &mut out, file.as_deref()),

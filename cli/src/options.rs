@@ -8,6 +8,8 @@ use cluster_gossip::Config;
 
 /// The options that every subcommand accepts.
 #[derive(Args, Debug)]
+// Lists them after the options of a subcommand.
+#[command(next_display_order = 100)]
 pub struct Options {
     #[command(flatten)]
     pub access: Access,

@@ -5,7 +5,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
+import { tmpdir } from "node:os";
 import { after, describe, test } from "node:test";
 import { Lab, PODS, campaign, firstLine, launch } from "./lab.mjs";
 
@@ -52,6 +54,96 @@ describe("drills", { concurrency: 4 }, () => {
     await lab.shows(".finding", "Member limit reached", "Raise max_members");
     a.delete("catalog");
     a.reconfigure({ maxMembers: 100 });
+  });
+
+  const keys = newKey();
+  drill(
+    "lasting file errors",
+    async (lab, [a]) => {
+      const folder = mkdtempSync(`${tmpdir()}/drill-`);
+      process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+      writeFileSync(`${folder}/keys`, keys);
+      lab.add(PODS[3], { keys: "", keysFile: `${folder}/keys`, sharedFile: `${folder}/shared` });
+      renameSync(folder, `${folder}-moved`);
+      a.share("flag", true);
+      const titles = ["Shared values file", "Keys file"];
+      for (const title of titles) await lab.shows(".finding", title, PODS[3]);
+      // Both must outlast a later warning that is raised only once.
+      a.reconfigure({ maxValueSize: 1024 });
+      assert.throws(() => a.set("big", "x".repeat(2000)));
+      await lab.shows(".finding", "Writes fail");
+      await lab.shows(".feed li", "cleared", "Writes fail");
+      assert.deepEqual(await check(lab), [0, "shared_file", "keys_file"]);
+      renameSync(`${folder}-moved`, folder);
+    },
+    { keys, seal: "require" },
+  );
+
+  drill(
+    "command that has only the keys",
+    async (lab, [a]) => {
+      lab.settings.seal = "off";
+      assert.deepEqual(await once(lab.cli("share", "banner", "Sale"), "exit"), [0, null]);
+      // A warning about the command would be published no later than this one.
+      const stranger = lab.add(PODS[3], { keys: newKey(), seal: "require" });
+      const bind = stranger.address;
+      await lab.shows(".finding", "wrong encryption key", a.id.slice(0, 8));
+      assert.deepEqual(await check(lab), [0, "key"]);
+      await stranger.close();
+      lab.add(PODS[3], { bind, seal: "require" });
+    },
+    { keys, seal: "require" },
+  );
+
+  drill("one of two dead members restarts", async (lab) => {
+    const victims = ["cart-0", "cart-1"].map((name) => lab.add(name));
+    const binds = victims.map((node) => node.address);
+    for (const [i, node] of victims.entries()) {
+      await lab.shows(".node.good", `cart-${i}`);
+      node.kill();
+      await lab.shows(".node", `cart-${i} (dead)`);
+    }
+    lab.add("cart-0", { bind: binds[0] });
+    await lab.shows(".finding", "Replaced by cart-0");
+    await lab.shows(".finding", "Member crashed", /cart-1 \S+ at/);
+    lab.add("cart-1", { bind: binds[1] });
+  });
+
+  drill("rollout that kills the old pod", async (lab, [, old]) => {
+    const next = "checkout-api-66b8c7d5f9-tpth4";
+    await lab.go("members");
+    await lab.shows("tr", PODS[1], /alive([3-9]|\d\d) s/);
+    lab.add(next);
+    await lab.shows("tr", next, /alive\d\d s/);
+    old.kill();
+    await lab.go("");
+    await lab.shows(".finding", PODS[1], `Replaced by ${next}`);
+  });
+
+  drill("all candidates exit", async (lab, [a, b, c]) => {
+    for (const node of [b, c]) campaign(node, "billing");
+    campaign(c, "nightly");
+    await lab.shows(".feed li:has-text('leads'):has-text('billing') small", /\d\d s/);
+    await Promise.all([b.close(), c.close()]);
+    await lab.shows(".finding", "no candidates", "warning", "billing", "restart them");
+    await lab.shows(".finding", "no candidates", "notice", "nightly");
+    await lab.go("elections");
+    await lab.shows("tr", "billing", "no candidates");
+    await lab.go("");
+    campaign(a, "billing");
+  });
+
+  test("dashboard that starts before its cluster", async (t) => {
+    const lab = new Lab(browser);
+    t.after(() => lab.close());
+    const other = lab.add(PODS[0], { cluster: "staging" });
+    const bind = other.address;
+    await lab.open("--retry", "--timeout", "3");
+    await lab.shows(".finding", "Cluster not reachable", 'is named "staging"');
+    assert.equal((await fetch(`${lab.url}/healthz`)).status, 503);
+    await other.close();
+    lab.add(PODS[0], { bind });
+    await lab.headline("Healthy");
   });
 
   drill("killed member", async (lab) => {

@@ -106,7 +106,7 @@ export class Lab {
 
   /** Starts the dashboard, and opens it. */
   async open(...args) {
-    this.server = this.cli(...args, "serve", "--listen", "127.0.0.1:0");
+    this.server = this.cli("serve", ...args, "--listen", "127.0.0.1:0");
     this.url = await firstLine(this.server);
     const page = (this.page = await this.browser.newPage({
       viewport: { width: 1280, height: 800 },

@@ -8,6 +8,7 @@ use super::warnings::{self, Published};
 use super::{candidates, paths};
 use crate::directory::Directory;
 use crate::failure::Outcome;
+use crate::guest::is_transient;
 use crate::output::ban_text;
 
 /// All findings. Does not block.
@@ -36,7 +37,8 @@ pub(super) fn diagnose(
 
 /// Finds members whose keys protect nothing, because they accept plaintext packets.
 fn of_sealing(members: &[Member]) -> Option<Finding> {
-    let is_open = |member: &&Member| member.has_keys() && member.seal() != SealMode::Require;
+    // A command such as `share` accepts both forms, and is gone before anyone can act.
+    let is_open = |m: &&Member| m.has_keys() && m.seal() != SealMode::Require && !is_transient(m);
     let open: Vec<Member> = members.iter().filter(is_open).cloned().collect();
     let remedy = match members.iter().all(|member| member.seal() != SealMode::Off) {
         true => "Set seal=require on all members.",

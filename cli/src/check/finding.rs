@@ -53,7 +53,10 @@ impl Finding {
     }
 
     pub fn is_about_election(&self) -> bool {
-        matches!(self.kind, "options" | "quorum" | "surplus" | "leaderless" | "electing")
+        matches!(
+            self.kind,
+            "options" | "quorum" | "surplus" | "leaderless" | "electing" | "abandoned"
+        )
     }
 
     pub fn is_about_member(&self) -> bool {

@@ -1,5 +1,6 @@
 //! `check`: diagnoses the cluster, and names the remedy for each finding.
 
+mod abandoned;
 mod candidates;
 mod diagnosis;
 mod finding;
@@ -21,7 +22,7 @@ use crate::output::Output;
 use crate::text::escape;
 use finding::first_of;
 pub use finding::{Finding, Severity};
-pub use monitor::Monitor;
+pub use monitor::{Monitor, unreachable_cluster};
 use probes::Probes;
 
 /// Prints all findings. Fails if one of them is a problem.

@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Accusation, Cause, Election, MemberStatus, Node, NodeState};
+use cluster_gossip::{Accusation, Cause, Config, Election, MemberStatus, Node, NodeState};
 
+use super::abandoned::Abandoned;
 use super::candidates::election_time;
 use super::diagnosis::diagnose;
 use super::finding::{Finding, Severity, VISITS_MAX};
@@ -37,6 +38,13 @@ struct Symptoms {
     accused: Vec<(String, MemberStatus, Cause)>,
 }
 
+/// The finding of an observer that no member serves.
+pub fn unreachable_cluster(cause: String) -> Finding {
+    let remedy = "Check that the members are running, that this host can reach them, and that it \
+                  uses their cluster name and keys. The connection is retried.";
+    Finding::new("disconnected", "Cluster not reachable", "", cause, remedy)
+}
+
 /// A continuous diagnosis. Probes run in the background.
 pub struct Monitor {
     node: Arc<Node>,
@@ -52,6 +60,7 @@ pub struct Monitor {
     probed_symptoms: Symptoms,
     vacant_since: BTreeMap<String, Instant>,
     elections: Vec<Election>,
+    abandoned: Abandoned,
     replacements: Replacements,
 }
 
@@ -72,6 +81,7 @@ impl Monitor {
             probed_symptoms: Symptoms::default(),
             vacant_since: BTreeMap::new(),
             elections: Vec::new(),
+            abandoned: Abandoned::default(),
             replacements: Replacements::default(),
         })
     }
@@ -99,6 +109,9 @@ impl Monitor {
         if let Ok(elections) = self.node.elections() {
             self.elections = elections;
         }
+        let grace =
+            Config::parse_duration(&self.node.setting("departed_grace")?).unwrap_or_default();
+        self.abandoned.update(&self.elections, grace);
         self.replacements.update(&self.node)?;
         let mut findings = diagnose(&self.node, &self.probes, &self.elections)?;
         for finding in &mut findings {
@@ -121,6 +134,7 @@ impl Monitor {
             }
         }
         self.review_vacancies(&mut findings);
+        findings.extend(self.abandoned.findings(grace));
         findings.extend(self.incomplete_view()?);
         Ok(findings)
     }
@@ -158,11 +172,8 @@ impl Monitor {
     /// Everything else that the observer knows is stale.
     fn disconnected(&self) -> Vec<Finding> {
         let text = format!("no member responds to this host (seeds: {})", self.seeds.join(", "));
-        let remedy = "Check that the members are running, that this host can reach them, and that \
-                      their cluster name and keys are unchanged. The connection is retried.";
-        let lost = Finding::new("disconnected", "Cluster not reachable", "", text, remedy);
         let causes = self.probes.seeds.iter().filter(|finding| finding.kind == "seed");
-        std::iter::once(lost).chain(causes.cloned()).collect()
+        std::iter::once(unreachable_cluster(text)).chain(causes.cloned()).collect()
     }
 
     fn collect_probes(&mut self, accused: &[Accusation]) {

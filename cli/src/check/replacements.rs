@@ -33,7 +33,15 @@ impl Replacements {
         running.retain(|member| {
             member.status() == MemberStatus::Alive && member.is_synced() && !is_transient(member)
         });
-        let mut free = running.clone();
+        // These come first: if A and B die and only A restarts, the new A must not count for B too.
+        // All processes of a crash loop at one address are replaced by the one that stays up.
+        for accusation in &dead {
+            if let Some(restarted) = running.iter().find(|m| m.address() == accusation.address) {
+                self.0.insert(accusation.member.clone(), restarted.clone());
+            }
+        }
+        dead.retain(|accusation| !self.0.contains_key(&accusation.member));
+        let mut free = running;
         free.retain(|member| self.predecessor(member.id()).is_none());
         // A refuted suspicion resets the status age, but a member writes its version only once.
         let versions = node.get(Query::key("cluster:version").departed())?;
@@ -43,12 +51,8 @@ impl Replacements {
         for accusation in &dead {
             let started = ages.get(&*accusation.member).copied();
             let found = free.iter().position(|m| replaces(m, uptime(m), accusation, started));
-            // All processes of a crash loop at one address are replaced by the one that stays up.
-            let successor = found.map(|at| free.swap_remove(at)).or_else(|| {
-                running.iter().find(|member| member.address() == accusation.address).cloned()
-            });
-            if let Some(successor) = successor {
-                self.0.insert(accusation.member.clone(), successor);
+            if let Some(at) = found {
+                self.0.insert(accusation.member.clone(), free.swap_remove(at));
             }
         }
         Ok(())
@@ -73,6 +77,10 @@ impl Replacements {
 /// A supervisor can restart a process this long before the cluster has declared it dead.
 const DETECTION_TIME: Duration = Duration::from_secs(5);
 
+/// A rollout starts a pod up to this long before it stops the old one, which dies instead of
+/// leaving if it does not handle SIGTERM. This covers readiness probes and the termination grace.
+const ROLLOUT_TIME: Duration = Duration::from_secs(120);
+
 /// `started` is the time since the dead member's start, if it is known.
 fn replaces(
     member: &Member,
@@ -88,8 +96,17 @@ fn replaces(
     // Replicas that started together do not replace each other, even if one crashes at once.
     let is_later = member.name() == dead.name || started > Some(uptime + DETECTION_TIME);
     let is_new = uptime < dead.age || is_later && uptime < dead.age + DETECTION_TIME;
-    member.address() == dead.address
-        || workload(member.name()) == workload(&dead.name) && is_alike && is_new
+    let is_rollout = matches!((revision(member.name()), revision(&dead.name)), (Some(new), Some(old)) if new != old)
+        && started > Some(uptime)
+        && uptime < dead.age + ROLLOUT_TIME;
+    workload(member.name()) == workload(&dead.name) && (is_alike && is_new || is_rollout)
+}
+
+/// The template hash in the name of a Deployment's pod.
+fn revision(name: &str) -> Option<&str> {
+    let host = name.split('/').next()?;
+    let (hash, pod) = host[workload(host).len()..].strip_prefix('-')?.split_once('-')?;
+    (pod.len() == 5 && !pod.contains('-')).then_some(hash)
 }
 
 /// The part of a name that replicas share: no process ID, ordinal or generated pod suffix.
@@ -114,5 +131,11 @@ mod tests {
     fn workload_drops_only_generated_parts() {
         let names = ["cart-api-7d9f8b6c54-x2k4q/1", "cart-api-12", "cart-worker", "db1/4242"];
         assert_eq!(names.map(workload), ["cart-api", "cart-api", "cart-worker", "db1"]);
+    }
+
+    #[test]
+    fn only_pods_of_a_deployment_have_a_revision() {
+        let names = ["cart-api-7d9f8b6c54-x2k4q/1", "cart-x2k4q", "cart-12", "ip-10-0-1-5/7"];
+        assert_eq!(names.map(revision), [Some("7d9f8b6c54"), None, None, None]);
     }
 }

@@ -113,6 +113,8 @@ impl Published {
                 let remedy = format!("{remedy} This warning clears within a minute of the fix.");
                 // The reporter of a stranger is not at fault.
                 let subject = if ABOUT_STRANGERS.contains(row) { "" } else { ids[0] };
+                // Members store a shared value as an entry with this prefix.
+                let text = text.replace("\"cluster:=", "the shared value \"");
                 let text = format!("{who} reports: {text}");
                 let finding = Finding::new(kind, title, subject, text, remedy);
                 findings.push(finding.with_severity(Severity::Warning));

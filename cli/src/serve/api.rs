@@ -12,6 +12,7 @@ use cluster_gossip::{Entry, NodeState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::connection::Connection;
 use super::response::{Answer, Json};
 use super::site::Site;
 use crate::check::{Finding, Severity};
@@ -28,7 +29,8 @@ const ENTRIES_MAX: usize = 1000;
 /// Maximum number of characters of the `text` field.
 const TEXT_MAX: usize = 1000;
 
-pub fn routes() -> Router<Arc<Site>> {
+/// The routes that need a connection.
+pub fn routes() -> Router<Connection> {
     Router::new()
         .route("/metrics", get(metrics))
         .route("/healthz", get(health))
@@ -38,12 +40,11 @@ pub fn routes() -> Router<Arc<Site>> {
         .route("/api/leaders", get(leaders))
         .route("/api/shared", get(shared))
         .route("/api/spread", get(last_changes))
-        .route("/api/health", get(diagnosis))
 }
 
 /// The cluster's health, with the findings that explain it.
-async fn diagnosis(State(site): State<Arc<Site>>) -> Answer<Json> {
-    let findings = site.findings();
+pub async fn diagnosis(State(connection): State<Connection>) -> Answer<Json> {
+    let (cluster, findings) = connection.health()?;
     let status = match findings.first() {
         Some(Finding { kind: "disconnected", .. }) => "unknown",
         Some(Finding { severity: Severity::Problem, .. }) => "unhealthy",
@@ -56,7 +57,7 @@ async fn diagnosis(State(site): State<Arc<Site>>) -> Answer<Json> {
         row["election"] = json!(finding.is_about_election().then_some(&finding.subject));
         row
     };
-    let (cluster, rows) = (site.node.setting("cluster")?, Vec::from_iter(findings.iter().map(row)));
+    let rows = Vec::from_iter(findings.iter().map(row));
     Ok(Json(json!({ "cluster": cluster, "status": status, "findings": rows })))
 }
 

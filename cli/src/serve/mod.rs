@@ -2,6 +2,7 @@
 
 mod api;
 mod assets;
+mod connection;
 mod history;
 mod paging;
 mod response;
@@ -18,28 +19,30 @@ use axum::Router;
 use axum::extract::Request;
 use axum::http::uri::Authority;
 use axum::http::{StatusCode, header};
-use axum::middleware::{Next, from_fn};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
+use axum::routing::get;
 use serde_json::json;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
-use site::Site;
+use connection::{Connection, require_site};
 
 /// Maximum number of views that are computed at once. Each may hold a list of all entries.
 const VIEW_THREADS: usize = 4;
 
 /// Serves until a signal arrives.
-pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr) -> Outcome {
+pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr, retry: bool) -> Outcome {
     // An observer need not leave. As the first process of a container, this one would ignore the
     // signals without a handler.
     for signal in [SIGINT, SIGTERM] {
         let is_on = Arc::new(AtomicBool::new(true));
         signal_hook::flag::register_conditional_shutdown(signal, 0, is_on).map_err(other)?;
     }
-    let site = Site::open(&options.access)?;
+    let connect = if retry { Connection::retry } else { Connection::open };
+    let connection = connect(&options.access)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_io()
         .max_blocking_threads(VIEW_THREADS)
@@ -50,7 +53,7 @@ pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr) -> Outcome
         let address = listener.local_addr().map_err(other)?;
         let url = format!("http://{address}");
         out.result(&url, &json!({ "url": url }))?;
-        axum::serve(listener, router(site, address.ip())).await.map_err(other)
+        axum::serve(listener, router(connection, address.ip())).await.map_err(other)
     })
 }
 
@@ -58,8 +61,13 @@ fn other(error: std::io::Error) -> Failure {
     Failure::Other(error.to_string())
 }
 
-fn router(site: Arc<Site>, address: IpAddr) -> Router {
-    let router = api::routes().merge(views::routes()).merge(assets::routes()).with_state(site);
+fn router(connection: Connection, address: IpAddr) -> Router {
+    let router = api::routes()
+        .merge(views::routes())
+        .route_layer(from_fn_with_state(connection.clone(), require_site))
+        .route("/api/health", get(api::diagnosis))
+        .merge(assets::routes())
+        .with_state(connection);
     if address.is_loopback() { router.layer(from_fn(only_local_names)) } else { router }
 }
 

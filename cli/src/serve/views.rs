@@ -11,11 +11,12 @@ use axum::routing::get;
 use cluster_gossip::{Election, Listener, MemberStatus, NodeState};
 use serde_json::{Value, json};
 
+use super::connection::Connection;
 use super::paging::{Params, Rank};
 use super::response::{Answer, Json, Refusal};
 use super::site::Site;
 use super::values;
-use crate::check::Severity;
+use crate::check::{Finding, Severity};
 use crate::directory::Directory;
 use crate::elections::{options_text, rules_text};
 use crate::members::{Listed, list};
@@ -26,7 +27,7 @@ const RECENT_EVENTS: usize = 6;
 /// Member statuses in the order of the attention that they need.
 const URGENCY: [&str; 7] = ["dead", "suspect", "banned", "joining", "alive", "unknown", "replaced"];
 
-pub fn routes() -> Router<Arc<Site>> {
+pub fn routes() -> Router<Connection> {
     Router::new().route("/ui/{view}", get(view))
 }
 
@@ -134,7 +135,15 @@ fn elections(site: &Site, params: &Params) -> Answer<Value> {
             "options": rules_text(election),
         })
     };
-    Ok(params.page_of_json(elections.iter().map(row).collect(), "key"))
+    let is_abandoned = |found: &Finding| {
+        found.kind == "abandoned"
+            && params.member.is_none()
+            && elections.iter().all(|election| election.name != found.subject)
+    };
+    let abandoned = site.findings().into_iter().filter(is_abandoned).map(|found| {
+        json!({ "key": found.subject, "status": "no candidates", "count": 0, "options": "" })
+    });
+    Ok(params.page_of_json(elections.iter().map(row).chain(abandoned).collect(), "key"))
 }
 
 fn candidates(site: &Site, params: &Params) -> Answer<Value> {

@@ -15,8 +15,8 @@ const HEADLINES = {
 };
 
 /** @param {Health} health */
-function summary({ status, findings }) {
-  if (status === "unknown") return "Showing the last known state.";
+function summary({ cluster, status, findings }) {
+  if (status === "unknown") return cluster ? "Showing the last known state." : "Not connected yet.";
   const counts = ["problem", "warning", "notice"].flatMap((severity) => {
     const count = findings.filter((finding) => finding.severity === severity).length;
     return count ? [plural(count, severity)] : [];
