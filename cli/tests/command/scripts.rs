@@ -128,6 +128,22 @@ fn journal_of_departed_commands_is_read_in_order() {
 }
 
 #[test]
+fn append_at_a_reused_address_keeps_the_earlier_messages() {
+    let shop = Shop::open();
+    let config = Config::new().cluster("shop").bind("127.0.0.1:0").seeds([&shop.seed]);
+    let first = Node::open(&config).unwrap();
+    let address = first.address().unwrap();
+    first.wait_synced(Some(LONG)).unwrap();
+    let position = first.append("log", "first", 10).unwrap();
+    first.wait_held(position, cluster_gossip::Holders::All, Some(LONG)).unwrap();
+    first.leave(Some(LONG)).unwrap();
+    first.close().unwrap();
+    shop.text(&format!("append log second -o bind={address}"));
+    let text = shop.text("journal log --raw");
+    assert!(text.contains("first") && text.contains("second"), "{text}");
+}
+
+#[test]
 fn journal_is_followed_while_append_streams() {
     let shop = Shop::open();
     let position = shop.node.append("log", "read", 1).unwrap();

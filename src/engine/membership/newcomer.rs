@@ -7,7 +7,7 @@ use crate::engine::log::Known;
 use crate::engine::membership::{orphans, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
-use crate::model::{Claim, LifeId, NodeState};
+use crate::model::{Claim, LifeId, MemberStatus, NodeState};
 
 /// Adds a newcomer, or the later life of `former`. `returned`: highest known number of its entries,
 /// if it had departed.
@@ -29,7 +29,13 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     warn_if_unreachable(cx, &claim);
     // A departed member with the same address is gone for good.
     if cx.members.vacated.contains(&address) {
-        removal::end_grace(cx, |m| m.claim.address == address && Some(m.claim.nonce) != former);
+        // A job with a fixed port must not erase the journal of its previous run.
+        let publishers = cx.store.journal_owners();
+        let is_kept = |old: &Claim| {
+            Some(old.nonce) == former
+                || old.status == MemberStatus::Left && publishers.contains(&old.nonce)
+        };
+        removal::end_grace(cx, |m| m.claim.address == address && !is_kept(&m.claim));
     }
     cx.members.insert(claim);
     proofs::on_added(cx, life, address);
