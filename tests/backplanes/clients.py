@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections import deque
 from contextlib import ExitStack
 
@@ -44,7 +45,10 @@ class Client:
             pass
 
     def take(self, count: int = 1) -> list[str]:
+        # The server's pings would keep each read from timing out.
+        deadline = time.monotonic() + TIMEOUT
         while len(self.texts) < count:
+            assert time.monotonic() < deadline, f"expected {count} texts, got {list(self.texts)}"
             self.read()
         return [self.texts.popleft() for _ in range(count)]
 

@@ -259,6 +259,11 @@ impl Detector {
     /// Follows a changed claim.
     pub(super) fn on_status_changed(&mut self, cx: &mut Context, life: LifeId) {
         let is_alive = cx.members.get(life).is_some_and(|m| m.claim.status == MemberStatus::Alive);
+        if is_alive && let Some(to) = cx.members.target(life) {
+            // For example, A searches its port range just before B binds a port and joins. If B
+            // then pauses, the old report must not make it look like another program.
+            self.closed_ports.remove(to.address);
+        }
         if is_alive && self.suspicions.is_suspect(life) {
             self.probes.indirect.on_refuted(cx.now, life);
         }

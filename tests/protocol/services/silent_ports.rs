@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use cluster_gossip::engine::Nearby;
+use cluster_gossip::engine::{Nearby, Report};
 use gossip_sim::checks::messages::Messengers;
 use gossip_sim::run::{MS, SECOND, seeds};
 use gossip_sim::world::{Network, Start, World};
@@ -103,4 +103,17 @@ fn node_without_the_setting_neither_waits_nor_connects() {
     assert!(syncs_within(&mut world, node, 1010));
     world.run(SECOND);
     assert_eq!(world.nodes[node].metric("connects_accepted"), 0);
+}
+
+#[test]
+fn worker_that_pauses_just_after_its_port_was_closed_stays_a_member() {
+    for seed in seeds(6) {
+        let mut world = with_worker(seed, at(1, 4711));
+        world.call(0, |engine, now| engine.handle_report(now, at(1, 4712), Report::PortClosed));
+        let node = start(&mut world, at(1, 4712), &[]);
+        until_one(&mut world, &[0, node], SECOND);
+        world.pause(node, 6 * SECOND);
+        world.run(5 * SECOND);
+        assert_eq!(world.nodes[0].store.members.present(), 2);
+    }
 }
