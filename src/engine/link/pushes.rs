@@ -3,7 +3,7 @@
 //! The table charges them to the [`PushWindow`], keeps their fragments for retransmission, and
 //! tells anti-entropy what it need not send.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -31,6 +31,8 @@ pub(in crate::engine) struct Push {
     pub due: Time,
     /// Whether `due` is based on a measured RTT. If not, a delay says nothing about queues.
     pub is_timed: bool,
+    /// Whether the hop has timed out, or the receiver has reported missing fragments.
+    pub is_retried: bool,
     /// Set while lost fragments can be retransmitted.
     pub fragments: Option<Outgoing>,
 }
@@ -42,6 +44,8 @@ pub(in crate::engine) struct Pushes {
     open: BTreeMap<Key, (Push, usize)>,
     in_flight: usize,
     window: PushWindow,
+    /// For each rumor, the most bytes that were in flight with a copy that needed no retry.
+    delivered: BTreeMap<(LifeId, u64), usize>,
     /// Owners with a large value on its way through the cluster: until when, and its fanout here.
     spreading: BTreeMap<LifeId, (Time, usize)>,
     /// See [`Pushes::note_rumor`]. One owner is enough, because many writers use batches.
@@ -87,9 +91,23 @@ impl Pushes {
             && let Some((push, queued)) = self.open.remove(&key)
         {
             self.in_flight -= push.bytes;
-            if push.is_timed {
+            let delivered = self.delivered.entry((owner, key.2)).or_default();
+            if !push.is_retried {
+                *delivered = queued.max(*delivered);
+            }
+            // A sends copies to B and then to C. If only B needs a retry, the cause is not A's
+            // link, whose queue would have delayed or dropped the later copy too.
+            let is_random_loss = push.is_retried && queued < *delivered;
+            if push.is_timed && !is_random_loss {
                 self.window.on_ack(now, queued, now.since(push.due));
             }
+        }
+    }
+
+    /// Notes that the hop of a push has timed out.
+    pub(in crate::engine) fn note_retry(&mut self, key: Key) {
+        if let Some((push, _)) = self.open.get_mut(&key) {
+            push.is_retried = true;
         }
     }
 
@@ -148,5 +166,7 @@ impl Pushes {
             }
             !is_lost
         });
+        let rumors: BTreeSet<_> = self.open.keys().map(|(_, owner, to)| (*owner, *to)).collect();
+        self.delivered.retain(|rumor, _| rumors.contains(rumor));
     }
 }

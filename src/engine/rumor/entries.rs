@@ -162,6 +162,9 @@ impl Payload for News {
     }
 
     fn send(&self, cx: &mut Context, to: Target, hop: &Hop) {
+        if hop.tries > 0 {
+            cx.pushes.note_retry((hop.peer, self.span.owner, self.span.to));
+        }
         match &self.content {
             Content::Large(segment) if self.send_large(cx, to, hop, segment.as_ref()) => return,
             Content::Small(_) if hop.tries == 0 => push::track(cx, hop.peer, self.span, 1, None),

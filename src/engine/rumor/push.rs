@@ -103,8 +103,8 @@ pub(super) fn track(
     }
     let rtt = cx.members.rtt(peer);
     let due = cx.now + rtt.unwrap_or(RTT_UNMEASURED) * round_trips;
-    cx.pushes
-        .add((peer, owner, to), Push { after, bytes, due, is_timed: rtt.is_some(), fragments });
+    let push = Push { after, bytes, due, is_timed: rtt.is_some(), is_retried: false, fragments };
+    cx.pushes.add((peer, owner, to), push);
 }
 
 /// Asks a member which fragments of a push it is missing. Returns false if it was sent none.
@@ -118,6 +118,7 @@ pub(super) fn poll(cx: &mut Context, to: Target, span: Span) -> bool {
 pub(super) fn on_nack(cx: &mut Context, sender: LifeId, nack: FragmentNack) {
     let Some(to) = cx.members.target(sender) else { return };
     let Some(push) = cx.pushes.fragmented(sender, nack.id) else { return };
+    push.is_retried = true;
     let Some(mut frame) = push.fragments.take() else { return };
     let Some(missing) = frame.on_nack(nack) else { return };
     let bodies: Vec<_> =

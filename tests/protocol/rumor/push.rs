@@ -162,6 +162,19 @@ fn loss_costs_only_the_lost_fragments() {
     }
 }
 
+/// The repaired copies are acknowledged last and more than an RTT late, as if they had been queued.
+#[test]
+fn random_loss_does_not_narrow_the_tree() {
+    for seed in seeds(2) {
+        let mut world = cluster(seed, (30, 0), 100 * MS);
+        world.net.loss = 0.02;
+        Writes { size: 12_000, count: 10, gap: SECOND, ..WRITES }.run(&mut world);
+        let sent = world.sum("frames_sent_fragment");
+        let relayed = sent - world.nodes[0].metric("frames_sent_fragment");
+        assert!(relayed < sent / 20, "seed {seed}: relays sent {relayed} of {sent} fragments");
+    }
+}
+
 /// The pushes overlap, so their transfer never ends by itself.
 #[test]
 fn endless_pushes_do_not_starve_an_earlier_entry() {
