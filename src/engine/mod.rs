@@ -503,7 +503,7 @@ impl Engine {
             let is_acknowledged = self.leaving.as_ref().is_none_or(|one| one.is_acknowledged(cx));
             if let Some(flush) = self.flush.take_if(|flush| flush.advance(cx, is_acknowledged)) {
                 // This node may be the last one from which they can become synced.
-                flush.unsynced_holders().for_each(|peer| self.sync.request(cx, peer));
+                flush.unsynced_holders().for_each(|peer| self.sync.confirm_flush(cx, peer));
             }
         }
         if self.leaving.as_mut().is_some_and(|leaving| leaving.advance(&mut self.cx)) {

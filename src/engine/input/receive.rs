@@ -342,7 +342,7 @@ impl Engine {
             Frame::Ping(ping) => self.handle_ping(sender, ping),
             Frame::Ack(ack) => match self.detector.on_ack(cx, life, ack) {
                 Some(Comparison::Equal(position)) => {
-                    self.sync.on_equal(cx, (life, Relation::Member), position)
+                    self.sync.on_equal(cx, (life, Relation::Member), position, false)
                 }
                 Some(Comparison::Different) => self.sync.request(cx, life),
                 None => {}
@@ -548,9 +548,9 @@ impl Engine {
         if cx.outbox.routes.towards(to.address) != sender.address && !sender.has_moved {
             cx.answer(sender.source(), &ack);
         }
-        // Digests leave out a member that has left, so they are equal while its flush is under way.
-        if is_equal && (cx.store.is_synced() || cx.members.ring.contains(sender.life)) {
-            self.sync.on_equal(cx, (sender.life, Relation::Member), cx.members.changes.head());
+        if is_equal {
+            let position = cx.members.changes.head();
+            self.sync.on_equal(cx, (sender.life, Relation::Member), position, false);
         }
     }
 }

@@ -176,12 +176,22 @@ impl Sync {
         self.request_with(cx, peer, Vec::new());
     }
 
-    fn request_with(&mut self, cx: &mut Context, peer: LifeId, mut rows: Vec<DigestRow>) {
-        // The digest leaves out a node that has left. A joining peer would find itself equal, and
-        // become synced without the entries that are being flushed.
-        if cx.store.flush.has_entries() {
-            return;
+    /// Lets a joining peer become synced, after this leaving node has flushed everything to it.
+    pub(crate) fn confirm_flush(&mut self, cx: &mut Context, peer: LifeId) {
+        self.send_request(cx, peer, Vec::new());
+    }
+
+    fn request_with(&mut self, cx: &mut Context, peer: LifeId, rows: Vec<DigestRow>) {
+        // The digest omits members that have left. A joining peer would find itself equal, and
+        // become synced without their entries.
+        let has_left = cx.members.local().claim.status == MemberStatus::Left;
+        let is_joining = cx.members.claim(peer).is_some_and(|c| c.stage != JoinStage::Synced);
+        if !(cx.store.flush.has_entries() || has_left && is_joining) {
+            self.send_request(cx, peer, rows);
         }
+    }
+
+    fn send_request(&mut self, cx: &mut Context, peer: LifeId, mut rows: Vec<DigestRow>) {
         self.requests.mark(cx, peer, &mut rows);
         let id = self.exchange.next_id;
         self.exchange.next_id = id.wrapping_add(1).max(1);
@@ -235,8 +245,9 @@ impl Sync {
             }
         }
         if let Some(position) = equal_at {
-            self.on_equal(cx, (sender, relation), position);
-            if statement.purpose == Purpose::Request {
+            let is_request = statement.purpose == Purpose::Request;
+            self.on_equal(cx, (sender, relation), position, is_request);
+            if is_request {
                 let equal = Statement {
                     id: statement.id,
                     ..Statement::of_rows(Purpose::Equal, Vec::new())
@@ -414,11 +425,14 @@ impl Sync {
     }
 
     /// Notes that a peer holds everything that this node held at `position` of the change log.
+    /// Equality with a departed peer makes this node synced only if the peer has requested the
+    /// comparison (`is_request`); see [`Sync::confirm_flush`].
     pub(crate) fn on_equal(
         &mut self,
         cx: &mut Context,
         (peer, relation): (LifeId, Relation),
         position: u64,
+        is_request: bool,
     ) {
         cx.counters.exchanges_equal += 1;
         // An observer proves nothing about the members.
@@ -449,7 +463,7 @@ impl Sync {
         if relation == Relation::Server {
             follow::agree_on_all(cx);
             follow::on_caught_up(cx);
-        } else if !cx.store.is_synced() {
+        } else if !cx.store.is_synced() && (is_request || cx.members.ring.contains(peer)) {
             cx.effects.push(Effect::Equal(Equality { peer, position }));
         }
         cx.effects.push(Effect::Stated(peer));

@@ -177,6 +177,25 @@ fn member_that_has_just_joined_gets_all_values_and_bans() {
     }
 }
 
+/// Member 0 flushes only its own value, because member 1 stays. Member 1 leaves during that flush.
+#[test]
+fn partial_flush_does_not_make_a_joining_member_synced() {
+    for seed in seeds(12) {
+        let mut world = settled(seed, 2, |s| s.leave_timeout = 30 * SECOND);
+        share(&mut world, 0, "small", 100_000);
+        share(&mut world, 1, "large", 1_000_000);
+        world.run(2 * SECOND);
+        world.net.bandwidth = 10e6;
+        let new = world.start("new", &[0, 1], |_| ());
+        assert!(world.run_until(SECOND, MS / 10, |w| w.nodes[new].store.members.present() == 3));
+        world.leave(0);
+        world.run(MS * (2 + 3 * seed as u32));
+        world.leave(1);
+        assert!(world.run_until(30 * SECOND, MS, |w| w.nodes[new].store.is_synced()));
+        assert_eq!(read(&world, new).len(), 2, "seed {seed}");
+    }
+}
+
 /// The first successors are dead, so the values and bans have no publisher when the node leaves.
 #[test]
 fn leaving_member_hands_off_what_it_holds_for_others() {

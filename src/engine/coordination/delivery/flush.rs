@@ -300,9 +300,10 @@ impl Flush {
         self.peers.iter().filter(|peer| peer.answer == Answer::Holds)
     }
 
-    /// The peers that hold the entries, but may not have been synced.
+    /// The peers that may not have been synced, and now hold everything that this node knows. There
+    /// are none if it has flushed only its own entries because a synced member stayed.
     pub(crate) fn unsynced_holders(&self) -> impl Iterator<Item = LifeId> {
-        self.holders().filter(|peer| !peer.is_synced).map(|peer| peer.life)
+        self.holders().filter(|peer| self.has_republished && !peer.is_synced).map(|peer| peer.life)
     }
 
     fn is_safe_at(&self, holder: &Peer) -> bool {
