@@ -76,7 +76,7 @@
 #define GOSSIP_ERR_CLOSED -3
 // The call timed out.
 #define GOSSIP_ERR_TIMEOUT -4
-// The entry or object was not found.
+// The entry, listener or object was not found.
 #define GOSSIP_ERR_NOT_FOUND -5
 // The setting does not exist.
 #define GOSSIP_ERR_UNKNOWN_SETTING -6
@@ -88,7 +88,7 @@
 #define GOSSIP_ERR_RESERVED_KEY -9
 // A key must be 1 to 255 bytes of UTF-8.
 #define GOSSIP_ERR_INVALID_KEY -10
-// The value is larger than max_value_size.
+// The value is larger than max_value_size, or the message is larger than 4 MiB.
 #define GOSSIP_ERR_VALUE_TOO_LARGE -11
 // A size or count limit would be exceeded; the error message names the limit.
 #define GOSSIP_ERR_LIMIT -12
@@ -531,9 +531,10 @@ gossip_status gossip_leave(gossip_node node, int32_t timeout_ms);
 // end.
 gossip_status gossip_leave_nowait(gossip_node node);
 
-// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
-// Returns at once if the node has nothing to flush. For destructors and exit handlers. Includes
-// gossip_abandon_leases and gossip_stop_jobs.
+// Leaves the cluster, and waits only for the flush of gossip_leave. That takes at most
+// leave_timeout, or longer while receivers of messages make progress. Returns at once if the node
+// has nothing to flush. For destructors and exit handlers. Includes gossip_abandon_leases and
+// gossip_stop_jobs.
 //
 // GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
 // GOSSIP_ERR_FAILED.

@@ -55,7 +55,7 @@ statuses! {
     Timeout = -4, c"GOSSIP_ERR_TIMEOUT", true,
         c"The call timed out.";
     NotFound = -5, c"GOSSIP_ERR_NOT_FOUND", false,
-        c"The entry or object was not found.";
+        c"The entry, listener or object was not found.";
     UnknownSetting = -6, c"GOSSIP_ERR_UNKNOWN_SETTING", false,
         c"The setting does not exist.";
     BadSetting = -7, c"GOSSIP_ERR_BAD_SETTING", false,
@@ -67,7 +67,7 @@ statuses! {
     InvalidKey = -10, c"GOSSIP_ERR_INVALID_KEY", false,
         c"A key must be 1 to 255 bytes of UTF-8.";
     ValueTooLarge = -11, c"GOSSIP_ERR_VALUE_TOO_LARGE", false,
-        c"The value is larger than max_value_size.";
+        c"The value is larger than max_value_size, or the message is larger than 4 MiB.";
     Limit = -12, c"GOSSIP_ERR_LIMIT", true,
         c"A size or count limit would be exceeded; the error message names the limit.";
     Busy = -13, c"GOSSIP_ERR_BUSY", true,

@@ -422,7 +422,7 @@ func gossip_leave_nowait(node nodeID) error {
 	return failure(&result)
 }
 
-// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+// Leaves the cluster, and waits only for the flush of gossip_leave.
 func gossip_leave_flush(node nodeID) error {
 	result := C.shim_leave_flush(node.c())
 	return failure(&result)

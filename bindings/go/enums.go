@@ -19,7 +19,7 @@ const (
 	ErrClosed Status = C.GOSSIP_ERR_CLOSED
 	// The call timed out.
 	ErrTimeout Status = C.GOSSIP_ERR_TIMEOUT
-	// The entry or object was not found.
+	// The entry, listener or object was not found.
 	ErrNotFound Status = C.GOSSIP_ERR_NOT_FOUND
 	// The setting does not exist.
 	ErrUnknownSetting Status = C.GOSSIP_ERR_UNKNOWN_SETTING
@@ -31,7 +31,7 @@ const (
 	ErrReservedKey Status = C.GOSSIP_ERR_RESERVED_KEY
 	// A key must be 1 to 255 bytes of UTF-8.
 	ErrInvalidKey Status = C.GOSSIP_ERR_INVALID_KEY
-	// The value is larger than max_value_size.
+	// The value is larger than max_value_size, or the message is larger than 4 MiB.
 	ErrValueTooLarge Status = C.GOSSIP_ERR_VALUE_TOO_LARGE
 	// A size or count limit would be exceeded; the error message names the limit.
 	ErrLimit Status = C.GOSSIP_ERR_LIMIT

@@ -39,7 +39,7 @@ type Options struct {
 	GossipMaxSend int `gossip:"gossip_max_send"`
 	// Minimum age of a change before periodic gossip sends it. Default: 50ms. Allowed: 0ms..10s.
 	GossipSettle *time.Duration `gossip:"gossip_settle"`
-	// Pushes new entries to all members immediately, along a spanning tree. Default: true.
+	// Pushes new entries to all members immediately, directly or by relays. Default: true.
 	Rumors *bool `gossip:"rumors"`
 	// How often this node probes its successor on the hash ring. Default: 1s. Allowed: 100ms..1h.
 	ProbeInterval time.Duration `gossip:"probe_interval"`

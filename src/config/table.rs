@@ -115,7 +115,7 @@ settings! {
 
         /// Runs this node as a read-only observer instead of a member. An observer receives the
         /// cluster's state and events. Members do not list, count or probe it, so it adds almost no
-        /// load. It needs seeds, and it cannot set entries or ban members.
+        /// load. It needs seeds, and it cannot write values, use messages or ban members.
         49 observer: bool = "off", Switch in "on off", Fixed;
 
         /// Minimum level of the log lines delivered to GOSSIP_EVENT_LOG subscriptions. The library
@@ -340,7 +340,7 @@ settings! {
         /// whole datagram. A lower value means more packets.
         6 max_packet: usize = "1400", Size in "508..65507", Fixed;
 
-        /// Pushes new entries to all members immediately, along a spanning tree. Periodic gossip
+        /// Pushes new entries to all members immediately, directly or by relays. Periodic gossip
         /// then only repairs losses. When off, entries spread by periodic gossip alone, to
         /// gossip_fanout members per round. That needs fewer packets under constant writes, but
         /// propagation takes hundreds of milliseconds instead of a few.

@@ -333,9 +333,10 @@ pub extern "C" fn gossip_leave_nowait(node: gossip_node) -> gossip_status {
     guard(|| handle::get::<NodeObject>(node.id)?.node.leave_nowait())
 }
 
-/// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
-/// Returns at once if the node has nothing to flush. For destructors and exit handlers. Includes
-/// gossip_abandon_leases and gossip_stop_jobs.
+/// Leaves the cluster, and waits only for the flush of gossip_leave. That takes at most
+/// leave_timeout, or longer while receivers of messages make progress. Returns at once if the node
+/// has nothing to flush. For destructors and exit handlers. Includes gossip_abandon_leases and
+/// gossip_stop_jobs.
 ///
 /// GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
 /// GOSSIP_ERR_FAILED.

@@ -18,7 +18,7 @@ pub const GOSSIP_ERR_INVALID_HANDLE: gossip_status = -2;
 pub const GOSSIP_ERR_CLOSED: gossip_status = -3;
 /// The call timed out.
 pub const GOSSIP_ERR_TIMEOUT: gossip_status = -4;
-/// The entry or object was not found.
+/// The entry, listener or object was not found.
 pub const GOSSIP_ERR_NOT_FOUND: gossip_status = -5;
 /// The setting does not exist.
 pub const GOSSIP_ERR_UNKNOWN_SETTING: gossip_status = -6;
@@ -30,7 +30,7 @@ pub const GOSSIP_ERR_NOT_LIVE: gossip_status = -8;
 pub const GOSSIP_ERR_RESERVED_KEY: gossip_status = -9;
 /// A key must be 1 to 255 bytes of UTF-8.
 pub const GOSSIP_ERR_INVALID_KEY: gossip_status = -10;
-/// The value is larger than max_value_size.
+/// The value is larger than max_value_size, or the message is larger than 4 MiB.
 pub const GOSSIP_ERR_VALUE_TOO_LARGE: gossip_status = -11;
 /// A size or count limit would be exceeded; the error message names the limit.
 pub const GOSSIP_ERR_LIMIT: gossip_status = -12;

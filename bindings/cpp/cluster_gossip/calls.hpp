@@ -218,7 +218,7 @@ gossip_leave_nowait(gossip_node node) {
     return {};
 }
 
-/// Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+/// Leaves the cluster, and waits only for the flush of gossip_leave.
 inline result<void>
 gossip_leave_flush(gossip_node node) {
     const auto status = CLUSTER_GOSSIP_C(gossip_leave_flush)(node);

@@ -59,7 +59,7 @@ public:
     result<void> try_gossip_settle(std::chrono::milliseconds value) {
         return put("gossip_settle", setting_text(value));
     }
-    /// Pushes new entries to all members immediately, along a spanning tree. Default: on. Allowed:
+    /// Pushes new entries to all members immediately, directly or by relays. Default: on. Allowed:
     /// on off.
     result<void> try_rumors(bool value) { return put("rumors", setting_text(value)); }
     /// How often this node probes its successor on the hash ring. Default: 1s. Allowed: 100ms..1h.

@@ -27,7 +27,7 @@ namespace ClusterGossip
         /// <summary>The call timed out.</summary>
         Timeout = -4,
 
-        /// <summary>The entry or object was not found.</summary>
+        /// <summary>The entry, listener or object was not found.</summary>
         NotFound = -5,
 
         /// <summary>The setting does not exist.</summary>
@@ -47,7 +47,9 @@ namespace ClusterGossip
         /// <summary>A key must be 1 to 255 bytes of UTF-8.</summary>
         InvalidKey = -10,
 
-        /// <summary>The value is larger than max_value_size.</summary>
+        /// <summary>
+        /// The value is larger than max_value_size, or the message is larger than 4 MiB.
+        /// </summary>
         ValueTooLarge = -11,
 
         /// <summary>

@@ -112,7 +112,7 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Pushes new entries to all members immediately, along a spanning tree. Default: on.
+        /// Pushes new entries to all members immediately, directly or by relays. Default: on.
         /// Allowed: on off.
         /// </summary>
         public bool? Rumors

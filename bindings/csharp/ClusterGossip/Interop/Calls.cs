@@ -191,10 +191,7 @@ namespace ClusterGossip.Interop
             Errors.Check(status);
         }
 
-        /// <summary>
-        /// Leaves the cluster, and waits only for the flush of gossip_leave, for at most
-        /// leave_timeout.
-        /// </summary>
+        /// <summary>Leaves the cluster, and waits only for the flush of gossip_leave.</summary>
         internal static void gossip_leave_flush(Node node)
         {
             int status = TryCalls.gossip_leave_flush(node);

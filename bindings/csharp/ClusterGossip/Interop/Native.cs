@@ -456,10 +456,7 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_leave_nowait(ulong node);
 
-        /// <summary>
-        /// Leaves the cluster, and waits only for the flush of gossip_leave, for at most
-        /// leave_timeout.
-        /// </summary>
+        /// <summary>Leaves the cluster, and waits only for the flush of gossip_leave.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_leave_flush(ulong node);
 

@@ -29,7 +29,7 @@ export interface LiveSettings {
   /** Minimum age of a change before periodic gossip sends it. Default: 50ms. Allowed: 0ms..10s. */
   gossipSettle?: number | string | undefined;
   /**
-   * Pushes new entries to all members immediately, along a spanning tree. Default: on. Allowed: on
+   * Pushes new entries to all members immediately, directly or by relays. Default: on. Allowed: on
    * off.
    */
   rumors?: boolean | undefined;

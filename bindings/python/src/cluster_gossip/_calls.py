@@ -248,7 +248,7 @@ def gossip_leave_nowait(node: Id) -> None:
         raise _marshal.error(status)
 
 
-# Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+# Leaves the cluster, and waits only for the flush of gossip_leave.
 def gossip_leave_flush(node: Id) -> None:
     library = load()
     status = library.gossip_leave_flush(node)

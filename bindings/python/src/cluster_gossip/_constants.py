@@ -21,7 +21,7 @@ ERR_INVALID_HANDLE = -2
 ERR_CLOSED = -3
 #: The call timed out.
 ERR_TIMEOUT = -4
-#: The entry or object was not found.
+#: The entry, listener or object was not found.
 ERR_NOT_FOUND = -5
 #: The setting does not exist.
 ERR_UNKNOWN_SETTING = -6
@@ -33,7 +33,7 @@ ERR_NOT_LIVE = -8
 ERR_RESERVED_KEY = -9
 #: A key must be 1 to 255 bytes of UTF-8.
 ERR_INVALID_KEY = -10
-#: The value is larger than max_value_size.
+#: The value is larger than max_value_size, or the message is larger than 4 MiB.
 ERR_VALUE_TOO_LARGE = -11
 #: A size or count limit would be exceeded; the error message names the limit.
 ERR_LIMIT = -12

@@ -82,7 +82,7 @@ class TimeoutError(GossipError, builtins.TimeoutError):
 class NotFoundError(GossipError, KeyError):
     """GOSSIP_ERR_NOT_FOUND (-5).
 
-    The entry or object was not found.
+    The entry, listener or object was not found.
     """
 
     __module__ = GossipError.__module__
@@ -136,7 +136,7 @@ class InvalidKeyError(GossipError, ValueError):
 class ValueTooLargeError(GossipError, ValueError):
     """GOSSIP_ERR_VALUE_TOO_LARGE (-11).
 
-    The value is larger than max_value_size.
+    The value is larger than max_value_size, or the message is larger than 4 MiB.
     """
 
     __module__ = GossipError.__module__

@@ -99,7 +99,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_leave": (c_int32, (c_uint64, c_int32)),
     # Leaves the cluster without waiting.
     "gossip_leave_nowait": (c_int32, (c_uint64,)),
-    # Leaves the cluster, and waits only for the flush of gossip_leave, for at most leave_timeout.
+    # Leaves the cluster, and waits only for the flush of gossip_leave.
     "gossip_leave_flush": (c_int32, (c_uint64,)),
     # Closes the node and waits for its end, also if another thread or gossip_close_nowait has
     # closed it.

@@ -41,7 +41,7 @@ class Settings(TypedDict, total=False):
     gossip_max_send: Optional[int]
     #: Minimum age of a change before periodic gossip sends it. Default: 50ms. Allowed: 0ms..10s.
     gossip_settle: Optional[Union[timedelta, float, str]]
-    #: Pushes new entries to all members immediately, along a spanning tree. Default: on. Allowed:
+    #: Pushes new entries to all members immediately, directly or by relays. Default: on. Allowed:
     #: on off.
     rumors: Optional[Union[bool, str]]
     #: How often this node probes its successor on the hash ring. Default: 1s. Allowed: 100ms..1h.
