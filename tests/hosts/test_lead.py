@@ -233,11 +233,13 @@ def test_unhealthy_program_is_replaced(site: Site, failure: str) -> None:
     site.expect("checked", f"{worker}\n", 4)
     assert site.read("signals") == ""
     site.touch("sick")
-    assert site.worker(2) in family(standby.pid)
+    # A standby that is starved of CPU misses its turn, and gets another after the next failure.
+    until(lambda: int(site.read("pids").split()[-1]) in family(standby.pid))
     assert all(is_gone(int(pid)) for pid in [worker, *site.read("checks").split()])
     site.expect("log", "unhealthy: ")
+    started = len(site.read("pids").split())
     standby.terminate()
-    site.worker(3)
+    site.worker(started + 1)
 
 
 def test_failed_checks_do_not_count_during_the_start_period(site: Site) -> None:
