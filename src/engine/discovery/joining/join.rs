@@ -282,10 +282,11 @@ impl Joining {
         if !cx.is_staying() || !self.may_answer(cx, from.address, &frames) {
             return;
         }
-        let is_new_seed = self.seeds.at(from.address).next().is_some()
-            && !cx.members.contains(from.nonce)
+        // A joining node may learn of a seed from another one before its challenge arrives.
+        let needs_turn = self.seeds.at(from.address).next().is_some()
+            && !(cx.members.contains(from.nonce) && cx.store.is_synced())
             && cx.members.role().joins();
-        if is_new_seed && !self.seeds.turns.admits(cx, admission) {
+        if needs_turn && !self.seeds.turns.admits(cx, admission) {
             return;
         }
         frames.iter().for_each(|frame| cx.send(Target { nonce: LifeId::NONE, ..from }, frame));
