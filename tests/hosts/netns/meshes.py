@@ -162,7 +162,9 @@ def icmp_errors(name: str, near: str, far: str, bits: int) -> Lab:
     is_v6 = ":" in near
     version, flag = ("-6", "nodad") if is_v6 else ("-4", "")
     seeds = f"[{near}1]:{PORT}" if is_v6 else f"{near}1:{PORT}"
-    with Lab(name, 5, bind=f":{PORT}", seeds=seeds, log_level="debug", max_packet=1400) as lab:
+    # Pushed values fit the minimum MTU. Only anti-entropy sends larger datagrams.
+    settings = {"log_level": "debug", "max_packet": 1400, "rumors": "off"}
+    with Lab(name, 5, bind=f":{PORT}", seeds=seeds, **settings) as lab:
 
         def ip(host: int, *lines: str) -> None:
             for line in lines:
