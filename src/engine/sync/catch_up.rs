@@ -7,8 +7,12 @@
 //! One round is not enough, because shared values move between members. For example, this node
 //! matches the entries of B. Then B overwrites a value of A, and A withdraws its copy. If this node
 //! now matches the entries of A, it has seen neither version. A second round brings that of B.
+//!
+//! Moments with different peers are not enough either. If A and B both republish a value, and
+//! neither has the other's copy yet, this node matches B's view of A and A's view of B without it.
+//! So a round also waits for the entries that the first peer held.
 
-use crate::collections::hash::HashSet;
+use crate::collections::hash::{HashMap, HashSet};
 use crate::engine::context::Context;
 use crate::model::keys::key;
 use crate::model::{JoinStage, LifeId, MemberStatus, claim_rank};
@@ -25,6 +29,8 @@ pub(crate) struct Coverage {
     span: Span,
     /// The members in that range about which the peer has newer information.
     behind: Vec<LifeId>,
+    /// For those that have a row, the last sequence number that the peer holds.
+    goals: Vec<(LifeId, u64)>,
 }
 
 impl Coverage {
@@ -45,13 +51,14 @@ impl Coverage {
         }
         let span = statement.range.or(statement.digest.filter(|_| is_explained).map(|_| ALL))?;
         let behind = rows.iter().filter(|row| is_behind(cx, row) || predates_mark(cx, row));
-        let mut behind: Vec<LifeId> = behind.map(|row| row.nonce).collect();
+        let goals: Vec<_> = behind.map(|row| (row.nonce, row.held.end())).collect();
+        let mut behind: Vec<LifeId> = goals.iter().map(|(life, _)| *life).collect();
         if statement.range.is_some() {
             let listed: HashSet<LifeId> = rows.iter().map(|row| row.nonce).collect();
             let present = cx.members.ring.iter().filter(|life| (span.0..=span.1).contains(*life));
             behind.extend(present.filter(|life| !listed.contains(*life)));
         }
-        Some(Coverage { span, behind })
+        Some(Coverage { span, behind, goals })
     }
 }
 
@@ -82,19 +89,26 @@ fn predates_mark(cx: &Context, row: &DigestRow) -> bool {
 pub(crate) struct CatchUp {
     /// The instance IDs that have not been matched in this round.
     pending: Vec<Span>,
+    /// The sequence numbers that this round must reach.
+    goals: HashMap<LifeId, u64>,
     is_second_round: bool,
 }
 
 impl Default for CatchUp {
     fn default() -> CatchUp {
-        CatchUp { pending: vec![ALL], is_second_round: false }
+        CatchUp { pending: vec![ALL], goals: HashMap::default(), is_second_round: false }
     }
 }
 
 impl CatchUp {
     /// Adds the coverage of a synced peer. Returns whether this node has caught up.
-    pub(crate) fn add(&mut self, coverage: &Coverage) -> bool {
-        let Coverage { span: (from, to), behind } = coverage;
+    /// `held` returns this node's watermark for a present member.
+    pub(crate) fn add(
+        &mut self,
+        coverage: &Coverage,
+        held: impl Fn(LifeId) -> Option<u64>,
+    ) -> bool {
+        let Coverage { span: (from, to), behind, goals } = coverage;
         if coverage.span == ALL && behind.is_empty() {
             return true; // all members at one moment, which is as good as equal digests
         }
@@ -104,13 +118,18 @@ impl CatchUp {
             let overlap = first.max(*from)..=last.min(*to);
             self.pending
                 .extend(behind.iter().filter(|at| overlap.contains(at)).map(|at| (*at, *at)));
+            for (life, goal) in goals.iter().filter(|(life, _)| overlap.contains(life)) {
+                self.goals.entry(*life).or_insert(*goal);
+            }
         }
         // A faulty peer could otherwise multiply the list by repeating rows.
         self.pending.sort_unstable();
         self.pending.dedup();
-        if !self.pending.is_empty() {
+        let is_unreached = |(life, goal): (&LifeId, &u64)| held(*life).is_some_and(|at| at < *goal);
+        if !self.pending.is_empty() || self.goals.iter().any(is_unreached) {
             return false;
         }
+        self.goals.clear();
         self.pending.push(ALL);
         std::mem::replace(&mut self.is_second_round, true)
     }
@@ -122,22 +141,32 @@ mod tests {
 
     fn coverage(from: u64, to: u64, behind: &[u64]) -> Coverage {
         let behind = behind.iter().copied().map(LifeId).collect();
-        Coverage { span: (LifeId(from), LifeId(to)), behind }
+        Coverage { span: (LifeId(from), LifeId(to)), behind, goals: Vec::new() }
     }
 
     #[test]
     fn each_member_must_match_once_in_each_of_two_rounds() {
         let mut progress = CatchUp::default();
         let behind = [&[1, 2][..], &[2], &[2, 3], &[1], &[3], &[3, 1], &[1]];
-        let results = behind.map(|behind| progress.add(&coverage(0, u64::MAX, behind)));
+        let results = behind.map(|behind| progress.add(&coverage(0, u64::MAX, behind), |_| None));
         assert_eq!(results, [false, false, false, false, false, false, true]);
+    }
+
+    #[test]
+    fn lagging_peer_does_not_replace_the_entries_of_the_first_peer() {
+        let mut progress = CatchUp { is_second_round: true, ..CatchUp::default() };
+        let ahead =
+            |life| Coverage { goals: vec![(LifeId(life), 9)], ..coverage(0, u64::MAX, &[life]) };
+        assert!(!progress.add(&ahead(1), |_| Some(5)));
+        assert!(!progress.add(&ahead(2), |_| Some(5)));
+        assert!(progress.add(&ahead(2), |life| Some(if life == LifeId(1) { 9 } else { 5 })));
     }
 
     #[test]
     fn lost_part_of_a_table_keeps_the_round_open() {
         let mut progress = CatchUp { is_second_round: true, ..CatchUp::default() };
-        assert!(!progress.add(&coverage(0, 9, &[])));
-        assert!(!progress.add(&coverage(11, u64::MAX, &[])));
-        assert!(progress.add(&coverage(5, 10, &[7])));
+        assert!(!progress.add(&coverage(0, 9, &[]), |_| None));
+        assert!(!progress.add(&coverage(11, u64::MAX, &[]), |_| None));
+        assert!(progress.add(&coverage(5, 10, &[7]), |_| None));
     }
 }

@@ -98,9 +98,11 @@ impl Readiness {
         if !cx.members.get(peer).is_some_and(|m| is_source(cx, m, legacy_cutoff(cx, joining))) {
             return;
         }
+        let present = |life| cx.members.get(life).filter(|member| member.is_present());
+        let held = |life| present(life).map(|member| member.log.held().watermark);
         if cx.store.may_lack_shared(cx.now) {
             self.catch_up = CatchUp::default();
-        } else if self.catch_up.add(coverage) && sync.holes.settle(cx) {
+        } else if self.catch_up.add(coverage, held) && sync.holes.settle(cx) {
             sync.end_bootstrap(cx);
             update::become_synced(cx);
         }
