@@ -46,6 +46,9 @@ def environment(everything: bool) -> dict[str, str]:
     env["HOSTS_BUILT"] = "1"
     # Most runs start without a cache, and filling one costs time.
     env["CARGO_INCREMENTAL"] = "0"
+    # rustc's allocator then uses huge pages, which saves page faults and TLB misses.
+    if Path("/sys/kernel/mm/transparent_hugepage").exists():
+        env.setdefault("MALLOC_CONF", "thp:always,metadata_thp:always")
     # Idle .NET workers would spin while other suites need the CPU.
     env["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0"
     return env
