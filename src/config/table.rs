@@ -136,7 +136,7 @@ settings! {
         /// framework adapters turn it on. It requires a cluster name, and changes three defaults:
         /// bind to 127.0.0.1:4711-4774, bootstrap_timeout to 500ms and leave_timeout to 5s. With
         /// seeds, bind is :4711-4774 and bootstrap_timeout is 2s. A node that knows no listener
-        /// also waits up to 30 s for paused workers and unreachable seeds before it bootstraps.
+        /// also waits up to 30 s for paused workers before it bootstraps.
         71 backplane: bool = "off", Switch in "on off", Fixed;
     }
 

@@ -14,7 +14,7 @@ fn at(host: u8, port: u16) -> SocketAddr {
     ([10, 9, 9, host], port).into()
 }
 
-fn start(world: &mut World, address: SocketAddr, seeds: &[SocketAddr]) -> usize {
+fn start(world: &mut World, address: SocketAddr, seeds: &[&str]) -> usize {
     let start = Start {
         id: format!("m{}", world.nodes.len()),
         address: Some(address),
@@ -40,7 +40,7 @@ fn syncs_within(world: &mut World, node: usize, millis: u32) -> bool {
 
 #[test]
 fn publishers_wait_for_a_paused_worker_on_any_port_or_host() {
-    let remote = [at(1, 4711), at(2, 4711)];
+    let remote = ["10.9.9.1:4711", "10.9.9.2:4711"];
     for (worker, port, list) in
         [(at(1, 4711), 4712, &[][..]), (at(1, 4719), 4711, &[]), (at(2, 4711), 4711, &remote)]
     {
@@ -58,13 +58,26 @@ fn publishers_wait_for_a_paused_worker_on_any_port_or_host() {
 }
 
 #[test]
-fn wait_for_an_unreachable_seed_ends_with_a_warning() {
-    let mut world = with_worker(1, at(2, 4711));
-    world.lose_host(0);
-    let node = start(&mut world, at(1, 4711), &[at(1, 4711), at(2, 4711)]);
-    assert!(!syncs_within(&mut world, node, 29_900));
-    assert!(world.nodes[node].engine.sync_progress().contains("10.9.9.2:4711"));
-    assert!(syncs_within(&mut world, node, 200));
+fn seed_that_is_down_or_unknown_causes_no_long_wait() {
+    for other in ["10.9.9.2:4711", "missing.test:4711"] {
+        let mut world = with_worker(1, at(2, 4711));
+        world.lose_host(0);
+        let node = start(&mut world, at(1, 4711), &["10.9.9.1:4711", other]);
+        assert!(syncs_within(&mut world, node, 5000), "{other}");
+        assert!(warnings(&world, node).iter().any(|text| text.contains("bootstraps a new")));
+    }
+}
+
+#[test]
+fn later_publishers_do_not_extend_the_wait() {
+    let mut world = with_worker(1, at(1, 4711));
+    world.pause(0, 90 * SECOND);
+    let node = start(&mut world, at(1, 4712), &[]);
+    world.run(20 * SECOND);
+    assert!(world.nodes[node].engine.sync_progress().contains("10.9.9.1:4711"));
+    start(&mut world, at(1, 4713), &[]);
+    assert!(!syncs_within(&mut world, node, 9900));
+    assert!(syncs_within(&mut world, node, 3000));
     assert!(warnings(&world, node).iter().any(|text| text.contains("messages may be lost")));
 }
 

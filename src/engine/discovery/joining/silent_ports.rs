@@ -9,7 +9,7 @@
 //! | Another program's TCP server | Port closed | Accepted | No |
 //! | A node of another cluster | No reply | Closed after the greeting | No |
 //! | A paused node | No reply | Accepted, no reply | Yes |
-//! | An unreachable seed host | No reply | No reply | Yes |
+//! | A seed host that is down | No reply | No reply | No; `bootstrap_timeout` applies |
 //!
 //! A node that knows a listener only warns. It has clients to serve, and merges with A later.
 
@@ -59,7 +59,9 @@ impl SilentPorts {
 
     /// Checks the addresses. If this node must not bootstrap yet, returns when to call again.
     pub(super) fn advance(&mut self, cx: &mut Context, seeds: &[Seed]) -> Option<Time> {
-        let until = self.until?;
+        // A group shares the deadline of its oldest member, or each newcomer would extend the wait.
+        let peers = cx.members.others().filter(|(_, member)| member.is_present());
+        let until = peers.map(|(_, peer)| peer.claim.since + WAIT_MAX).fold(self.until?, Time::min);
         let members = present(cx);
         self.addresses.retain(|address| !members.contains(address));
         if until <= cx.now {
@@ -90,10 +92,7 @@ impl SilentPorts {
     ) {
         let own = cx.members.local().claim.address;
         let address = seed.map_or(to, |seed| seed.advertised(to, own.ip()));
-        let is_remote = seed.is_some_and(|seed| !seed.is_local(to, own.ip()));
-        // Windows takes longer than the timeout to refuse a local connection.
-        let is_silent = reached == Reached::Accepted || reached == Reached::Silent && is_remote;
-        if !is_silent {
+        if reached != Reached::Accepted {
             self.addresses.remove(&address);
         } else if seed.is_some() && address != own && self.is_active(cx) && !cx.store.is_synced() {
             self.addresses.insert(address);
@@ -120,7 +119,7 @@ impl SilentPorts {
     /// Names a silent address, once the addresses have been checked.
     pub(super) fn describe(&self) -> Option<String> {
         let address = self.addresses.first().filter(|_| self.connect_at != Time::default())?;
-        Some(format!("{address} does not respond, and may be a paused or unreachable worker"))
+        Some(format!("{address} does not respond, and may be a paused worker"))
     }
 
     fn is_active(&self, cx: &Context) -> bool {
