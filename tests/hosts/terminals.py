@@ -44,6 +44,8 @@ def free_ports() -> int:
 
 
 def plain(line: str) -> str:
+    # A slow command shows a progress bar, and erases it.
+    line = line.rpartition("\r\x1b[K")[2]
     for pattern, word in VARIABLE.items():
         line = re.sub(pattern, word, line)
     return " ".join(line.split())
