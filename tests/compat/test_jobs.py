@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from checkout import PATIENCE_SECONDS, TODAY, until
+from checkout import PATIENCE_SECONDS, RELEASES, TODAY, until
 from test_coordination import COORDINATING
 from test_upgrade import Cluster, Member
 
@@ -62,9 +62,14 @@ def test_leader_is_elected_and_replaced_among_old_members(cluster, old):
     cluster.check_health()
 
 
-def test_shared_value_passes_an_old_member_and_is_inherited(cluster, release, old):
-    if release in COORDINATING:
-        pytest.skip("this release takes values over itself; test_coordination.py covers that")
+# Later releases take values over themselves, which test_coordination.py covers.
+@pytest.mark.parametrize(
+    "release",
+    [each for each in RELEASES if each not in COORDINATING],
+    ids=lambda folder: folder.name,
+    indirect=True,
+)
+def test_shared_value_passes_an_old_member_and_is_inherited(cluster, old):
     between = cluster.start("old", old)
     writer = start_new(cluster, "writer", "old")
     writer.share("flag", "on")

@@ -4,10 +4,11 @@ They need the history, and two of them a build. So the gate has the facts instea
 """
 
 import os
+import pkgutil
 
 import pytest
 
-from checkout import REPOSITORY, ROOT, run
+from checkout import REPOSITORY, ROOT, binding, run
 from listers.csharp import DOTNET, sdk
 
 pytestmark = pytest.mark.slow
@@ -27,6 +28,14 @@ def test_griffe_finds_no_break(old):
     )
 
     def counts(found):
+        # griffe also reports a base class that has moved to another file or become indirect.
+        if found.kind == griffe.BreakageKind.CLASS_REMOVED_BASE:
+            binding()
+            ancestors = {each.__name__ for each in pkgutil.resolve_name(found.obj.path).__mro__}
+            return any(base.canonical_name not in ancestors for base in found.old_value)
+        # These hooks only supplied names, and griffe checks the names themselves.
+        if found.obj.name in ("__getattr__", "__dir__") and found.obj.parent.is_module:
+            return False
         # No program can name a private default, such as a mark for a missing argument.
         is_default = found.kind == griffe.BreakageKind.PARAMETER_CHANGED_DEFAULT
         is_private = is_default and str(found.old_value.default).startswith("_")
