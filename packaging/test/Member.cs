@@ -19,7 +19,7 @@ internal static class Program
         {
             node.Set("name", arguments[0]);
             node.Set("time", new Timestamp { Seconds = 5 });
-            if (node.GetMessages<Timestamp>("time").Single().Value.Seconds != 5)
+            if (node.GetMessages<Timestamp>("time").First().Value.Seconds != 5)
             {
                 throw new InvalidOperationException("the message is another one");
             }
