@@ -40,8 +40,12 @@ impl Signals {
 
     /// Whether a signal has arrived since the last call.
     pub fn take(&mut self) -> bool {
-        let has_arrived = self.is_pending.swap(false, Ordering::SeqCst);
-        self.is_stopping |= has_arrived;
-        has_arrived
+        // Not `is_stopping |= has_arrived`: Rust 1.94 and 1.95 miscompile that when the caller
+        // branches on the result (their MIR pass `SimplifyComparisonIntegral`).
+        if !self.is_pending.swap(false, Ordering::SeqCst) {
+            return false;
+        }
+        self.is_stopping = true;
+        true
     }
 }
