@@ -9,8 +9,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cluster_gossip::model::LifeId;
 use cluster_gossip::model::keys::journal_slot;
+use cluster_gossip::model::{LifeId, NodeState};
 use cluster_gossip::store::entries::entry::Entry;
 use cluster_gossip::store::shared::index::carried_rank;
 use cluster_gossip::time::Time;
@@ -186,6 +186,11 @@ pub struct Durability {
     known: usize,
     /// For each member that is not synced yet, what all synced members have had since its start.
     floors: BTreeMap<usize, Versions>,
+    /// For each leaving member, when its flush of entries ends at the latest.
+    flush_deadlines: BTreeMap<usize, Time>,
+    /// Results of [`flushed`] at that time. The flush of messages can outlast `departed_grace`,
+    /// after which members have rightly removed the journal.
+    flushes: BTreeMap<usize, Result<Versions, String>>,
     /// Versions that successful leaves have handed off. A later leave that reports a timeout
     /// cancels the promise, because that node may have been their only holder.
     pub handed_off: Versions,
@@ -208,8 +213,17 @@ impl Durability {
             self.floors.values_mut().for_each(|floor| intersect(floor, &own));
             synced(world, number, &floor)?;
         }
+        if node.store.state() == NodeState::Leaving {
+            let deadline = world.now + node.settings.leave_timeout;
+            if *self.flush_deadlines.entry(number).or_insert(deadline) <= world.now {
+                self.flushes.entry(number).or_insert_with(|| flushed(world, number));
+            }
+        }
         match node.store.leave_result() {
-            Some(true) => unite(&mut self.handed_off, flushed(world, number)?),
+            Some(true) => {
+                let result = self.flushes.get(&number).cloned();
+                unite(&mut self.handed_off, result.unwrap_or_else(|| flushed(world, number))?);
+            }
             Some(false) => self.handed_off.clear(),
             None => {}
         }
