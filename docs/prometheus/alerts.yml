@@ -79,3 +79,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has reached a limit and is rejecting entries"
+      - alert: GossipMessagesDropped
+        expr: rate(cluster_gossip_direct_messages_total{result="dropped"}[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is dropping direct messages"

@@ -30,6 +30,7 @@ FAULTS = {
     "GossipTimersLate": ('timer_lateness_seconds_bucket{le="+Inf"}', "0+60x20"),
     "GossipPacketsRefused": ('dropped_total{reason="key"}', "0+60x20"),
     "GossipEntriesRefused": ('entries_total{result="refused"}', "0+1x20"),
+    "GossipMessagesDropped": ('direct_messages_total{result="dropped"}', "0+1x20"),
 }
 
 
