@@ -12,8 +12,10 @@ use crate::engine::link::outbox::Target;
 use crate::engine::link::paths::smaller;
 use crate::engine::log::Log;
 use crate::engine::log::serve::{Piece, Receiver};
+use crate::engine::members::distance::RTT_UNMEASURED;
 use crate::engine::members::member::Member;
 use crate::engine::members::peer::{InFlight, LargeLost, PeerRecent};
+use crate::engine::pace::budgets::push::QUEUE_DELAY_MAX;
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::sync::passes::Passes;
 use crate::model::{Held, LifeId};
@@ -238,6 +240,9 @@ impl Uploads {
 /// Bytes that the peer lacks of each owner, ascending. Leaves out owners whose datagrams are under
 /// way, or were sent in vain a moment ago.
 fn missing(cx: &mut Context, peer: LifeId, mut owners: Vec<LifeId>) -> Vec<(usize, LifeId)> {
+    if !cx.outbox.paths.lacks_streams(peer) {
+        owners.retain(|owner| !is_queued(cx, peer, *owner));
+    }
     if let Some(recent) = cx.members.get_mut(peer).and_then(|p| p.peer.recent_if_any()) {
         owners.append(&mut recent.backlog);
     }
@@ -267,6 +272,16 @@ fn missing(cx: &mut Context, peer: LifeId, mut owners: Vec<LifeId>) -> Vec<(usiz
     let mut sized: Vec<_> = owners.into_iter().filter(may_go).filter_map(size).collect();
     sized.sort_unstable();
     sized
+}
+
+/// Whether an owner's entries wait in the queue of a slow stream. Only an unfinished transfer (the
+/// backlog) may add to it. New writes stay in the log, where newer versions can still replace them.
+fn is_queued(cx: &Context, peer: LifeId, owner: LifeId) -> bool {
+    let flight = cx.members.get(peer).and_then(|m| m.peer.recent().in_flight.get(&owner));
+    let oldest = flight.filter(|flight| flight.until > cx.now).and_then(|f| f.pieces.front());
+    oldest.is_some_and(|piece| {
+        piece.at + cx.members.rtt(peer).unwrap_or(RTT_UNMEASURED) + QUEUE_DELAY_MAX <= cx.now
+    })
 }
 
 /// What a peer will hold of an owner once the fragments in flight have arrived.
