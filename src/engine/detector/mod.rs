@@ -11,6 +11,7 @@ mod evidence;
 mod indirect;
 mod network;
 mod path;
+mod pings;
 mod probe;
 mod proxies;
 mod reason;

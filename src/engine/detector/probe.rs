@@ -19,6 +19,7 @@ use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::detector::evidence::inquire;
 use crate::engine::detector::indirect::{Indirect, request_relayed_probes};
+use crate::engine::detector::pings::Pings;
 use crate::engine::detector::reason::ProbeReason;
 use crate::engine::detector::turns::Turns;
 use crate::engine::effects::Effect;
@@ -146,7 +147,7 @@ pub(super) struct Probes {
     order: Vec<LifeId>,
     open: HashMap<u32, Probe>,
     due: BTreeSet<(Time, u32)>,
-    next_seq: u32,
+    pings: Pings,
     /// When the regular probes start.
     pub turns: Turns,
     /// Members that direct probes may not reach.
@@ -161,7 +162,7 @@ impl Probes {
             order: Vec::new(),
             open: HashMap::default(),
             due: BTreeSet::new(),
-            next_seq: cx.rng.random(),
+            pings: Pings::new(cx.rng.random()),
             indirect: Indirect::new(),
         };
         probes.schedule(cx);
@@ -187,6 +188,7 @@ impl Probes {
     /// Closes all probes. After a pause or a change of this node's address, missing answers prove
     /// nothing about other members.
     pub(super) fn close_all(&mut self, cx: &mut Context) {
+        self.pings.clear();
         self.open.clear();
         self.due.clear();
         self.schedule(cx);
@@ -275,8 +277,6 @@ impl Probes {
         let Some(to) = cx.members.target(target) else { return };
         let (direct, whole) = timeouts(cx, target, &reason);
         let queued = cx.pace.probe_backlog(cx.now);
-        self.next_seq = self.next_seq.wrapping_add(1);
-        let seq = self.next_seq;
         // After each change, whole digests to other zones would cost more bytes than the change.
         // Random probes are rare, and bring the proofs.
         let is_short = matches!(reason, ProbeReason::Ring) && cx.members.is_remote(target);
@@ -299,13 +299,11 @@ impl Probes {
         };
         let is_equal =
             cx.members.get(target).is_some_and(|m| m.peer.contact().proven >= probe.position);
-        let ping =
-            Ping { seq, digest: if is_equal { Ping::short(probe.digest) } else { probe.digest } };
+        let seq = self.pings.send(cx, to, if is_equal { Ping::short(digest) } else { digest });
         self.due.insert((probe.due, seq));
         self.open.insert(seq, probe);
         self.schedule(cx);
         cx.counters.probes_sent += 1;
-        cx.send(to, &Frame::Ping(ping));
     }
 
     /// Continues probes that are due, up to the first that has failed.
@@ -322,6 +320,16 @@ impl Probes {
 
     fn on_due(&mut self, cx: &mut Context, seq: u32) -> Option<Probe> {
         let probe = self.open.get_mut(&seq)?;
+        // Each stage may wait in a queue. A refused connection has passed through it already.
+        let stages = if probe.stage == Stage::Direct { 1 } else { 2 };
+        let queued = (probe.sent + cx.pace.congestion.allowance(cx.now) * stages).since(cx.now);
+        if !queued.is_zero() && probe.cause() < Cause::Refused {
+            // In steps, because the congestion may end sooner.
+            let step = queued.min(cx.settings.probe_timeout);
+            probe.ends_at += step;
+            self.postpone(seq, cx.now + step);
+            return None;
+        }
         let ends_at = probe.ends_at;
         match (probe.stage, &probe.reason) {
             (Stage::Direct, ProbeReason::Relay { asker, seq: theirs, .. }) => {
@@ -386,7 +394,7 @@ impl Probes {
         let Some(probe) = self.open.get_mut(&seq) else { return };
         probe.is_repeated = true;
         if let Some(to) = cx.members.target(probe.target) {
-            cx.send(to, &Frame::Ping(Ping { seq, digest: probe.digest }));
+            self.pings.retransmit(cx, to, Ping { seq, digest: probe.digest });
         }
         if probe.reason.is_turn()
             && let Some(member) = cx.members.get(probe.target)
@@ -472,6 +480,7 @@ impl Probes {
 
     /// Closes the probe that `sender` has answered, itself or as a relay.
     pub(super) fn on_ack(&mut self, cx: &mut Context, sender: LifeId, seq: u32) -> Option<Probe> {
+        self.pings.on_ack(cx, sender, seq);
         let probe = self.open.get(&seq)?;
         if probe.target != sender && !probe.relays.contains(&sender) {
             return None;

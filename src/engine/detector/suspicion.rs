@@ -245,9 +245,25 @@ impl Suspicions {
         self.schedule(cx);
     }
 
+    /// The first suspect that is due. Extends the deadlines of suspects whose accusation or
+    /// refutation may still wait in a queue, each for the time `queued`.
+    fn first_due(&mut self, cx: &mut Context, queued: Duration) -> Option<LifeId> {
+        loop {
+            let (_, life) = *self.due.first().filter(|(at, _)| *at <= cx.now)?;
+            let Suspicion { since, deadline, cause, .. } = *self.all.get(&life)?;
+            let remaining = (since + queued * 2).since(cx.now);
+            if deadline > cx.now || remaining.is_zero() || cause >= Cause::Refused {
+                return Some(life);
+            }
+            self.change(life, |s| s.deadline = cx.now + remaining.min(cx.settings.probe_timeout));
+            self.schedule(cx);
+        }
+    }
+
     /// The next suspicion that is due.
     pub(super) fn pop_due(&mut self, cx: &mut Context) -> Option<SuspicionDue> {
-        let (_, life) = *self.due.first().filter(|(at, _)| *at <= cx.now)?;
+        let queued = cx.pace.congestion.allowance(cx.now);
+        let life = self.first_due(cx, queued)?;
         let suspicion = self.all.get(&life)?;
         let (is_own, cause) = (suspicion.is_own, suspicion.cause);
         let due = if suspicion.deadline > cx.now {
@@ -263,13 +279,13 @@ impl Suspicions {
                 }
                 _ => (RECONNECT_INTERVAL, SuspicionDue::Reconnect(life)),
             };
-            self.change(life, |s| s.contact_at = cx.now + interval * turns);
+            self.change(life, |s| s.contact_at = cx.now + queued.max(interval * turns));
             due
         } else if is_own {
             self.remove(life);
             SuspicionDue::Dead(life, cause)
         } else {
-            self.change(life, |s| s.deadline = cx.now + cx.settings.probe_timeout * 2);
+            self.change(life, |s| s.deadline = cx.now + queued.max(cx.settings.probe_timeout) * 2);
             SuspicionDue::Overdue(life)
         };
         self.schedule(cx);

@@ -113,7 +113,7 @@ pub(in crate::engine) fn prune(cx: &mut Context, pruned: &mut usize) {
     }
     removal::prune(cx);
     orphans::prune(cx);
-    cx.repeats.prune(now);
+    cx.repeats.prune(now.back(cx.pace.congestion.allowance(now)));
     cx.addresses.prune(now);
 }
 

@@ -344,7 +344,7 @@ impl Engine {
                 Some(Comparison::Equal(position)) => {
                     self.sync.on_equal(cx, (life, Relation::Member), position, false)
                 }
-                Some(Comparison::Different) => self.sync.request(cx, life),
+                Some(Comparison::Different) => self.sync.on_different(cx, life),
                 None => {}
             },
             Frame::PingReq(request) => self.detector.on_ping_req(cx, life, request),

@@ -4,6 +4,7 @@
 //! [`timeouts`].
 
 pub(in crate::engine) mod budgets;
+pub(in crate::engine) mod congestion;
 pub(in crate::engine) mod flood;
 pub(in crate::engine) mod health;
 pub(in crate::engine) mod load;
@@ -16,6 +17,7 @@ use std::time::Duration;
 
 use crate::engine::tuning::Tuning;
 use crate::time::Time;
+use congestion::Congestion;
 use flood::Flood;
 use health::LocalHealth;
 use load::LoadMeter;
@@ -26,6 +28,8 @@ use surge::SurgeMeter;
 pub(in crate::engine) struct Pace {
     /// Lateness and pauses of this process.
     pub health: LocalHealth,
+    /// Queueing delay in the network.
+    pub congestion: Congestion,
     /// Whether many members write at once.
     pub load: LoadMeter,
     /// Whether hosts write faster than rumors can carry.
@@ -39,6 +43,7 @@ impl Pace {
     pub(in crate::engine) fn new(now: Time) -> Pace {
         Pace {
             health: LocalHealth::new(now),
+            congestion: Congestion::default(),
             load: LoadMeter::default(),
             flood: Flood::default(),
             surge: SurgeMeter::default(),

@@ -18,7 +18,7 @@ impl Pace {
     /// Time for which missing entries may still wait in queues. A sooner repair would make the
     /// queues longer.
     pub(in crate::engine) fn repair_delay(&self, now: Time) -> Duration {
-        self.load.repair_delay(now)
+        self.load.repair_delay(now).max(self.congestion.allowance(now))
     }
 
     /// Time that entries of this node need to spread in batches; zero while they do not use any.
@@ -29,7 +29,7 @@ impl Pace {
     /// Whether a difference is a reason to compare with more peers. Overloaded members always
     /// differ, and more comparisons would only add to their queues.
     pub(in crate::engine) fn may_compare_more(&self, now: Time) -> bool {
-        !self.load.is_overload(now)
+        !self.load.is_overload(now) && self.congestion.allowance(now).is_zero()
     }
 
     /// Whether comparisons of whole tables wait, because rumors are about to bring the difference.

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! way     = round trips × round-trip time, within its limits
-//! timeout = way + time in queues, within its limits
+//! timeout = way + time in queues, within its limits, but at least the congestion allowance
 //! ```
 //!
 //! Rooms call `cx.timeout(peer, Wait::Hop)`. Each row trades the delay after a lost packet against
@@ -62,6 +62,8 @@ struct Row {
     queued: fn(&Pace, Time) -> Duration,
     /// Minimum and maximum of the timeout.
     total: (Duration, Duration),
+    /// Whether congestion extends the timeout beyond its limits. Probes back off in steps instead.
+    backs_off: bool,
 }
 
 /// Minimum of [`Wait::Hop`]. In a LAN, timers with steps of 1 ms and the waking of threads take
@@ -93,6 +95,7 @@ const BASE: Row = Row {
     way: (Duration::ZERO, Duration::MAX),
     queued: |_, _| Duration::ZERO,
     total: (Duration::ZERO, Duration::MAX),
+    backs_off: true,
 };
 
 /// A repeat costs one datagram, and a whole branch of the tree waits for it: the shortest timeout.
@@ -148,14 +151,14 @@ const REPEAT_TO_STALLED: Row =
 
 /// The next stage costs a connection and packets of other members, so the minimum outlasts a short
 /// stop of the peer. The maximum leaves that stage a part of the default `probe_timeout`.
-const DIRECT_PROBE: Row = Row { unmeasured: ms(400), way: (ms(200), ms(400)), ..BASE };
+const DIRECT_PROBE: Row = Row { unmeasured: ms(400), way: (ms(200), ms(400)), ..RELAYED_PROBE };
 
 /// Two round trips for the way through the relay, and two in reserve.
-const RELAYED_PROBE: Row = BASE;
+const RELAYED_PROBE: Row = Row { backs_off: false, ..BASE };
 
 /// A refusal is strong evidence, and the news of the crash waits for this time. So the limits are
 /// tight: a few steps of a timer, and the way between continents.
-const LAST_ANSWER: Row = Row { unmeasured: ms(100), way: (ms(5), ms(100)), ..BASE };
+const LAST_ANSWER: Row = Row { unmeasured: ms(100), way: (ms(5), ms(100)), ..RELAYED_PROBE };
 
 const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
@@ -195,7 +198,8 @@ impl Pace {
         let rtt = rtt.map(|rtt| rtt.min(rtt_max.unwrap_or(rtt)));
         let way = rtt.map_or(row.unmeasured, |rtt| rtt * row.round_trips);
         let way = way.clamp(row.way.0, row.way.1);
-        (way + (row.queued)(self, now)).clamp(row.total.0, row.total.1)
+        let timeout = (way + (row.queued)(self, now)).clamp(row.total.0, row.total.1);
+        if row.backs_off { timeout.max(self.congestion.allowance(now)) } else { timeout }
     }
 
     /// Time by which each stage of a probe is longer, because the probe and its answer may wait in
@@ -207,7 +211,7 @@ impl Pace {
     /// Time within which a flight of entries returns in a batch. `drain`: time that the collector
     /// may need for the flights of others. The queues may triple before the flight is lost.
     pub(in crate::engine) fn flight_timeout(&self, now: Time, drain: Duration) -> Duration {
-        drain.max(FLIGHT_MIN) + self.load.queue_time(now) * 3
+        drain.max(FLIGHT_MIN) + (self.load.queue_time(now) * 3).max(self.congestion.allowance(now))
     }
 
     /// Doubles the expected time of a flight after one is lost, in case that queues are the cause.

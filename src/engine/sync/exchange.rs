@@ -45,6 +45,8 @@ const BOOTSTRAP_TIME: Duration = BOOTSTRAP_INTERVAL.saturating_mul(20);
 #[derive(Debug)]
 pub(super) struct Exchange {
     next_id: u32,
+    /// When the last request was sent.
+    requested: Time,
     /// Exchanges have found differences since the last gossip interval.
     has_differed: bool,
     /// Highest position of the change log at which a peer was proven equal.
@@ -64,6 +66,7 @@ impl Exchange {
     pub(super) fn new(now: Time) -> Exchange {
         Exchange {
             next_id: 1,
+            requested: now,
             has_differed: false,
             agreed: 0,
             last_head: 0,
@@ -108,6 +111,9 @@ impl Sync {
         if !cx.is_active() {
             return;
         }
+        if self.is_backing_off(cx) {
+            return cx.timers.set(Timer::Exchange, cx.now + cx.settings.gossip_interval);
+        }
         let head = cx.members.changes.head();
         let has_differed = std::mem::replace(&mut self.exchange.has_differed, false);
         let is_behind = |m: &crate::engine::members::member::Member| m.peer.contact().proven < head;
@@ -135,6 +141,19 @@ impl Sync {
         }
         // Compare again if the answer is lost or shows a difference.
         cx.timers.set(Timer::Exchange, cx.now + cx.settings.gossip_interval);
+    }
+
+    /// Compares with a peer whose probe response has shown a difference.
+    pub(crate) fn on_different(&mut self, cx: &mut Context, peer: LifeId) {
+        if !self.is_backing_off(cx) {
+            self.request(cx, peer);
+        }
+    }
+
+    /// Whether the last exchange may still wait in a congested queue. Another one would find the
+    /// same difference, and transfer it again.
+    fn is_backing_off(&self, cx: &Context) -> bool {
+        cx.now < self.exchange.requested + cx.pace.congestion.allowance(cx.now)
     }
 
     /// Starts to compare with random peers often, after this node has joined or was away.
@@ -194,6 +213,7 @@ impl Sync {
     fn send_request(&mut self, cx: &mut Context, peer: LifeId, mut rows: Vec<DigestRow>) {
         self.requests.mark(cx, peer, &mut rows);
         let id = self.exchange.next_id;
+        self.exchange.requested = cx.now;
         self.exchange.next_id = id.wrapping_add(1).max(1);
         let (digest, position) = (cx.members.digest(), cx.members.changes.head());
         let Some(member) = cx.members.get_mut(peer) else { return };

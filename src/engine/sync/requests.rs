@@ -146,7 +146,7 @@ impl Requests {
                 request.announced = request.announced.max(to);
             }
         } else if request.is_some() || self.open.len() < REQUESTS_MAX {
-            let (until, progress) = (cx.now + TRANSFER_TIMEOUT, self.progress(cx, owner));
+            let (until, progress) = (cx.now + transfer_timeout(cx), self.progress(cx, owner));
             let request = Request { peer: sender, watermark, until, announced: to, progress };
             self.open.insert(owner, request);
         }
@@ -158,7 +158,7 @@ impl Requests {
         let Some(request) = self.open.get_mut(&owner).filter(|r| r.peer == sender) else { return };
         request.progress = progress;
         let has_more = request.announced > 0 && !has_arrived(cx, owner, request.announced);
-        let time = if has_more { TRANSFER_TIMEOUT } else { cx.timeout(sender, Wait::Request) };
+        let time = if has_more { transfer_timeout(cx) } else { cx.timeout(sender, Wait::Request) };
         request.until = cx.now + time;
     }
 
@@ -177,7 +177,7 @@ impl Requests {
     /// Extends the requests to a peer of which an unfinished message is arriving.
     pub(super) fn on_receiving(&mut self, cx: &Context, sender: LifeId) {
         for request in self.open.values_mut().filter(|r| r.peer == sender && r.announced > 0) {
-            request.until = request.until.max(cx.now + TRANSFER_TIMEOUT);
+            request.until = request.until.max(cx.now + transfer_timeout(cx));
         }
     }
 
@@ -193,6 +193,10 @@ impl Requests {
     pub(super) fn close_peer(&mut self, peer: LifeId) {
         self.open.retain(|_, request| request.peer != peer);
     }
+}
+
+fn transfer_timeout(cx: &Context) -> Duration {
+    TRANSFER_TIMEOUT + cx.pace.congestion.allowance(cx.now)
 }
 
 /// Whether the peer may still send what was requested.

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use cluster_gossip::model::event::kind;
 use cluster_gossip::time::Time;
 use gossip_sim::run::{MS, SECOND, converge, seeds};
 use gossip_sim::world::{Latency, Uplink, World};
 
-use crate::helpers::{deployment, has, noise, until_whole};
+use crate::helpers::{deployment, has, noise, until_whole, warnings};
 
 /// 5 Mbit/s in bytes per second.
 const SLOW_RATE: f64 = 625e3;
@@ -14,6 +15,7 @@ const SLOW_RATE: f64 = 625e3;
 /// A cluster at rest, encrypted if the seed is odd. The last `old` members read no fragments.
 fn cluster(seed: u64, (members, old): (usize, usize), rtt: Duration) -> World {
     let mut world = deployment(seed);
+    world.events = kind::WARNING;
     world.net.latency = Latency::uniform(rtt / 2, MS / 20);
     for n in 0..members {
         world.tuning.reads_fragments = n < members - old;
@@ -243,6 +245,32 @@ fn writer_that_exceeds_its_link_skips_versions() {
         let outcome = Writes { size: 16_000, count: 100, ..WRITES }.run(&mut world);
         assert!(outcome.median < 400 * MS, "seed {seed}: {outcome:?}");
         assert_eq!(world.sum("refutations"), 0, "seed {seed}");
+    }
+}
+
+/// The link needs 0.8 s for the four copies of each version.
+#[test]
+fn slow_streams_do_not_queue_outdated_versions() {
+    for seed in seeds(2) {
+        let mut world = cluster(seed, (5, 0), 10 * MS);
+        world.net.uplink = Some(Uplink { rate: SLOW_RATE / 4.0, queue: 200 * MS });
+        let outcome = Writes { size: 30_000, count: 400, ..WRITES }.run(&mut world);
+        assert!(outcome.median < 4 * SECOND, "seed {seed}: {outcome:?}");
+    }
+}
+
+/// The queue delays every probe far beyond `probe_timeout`.
+#[test]
+fn cluster_recovers_from_a_deep_queue_that_all_members_share() {
+    for seed in seeds(2) {
+        let mut world = cluster(seed, (12, 0), 40 * MS);
+        world.net.uplink = Some(Uplink { rate: 250e3, queue: 4 * SECOND });
+        world.net.shares_uplink = true;
+        Writes { size: 30_000, count: 240, ..WRITES }.run(&mut world);
+        converge(&mut world, seed, 20 * SECOND);
+        assert_eq!(world.sum("deaths"), 0, "seed {seed}");
+        let texts = warnings(&world, 0);
+        assert!(texts.iter().any(|text| text.contains("congested")), "seed {seed}: {texts:?}");
     }
 }
 

@@ -401,7 +401,8 @@ impl World {
     /// Time that a packet spends on its sender's uplink; `None` if it is dropped there.
     fn uplink_delay(&mut self, sender: usize, bytes: usize, is_stream: bool) -> Option<Duration> {
         let Some(link) = self.net.uplink else { return Some(Duration::ZERO) };
-        self.uplinks.entry(sender).or_default().add(self.now, link, bytes, is_stream)
+        let host = if self.net.shares_uplink { 0 } else { sender };
+        self.uplinks.entry(host).or_default().add(self.now, link, bytes, is_stream)
     }
 
     /// Sends a message to the node `target`, if it is reached. `vanishes`: the network drops its

@@ -118,6 +118,8 @@ pub struct Network {
     pub shared: bool,
     /// The link through which each host sends. `None`: it is infinitely fast.
     pub uplink: Option<Uplink>,
+    /// Whether all hosts send through the same `uplink`, as behind one VPN gateway.
+    pub shares_uplink: bool,
 }
 
 /// A bottleneck that all packets of one host share.
@@ -172,6 +174,7 @@ impl Default for Network {
             bandwidth: 100e6,
             shared: false,
             uplink: None,
+            shares_uplink: false,
         }
     }
 }

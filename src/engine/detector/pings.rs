@@ -1,0 +1,100 @@
+//! Remembers when pings were sent, also after their probe has failed. Late responses show
+//! [congestion](crate::engine::pace::congestion).
+
+use std::time::Duration;
+
+use crate::collections::recent::Recent;
+use crate::engine::context::Context;
+use crate::engine::link::outbox::Target;
+use crate::engine::pace::timeouts::Wait;
+use crate::error::Status;
+use crate::model::LifeId;
+use crate::time::Time;
+use crate::wire::frame::{Frame, Ping};
+
+/// Maximum number of remembered pings: two full sweeps. Each response scans them.
+const PINGS_MAX: usize = 128;
+
+/// Standing delay that causes a warning. Even a satellite link has a shorter RTT.
+const WARNING_DELAY: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Copy, Debug)]
+struct Sent {
+    target: LifeId,
+    seq: u32,
+    /// When the first and the last copy were sent.
+    first: Time,
+    last: Time,
+    unanswered: u32,
+}
+
+/// The latest pings with unanswered copies.
+#[derive(Debug)]
+pub(super) struct Pings {
+    sent: Recent<Sent, PINGS_MAX>,
+    last_seq: u32,
+}
+
+impl Pings {
+    pub(super) fn new(last_seq: u32) -> Pings {
+        Pings { sent: Recent::default(), last_seq }
+    }
+
+    /// Sends a new ping, and returns its sequence number.
+    pub(super) fn send(&mut self, cx: &mut Context, to: Target, digest: u64) -> u32 {
+        self.last_seq = self.last_seq.wrapping_add(1);
+        let seq = self.last_seq;
+        self.sent.push(Sent { target: to.nonce, seq, first: cx.now, last: cx.now, unanswered: 1 });
+        cx.send(to, &Frame::Ping(Ping { seq, digest }));
+        seq
+    }
+
+    pub(super) fn retransmit(&mut self, cx: &mut Context, to: Target, ping: Ping) {
+        if let Some(sent) = self.sent.iter_mut().find(|sent| sent.seq == ping.seq) {
+            (sent.last, sent.unanswered) = (cx.now, sent.unanswered + 1);
+        }
+        cx.send(to, &Frame::Ping(ping));
+    }
+
+    /// Forgets all pings, because their responses would not measure the network.
+    pub(super) fn clear(&mut self) {
+        self.sent = Recent::default();
+    }
+
+    /// Passes the RTT of a response to the congestion estimate.
+    pub(super) fn on_ack(&mut self, cx: &mut Context, sender: LifeId, seq: u32) {
+        let Some(sent) = self.sent.take(|sent| (sent.target, sent.seq) == (sender, seq)) else {
+            return;
+        };
+        if sent.unanswered > 1 {
+            self.sent.push(Sent { unanswered: sent.unanswered - 1, ..sent });
+        }
+        let (shortest, longest) = (cx.now.since(sent.last), cx.now.since(sent.first));
+        let timeout = cx.timeout(sender, Wait::DirectProbe);
+        let interval = cx.settings.probe_interval * (cx.pace.health.score() + 1);
+        if cx.pace.congestion.add_sample(cx.now, shortest..=longest, timeout, interval) {
+            self.confirm(cx, sender);
+        } else if cx.pace.congestion.delay(cx.now) >= WARNING_DELAY {
+            cx.warn("congestion", Status::Timeout, || {
+                format!(
+                    "probe responses take {longest:.1?}, so updates and failure detection are \
+                     delayed: the network is congested, or the hosts are overloaded. Write less \
+                     data, or add capacity"
+                )
+            });
+        }
+    }
+
+    /// Pings a late member and one other. A prompt response shows that the member was only paused,
+    /// or that only its own link is slow.
+    fn confirm(&mut self, cx: &mut Context, sender: LifeId) {
+        let other = cx.members.pick_peers(&mut cx.rng, 1, |member| {
+            member.claim.nonce != sender && !member.claim.status.is_accused()
+        });
+        for peer in other.into_iter().filter(|peer| *peer != sender).chain([sender]) {
+            if let Some(to) = cx.members.target(peer) {
+                self.send(cx, to, Ping::short(cx.members.digest()));
+            }
+        }
+    }
+}
