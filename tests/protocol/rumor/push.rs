@@ -15,7 +15,7 @@ const SLOW_RATE: f64 = 625e3;
 /// A cluster at rest, encrypted if the seed is odd. The last `old` members read no fragments.
 fn cluster(seed: u64, (members, old): (usize, usize), rtt: Duration) -> World {
     let mut world = deployment(seed);
-    world.events = kind::WARNING;
+    world.events |= kind::WARNING;
     world.net.latency = Latency::uniform(rtt / 2, MS / 20);
     for n in 0..members {
         world.tuning.reads_fragments = n < members - old;
