@@ -78,8 +78,8 @@ impl Pings {
             cx.warn("congestion", Status::Timeout, || {
                 format!(
                     "probe responses take {longest:.1?}, so updates and failure detection are \
-                     delayed: the network is congested, or the hosts are overloaded. Write less \
-                     data, or add capacity"
+                     delayed: the network is slow or congested, or the hosts are overloaded. Check \
+                     the link's latency and load"
                 )
             });
         }
