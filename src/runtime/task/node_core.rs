@@ -475,9 +475,23 @@ impl Shared {
     /// exits, or reads no warnings, would otherwise lose data in silence.
     pub(crate) fn report_loss(&self) {
         if let Some(why) = self.loss()
-            && self.store.settings().log_level.is_some_and(|level| level >= Level::Warn)
             && !self.is_loss_reported.swap(true, Ordering::SeqCst)
         {
+            self.print_loss(&why);
+        }
+    }
+
+    /// Writes the last holder's warning to standard error if the application did not receive it.
+    /// Only for exits, because tests deliberately close nodes with shared values all the time.
+    pub(crate) fn report_last_holder(&self) {
+        self.store.warn_if_last_holder();
+        if let Some(why) = self.store.take_last_holder_warning() {
+            self.print_loss(&why);
+        }
+    }
+
+    fn print_loss(&self, why: &str) {
+        if self.store.settings().log_level.is_some_and(|level| level >= Level::Warn) {
             let line = format!("cluster_gossip: warning: member {:?} left: {why}\n", self.member);
             // Nobody is left to report a failed write to.
             let _ = std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes());
@@ -579,6 +593,9 @@ impl Tenant for Shared {
     fn after_exit(&self) {
         self.wait_flushed();
         self.report_loss();
+        if self.store.is_frozen() {
+            self.report_last_holder();
+        }
         self.tracer.flush();
     }
 

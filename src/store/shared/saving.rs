@@ -18,6 +18,8 @@ pub(super) struct Saving {
     is_dirty: AtomicBool,
     /// The host was warned that its values end with this node.
     has_warned: AtomicBool,
+    /// That warning, if no subscription could receive it.
+    unread_warning: Mutex<Option<String>>,
     progress: Mutex<Progress>,
 }
 
@@ -171,6 +173,14 @@ impl Store {
                  they are lost when it stops; set shared_file to keep them"
             );
             self.warn_shared("shared_file", Status::BadSetting, &text);
+            if self.is_frozen() || !self.hub.has_warning_readers() {
+                *self.shared.saving.unread_warning.lock() = Some(text);
+            }
         }
+    }
+
+    /// Takes the warning of [`Store::warn_if_last_holder`] if the application did not receive it.
+    pub(crate) fn take_last_holder_warning(&self) -> Option<String> {
+        self.shared.saving.unread_warning.lock().take()
     }
 }

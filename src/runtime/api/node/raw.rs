@@ -80,6 +80,7 @@ impl Node {
         }
         // In this thread, because exit handlers call this and the process may end right away.
         self.shared().report_loss();
+        self.shared().report_last_holder();
         self.shared().when_ended(Box::new(at_end));
         Ok(())
     }
