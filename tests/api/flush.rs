@@ -79,3 +79,42 @@ fn exit_flushes_or_warns() {
         assert!(timeout == "0" || !has_warned, "{errors}");
     }
 }
+
+#[test]
+fn append_before_joining_is_flushed() {
+    let (reader, seed) = reader();
+    for id in ["a", "b", "c", "d", "e"] {
+        let writer =
+            open(&[("cluster", "flush"), ("id", id), ("seeds", &seed), ("leave_timeout", "60s")]);
+        writer.append("log", "early", 0).unwrap();
+        writer.leave(None).unwrap();
+        assert_eq!(reader.read_journal(id, "log", 0, 10).unwrap().len(), 1);
+    }
+}
+
+#[test]
+fn append_that_finds_no_cluster_is_reported() {
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let seed = silent.local_addr().unwrap().to_string();
+    let writer = open(&[("seeds", &seed), ("bootstrap_timeout", "0"), ("leave_timeout", "50ms")]);
+    writer.append("log", "early", 0).unwrap();
+    let error = writer.leave(None).unwrap_err();
+    assert!(error.message().contains("before it had joined"), "{error}");
+}
+
+#[test]
+#[cfg(any(target_os = "linux", target_os = "macos"))]
+fn last_holder_warns_on_standard_error_only_at_exit() {
+    let errors = alone_with(&[], || {
+        let [closed, open] = ["closed", "open"].map(|id| open(&[("id", id)]));
+        for node in [&closed, &open] {
+            node.wait_synced(Some(LONG)).unwrap();
+            node.share("flag", true).unwrap();
+        }
+        closed.close().unwrap();
+        std::mem::forget(open);
+    });
+    let Some(errors) = errors else { return };
+    assert!(errors.contains("\"open\" left: this node is the last member"), "{errors}");
+    assert!(!errors.contains("\"closed\""), "{errors}");
+}

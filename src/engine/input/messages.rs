@@ -1,6 +1,7 @@
 //! Connects messaging with leaving and closing.
 
 use crate::engine::Engine;
+use crate::engine::coordination::delivery::flush;
 use crate::time::Time;
 
 impl Engine {
@@ -20,7 +21,15 @@ impl Engine {
     /// Sends what is due, and takes the next steps of a shutdown.
     pub(in crate::engine) fn advance_messaging(&mut self) {
         self.messaging.advance(&mut self.cx);
-        if self.messaging.end_drain(&mut self.cx) {
+        // A node that closes or exits cannot join any more, so its flush reports the loss instead.
+        let is_joining = self.messaging.is_stopping()
+            && self.cx.is_staying()
+            && !self.cx.store.messages.reception.is_closed()
+            && flush::needs_join(&mut self.cx);
+        if is_joining {
+            self.settle();
+        }
+        if self.messaging.end_drain(&mut self.cx, is_joining) {
             self.announce_departure();
             self.settle();
             self.messaging.advance(&mut self.cx);

@@ -194,9 +194,10 @@ impl Messaging {
         self.shutdown.due() != Time::NEVER
     }
 
-    /// Returns true once, when a leaving node must announce its departure.
-    pub(crate) fn end_drain(&mut self, cx: &mut Context) -> bool {
-        self.shutdown.end_drain(cx, &self.lanes)
+    /// Returns true once, when a leaving node must announce its departure. `is_joining`: it needs
+    /// the time of the drain to find a member for its flush.
+    pub(crate) fn end_drain(&mut self, cx: &mut Context, is_joining: bool) -> bool {
+        (!is_joining || self.shutdown.due() <= cx.now) && self.shutdown.end_drain(cx, &self.lanes)
     }
 
     /// Returns true once, when a stopping node need not wait for acknowledgements any more.

@@ -128,6 +128,17 @@ fn collect(cx: &mut Context) -> Vec<u64> {
     cx.members.local().log.shown().filter(|e| outlives_owner(e)).map(Entry::seq).collect()
 }
 
+/// Whether this node has written journals or bans before finding its cluster. Its shared values do
+/// not count, because an unsynced node has only defaults and those of its file.
+pub(crate) fn needs_join(cx: &mut Context) -> bool {
+    if cx.store.is_synced() || cx.members.others().next().is_some() {
+        return false;
+    }
+    local::drain_written(cx);
+    let mut entries = cx.members.local().log.shown();
+    entries.any(|entry| outlives_owner(entry) && !entry.key().starts_with(SHARED_PREFIX))
+}
+
 fn may_hold(cx: &Context, member: &Member) -> bool {
     member.is_present() && !cx.members.banned.contains(member.claim.life.id.as_str())
 }
@@ -350,7 +361,13 @@ impl Flush {
 
     /// Why entries may be lost if no peer has confirmed the handoff. `None` if nobody stays, or if
     /// a member that may stay had received them earlier.
-    fn failure(&self, cx: &Context) -> Option<String> {
+    fn failure(&self, cx: &mut Context) -> Option<String> {
+        if needs_join(cx) {
+            let why = "its journal entries or bans are lost: it stopped before it had joined a \
+                       cluster; check the seeds, and call wait_synced first";
+            return Some(why.to_owned());
+        }
+        let cx = &*cx;
         let answer = |life| self.peers.iter().find(|peer| peer.life == life).map(|p| p.answer);
         let may_stay = |(life, member): &(LifeId, &Member)| {
             is_cut_off(&member.claim) || may_hold(cx, member) && answer(*life) != Some(Answer::Gone)
