@@ -109,9 +109,11 @@ pub fn synced(world: &World, node: usize, floor: &Versions) -> Result<(), String
     });
     let Some((key, _)) = lacking else { return Ok(()) };
     let (age, timeout) = (world.now.since(node.started), node.settings.bootstrap_timeout);
+    // A group of unsynced members bootstraps when the first of them times out.
+    let waited = peers(world, node).map(|peer| world.now.since(peer.started)).fold(age, Ord::max);
     let seeds = node.settings.seeds.iter().filter_map(|seed| world.at(seed.parse().ok()?));
     let awaited = seeds.map(|seed| &world.nodes[seed]).filter(|seed| {
-        seed.takes_part() && seed.nonce != node.nonce && (timeout.is_zero() || age < timeout)
+        seed.takes_part() && seed.nonce != node.nonce && (timeout.is_zero() || waited < timeout)
     });
     match peers(world, node).chain(awaited).find(|other| other.store.is_synced()) {
         Some(holder) => Err(format!(

@@ -170,6 +170,7 @@ pub fn check(world: &World, bounds: Bounds) -> Result<(), String> {
             let since = observer
                 .disturbed
                 .max(subject.disturbed)
+                .max(subject.reintroduced)
                 .max(subject.started)
                 .max(observer.started);
             let calm = world.now.since(since);

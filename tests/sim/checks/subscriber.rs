@@ -74,9 +74,9 @@ pub struct Subscriber {
     pub is_observer: bool,
     /// The same host's view, from its first take on.
     pub viewer: Option<Viewer>,
-    /// State of the current take. `hidden` has an error text for each banned member with an entry
-    /// event. `merged` has the members with conflated changes, because their entry events may
-    /// belong before or after the ban.
+    /// State of the current take. `hidden` has an error text for each member with an entry event
+    /// that no earlier member event allows, as during a ban. `merged` has the members with
+    /// conflated changes, whose entry events may belong before or after any of these changes.
     hidden: BTreeMap<String, String>,
     merged: HashSet<String>,
 }
@@ -132,10 +132,14 @@ impl Subscriber {
         if !right {
             let what = if deleted { "deleted" } else { "set" };
             let rule = if old.fate == Fate::Deleted && !deleted { "resurrection" } else { "order" };
-            return Err(format!(
-                "{rule}: {:?} of {id} as {what} with {version:?} came after {old:?}",
-                entry.key()
-            ));
+            let key = entry.key();
+            let why =
+                format!("{rule}: {key:?} of {id} as {what} with {version:?} came after {old:?}");
+            if !self.is_observer || version.1 == old.version.1 {
+                return Err(why);
+            }
+            // The event of its return to a former life may have been conflated with a later one.
+            self.hidden.entry(id.to_owned()).or_insert(why);
         }
         *old = slot;
         Ok(())

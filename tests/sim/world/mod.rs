@@ -734,6 +734,9 @@ impl World {
         if self.nodes[number].asleep_until > self.now {
             return; // another fault made the pause longer
         }
+        if self.nodes[number].work.is_zero() {
+            self.note_stale_members(number);
+        }
         if let Some(key) = self.nodes[number].due_write.take() {
             self.set(number, key, b"awake", None);
         }

@@ -141,6 +141,8 @@ pub struct SimNode {
     pub leaving: bool,
     /// Time of the last fault that touched the node.
     pub disturbed: Time,
+    /// See [`World::note_stale_members`].
+    pub(crate) reintroduced: Time,
     /// Number of faults that touched the node.
     pub faults: u32,
     /// Metrics of an engine that has ended.
@@ -363,6 +365,7 @@ impl World {
             ended: None,
             leaving: false,
             disturbed: self.now,
+            reintroduced: self.now,
             faults: 0,
             last_metrics: Vec::new(),
             appended: 0,
@@ -487,6 +490,17 @@ impl World {
         if self.nodes[node].asleep_until < until {
             self.nodes[node].asleep_until = until;
             self.agenda.add(until, SimEvent::Awake { node });
+        }
+    }
+
+    /// Notes the ended processes that a resuming node still lists. It may introduce them to newer
+    /// members, which need the usual time to detect their failure.
+    pub(super) fn note_stale_members(&mut self, node: usize) {
+        let store = self.nodes[node].store.clone();
+        for other in self.nodes.iter_mut().filter(|other| other.ended.is_some()) {
+            if store.members.get(other.nonce).is_some_and(|member| member.status.is_present()) {
+                other.reintroduced = self.now;
+            }
         }
     }
 
