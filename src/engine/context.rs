@@ -196,6 +196,8 @@ impl Context {
     fn caveat(&self, to: Target, kind: u8) -> Option<(u8, Vec<u8>)> {
         let is_hidden = |member: &Member| {
             member.log.withholds() || self.members.banned.contains(member.claim.life.id.as_str())
+// Only the journals of a member that left before this node knew it are readable.
+|| self.members.orphans.contains_key(&to.nonce)
         };
         let is_needed = matches!(kind, kind::STATEMENT | kind::PING | kind::ACK)
             && self.members.get(to.nonce).is_some_and(is_hidden)

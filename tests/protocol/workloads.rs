@@ -6,10 +6,14 @@ use gossip_sim::run::SECOND;
 
 use crate::adversary::adversary;
 
+fn all_workloads() -> Adversary {
+    let (members, time, faults, workloads) = (8, 40 * SECOND, 20, Workload::ALL.to_vec());
+    Adversary { members, time, faults, workloads, ..Adversary::default() }
+}
+
 /// The runs of `make sim-workloads`. Odd seeds are encrypted.
 fn together(seed: u64) -> Adversary {
-    let (members, time, faults, workloads) = (8, 40 * SECOND, 20, Workload::ALL.to_vec());
-    Adversary { members, time, faults, workloads, ..Adversary::default() }.swarm(seed)
+    all_workloads().swarm(seed)
 }
 
 /// Short runs of one workload under a few kinds of fault.
@@ -27,6 +31,15 @@ fn all_workloads_keep_their_guarantees_together() {
 #[ignore = "slow"]
 fn all_workloads_keep_their_guarantees_at_further_seeds() {
     adversary(4..500, together);
+}
+
+/// In this run, a member fetches the entries of a leaving writer that it has never listed.
+#[test]
+#[ignore = "slow"]
+fn holder_of_an_orphaned_journal_acknowledges_no_write() {
+    adversary(1_000_787..1_000_788, |seed| {
+        Adversary { small: true, ..all_workloads() }.swarm(seed)
+    });
 }
 
 #[test]
