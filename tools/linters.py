@@ -116,10 +116,20 @@ def clang_tidy(files: list[Path]) -> bool:
     return all(results)
 
 
+def check_csharp_whitespace(files: list[Path]) -> bool:
+    """Checks copies, because the formatter scans its whole folder, and build/wine links to /."""
+    with tempfile.TemporaryDirectory(prefix="linters-", dir="build") as folder:
+        for file in files:
+            copy = folder / file
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            copy.write_bytes(file.read_bytes())
+        options = ("--folder", "--verify-no-changes")
+        return run("tools/dotnet.sh", "format", "whitespace", folder, *options)
+
+
 def dotnet_format(files: list[Path]) -> bool:
     """Checks whitespace and the analyzers' rules. The style rules are only suggestions."""
-    spacing = ("whitespace", "--folder", "--verify-no-changes", "--include", *map(str, files))
-    is_formatted = run("tools/dotnet.sh", "format", *spacing)
+    is_formatted = check_csharp_whitespace(files)
     # The analyzers need the types that the files use: those of the binding and of their neighbours.
     sources = {*Path("bindings/csharp/ClusterGossip").rglob("*.cs")}
     sources.update(neighbour for file in files for neighbour in file.parent.glob("*.cs"))
