@@ -2,7 +2,6 @@
 // the member with the lowest address activates actors, when it asks for them itself.
 
 using System;
-using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
@@ -87,12 +86,15 @@ namespace Proto.Cluster
 
     public sealed partial class Cluster
     {
-        private readonly ConcurrentDictionary<string, Props> actors = new();
+        private readonly Dictionary<string, Props> actors = new();
+
+        // A shutdown also waits for actors that are already stopping because they have moved.
+        private Task deactivations = Task.CompletedTask;
 
         public Cluster WithCluster(ClusterConfig config)
         {
             (Config, Provider) = (config, config.Provider);
-            StopActors = () => Task.WhenAll(actors.Keys.Select(Deactivate));
+            StopActors = DeactivateAll;
             return this;
         }
 
@@ -103,19 +105,29 @@ namespace Proto.Cluster
             cancellationToken.ThrowIfCancellationRequested();
             if (MemberList.GetAllMembers().MinBy(member => member.Address)?.Id != System.Id)
             {
-                return Deactivate(identity);
+                return DeactivateAll();
             }
-            bool isNew = !MemberList.Stopping && actors.TryAdd(identity, Config.Kinds[kind]);
-            return isNew ? Config.Kinds[kind].Send(new Started()) : Task.CompletedTask;
+            lock (actors)
+            {
+                bool isNew = !MemberList.Stopping && actors.TryAdd(identity, Config.Kinds[kind]);
+                return isNew ? Config.Kinds[kind].Send(new Started()) : Task.CompletedTask;
+            }
         }
 
-        private async Task Deactivate(string identity)
+        private Task DeactivateAll()
         {
-            if (actors.TryRemove(identity, out Props actor))
+            lock (actors)
             {
-                await actor.Send(new Stopping());
-                await actor.Send(new Stopped());
+                deactivations = Task.WhenAll(actors.Values.Select(Stop).Append(deactivations));
+                actors.Clear();
+                return deactivations;
             }
+        }
+
+        private static async Task Stop(Props actor)
+        {
+            await actor.Send(new Stopping());
+            await actor.Send(new Stopped());
         }
     }
 
