@@ -376,7 +376,9 @@ fn note_lost(cx: &mut Context, peer: LifeId, owner: LifeId) {
         return;
     };
     recent.large_lost.rounds += 1;
-    recent.large_lost.datagrams += flight.large.len();
+    // Parts are acknowledged cumulatively: if part 1 of 7 is lost, the other six may have arrived.
+    let parts = flight.large.iter().filter(|sent| sent.part_end > 0).count();
+    recent.large_lost.datagrams += flight.large.len() - parts.saturating_sub(1);
     let LargeLost { rounds, datagrams } = recent.large_lost;
     if rounds >= LOST_ROUNDS && datagrams >= LOST_DATAGRAMS {
         recent.large_lost = LargeLost::default();
