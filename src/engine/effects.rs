@@ -90,6 +90,8 @@ pub(super) enum Effect {
     /// The path to a peer carries less than it seemed, or streams again. Entries that waited for
     /// this can be sent.
     PathChanged(LifeId),
+    /// Responses are prompt again, so deadlines that were extended for congestion are too late.
+    CongestionEnded,
 }
 
 /// A record whose address is proven.

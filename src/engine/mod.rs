@@ -430,6 +430,10 @@ impl Engine {
                 Effect::DatagramsLost(peer) => self.detector.on_datagrams_lost(cx, peer),
                 Effect::StreamsDropped(peer) => Detector::on_streams_dropped(cx, peer),
                 Effect::PathChanged(peer) => self.sync.on_path_changed(cx, peer),
+                Effect::CongestionEnded => {
+                    self.sync.on_congestion_ended(cx);
+                    self.rumors.on_congestion_ended(cx);
+                }
             }
         }
     }

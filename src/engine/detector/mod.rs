@@ -91,6 +91,7 @@ impl Detector {
         }
         if self.probes.turns.take_ring(cx) {
             self.probes.start_ring(cx, ProbeReason::Ring);
+            self.probes.pings.keep_sampling(cx);
             self.suspicions.watch_more(cx);
         }
         if self.probes.turns.take_random(cx) {

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use crate::collections::recent::Recent;
 use crate::engine::context::Context;
+use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
+use crate::engine::pace::congestion::Change;
 use crate::engine::pace::timeouts::Wait;
 use crate::error::Status;
 use crate::model::LifeId;
@@ -72,9 +74,12 @@ impl Pings {
         let (shortest, longest) = (cx.now.since(sent.last), cx.now.since(sent.first));
         let timeout = cx.timeout(sender, Wait::DirectProbe);
         let interval = cx.settings.probe_interval * (cx.pace.health.score() + 1);
-        if cx.pace.congestion.add_sample(cx.now, shortest..=longest, timeout, interval) {
-            self.confirm(cx, sender);
-        } else if cx.pace.congestion.delay(cx.now) >= WARNING_DELAY {
+        match cx.pace.congestion.add_sample(cx.now, shortest..=longest, timeout, interval) {
+            Some(Change::Began) => self.confirm(cx, sender),
+            Some(Change::Ended) => cx.effects.push(Effect::CongestionEnded),
+            None => {}
+        }
+        if cx.pace.congestion.delay(cx.now) >= WARNING_DELAY {
             cx.warn("congestion", Status::Timeout, || {
                 format!(
                     "probe responses take {longest:.1?}, so updates and failure detection are \
@@ -82,6 +87,19 @@ impl Pings {
                      the link's latency and load"
                 )
             });
+        }
+    }
+
+    /// Sends a ping during congestion if this turn has started no probe, because all are still
+    /// open. If they were lost, nothing else would show that the congestion has ended.
+    pub(super) fn keep_sampling(&mut self, cx: &mut Context) {
+        if cx.pace.congestion.delay(cx.now).is_zero() {
+            return;
+        }
+        let newest = self.sent.iter().max_by_key(|sent| sent.first);
+        let peer = newest.filter(|sent| sent.first < cx.now).map(|sent| sent.target);
+        if let Some(to) = peer.and_then(|peer| cx.members.target(peer)) {
+            self.send(cx, to, Ping::short(cx.members.digest()));
         }
     }
 

@@ -147,7 +147,7 @@ pub(super) struct Probes {
     order: Vec<LifeId>,
     open: HashMap<u32, Probe>,
     due: BTreeSet<(Time, u32)>,
-    pings: Pings,
+    pub pings: Pings,
     /// When the regular probes start.
     pub turns: Turns,
     /// Members that direct probes may not reach.

@@ -27,6 +27,13 @@ struct Episode {
     rtt: Duration,
 }
 
+/// The start or end of an episode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::engine) enum Change {
+    Began,
+    Ended,
+}
+
 /// Estimates the queueing delay from probe responses.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Congestion(Option<Episode>);
@@ -46,28 +53,27 @@ impl Congestion {
         self.delay(now) * GROWTH
     }
 
-    /// Adds a sample, and returns whether it starts an episode. `rtt` is a range because the
-    /// response to a retransmitted probe may belong to any copy. It is late if it reaches
-    /// `timeout`. `interval` is the time between probes.
+    /// Adds a sample. `rtt` is a range because the response to a retransmitted probe may belong to
+    /// any copy. It is late if it reaches `timeout`. `interval` is the time between probes.
     pub(in crate::engine) fn add_sample(
         &mut self,
         now: Time,
         rtt: RangeInclusive<Duration>,
         timeout: Duration,
         interval: Duration,
-    ) -> bool {
+    ) -> Option<Change> {
         let (shortest, longest) = rtt.into_inner();
         if longest < timeout {
-            self.0 = None;
+            return self.0.take().map(|_| Change::Ended);
         }
         if shortest < timeout {
-            return false;
+            return None;
         }
         let open = self.episode(now);
         let rtt = open.map_or(shortest, |open| open.rtt.clamp(shortest, longest)).min(DELAY_MAX);
         let began = open.map_or(now, |open| open.began);
         self.0 = Some(Episode { began, expires: now + (rtt + interval) * GROWTH, rtt });
-        open.is_none()
+        open.is_none().then_some(Change::Began)
     }
 }
 
@@ -78,7 +84,12 @@ mod tests {
 
     const MS: Duration = Duration::from_millis(1);
 
-    fn add(meter: &mut Congestion, at_ms: u32, shortest_ms: u32, longest_ms: u32) -> bool {
+    fn add(
+        meter: &mut Congestion,
+        at_ms: u32,
+        shortest_ms: u32,
+        longest_ms: u32,
+    ) -> Option<Change> {
         let rtt = MS * shortest_ms..=MS * longest_ms;
         meter.add_sample(START + MS * at_ms, rtt, MS * 200, MS * 1000)
     }
@@ -86,7 +97,7 @@ mod tests {
     #[test]
     fn allowance_grows_while_the_delay_lasts_and_then_expires() {
         let mut meter = Congestion::default();
-        assert!(add(&mut meter, 0, 2000, 2400));
+        assert_eq!(add(&mut meter, 0, 2000, 2400), Some(Change::Began));
         let allowances = [1, 500, 5000, 6000].map(|at| meter.allowance(START + MS * at));
         assert_eq!(allowances, [2, 1000, 4000, 0].map(|ms| MS * ms));
     }
@@ -95,14 +106,15 @@ mod tests {
     fn prompt_response_ends_an_episode() {
         let mut meter = Congestion::default();
         add(&mut meter, 0, 10_000, 10_000);
-        add(&mut meter, 1, 1, 1);
+        assert_eq!(add(&mut meter, 1, 1, 1), Some(Change::Ended));
+        assert_eq!(add(&mut meter, 2, 1, 1), None);
         assert_eq!(meter.allowance(START + MS * 500), Duration::ZERO);
     }
 
     #[test]
     fn lost_probe_starts_no_episode() {
         let mut meter = Congestion::default();
-        assert!(!add(&mut meter, 0, 1, 401));
+        assert_eq!(add(&mut meter, 0, 1, 401), None);
         assert_eq!(meter.allowance(START + MS * 500), Duration::ZERO);
     }
 }

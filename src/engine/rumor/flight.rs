@@ -61,10 +61,12 @@ impl Flight {
         }
         self.segments += 1;
         self.awaited = Some(to);
-        // The collector may have a segment of each member to send first.
-        let bytes = cx.members.peer_count() * RUMOR_BYTES_MAX * TREE_FANOUT;
-        let drain = Duration::from_secs_f64(bytes as f64 / RATE);
-        self.next = cx.now + cx.pace.flight_timeout(cx.now, drain);
+        self.next = cx.now + timeout(cx);
+    }
+
+    /// Limits the wait for this flight to the current timeout.
+    pub(super) fn shorten_deadline(&mut self, cx: &Context) {
+        self.next = self.next.min(cx.now + timeout(cx));
     }
 
     /// Notes that a segment has returned, whose last number is `to`.
@@ -88,4 +90,11 @@ impl Flight {
     pub(super) fn take_end(&mut self) -> Option<Time> {
         self.end.take()
     }
+}
+
+/// Time after which a flight counts as lost.
+fn timeout(cx: &Context) -> Duration {
+    // The collector may have a segment of each member to send first.
+    let bytes = cx.members.peer_count() * RUMOR_BYTES_MAX * TREE_FANOUT;
+    cx.pace.flight_timeout(cx.now, Duration::from_secs_f64(bytes as f64 / RATE))
 }

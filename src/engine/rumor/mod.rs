@@ -184,6 +184,12 @@ impl Rumors {
         claims::spread(cx, &mut self.hops, Branch::Root, &waiting);
     }
 
+    /// Releases the writes that wait for a flight which was lost during congestion.
+    pub(super) fn on_congestion_ended(&mut self, cx: &Context) {
+        self.batches.flight.shorten_deadline(cx);
+        self.own.resume(cx.now);
+    }
+
     /// Sends the claims that wait for further ones.
     pub(super) fn flush_claims(&mut self, cx: &mut Context) {
         self.claims.send(cx, &mut self.hops, Duration::ZERO);

@@ -149,6 +149,17 @@ impl Gaps {
         self.schedule(cx);
     }
 
+    /// Limits all delays to the current timeouts.
+    pub(super) fn shorten_deadlines(&mut self, cx: &mut Context) {
+        for queue in [&mut self.queue, &mut self.announced] {
+            for gap in queue.iter_mut() {
+                gap.at = gap.at.min(cx.now + cx.timeout(gap.peer, Wait::Request));
+            }
+            queue.make_contiguous().sort_by_key(|gap| gap.at);
+        }
+        self.schedule(cx);
+    }
+
     fn schedule(&self, cx: &mut Context) {
         cx.timers.set(Timer::Gap, self.next_timeout());
     }

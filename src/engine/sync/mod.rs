@@ -158,6 +158,14 @@ impl Sync {
         }
     }
 
+    /// Shortens the deadlines that block repairs. Otherwise a request that was lost in a 10 s queue
+    /// would still block its owner's entries for 20 s on a healthy network.
+    pub(super) fn on_congestion_ended(&mut self, cx: &mut Context) {
+        self.requests.shorten_deadlines(cx);
+        self.gaps.shorten_deadlines(cx);
+        send::shorten_deadlines(cx);
+    }
+
     /// Frees what transfers have left, and looks after those that are quiet.
     pub(super) fn prune(&mut self, cx: &mut Context) {
         stalls::query(cx);

@@ -44,6 +44,14 @@ struct Request {
     progress: (u64, Time),
 }
 
+impl Request {
+    /// Time that the peer has to send the next entries.
+    fn timeout(&self, cx: &Context, owner: LifeId) -> Duration {
+        let has_more = self.announced > 0 && !has_arrived(cx, owner, self.announced);
+        if has_more { transfer_timeout(cx) } else { cx.timeout(self.peer, Wait::Request) }
+    }
+}
+
 /// Open requests, by owner.
 #[derive(Debug, Default)]
 pub(super) struct Requests {
@@ -157,9 +165,7 @@ impl Requests {
         let progress = self.progress(cx, owner);
         let Some(request) = self.open.get_mut(&owner).filter(|r| r.peer == sender) else { return };
         request.progress = progress;
-        let has_more = request.announced > 0 && !has_arrived(cx, owner, request.announced);
-        let time = if has_more { transfer_timeout(cx) } else { cx.timeout(sender, Wait::Request) };
-        request.until = cx.now + time;
+        request.until = cx.now + request.timeout(cx, owner);
     }
 
     /// Handles an announcement of missing entries: closes a request that has been answered. Its
@@ -187,6 +193,13 @@ impl Requests {
             r.announced > 0 && is_open(cx, r) && !has_arrived(cx, *owner, r.announced)
         };
         self.open.iter().filter(is_under_way).map(|(owner, _)| *owner)
+    }
+
+    /// Limits all deadlines to the current timeouts.
+    pub(super) fn shorten_deadlines(&mut self, cx: &Context) {
+        for (owner, request) in &mut self.open {
+            request.until = request.until.min(cx.now + request.timeout(cx, *owner));
+        }
     }
 
     /// Closes all requests to a peer.

@@ -366,6 +366,19 @@ fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: u
     bytes
 }
 
+/// Limits the deadlines of unacknowledged datagrams to the current timeouts.
+pub(super) fn shorten_deadlines(cx: &mut Context) {
+    let receivers = cx.members.iter().filter(|(_, m)| !m.peer.recent().in_flight.is_empty());
+    for peer in receivers.map(|(peer, _)| peer).collect::<Vec<_>>() {
+        let until = cx.now + cx.timeout(peer, Wait::Answer);
+        let Some(member) = cx.members.get_mut(peer) else { continue };
+        let flights = member.peer.recent_mut().in_flight.values_mut();
+        for flight in flights.filter(|flight| flight.pieces.is_empty()) {
+            flight.until = flight.until.min(until);
+        }
+    }
+}
+
 /// Notes the large datagrams with an owner's entries that a peer has not acknowledged in time. If
 /// none of many has arrived, their size may be the cause.
 fn note_lost(cx: &mut Context, peer: LifeId, owner: LifeId) {

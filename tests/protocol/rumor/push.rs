@@ -259,6 +259,28 @@ fn slow_streams_do_not_queue_outdated_versions() {
     }
 }
 
+/// Requests and transfers that are lost during congestion have deadlines of 20 s and more.
+#[test]
+fn repairs_resume_when_congestion_ends() {
+    for seed in seeds(6) {
+        let mut world = deployment(seed);
+        for n in 0..3 {
+            world.start(&format!("m{n}"), &[0][..n.min(1)], |s| s.rumors = false);
+        }
+        converge(&mut world, seed, 60 * SECOND);
+        for step in 0..200u32 {
+            world.net.latency = Latency::uniform(50 * MS * step.min(100), MS);
+            world.set(step as usize % 3, "key", &step.to_le_bytes(), None);
+            world.run(SECOND);
+        }
+        // Drains the queue, so that no late response starts another episode.
+        world.net.loss = 1.0;
+        world.run(6 * SECOND);
+        (world.net.latency, world.net.loss) = (Latency::uniform(MS, MS), 0.0);
+        converge(&mut world, seed, 8 * SECOND);
+    }
+}
+
 /// The queue delays every probe far beyond `probe_timeout`.
 #[test]
 fn cluster_recovers_from_a_deep_queue_that_all_members_share() {
