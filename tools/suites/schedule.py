@@ -17,8 +17,8 @@ from pathlib import Path
 
 from .counts import Counts
 
-# Ends a suite that hangs. The slowest one needs a fraction of it, even on a busy machine.
-LIMIT_SECONDS = 3600
+# Ends a suite that hangs. The slowest one needs about half of it on two busy cores.
+LIMIT_SECONDS = 7200
 PROGRESS_SECONDS = 60
 POLL_SECONDS = 0.2
 NICENESS = 10
