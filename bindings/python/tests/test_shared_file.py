@@ -201,3 +201,18 @@ except BadSettingError as error:
     print("done")
 """
     in_small_file_system(tmp_path, code)
+
+
+def test_corrupt_file_is_reported_without_a_log_subscription(tmp_path):
+    path = tmp_path / "shared"
+    run(OPEN + "node.share('flag', 1)", str(path))
+    path.write_bytes(path.read_bytes()[:-1])
+    status, _, err = ending(program(OPEN, str(path)))
+    assert status == 0
+    assert err.count("is truncated or corrupt") == 1, err
+
+
+def test_exit_of_the_last_member_without_a_file_is_reported():
+    status, _, err = ending(program(OPEN + "node.share('flag', 1)", ""))
+    assert status == 0
+    assert err.count("set shared_file to keep them") == 1, err

@@ -27,6 +27,7 @@ use crate::runtime::net::stats::Stats;
 use crate::runtime::task::dispatcher::{AtEnd, Dispatcher};
 use crate::runtime::task::shared_file::{SAVE_WAIT, SharedFile};
 use crate::runtime::task::state_file::{self, StateFile};
+use crate::runtime::task::stderr;
 use crate::runtime::task::tracer::{self, Tracer};
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
@@ -491,11 +492,7 @@ impl Shared {
     }
 
     fn print_loss(&self, why: &str) {
-        if self.store.settings().log_level.is_some_and(|level| level >= Level::Warn) {
-            let line = format!("cluster_gossip: warning: member {:?} left: {why}\n", self.member);
-            // Nobody is left to report a failed write to.
-            let _ = std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes());
-        }
+        stderr::warn(&self.store, &format!("member {:?} left: {why}", self.member));
     }
 
     /// Starts the last write of the state file, if the node has one.

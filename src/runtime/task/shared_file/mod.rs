@@ -21,6 +21,7 @@ use crate::model::event::Level;
 use crate::runtime::host::blocking::Job;
 use crate::runtime::host::clock;
 use crate::runtime::host::file_lock::FileLock;
+use crate::runtime::task::stderr;
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
 use crate::store::shared::snapshot::{self, Baseline};
@@ -160,7 +161,7 @@ impl SharedFile {
                          stopped node may be missing; restore or delete that file",
                         file.path
                     );
-                    store.warn("shared_file", Level::Warn, Status::BadSetting, TARGET, &text);
+                    warn_of_corruption(store, &text);
                 }
             }
         }
@@ -193,8 +194,7 @@ impl SharedFile {
                     "is truncated or corrupt, and was renamed to {aside:?}; the node continues \
                      with the values that running members hold"
                 );
-                let text = self.error(Status::BadSetting, &why);
-                store.warn("shared_file", Level::Warn, text.status(), TARGET, text.message());
+                warn_of_corruption(store, self.error(Status::BadSetting, &why).message());
                 Ok(None)
             }
         }
@@ -355,6 +355,14 @@ fn unite(records: Vec<Record>, more: Vec<Record>, settings: &Settings) -> (Vec<R
         return (records, false);
     }
     snapshot::merge(records, more, &Baseline::default(), settings)
+}
+
+/// Without a log subscriber, a single server would otherwise start with no values and no message.
+fn warn_of_corruption(store: &Store, text: &str) {
+    store.warn("shared_file", Level::Warn, Status::BadSetting, TARGET, text);
+    if !store.hub.has_warning_readers() {
+        stderr::warn(store, text);
+    }
 }
 
 fn is_full(error: &io::Error) -> bool {
