@@ -93,13 +93,13 @@ impl Pings {
     /// Sends a ping during congestion if this turn has started no probe, because all are still
     /// open. If they were lost, nothing else would show that the congestion has ended.
     pub(super) fn keep_sampling(&mut self, cx: &mut Context) {
-        if cx.pace.congestion.delay(cx.now).is_zero() {
-            return;
-        }
-        let newest = self.sent.iter().max_by_key(|sent| sent.first);
-        let peer = newest.filter(|sent| sent.first < cx.now).map(|sent| sent.target);
-        if let Some(to) = peer.and_then(|peer| cx.members.target(peer)) {
-            self.send(cx, to, Ping::short(cx.members.digest()));
+        if !cx.pace.congestion.delay(cx.now).is_zero()
+            && self.sent.iter().all(|sent| sent.first < cx.now)
+        {
+            let peer = cx.members.pick_peers(&mut cx.rng, 1, |m| !m.claim.status.is_accused());
+            if let Some(to) = peer.first().and_then(|peer| cx.members.target(*peer)) {
+                self.send(cx, to, Ping::short(cx.members.digest()));
+            }
         }
     }
 
