@@ -212,6 +212,15 @@ def test_corrupt_file_is_reported_without_a_log_subscription(tmp_path):
     assert err.count("is truncated or corrupt") == 1, err
 
 
+@pytest.mark.slow
+def test_corrupt_file_is_reported_while_its_lock_is_held(tmp_path):
+    path = tmp_path / "shared"
+    path.touch()
+    hold = "import fcntl; lock = open(sys.argv[1] + '.lock', 'w'); fcntl.flock(lock, fcntl.LOCK_EX)"
+    _, _, err = ending(program(hold + OPEN, str(path)))
+    assert "is truncated or corrupt, and cannot be locked" in err
+
+
 def test_exit_of_the_last_member_without_a_file_is_reported():
     status, _, err = ending(program(OPEN + "node.share('flag', 1)", ""))
     assert status == 0

@@ -96,7 +96,12 @@ impl SharedFile {
             // Another worker may have replaced it by now. Without the lock, a save tries again.
             Found::Corrupt => match file.disk.lock(|| false) {
                 Ok(Some(lock)) => file.read_locked(&lock, store)?,
-                Ok(None) | Err(_) => None,
+                Ok(None) | Err(_) => {
+                    let why = "is truncated or corrupt, and cannot be locked; the node continues \
+                               with the values that running members hold";
+                    warn_of_corruption(store, file.error(Status::BadSetting, why).message());
+                    None
+                }
             },
         };
         let records = content.map(|content| content.records).unwrap_or_default();
@@ -134,7 +139,7 @@ impl SharedFile {
                 shown(&settings.cluster)
             ),
             Ok(Some(Err(Unreadable::Foreign))) => {
-                "is not a shared values file; choose another path".to_owned()
+                "is not a shared values file; choose another path, or restore a backup".to_owned()
             }
             Ok(Some(Err(Unreadable::Version(version)))) => format!(
                 "has format version {version}, but this release reads version {VERSION}; upgrade \
