@@ -2,6 +2,7 @@
 "use strict";
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.library = void 0;
+exports.copyBytes = copyBytes;
 // Finds and loads the native library.
 const node_fs_1 = require("node:fs");
 const node_path_1 = require("node:path");
@@ -29,3 +30,13 @@ function open() {
         "CLUSTER_GOSSIP_LIBRARY to the library's path.");
 }
 exports.library = open();
+// Only Windows does not resolve symbols through a library's dependencies.
+const libc = process.platform === "win32" ? (0, koffi_1.load)("msvcrt.dll") : exports.library;
+const memcpy = libc.func("void memcpy(void *, const void *, size_t)");
+/** Copies native memory. koffi's `view` aborts the process if its worker is being terminated. */
+function copyBytes(pointer, size) {
+    const bytes = Buffer.allocUnsafe(size);
+    if (size > 0)
+        memcpy(bytes, pointer, size);
+    return bytes;
+}

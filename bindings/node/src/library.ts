@@ -27,3 +27,14 @@ function open(): LibraryHandle {
 }
 
 export const library = open();
+
+// Only Windows does not resolve symbols through a library's dependencies.
+const libc = process.platform === "win32" ? load("msvcrt.dll") : library;
+const memcpy = libc.func("void memcpy(void *, const void *, size_t)");
+
+/** Copies native memory. koffi's `view` aborts the process if its worker is being terminated. */
+export function copyBytes(pointer: unknown, size: number): Buffer {
+  const bytes = Buffer.allocUnsafe(size);
+  if (size > 0) memcpy(bytes, pointer, size);
+  return bytes;
+}

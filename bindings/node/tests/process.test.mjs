@@ -40,6 +40,19 @@ slowTest("more workers than pool threads can be terminated at any time", async (
   }
 });
 
+slowTest("terminating a worker during a read does not abort the process", async (t) => {
+  const [node] = (await start(t)).nodes;
+  for (let round = 0; round < 300; round++) {
+    node.set("k", "waiting");
+    const thread = worker(`
+      const node = Node.attach(${node.handle});
+      node.set("k", "reading");
+      for (;;) node.getOwn("k");`);
+    await waitUntil(() => node.getOwn("k").value === "reading");
+    assert.equal(await thread.terminate(), 1);
+  }
+});
+
 test("a worker thread cannot open a node", async () => {
   const [error] = await once(worker(`new Node({ bind: "127.0.0.1:0" })`), "error");
   assert.match(error.message, /Node\.attach/);

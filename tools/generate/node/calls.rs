@@ -13,11 +13,10 @@ use crate::list;
 /// list is freed.
 const LENDING: [&str; 1] = ["gossip_watch_asked"];
 
-const PRELUDE: &str = r#"import { view } from "koffi";
-import { promisify } from "node:util";
+const PRELUDE: &str = r#"import { promisify } from "node:util";
 import { bytes, cString, integer, millis, utf8 } from "../convert";
 import { GossipError } from "../errors";
-import { library } from "../library";
+import { copyBytes, library } from "../library";
 import { narrow } from "../values";
 import { ErrorCode, ErrorCodeNames } from "./constants";
 import * as records from "./records";
@@ -46,7 +45,7 @@ export function failure(status: number, message = gossip_status_text(status)): G
 
 function copy(data: bigint | null): Buffer {
   if (!data) throw failure(ErrorCode.NO_RESOURCES);
-  return length[0] ? Buffer.from(new Uint8Array(view(data, Number(length[0])))) : Buffer.alloc(0);
+  return copyBytes(data, Number(length[0]));
 }
 
 function readTable(table: bigint): Row[] {
