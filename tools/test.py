@@ -143,7 +143,8 @@ def main() -> int:
 
     rows: dict[str, tuple[Counts, float, float]] = {}
     failed: list[str] = []
-    with contextlib.closing(schedule.run(steps, LOGS, environment(given.all))) as results:
+    limit = schedule.SLOW_LIMIT_SECONDS if given.all else schedule.LIMIT_SECONDS
+    with contextlib.closing(schedule.run(steps, LOGS, environment(given.all), limit)) as results:
         for result in results:
             counts, names = report(result, strict)
             rows[result.step.name] = counts, result.seconds, result.processor_seconds

@@ -17,8 +17,10 @@ from pathlib import Path
 
 from .counts import Counts
 
-# Ends a suite that hangs. The slowest one needs about half of it on two busy cores.
-LIMIT_SECONDS = 7200
+# Ends a suite that hangs, in time for CI to report which one.
+LIMIT_SECONDS = 3600
+# With slow tests, the longest suite needs about half of this on two busy cores.
+SLOW_LIMIT_SECONDS = 7200
 PROGRESS_SECONDS = 60
 POLL_SECONDS = 0.2
 NICENESS = 10
