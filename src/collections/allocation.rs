@@ -1,8 +1,6 @@
 //! Memory for buffers whose size a host or a peer determines.
 //!
-//! Rust aborts the process if an allocation fails. [`check`] turns that into an error before the
-//! work on a large value begins. Other threads may take the memory in between, so it prevents most
-//! aborts, not all.
+//! Rust aborts the process if an allocation fails. These functions return `NoResources` instead.
 
 use crate::error::{Error, Result, Status};
 
@@ -10,18 +8,45 @@ use crate::error::{Error, Result, Status};
 /// allocation, and the check would cost as much as copying them.
 pub(crate) const LARGE: usize = 64 << 10;
 
-/// Fails with `NoResources` if the system has no `bytes` of memory now.
+#[cold]
+pub(crate) fn out_of_memory(bytes: usize) -> Error {
+    Error::new(Status::NoResources, format!("out of memory: cannot allocate {bytes} bytes"))
+}
+
+/// Makes room for `additional` bytes, so that appending them cannot fail.
+pub(crate) fn reserve(buffer: &mut Vec<u8>, additional: usize) -> Result<()> {
+    buffer.try_reserve(additional).map_err(|_| out_of_memory(additional))
+}
+
+pub(crate) fn with_capacity(bytes: usize) -> Result<Vec<u8>> {
+    let mut buffer = Vec::new();
+    reserve(&mut buffer, bytes)?;
+    Ok(buffer)
+}
+
+pub(crate) fn zeroed(bytes: usize) -> Result<Vec<u8>> {
+    let mut buffer = with_capacity(bytes)?;
+    buffer.resize(bytes, 0);
+    Ok(buffer)
+}
+
+pub(crate) fn concat(parts: &[&[u8]]) -> Result<Vec<u8>> {
+    let mut buffer = with_capacity(parts.iter().map(|part| part.len()).sum())?;
+    parts.iter().for_each(|part| buffer.extend_from_slice(part));
+    Ok(buffer)
+}
+
+/// Checks that `bytes` of memory are available, ahead of code that cannot handle a failure.
+///
+/// Prefer the functions above, because this one is racy: with 40 MiB free, a check for 16 MiB
+/// passes, another thread takes 35 MiB, and the copy still aborts.
 pub(crate) fn check(bytes: usize) -> Result<()> {
     if bytes < LARGE {
         return Ok(());
     }
-    let mut buffer = Vec::<u8>::new();
-    let reserved = buffer.try_reserve_exact(bytes);
     // The compiler must not remove the allocation, though nothing is written to it.
-    std::hint::black_box(&buffer);
-    reserved.map_err(|_| {
-        Error::new(Status::NoResources, format!("out of memory: cannot allocate {bytes} bytes"))
-    })
+    std::hint::black_box(with_capacity(bytes)?);
+    Ok(())
 }
 
 #[cfg(test)]

@@ -6,12 +6,11 @@ use std::ptr;
 use super::objects::NodeObject;
 use super::state::plain;
 use super::types::{EntryViews, gossip_entries, gossip_node, gossip_status};
-use crate::collections::allocation;
 use crate::error::Result;
 use crate::ffi::support::guard::{guard_err_quick, guard_quick};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{SHORT_TEXT_MAX, bytes, invalid, key, member, optional_text, out};
-use crate::wire::value::encode;
+use crate::wire::value::try_encode;
 
 /// Appends an entry to a journal of this node: type URL and value as in gossip_set.
 ///
@@ -66,8 +65,7 @@ pub unsafe extern "C" fn gossip_append_plain(
         guard_err_quick(errbuf, errbuf_len, || {
             let key = self::key(key, key_len, false)?;
             let value = bytes("value", value, value_len)?;
-            allocation::check(value.len())?;
-            let (type_url, value) = encode(plain(value_kind, value)?);
+            let (type_url, value) = try_encode(plain(value_kind, value)?)?;
             append(node, key, type_url, &value, keep, position)
         })
     }

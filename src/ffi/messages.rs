@@ -11,7 +11,6 @@ use super::types::{
     gossip_drop_fn, gossip_event_fn, gossip_node, gossip_queue, gossip_status, gossip_sub,
     gossip_table,
 };
-use crate::collections::allocation;
 use crate::error::{Error, Result};
 use crate::ffi::support::guard::{guard_err, guard_err_quick};
 use crate::ffi::support::handle;
@@ -78,8 +77,7 @@ pub(super) unsafe fn encoded<'a>(
     match (kind, type_url.unwrap_or("")) {
         (GOSSIP_VALUE_MESSAGE, url) | (GOSSIP_VALUE_BYTES, url @ "") => Ok((url, value.into())),
         (_, "") => {
-            allocation::check(value.len())?;
-            let (url, value) = value::encode(plain(kind, value)?);
+            let (url, value) = value::try_encode(plain(kind, value)?)?;
             Ok((url, value.into()))
         }
         _ => Err(invalid(format!(

@@ -105,7 +105,8 @@ pub unsafe extern "C" fn gossip_share_plain(
     // SAFETY: as in gossip_share.
     unsafe {
         guard_err_quick(errbuf, errbuf_len, || {
-            let (url, value) = value::encode(plain(value_kind, bytes("value", value, value_len)?)?);
+            let (url, value) =
+                value::try_encode(plain(value_kind, bytes("value", value, value_len)?)?)?;
             write(node, (key, key_len), seq, |n, key| share(n, key, (url, &value), ttl_ms, flags))
         })
     }

@@ -9,7 +9,6 @@ use super::entries::{
 };
 use super::objects::NodeObject;
 use super::types::{EntryViews, gossip_entries, gossip_node, gossip_status};
-use crate::collections::allocation;
 use crate::error::Result;
 use crate::ffi::support::guard::{guard_err_quick, guard_quick};
 use crate::ffi::support::handle;
@@ -268,10 +267,7 @@ unsafe fn set_plain(
         // SAFETY: as promised by the caller.
         return unsafe { set(node, key, key_len, "", value, ttl_ms, flags, seq) };
     }
-    if let Plain::Text(text) = plain {
-        allocation::check(text.len())?;
-    }
-    let (type_url, value) = value::encode(plain);
+    let (type_url, value) = value::try_encode(plain)?;
     // SAFETY: as promised by the caller.
     unsafe { set(node, key, key_len, type_url, &value, ttl_ms, flags, seq) }
 }

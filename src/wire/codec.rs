@@ -5,6 +5,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use crate::model::LifeId;
 
+/// Maximum size of a varint in bytes.
+pub(crate) const VARINT_MAX: usize = 10;
+
 /// Malformed bytes. Their position is not kept, because such a packet is only dropped and counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Malformed;

@@ -1,7 +1,7 @@
 //! Frames compressed together, for messages on streams: LZ4, which is fast enough to be worth it on
 //! any network.
 
-use super::codec::{Decoded, Malformed, Put, Reader};
+use super::codec::{Decoded, Malformed, Put, Reader, VARINT_MAX};
 use crate::collections::allocation;
 
 /// Minimum size in bytes to compress. Smaller frames are not worth the time.
@@ -15,7 +15,8 @@ fn is_worth_it(plain: usize, packed: usize) -> bool {
     packed + plain / 8 < plain
 }
 
-/// Compresses `plain` into the body of a frame; `None` if that saves too little.
+/// Compresses `plain` into the body of a frame; `None` if that saves too little, or if there is no
+/// memory for it.
 pub fn compress(plain: &[u8]) -> Option<Vec<u8>> {
     if plain.len() < COMPRESS_MIN {
         return None;
@@ -26,14 +27,14 @@ pub fn compress(plain: &[u8]) -> Option<Vec<u8>> {
     {
         return None;
     }
-    let packed = lz4_flex::block::compress(plain);
-    if !is_worth_it(plain.len(), packed.len()) {
-        return None;
-    }
-    let mut body = Vec::with_capacity(packed.len() + 10);
+    let room = lz4_flex::block::get_maximum_output_size(plain.len());
+    let mut body = allocation::with_capacity(VARINT_MAX + room).ok()?;
     body.put_varint(plain.len() as u64);
-    body.extend_from_slice(&packed);
-    Some(body)
+    let start = body.len();
+    body.resize(start + room, 0);
+    let packed = lz4_flex::block::compress_into(plain, &mut body[start..]).ok()?;
+    body.truncate(start + packed);
+    is_worth_it(plain.len(), packed).then_some(body)
 }
 
 /// Decompresses the body of a frame. Fails if the result would have more than `limit` bytes, or if
@@ -46,9 +47,7 @@ pub fn decompress(body: &[u8], limit: usize) -> Decoded<Vec<u8>> {
     if len / 255 > packed.len() {
         return Err(Malformed);
     }
-    // Entries are copied from the result.
-    allocation::check(3 * len).map_err(|_| Malformed)?;
-    let mut plain = vec![0; len];
+    let mut plain = allocation::zeroed(len).map_err(|_| Malformed)?;
     match lz4_flex::block::decompress_into(packed, &mut plain) {
         Ok(n) if n == len => Ok(plain),
         _ => Err(Malformed),

@@ -7,6 +7,7 @@
 use std::borrow::Cow;
 
 use super::codec::{Decoded, Malformed, Put, Reader, varint_len};
+use crate::collections::allocation;
 use crate::model::LifeId;
 
 /// An entry as it travels. Borrows from the packet, or from the store when it is written.
@@ -246,6 +247,8 @@ pub struct SegmentBuilder {
 }
 
 impl SegmentBuilder {
+    const HEAD_MAX: usize = 8 + 1 + 10 * 5;
+
     /// A segment that begins after `from`.
     pub fn new(owner: LifeId, floor: u64, from: u64, reset: bool) -> SegmentBuilder {
         SegmentBuilder {
@@ -267,7 +270,7 @@ impl SegmentBuilder {
 
     /// Maximum size in bytes so far, head included.
     pub fn len(&self) -> usize {
-        8 + 1 + 10 * 5 + self.entries.len()
+        Self::HEAD_MAX + self.entries.len()
     }
 
     /// Whether it has no entry yet.
@@ -287,10 +290,18 @@ impl SegmentBuilder {
         self.count += 1;
     }
 
+    /// Appends an entry, or fails if there is no memory for it. Also reserves room for the head.
+    pub(crate) fn try_push(&mut self, entry: &WireEntry<'_>) -> crate::error::Result<()> {
+        allocation::reserve(&mut self.entries, entry.size_bound() + Self::HEAD_MAX)?;
+        self.push(entry);
+        Ok(())
+    }
+
     /// Returns the body of the frame. The segment ends at `to`, which is not before its last entry.
     pub fn finish(self, to: u64) -> Vec<u8> {
         debug_assert!(to >= self.last);
-        let mut out = Vec::with_capacity(self.len());
+        // The head is appended and rotated to the front, so the entries need no second buffer.
+        let (size, mut out) = (self.entries.len(), self.entries);
         out.extend_from_slice(&self.owner.to_le_bytes());
         out.push(u8::from(self.reset));
         out.put_varint(self.floor);
@@ -300,7 +311,7 @@ impl SegmentBuilder {
             out.put_varint(self.end.saturating_sub(to));
         }
         out.put_varint(self.count);
-        out.extend_from_slice(&self.entries);
+        out.rotate_left(size);
         out
     }
 }

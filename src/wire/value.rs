@@ -6,6 +6,9 @@
 //! wrap. `application/json` means a JSON text. Any other type URL means a message that hosts
 //! define.
 
+use crate::collections::allocation;
+use crate::error::Result;
+use crate::wire::codec::VARINT_MAX;
 use crate::wire::records::{Content, records};
 
 /// Kind of a value, with its content if it is plain.
@@ -119,39 +122,54 @@ pub fn read<'a>(type_url: &str, value: &'a [u8], deleted: bool) -> Plain<'a> {
 ///
 /// A value equal to the type's default has no bytes, as in proto3.
 pub fn encode(plain: Plain<'_>) -> (&'static str, Vec<u8>) {
+    encode_into(plain, Vec::with_capacity(size_bound(plain)))
+}
+
+/// Like [`encode`], but fails if there is no memory. For values that the application supplies.
+pub(crate) fn try_encode(plain: Plain<'_>) -> Result<(&'static str, Vec<u8>)> {
+    Ok(encode_into(plain, allocation::with_capacity(size_bound(plain))?))
+}
+
+fn size_bound(plain: Plain<'_>) -> usize {
+    let content = match plain {
+        Plain::Bytes(bytes) => bytes.len(),
+        Plain::Json(text) | Plain::Text(text) => text.len(),
+        _ => 0,
+    };
+    1 + VARINT_MAX + content
+}
+
+fn encode_into(plain: Plain<'_>, mut out: Vec<u8>) -> (&'static str, Vec<u8>) {
     const FIELD_1_VARINT: u8 = 1 << 3;
     const FIELD_1_FIXED64: u8 = 1 << 3 | 1;
     const FIELD_1_BYTES: u8 = 1 << 3 | 2;
-    match plain {
-        Plain::None | Plain::Message => ("", Vec::new()),
-        Plain::Bytes(bytes) => ("", bytes.to_vec()),
-        Plain::Json(text) => (type_url::JSON, text.as_bytes().to_vec()),
-        Plain::Text("") => (type_url::TEXT, Vec::new()),
+    let (url, rest): (_, &[u8]) = match plain {
+        Plain::None | Plain::Message => ("", &[]),
+        Plain::Bytes(bytes) => ("", bytes),
+        Plain::Json(text) => (type_url::JSON, text.as_bytes()),
+        Plain::Text("") => (type_url::TEXT, &[]),
         Plain::Text(text) => {
-            let mut out = Vec::with_capacity(text.len() + 11);
             out.push(FIELD_1_BYTES);
             put_varint(&mut out, text.len() as u64);
-            out.extend_from_slice(text.as_bytes());
-            (type_url::TEXT, out)
+            (type_url::TEXT, text.as_bytes())
         }
-        Plain::Bool(false) => (type_url::BOOL, Vec::new()),
-        Plain::Bool(true) => (type_url::BOOL, vec![FIELD_1_VARINT, 1]),
-        Plain::Int(0) => (type_url::INT, Vec::new()),
+        Plain::Bool(false) => (type_url::BOOL, &[]),
+        Plain::Bool(true) => (type_url::BOOL, &[FIELD_1_VARINT, 1]),
+        Plain::Int(0) => (type_url::INT, &[]),
         Plain::Int(n) => {
-            let mut out = Vec::with_capacity(11);
             out.push(FIELD_1_VARINT);
             put_varint(&mut out, n as u64);
-            (type_url::INT, out)
+            (type_url::INT, &[])
         }
         // Compare the bits, because minus zero is not the default.
-        Plain::Double(d) if d.to_bits() == 0 => (type_url::DOUBLE, Vec::new()),
+        Plain::Double(d) if d.to_bits() == 0 => (type_url::DOUBLE, &[]),
         Plain::Double(d) => {
-            let mut out = Vec::with_capacity(9);
             out.push(FIELD_1_FIXED64);
-            out.extend_from_slice(&d.to_le_bytes());
-            (type_url::DOUBLE, out)
+            (type_url::DOUBLE, &d.to_le_bytes())
         }
-    }
+    };
+    out.extend_from_slice(rest);
+    (url, out)
 }
 
 /// Offset in bytes of `text` within `value`. `text` must come from the [`Plain::Text`] that

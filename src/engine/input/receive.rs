@@ -90,6 +90,10 @@ impl Engine {
 
     fn handle_sealed(&mut self, from: SocketAddr, path: Path, bytes: &[u8]) {
         let mut plain = self.cx.sealer.take_buffer();
+        if plain.try_reserve(bytes.len()).is_err() {
+            self.cx.counters.dropped_queue_full += 1;
+            return;
+        }
         match self.cx.sealer.open(path, bytes, &mut plain) {
             Ok(opened) => {
                 // Answers are sealed too, so the same number of frames fits them.

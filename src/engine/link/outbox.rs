@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
+use crate::collections::allocation;
 use crate::engine::link::paths::routes::Routes;
 use crate::engine::link::paths::{IPV6_DATAGRAM, Paths};
 use crate::engine::telemetry::metrics::{Counters, frame_slot};
@@ -123,6 +124,21 @@ impl Outbox {
         }
     }
 
+    /// Begins a packet with room for `size` bytes of frames and for its seal. Without the memory,
+    /// the packet counts as dropped, and is repaired like any lost packet.
+    fn begin_large(
+        &self,
+        (target, form): (Target, Form),
+        size: usize,
+        counters: &mut Counters,
+    ) -> Option<Vec<u8>> {
+        let mut bytes = self.begin(target, form);
+        let tags = if form == Form::Plain { 0 } else { sealed::tags(bytes.len() + size) };
+        let reserved = allocation::reserve(&mut bytes, size + tags);
+        counters.dropped_queue_full += u64::from(reserved.is_err());
+        reserved.ok().map(|()| bytes)
+    }
+
     /// A packet without frames. It is sealed when it leaves.
     pub(in crate::engine) fn greeting(&self, target: Target, form: Form) -> Vec<u8> {
         let mut bytes = self.begin(target, form);
@@ -160,7 +176,7 @@ impl Outbox {
             // Without streams, the frames may still pass a narrow path in fragments.
             let is_datagram =
                 form.overhead() + size <= self.limit && self.paths.lacks_streams(target.nonce);
-            let mut bytes = self.begin(target, form);
+            let Some(mut bytes) = self.begin_large((target, form), size, counters) else { return };
             put(&mut bytes);
             let path = if is_datagram { Path::Datagram } else { Path::Stream };
             self.send(target, path, bytes, counters);
@@ -188,7 +204,8 @@ impl Outbox {
         body: &[u8],
         counters: &mut Counters,
     ) {
-        let mut bytes = self.begin(target, form);
+        let size = Outbox::frame_size(body.len());
+        let Some(mut bytes) = self.begin_large((target, form), size, counters) else { return };
         count(kind, body.len(), counters);
         packet::put_frame(&mut bytes, kind, body);
         self.send(target, Path::Stream, bytes, counters);
@@ -201,7 +218,8 @@ impl Outbox {
         frames: &[(u8, Vec<u8>)],
         counters: &mut Counters,
     ) {
-        let mut bytes = self.begin(target, form);
+        let size = frames.iter().map(|(_, body)| Outbox::frame_size(body.len())).sum();
+        let Some(mut bytes) = self.begin_large((target, form), size, counters) else { return };
         let head = bytes.len();
         for (kind, body) in frames {
             count(*kind, body.len(), counters);

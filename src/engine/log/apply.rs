@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::engine::log::limits::Limits;
 use crate::engine::log::pieces::PIECE;
 use crate::engine::log::{Applied, Destination, Log};
+use crate::error::Result;
 use crate::model::LifeId;
 use crate::model::keys::is_reserved;
 use crate::store::Store;
@@ -211,20 +212,24 @@ impl Log {
         let is_full = self.is_full(wire, old.as_ref(), to.limits);
         let reason =
             if is_full { Some(FULL.to_owned()) } else { self.refusal(wire, old.as_ref(), to) };
-        if let Some(reason) = reason {
-            done.is_full |= is_full;
-            if is_full {
-                self.note_lack();
+        let is_temporary = is_full || reason.is_none();
+        let allocate = || new_entry(wire, to).map_err(|error| error.message().to_owned());
+        let entry = match reason.map_or_else(allocate, Err) {
+            Ok(entry) => entry,
+            Err(reason) => {
+                done.is_full |= is_full;
+                if is_temporary {
+                    self.note_lack();
+                }
+                if let Some(old) = old {
+                    self.drop_outdated(&old, store, now);
+                }
+                store.note_refused(now, to.life, wire.key, wire.value);
+                self.insert_stub(wire.seq, wire.key);
+                done.refused.push((wire.key.to_owned(), reason));
+                return;
             }
-            if let Some(old) = old {
-                self.drop_outdated(&old, store, now);
-            }
-            store.note_refused(now, to.life, wire.key, wire.value);
-            self.insert_stub(wire.seq, wire.key);
-            done.refused.push((wire.key.to_owned(), reason));
-            return;
-        }
-        let entry = new_entry(wire, to);
+        };
         if !self.hide(wire.key, wire.seq) {
             store.apply(&entry, now);
         }
@@ -276,7 +281,7 @@ fn withdraw(entry: &Entry, store: &Store, now: Time) {
     }
 }
 
-fn new_entry(wire: &WireEntry<'_>, to: &Destination<'_>) -> Entry {
+fn new_entry(wire: &WireEntry<'_>, to: &Destination<'_>) -> Result<Entry> {
     let Destination { life, store, now, began, .. } = *to;
     let head = EntryHead {
         life: life.clone(),
@@ -288,7 +293,7 @@ fn new_entry(wire: &WireEntry<'_>, to: &Destination<'_>) -> Entry {
         key_len: wire.key.len() as u8,
         deleted: wire.deleted,
     };
-    Entry::new(head, wire.key, wire.value)
+    Entry::try_new(head, wire.key, wire.value)
 }
 
 /// Whether a received entry equals a held one.

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::collections::allocation;
 use crate::engine::log::Log;
 use crate::time::Time;
 use crate::wire::frame::Part;
@@ -49,6 +50,7 @@ impl PartialValue {
         if offset > known {
             if !self.ahead.contains_key(&offset)
                 && self.memory() - self.bytes.capacity() + part.len() <= AHEAD_MAX
+                && let Ok(part) = allocation::concat(&[part])
             {
                 self.ahead.insert(offset, part.into());
             }
@@ -143,7 +145,7 @@ impl Log {
         if partial.bytes.len() as u64 == total {
             let age = began.millis_since(partial.written);
             let ttl = ttl.map(|_| partial.expires.millis_since(began));
-            return Some(part.with_value(&partial.bytes, age, ttl));
+            return part.with_value(&partial.bytes, age, ttl);
         }
         self.partial = Some(partial);
         None

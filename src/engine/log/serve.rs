@@ -4,7 +4,6 @@ use std::ops::Bound::{Excluded, Included};
 
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::collections::allocation;
 use crate::engine::log::Log;
 use crate::engine::log::item::Item;
 use crate::model::{Held, LifeId};
@@ -156,7 +155,7 @@ impl Log {
 
     /// Encodes the next part of an entry's value, of which `sent` bytes were sent. Returns the
     /// body, its end in the value, and whether that is the end of the value. `None` if the whole
-    /// value was sent, or if there is no room for a part. `builder` is empty.
+    /// value was sent, or if there is no room or memory for a part. `builder` is empty.
     fn cut(
         &self,
         mut builder: SegmentBuilder,
@@ -171,7 +170,7 @@ impl Log {
         let room = room.checked_sub(segment.len() + PART_HEAD + PART_MIN)? + PART_MIN;
         let bytes = &rest[..rest.len().min(room)];
         let (total, part_end) = (entry.value().len() as u64, sent + bytes.len() as u64);
-        let body = Part::encode(sent, total, &segment, bytes);
+        let body = Part::try_encode(sent, total, &segment, bytes)?;
         (!bytes.is_empty()).then_some((body, part_end, part_end == total))
     }
 
@@ -190,16 +189,13 @@ impl Log {
                 continue;
             }
             let wire = match item {
-                // While there is no memory to encode an entry, it is as if it was not kept here.
-                Item::Entry(entry) => allocation::check(ENCODING_COPIES * entry.value().len())
-                    .ok()
-                    .map(|()| wire_entry(entry, now)),
+                Item::Entry(entry) => Some(wire_entry(entry, now)),
                 Item::Stub if receiver.is_observer => self.stubs.key(seq).map(|k| delete(seq, k)),
                 Item::Stub => None,
             };
-            let Some(wire) = wire else {
-                return if seq - 1 > from { Filled::Up(seq - 1) } else { Filled::StubFirst(seq) };
-            };
+            let without =
+                || if seq - 1 > from { Filled::Up(seq - 1) } else { Filled::StubFirst(seq) };
+            let Some(wire) = wire else { return without() };
             if builder.len() + wire.size_bound() > room {
                 if !builder.is_empty() {
                     return Filled::Up(seq - 1);
@@ -207,7 +203,10 @@ impl Log {
                     return Filled::TooLarge(seq);
                 }
             }
-            builder.push(&wire);
+            // An entry that there is no memory to encode is treated like one that is not stored.
+            if builder.try_push(&wire).is_err() {
+                return without();
+            }
         }
         Filled::Up(to)
     }
@@ -222,10 +221,8 @@ impl Log {
     ) -> Option<Vec<u8>> {
         let wire = wire_entry(self.entry(seq)?, now);
         let mut builder = SegmentBuilder::new(owner, self.floor, seq - 1, false);
-        (builder.len() + wire.size_bound() <= room).then(|| {
-            builder.push(&wire);
-            builder.finish(seq)
-        })
+        let fits = builder.len() + wire.size_bound() <= room;
+        (fits && builder.try_push(&wire).is_ok()).then(|| builder.finish(seq))
     }
 
     /// Whether there are entries with numbers in (from, to].
@@ -286,10 +283,6 @@ impl Log {
 /// Minimum number of bytes of a value in a part. A smaller part would consist mostly of its head,
 /// which repeats the key.
 const PART_MIN: usize = 64;
-
-/// Number of copies of a value while its message is encoded and compressed. It is an upper
-/// estimate, because a failed allocation would end the process.
-const ENCODING_COPIES: usize = 5;
 
 /// Approximate size in bytes of an entry in a segment besides key, type and value: a few bytes each
 /// for its number, its times and the lengths. It only serves estimates of size.

@@ -175,7 +175,7 @@ counters! {
         dropped_not_me = "not_me": "Packets dropped: addressed to a previous process at this \
                                     address",
         dropped_own = "own": "Packets dropped: sent by this node itself",
-        dropped_queue_full = "queue_full": "Packets not sent: the queue was full",
+        dropped_queue_full = "queue_full": "Packets dropped: full send queue, or out of memory",
         dropped_not_member = "not_member": "Packets dropped: this node has left or failed",
         dropped_test_cut = "test_cut": "Packets not sent: the setting test_cut lists their address",
     }

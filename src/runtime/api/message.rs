@@ -34,7 +34,11 @@ impl From<Any> for Value {
 /// Encodes the value as it is stored and sent. Needs the feature `messages`.
 impl From<Value> for Any {
     fn from(value: Value) -> Any {
-        value.encoded(|type_url, bytes| Any { type_url: type_url.into(), value: bytes.into() })
+        if let Value::Message { type_url, bytes } = value {
+            return Any { type_url, value: bytes };
+        }
+        let (type_url, value) = crate::wire::value::encode(value.plain());
+        Any { type_url: type_url.into(), value }
     }
 }
 

@@ -1,10 +1,9 @@
 //! Values as Rust types.
 
-use crate::collections::allocation;
 use crate::error::{Error, Result, Status, shown};
 use crate::store::entries::entry::EntryView;
 use crate::wire::json;
-use crate::wire::value::{Plain, encode, read, type_url};
+use crate::wire::value::{Plain, read, try_encode, type_url};
 
 /// Value of an entry. Programs in other languages read it as the same type.
 ///
@@ -73,25 +72,24 @@ impl Value {
     }
 
     /// Calls `write` with type URL and bytes, as they are stored and sent.
-    pub(in crate::runtime) fn encoded<R>(&self, write: impl FnOnce(&str, &[u8]) -> R) -> R {
+    pub(in crate::runtime) fn encoded<R>(
+        &self,
+        write: impl FnOnce(&str, &[u8]) -> Result<R>,
+    ) -> Result<R> {
         match self {
             // Bytes need no encoding, so this avoids a copy.
             Value::Bytes(bytes) => write("", bytes),
             Value::Message { type_url, bytes } => write(type_url, bytes),
             _ => {
-                let (type_url, bytes) = encode(self.plain());
+                let (type_url, bytes) = try_encode(self.plain())?;
                 write(type_url, &bytes)
             }
         }
     }
 
-    /// Converts a value that is to be written, and checks that there is memory to encode it.
+    /// Converts a value that is to be written.
     pub(super) fn checked(value: impl TryInto<Value, Error: Into<Error>>) -> Result<Value> {
-        let value = value.try_into().map_err(Into::into)?;
-        if let Value::Text(text) | Value::Json(text) = &value {
-            allocation::check(text.len())?;
-        }
-        Ok(value)
+        value.try_into().map_err(Into::into)
     }
 
     pub(in crate::runtime) fn plain(&self) -> Plain<'_> {

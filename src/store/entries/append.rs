@@ -12,7 +12,7 @@ use crate::store::entries::writer::Write;
 use crate::store::members::MemberView;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
-use crate::wire::codec::Put;
+use crate::wire::codec::{Put, VARINT_MAX};
 
 /// Number of entries that a journal keeps if the host does not say.
 const KEEP: usize = 1000;
@@ -33,7 +33,7 @@ impl Store {
             let message = format!("a journal can keep at most {JOURNAL_MAX} entries, not {keep}");
             return Err(Error::new(Status::InvalidArgument, message));
         }
-        allocation::check(2 * request.value.len())?;
+        let mut value = allocation::with_capacity(VARINT_MAX + request.value.len())?;
         let mut own = self.appends.lock();
         let life = self.writer.lock().life.nonce;
         let (count, mut surplus) = self.hub.journals().surplus(life, journal, keep - 1);
@@ -48,7 +48,6 @@ impl Store {
                 emptied.or_else(|| slots.find(is_free)).unwrap_or_else(|| journal_slot(journal, 0))
             }
         };
-        let mut value = Vec::with_capacity(request.value.len() + 5);
         let newest = self.hub.journals().newest(life, journal);
         value.put_varint(if count == 0 { own.deleted.end(journal) } else { newest });
         value.extend_from_slice(request.value);

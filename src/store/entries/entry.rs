@@ -5,12 +5,17 @@ use std::time::Duration;
 
 use triomphe::ThinArc;
 
+use crate::collections::allocation;
+use crate::error::Result;
 use crate::model::{LifeId, LifeRef, MemberStatus};
 use crate::time::Time;
 
 /// Memory in bytes that an entry uses besides its key, value and type URL: its head, and its places
 /// in maps. Measured; see `docs/internals/benchmarks.md`.
 pub const ENTRY_OVERHEAD: usize = 160;
+
+/// Entries up to this size are assembled on the stack.
+const STACK_BYTES: usize = 256;
 
 /// A type URL, shared between entries; empty for plain bytes. Followed by a NUL. One word, because
 /// each entry has one.
@@ -114,7 +119,7 @@ impl Entry {
     pub fn new(head: EntryHead, key: &str, value: &[u8]) -> Entry {
         debug_assert_eq!(head.key_len as usize, key.len());
         // Most entries are small, and need no second allocation.
-        let (mut small, size) = ([0; 256], key.len() + value.len() + 2);
+        let (mut small, size) = ([0; STACK_BYTES], key.len() + value.len() + 2);
         let Some(bytes) = small.get_mut(..size) else {
             let bytes = [key.as_bytes(), &[0], value, &[0]].concat();
             return Entry(ThinArc::from_header_and_slice(head, &bytes));
@@ -124,20 +129,34 @@ impl Entry {
         Entry(ThinArc::from_header_and_slice(head, bytes))
     }
 
+    /// Like [`Entry::new`], but returns `NoResources` if there is no memory for a large value.
+    pub(crate) fn try_new(head: EntryHead, key: &str, value: &[u8]) -> Result<Entry> {
+        if key.len() + value.len() + 2 <= STACK_BYTES {
+            return Ok(Entry::new(head, key, value));
+        }
+        let bytes = allocation::concat(&[key.as_bytes(), &[0], value, &[0]])?;
+        let entry = ThinArc::try_from_header_and_slice(head, &bytes);
+        entry.map(Entry).map_err(|_| allocation::out_of_memory(bytes.len()))
+    }
+
     /// A copy for a life whose generation was raised.
     pub fn of_life(&self, life: &LifeRef) -> Entry {
-        self.copy(life.clone(), self.head().received)
+        Entry::new(self.head_with(life, self.head().received), self.key(), self.value())
     }
 
     /// A copy with another time of arrival.
     pub fn received_at(&self, now: Time) -> Entry {
-        self.copy(self.head().life.clone(), now)
+        Entry::new(self.head_with(&self.head().life, now), self.key(), self.value())
     }
 
-    fn copy(&self, life: LifeRef, received: Time) -> Entry {
+    /// Like [`Entry::received_at`], but fails if there is no memory for the copy.
+    pub(crate) fn try_received_at(&self, now: Time) -> Result<Entry> {
+        Entry::try_new(self.head_with(&self.head().life, now), self.key(), self.value())
+    }
+
+    fn head_with(&self, life: &LifeRef, received: Time) -> EntryHead {
         let h = self.head();
-        let head = EntryHead { life, type_url: h.type_url.clone(), received, ..*h };
-        Entry::new(head, self.key(), self.value())
+        EntryHead { life: life.clone(), type_url: h.type_url.clone(), received, ..*h }
     }
 
     /// The fixed part.

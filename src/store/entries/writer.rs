@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use crate::collections::allocation;
 use crate::config::settings::Settings;
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::MutexGuard;
@@ -139,7 +138,6 @@ fn is_handoff(key: &str, write: Write<'_>) -> bool {
 /// The parts of a new version that depend on the request.
 struct Version<'a> {
     type_url: &'a str,
-    value: &'a [u8],
     expires: Time,
     deleted: bool,
 }
@@ -231,8 +229,6 @@ impl Store {
             };
             check_request(key, &request, limit)
                 .inspect_err(|error| self.alerts.raise_if_too_large(error))?;
-            // An entry is made from a copy of the value.
-            allocation::check(2 * request.value.len())?;
         }
 
         let mut writer = self.writer.lock();
@@ -261,20 +257,44 @@ impl Store {
                 ));
             }
         };
+        let mut usage = writer.usage;
         if !reserved {
-            let usage = writer.usage.replace(live, (!deleted).then_some(request.size(key)));
+            usage = writer.usage.replace(live, (!deleted).then_some(request.size(key)));
             if !deleted {
                 usage.check(&writer.usage, key, &settings)?;
             }
-            writer.usage = usage;
         }
         let version = Version {
             type_url: request.type_url,
-            value: request.value,
             expires: request.ttl.map_or(Time::NEVER, |ttl| now + ttl),
             deleted,
         };
-        Ok(self.commit(writer, now, key, version, old.as_ref()))
+        // The last step that can fail, so it precedes every change.
+        let head = self.next_head(&writer, now, key, &version, old.as_ref());
+        let entry = Entry::try_new(head, key, request.value)?;
+        writer.usage = usage;
+        Ok(self.commit(writer, now, key, entry, old.as_ref()))
+    }
+
+    /// The head of the version that follows `old`.
+    fn next_head(
+        &self,
+        writer: &Writer,
+        now: Time,
+        key: &str,
+        version: &Version<'_>,
+        old: Option<&Entry>,
+    ) -> EntryHead {
+        EntryHead {
+            life: writer.life.clone(),
+            type_url: self.types.intern(version.type_url),
+            seq: writer.seq + 1,
+            received: now,
+            expires: version.expires,
+            key_len: key.len() as u8,
+            deleted: version.deleted,
+            origin: Origin::own(writer.dirty.place_after(old)),
+        }
     }
 
     /// Puts a new version in the place of `old` and offers it to the subscriptions. Returns its
@@ -284,29 +304,18 @@ impl Store {
         mut writer: MutexGuard<'_, Writer>,
         now: Time,
         key: &str,
-        version: Version<'_>,
+        entry: Entry,
         old: Option<&Entry>,
     ) -> u64 {
-        writer.seq += 1;
-        let (seq, place) = (writer.seq, writer.dirty.place_after(old));
-        let head = EntryHead {
-            life: writer.life.clone(),
-            type_url: self.types.intern(version.type_url),
-            seq,
-            received: now,
-            expires: version.expires,
-            key_len: key.len() as u8,
-            deleted: version.deleted,
-            origin: Origin::own(place),
-        };
-        let entry = Entry::new(head, key, version.value);
+        let (seq, place, deleted) = (entry.seq(), entry.head().place(), entry.head().deleted);
+        writer.seq = seq;
         self.place(&entry);
         self.notify_written(&entry, old, now);
         if key.starts_with(JOURNAL_PREFIX) {
             self.show_journals(&writer.life, u64::MAX);
         }
         writer.written += entry.size() as u64;
-        if version.deleted && writer.dirty.is_unsent(place) && !key.starts_with(RESERVED_PREFIX) {
+        if deleted && writer.dirty.is_unsent(place) && !key.starts_with(RESERVED_PREFIX) {
             // No member has the key, so none needs a tombstone. Dropped here, because the engine
             // may be slower than the host.
             writer.dirty.remove(place);
@@ -333,9 +342,9 @@ impl Store {
             if !is_of_service(key) {
                 writer.usage = writer.usage.replace(Some(expired), None);
             }
-            let tombstone =
-                Version { type_url: "", value: &[], expires: Time::NEVER, deleted: true };
-            self.commit(writer, now, key, tombstone, Some(expired));
+            let tombstone = Version { type_url: "", expires: Time::NEVER, deleted: true };
+            let head = self.next_head(&writer, now, key, &tombstone, Some(expired));
+            self.commit(writer, now, key, Entry::new(head, key, &[]), Some(expired));
         }
     }
 

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
 
+use crate::collections::allocation;
+use crate::error::Result;
 use crate::model::LifeId;
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
@@ -54,11 +56,12 @@ pub fn carried_rank(entry: &Entry, now: Time) -> Option<Rank> {
 }
 
 /// The value of the entry with which `carrier` publishes a version.
-pub(super) fn carried_value(version: &Entry, carrier: LifeId) -> Vec<u8> {
+pub(super) fn carried_value(version: &Entry, carrier: LifeId) -> Result<Vec<u8>> {
     let life = &version.head().life;
     let writer = Writer { nonce: life.nonce, generation: life.generation, id: life.id.as_str() };
     let writer = Some(writer).filter(|writer| writer.nonce != carrier);
-    Head { stamp: version.seq(), is_deleted: version.head().deleted, writer }.join(version.value())
+    let head = Head { stamp: version.seq(), is_deleted: version.head().deleted, writer };
+    allocation::concat(&[&head.join(&[]), version.value()])
 }
 
 /// Size in bytes of a version, as `max_shared_size` counts it.

@@ -74,6 +74,10 @@ impl Store {
         Entry::new(self.head_of(now, &draft), draft.key, draft.value.unwrap_or_default().1)
     }
 
+    fn try_version_of(&self, now: Time, draft: Draft<'_>) -> Result<Entry> {
+        Entry::try_new(self.head_of(now, &draft), draft.key, draft.value.unwrap_or_default().1)
+    }
+
     /// Makes a version the winner, and notifies subscriptions.
     fn put_shared(&self, index: &mut Index, version: &Entry) {
         let former = index.put(version.clone()).filter(|former| !former.head().deleted);
@@ -185,9 +189,10 @@ impl Store {
             (Some(old), Some(new))
                 if new.if_changed && new.is_equal(old) && old.seq() != DEFAULT_STAMP =>
             {
-                let seq = self.publish_version(now, old)?;
                 // The host has confirmed it, so it does not count as old.
-                index.put(old.received_at(now));
+                let confirmed = old.try_received_at(now)?;
+                let seq = self.publish_version(now, old)?;
+                index.put(confirmed);
                 return Ok(seq);
             }
             _ => {}
@@ -210,7 +215,7 @@ impl Store {
             written: now,
             expires,
         };
-        self.put_own(&mut index, &self.version_of(now, draft))
+        self.put_own(&mut index, &self.try_version_of(now, draft)?)
     }
 
     /// Publishes a version that this node has written, and makes it the winner.
@@ -252,7 +257,7 @@ impl Store {
     /// Makes this node a carrier of a version, with an entry whose age counts from `written`. The
     /// caller holds the lock of the index.
     fn publish_version(&self, written: Time, version: &Entry) -> Result<u64> {
-        let (value, expires) = (index::carried_value(version, self.own), version.head().expires);
+        let (value, expires) = (index::carried_value(version, self.own)?, version.head().expires);
         let left = || expires.since(written).max(Duration::from_micros(1));
         let ttl = (expires != Time::NEVER).then(left);
         let request = SetRequest { ttl, ..SetRequest::if_changed(version.type_url(), &value) };

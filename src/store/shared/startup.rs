@@ -79,7 +79,7 @@ impl Store {
             written: now,
             expires: Time::NEVER,
         };
-        let version = self.version_of(now, draft);
+        let version = self.try_version_of(now, draft)?;
         let mut index = self.shared.index.write();
         let mut defaults = self.shared.startup.defaults.lock();
         let Some(waiting) = defaults.as_mut() else {

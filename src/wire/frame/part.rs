@@ -2,6 +2,7 @@
 //! where it stopped.
 
 use super::{Decoded, Malformed, Put, Reader};
+use crate::collections::allocation;
 use crate::wire::segment::{Segment, SegmentBuilder, WireEntry};
 
 /// Maximum size in bytes of a part besides its segment and its bytes.
@@ -23,7 +24,28 @@ pub struct Part<'a> {
 impl<'a> Part<'a> {
     /// The body for a segment that is encoded already.
     pub fn encode(offset: u64, total: u64, segment: &[u8], bytes: &[u8]) -> Vec<u8> {
-        let mut out = Vec::with_capacity(PART_HEAD + segment.len() + bytes.len());
+        let out = Vec::with_capacity(PART_HEAD + segment.len() + bytes.len());
+        Part::encode_into(out, offset, total, segment, bytes)
+    }
+
+    /// Like [`Part::encode`], but returns `None` if there is no memory.
+    pub(crate) fn try_encode(
+        offset: u64,
+        total: u64,
+        segment: &[u8],
+        bytes: &[u8],
+    ) -> Option<Vec<u8>> {
+        let out = allocation::with_capacity(PART_HEAD + segment.len() + bytes.len()).ok()?;
+        Some(Part::encode_into(out, offset, total, segment, bytes))
+    }
+
+    fn encode_into(
+        mut out: Vec<u8>,
+        offset: u64,
+        total: u64,
+        segment: &[u8],
+        bytes: &[u8],
+    ) -> Vec<u8> {
         out.put_varint(offset);
         out.put_varint(total);
         out.put_varint(segment.len() as u64);
@@ -55,14 +77,15 @@ impl<'a> Part<'a> {
         self.segment.entries().next().map_or((0, None), |entry| (entry.age_ms, entry.ttl_ms))
     }
 
-    /// The body of the segment with the whole value, its age and its time to live.
-    pub fn with_value(&self, value: &[u8], age_ms: u64, ttl_ms: Option<u64>) -> Vec<u8> {
+    /// The body of the segment with the whole value, its age and its time to live; `None` if there
+    /// is no memory for it.
+    pub fn with_value(&self, value: &[u8], age_ms: u64, ttl_ms: Option<u64>) -> Option<Vec<u8>> {
         let head = self.segment.head;
         let mut builder = SegmentBuilder::new(head.owner, head.floor, head.from, head.reset);
         builder.set_end(head.end);
         for entry in self.segment.entries() {
-            builder.push(&WireEntry { value, age_ms, ttl_ms, ..entry });
+            builder.try_push(&WireEntry { value, age_ms, ttl_ms, ..entry }).ok()?;
         }
-        builder.finish(head.to)
+        Some(builder.finish(head.to))
     }
 }

@@ -137,7 +137,7 @@ fn segment_without_value() -> Vec<u8> {
         segment: Segment::decode(segment().leak()).unwrap(),
         bytes: b"x",
     };
-    part.with_value(b"", 9, None)
+    part.with_value(b"", 9, None).unwrap()
 }
 
 fn lease_frame() -> impl Strategy<Value = Frame<'static>> {

@@ -1,5 +1,5 @@
 //! Counts the memory that this thread has allocated. A simulated cluster runs in one thread, so the
-//! tests of other threads do not disturb the count.
+//! tests of other threads do not disturb the count. Also injects allocation failures.
 #![allow(unsafe_code)] // an allocator is an unsafe trait
 
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -14,6 +14,23 @@ pub struct Memory {
 
 thread_local! {
     static USED: Cell<Memory> = const { Cell::new(Memory { held: 0, peak: 0 }) };
+    /// Number of large allocations that succeed until one fails.
+    static UNTIL_FAILURE: Cell<Option<usize>> = const { Cell::new(None) };
+}
+
+/// Smaller allocations never fail.
+const LARGE: usize = 128 << 10;
+
+/// Runs `work`, and fails its large allocation number `nth`. Returns whether it got that far.
+pub fn failing(nth: usize, work: impl FnOnce()) -> bool {
+    UNTIL_FAILURE.set(Some(nth));
+    work();
+    UNTIL_FAILURE.take().is_none()
+}
+
+fn fails(size: usize) -> bool {
+    let next = || UNTIL_FAILURE.get().and_then(|left| left.checked_sub(1));
+    size >= LARGE && UNTIL_FAILURE.replace(next()) == Some(0)
 }
 
 /// Runs `work`. Returns the bytes that it has left behind, and the most that it held meanwhile.
@@ -40,15 +57,21 @@ fn note(bytes: isize) {
 
 struct Counting;
 
-// SAFETY: each call goes to the system's allocator unchanged.
+// SAFETY: each call goes to the system's allocator unchanged, or reports failure with null.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        if fails(layout.size()) {
+            return std::ptr::null_mut();
+        }
         note(layout.size() as isize);
         // SAFETY: the caller fulfils the contract of `alloc`.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        if fails(layout.size()) {
+            return std::ptr::null_mut();
+        }
         note(layout.size() as isize);
         // SAFETY: the caller fulfils the contract of `alloc_zeroed`.
         unsafe { System.alloc_zeroed(layout) }
@@ -61,6 +84,9 @@ unsafe impl GlobalAlloc for Counting {
     }
 
     unsafe fn realloc(&self, at: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+        if fails(size) {
+            return std::ptr::null_mut();
+        }
         note(size as isize - layout.size() as isize);
         // SAFETY: the caller fulfils the contract of `realloc`.
         unsafe { System.realloc(at, layout, size) }

@@ -4,6 +4,7 @@
 mod liar;
 mod limits;
 mod memory;
+mod out_of_memory;
 mod records;
 mod sealed;
 mod strangers;
