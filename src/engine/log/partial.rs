@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::collections::allocation;
 use crate::engine::log::Log;
+use crate::error::Result;
 use crate::time::Time;
 use crate::wire::frame::Part;
 
@@ -45,30 +46,30 @@ impl PartialValue {
         self.bytes.capacity() + self.ahead.values().map(|part| part.len()).sum::<usize>()
     }
 
-    fn add(&mut self, offset: u64, part: &[u8]) {
+    fn add(&mut self, offset: u64, part: &[u8]) -> Result<()> {
         let known = self.bytes.len() as u64;
         if offset > known {
             if !self.ahead.contains_key(&offset)
                 && self.memory() - self.bytes.capacity() + part.len() <= AHEAD_MAX
-                && let Ok(part) = allocation::concat(&[part])
             {
-                self.ahead.insert(offset, part.into());
+                self.ahead.insert(offset, allocation::concat(&[part])?.into());
             }
-        } else if let Some(new) = part.get((known - offset) as usize..)
-            && self.bytes.try_reserve(new.len()).is_ok()
-        {
+        } else if let Some(new) = part.get((known - offset) as usize..) {
+            allocation::reserve(&mut self.bytes, new.len())?;
             self.bytes.extend_from_slice(new);
         }
+        Ok(())
     }
 
     /// Adds the parts behind a gap that is closed now.
-    fn join(&mut self) {
+    fn join(&mut self) -> Result<()> {
         while let Some(first) = self.ahead.first_entry()
             && *first.key() <= self.bytes.len() as u64
         {
             let (offset, part) = first.remove_entry();
-            self.add(offset, &part);
+            self.add(offset, &part)?;
         }
+        Ok(())
     }
 }
 
@@ -104,14 +105,14 @@ impl Log {
     }
 
     /// Adds a part of a value that began to arrive at `began`. Returns the body of the segment with
-    /// the value when it is complete. `is_own`: the owner has sent it.
+    /// the value when it is complete. `is_own`: the owner has sent it. Fails if memory runs out.
     pub(crate) fn add_part(
         &mut self,
         now: Time,
         began: Time,
         part: &Part<'_>,
         is_own: bool,
-    ) -> Option<Vec<u8>> {
+    ) -> Result<Option<Vec<u8>>> {
         let (seq, total) = (part.seq(), part.total);
         let goes_on = |known: &PartialValue| {
             // A segment that begins below an entry without listing it shows that the owner has
@@ -123,7 +124,7 @@ impl Log {
             (is_earlier || is_contradicted) && is_arriving
         };
         if self.partial.as_ref().is_some_and(|known| goes_on(known)) {
-            return None;
+            return Ok(None);
         }
         let new = || {
             let (bytes, ahead) = Default::default();
@@ -140,15 +141,14 @@ impl Log {
         partial.written = partial.written.min(began.back(Duration::from_millis(age)));
         let expires = ttl.map_or(Time::NEVER, |ttl| began + Duration::from_millis(ttl));
         partial.expires = partial.expires.min(expires);
-        partial.add(part.offset, part.bytes);
-        partial.join();
+        let added = partial.add(part.offset, part.bytes).and_then(|()| partial.join());
         if partial.bytes.len() as u64 == total {
             let age = began.millis_since(partial.written);
             let ttl = ttl.map(|_| partial.expires.millis_since(began));
-            return part.with_value(&partial.bytes, age, ttl);
+            return part.with_value(&partial.bytes, age, ttl).map(Some);
         }
         self.partial = Some(partial);
-        None
+        added.map(|()| None)
     }
 
     /// Drops a value that no longer arrives.
@@ -188,7 +188,7 @@ mod tests {
         let segment = Segment::decode(&body).unwrap();
         let (total, bytes) = (value.len() as u64, &value[offset..end]);
         let part = Part { offset: offset as u64, total, segment, bytes };
-        let whole = log.add_part(now, now, &part, true);
+        let whole = log.add_part(now, now, &part, true).unwrap();
         whole.is_some_and(|whole| {
             let segment = Segment::decode(&whole).unwrap();
             assert_eq!(segment.entries().next().map(|entry| entry.value), Some(value));
@@ -246,7 +246,7 @@ mod tests {
             let body = segment(from, seq);
             let segment = Segment::decode(&body).unwrap();
             let part = Part { offset: 0, total, segment, bytes: &[1; 10] };
-            assert!(log.add_part(START, START, &part, is_own).is_none());
+            assert!(log.add_part(START, START, &part, is_own).unwrap().is_none());
             log.partial.as_ref().map(|partial| (partial.seq, partial.total))
         };
         let mut log = Log::default();

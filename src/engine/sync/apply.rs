@@ -181,6 +181,18 @@ fn warn_full(cx: &mut Context, owner: LifeId) {
     });
 }
 
+/// Warns that a value of `bytes` does not fit in memory. Anti-entropy sends it again.
+pub(super) fn warn_out_of_memory(cx: &mut Context, owner: LifeId, bytes: u64) {
+    let id = cx.members.claim(owner).map(|claim| claim.life.id.clone());
+    cx.warn("memory", Status::NoResources, || {
+        format!(
+            "out of memory while receiving a value of {bytes} bytes from member {:?}; give this \
+             process more memory, or publish less data",
+            id.as_ref().map_or("", |id| id.as_str())
+        )
+    });
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -203,10 +215,9 @@ mod tests {
         let part = Part { offset, total: total as u64, segment, bytes: &[1; STEP] };
         let now = cx.now;
         may_collect(cx, owner, &part)
-            && cx
-                .members
-                .get_mut(owner)
-                .is_some_and(|m| m.log.get_or_alloc().add_part(now, now, &part, true).is_some())
+            && cx.members.get_mut(owner).is_some_and(|m| {
+                m.log.get_or_alloc().add_part(now, now, &part, true).unwrap().is_some()
+            })
     }
 
     #[test]

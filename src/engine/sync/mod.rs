@@ -137,9 +137,13 @@ impl Sync {
         let whole = cx
             .members
             .get_mut(owner)
-            .and_then(|m| m.log.get_or_alloc().add_part(now, began, part, is_own));
+            .and_then(|m| m.log.get_or_alloc().add_part(now, began, part, is_own).transpose());
         self.requests.on_entries(cx, sender, owner);
-        let Some(body) = whole else { return };
+        let body = match whole {
+            Some(Ok(body)) => body,
+            Some(Err(_)) => return apply::warn_out_of_memory(cx, owner, part.total),
+            None => return,
+        };
         if let Ok(segment) = Segment::decode(&body) {
             self.on_segment(cx, sender, &segment);
         }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::collections::allocation;
 use crate::collections::hash::HashMap;
 use crate::error::{Result, Status, shown};
 use crate::model::event::Level;
@@ -66,6 +67,8 @@ impl Store {
             };
             // Another thread has made room meanwhile.
             let Some(first) = victims.first().cloned() else { continue };
+            // Do not evict for a write that has no memory for its two copies of the value.
+            allocation::check(2 * request.value.len())?;
             let evicted_from = journal_of(first.key()).unwrap_or_default();
             self.warn_of_eviction(now, own, evicted_from, excess.0 > 0);
             // Overwriting the oldest entry leaves no tombstone, and never empties the journal.

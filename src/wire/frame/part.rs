@@ -3,6 +3,7 @@
 
 use super::{Decoded, Malformed, Put, Reader};
 use crate::collections::allocation;
+use crate::error::Result;
 use crate::wire::segment::{Segment, SegmentBuilder, WireEntry};
 
 /// Maximum size in bytes of a part besides its segment and its bytes.
@@ -77,15 +78,15 @@ impl<'a> Part<'a> {
         self.segment.entries().next().map_or((0, None), |entry| (entry.age_ms, entry.ttl_ms))
     }
 
-    /// The body of the segment with the whole value, its age and its time to live; `None` if there
+    /// The body of the segment with the whole value, its age and its time to live. Fails if there
     /// is no memory for it.
-    pub fn with_value(&self, value: &[u8], age_ms: u64, ttl_ms: Option<u64>) -> Option<Vec<u8>> {
+    pub fn with_value(&self, value: &[u8], age_ms: u64, ttl_ms: Option<u64>) -> Result<Vec<u8>> {
         let head = self.segment.head;
         let mut builder = SegmentBuilder::new(head.owner, head.floor, head.from, head.reset);
         builder.set_end(head.end);
         for entry in self.segment.entries() {
-            builder.try_push(&WireEntry { value, age_ms, ttl_ms, ..entry }).ok()?;
+            builder.try_push(&WireEntry { value, age_ms, ttl_ms, ..entry })?;
         }
-        Some(builder.finish(head.to))
+        Ok(builder.finish(head.to))
     }
 }

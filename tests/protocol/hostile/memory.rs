@@ -16,9 +16,11 @@ thread_local! {
     static USED: Cell<Memory> = const { Cell::new(Memory { held: 0, peak: 0 }) };
     /// Number of large allocations that succeed until one fails.
     static UNTIL_FAILURE: Cell<Option<usize>> = const { Cell::new(None) };
+    /// Allocations above this size always fail.
+    static LIMIT: Cell<usize> = const { Cell::new(usize::MAX) };
 }
 
-/// Smaller allocations never fail.
+/// Minimum size of an allocation that [`failing`] counts.
 const LARGE: usize = 128 << 10;
 
 /// Runs `work`, and fails its large allocation number `nth`. Returns whether it got that far.
@@ -28,9 +30,17 @@ pub fn failing(nth: usize, work: impl FnOnce()) -> bool {
     UNTIL_FAILURE.take().is_none()
 }
 
+/// Runs `work`, and fails all its allocations of more than `bytes`.
+pub fn limited<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
+    LIMIT.set(bytes);
+    let result = work();
+    LIMIT.set(usize::MAX);
+    result
+}
+
 fn fails(size: usize) -> bool {
     let next = || UNTIL_FAILURE.get().and_then(|left| left.checked_sub(1));
-    size >= LARGE && UNTIL_FAILURE.replace(next()) == Some(0)
+    size > LIMIT.get() || size >= LARGE && UNTIL_FAILURE.replace(next()) == Some(0)
 }
 
 /// Runs `work`. Returns the bytes that it has left behind, and the most that it held meanwhile.

@@ -3,15 +3,17 @@
 
 use cluster_gossip::error::{Result, Status};
 use cluster_gossip::model::SealMode;
+use cluster_gossip::model::event::kind;
 use cluster_gossip::store::Store;
 use cluster_gossip::store::entries::writer::SetRequest;
 use cluster_gossip::time::Time;
+use gossip_sim::checks::shared;
 use gossip_sim::faults::swarm::KEYS;
-use gossip_sim::run::{MS, SECOND, at_rest, converge};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge};
 use gossip_sim::world::{Network, World};
 
 use super::memory;
-use crate::helpers::noise;
+use crate::helpers::{noise, warnings};
 use crate::sealing::seal;
 
 const SEED: u64 = 1;
@@ -85,4 +87,54 @@ fn encrypted_entry_arrives_after_a_failure() {
         world
     };
     arrives_despite_failures(cluster, &noise(0, 600_000));
+}
+
+#[test]
+fn write_without_memory_evicts_no_journal_messages() {
+    let mut world = World::new(SEED, Network::default());
+    world.start("a", &[], |settings| settings.max_state_size_per_member = 1 << 20);
+    let (store, now, value) = (&world.nodes[0].store, world.now, vec![1; 600_000]);
+    for _ in 0..9 {
+        store.append(now, "log", SetRequest::bytes(&value[..100_000]), 0).unwrap();
+    }
+    let set = || store.set(now, "k", SetRequest::bytes(&value));
+    let messages = || store.read_journal(now, "a", "log", 0, usize::MAX).len();
+    assert_eq!(memory::limited(500_000, set).unwrap_err().status(), Status::NoResources);
+    assert_eq!(messages(), 9);
+    set().unwrap();
+    assert_eq!(messages(), 4);
+}
+
+fn warns_without_memory(world: &mut World, node: usize) {
+    memory::limited(1 << 20, || world.run(30 * SECOND));
+    let found = warnings(world, node);
+    assert!(found.iter().any(|text| text.contains("out of memory")), "seed {SEED}: {found:?}");
+}
+
+fn pair_with_warnings() -> World {
+    let mut world = World::new(SEED, Network::default());
+    world.events = kind::WARNING;
+    cluster(&mut world, 2);
+    world.run(10 * SECOND);
+    world
+}
+
+#[test]
+fn receiver_warns_during_a_shortage_and_then_catches_up() {
+    let mut world = pair_with_warnings();
+    world.set(0, "k", &noise(0, 2 << 20), None).unwrap();
+    warns_without_memory(&mut world, 1);
+    converge(&mut world, SEED, 60 * SECOND);
+}
+
+#[test]
+fn handoff_of_a_shared_value_is_retried_after_a_shortage() {
+    let mut world = pair_with_warnings();
+    shared::write(&mut world, 0, "k", Some((&noise(0, 2 << 20), None))).unwrap();
+    world.run(10 * SECOND);
+    world.kill(0);
+    warns_without_memory(&mut world, 1);
+    assert_eq!(shared::carriers(&world, 1, "k"), 0);
+    world.run(2 * SECOND);
+    assert_eq!(shared::carriers(&world, 1, "k"), 1);
 }

@@ -34,6 +34,9 @@ use doubt::{Absence, Doubt};
 /// begin its wait for a proof of delivery, which the deletion of the copy would satisfy too.
 const LINGER: Duration = Duration::from_secs(5);
 
+/// Delay before retrying a handoff that ran out of memory. Joining nodes wait for it.
+const MEMORY_RETRY: Duration = Duration::from_secs(1);
+
 /// Maximum number of keys in one look, so that packets and timers do not wait for long.
 const KEYS_MAX: usize = 2048;
 
@@ -329,7 +332,10 @@ impl Carrier {
                 None => self.is_reviewing && !winner.head().deleted,
             };
             if is_outdated && cx.store.has_restored_shared() && !is_published(cx, &winner) {
-                return carry(cx, key, "this node's file has a newer version");
+                if carry(cx, key, "this node's file has a newer version") == Handoff::OutOfMemory {
+                    self.postpone(key, (now, true), now + MEMORY_RETRY);
+                }
+                return;
             }
             // A review finds the versions whose carrier has departed.
             let is_urgent = was_urgent
@@ -369,21 +375,43 @@ impl Carrier {
             (false, None) => since + TURN + turn(),
         };
         if cx.now < due && !look.is_last {
-            self.orphans.insert(key.into(), since);
-            self.urgent.extend(is_urgent.then(|| key.into()));
-            return self.agenda.hasten(key, due);
+            self.postpone(key, orphan, due);
+        } else if carry(cx, key, "no present member carries it") == Handoff::OutOfMemory {
+            self.postpone(key, orphan, cx.now + MEMORY_RETRY);
         }
-        carry(cx, key, "no present member carries it");
+    }
+
+    fn postpone(&mut self, key: &str, (since, is_urgent): (Time, bool), due: Time) {
+        self.orphans.insert(key.into(), since);
+        self.urgent.extend(is_urgent.then(|| key.into()));
+        self.agenda.hasten(key, due);
     }
 }
 
-fn carry(cx: &mut Context, key: &str, why: &str) {
+#[derive(PartialEq, Eq)]
+enum Handoff {
+    Published,
+    /// Worth a retry.
+    OutOfMemory,
+    Refused,
+}
+
+fn carry(cx: &mut Context, key: &str, why: &str) -> Handoff {
     match cx.store.carry(cx.now, key) {
         Ok(()) => {
             cx.counters.shared_inherited += 1;
             cx.log(Level::Debug, || format!("handoff: republished {}: {why}", shown(key)));
+            Handoff::Published
         }
-        Err(error) => cx.log(Level::Warn, || format!("a shared value is not carried: {error}")),
+        Err(error) if error.status() == Status::NoResources => {
+            let text = || format!("cannot republish the shared value {}: {error}", shown(key));
+            cx.warn("memory", error.status(), text);
+            Handoff::OutOfMemory
+        }
+        Err(error) => {
+            cx.log(Level::Warn, || format!("a shared value is not carried: {error}"));
+            Handoff::Refused
+        }
     }
 }
 
