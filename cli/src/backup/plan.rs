@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster_gossip::{Config, Entry, ErrorKind, Node, SetOptions};
+use cluster_gossip::{Config, Entry, ErrorKind, Node, SetOptions, Value};
 
 use super::format::Record;
 use super::save::read_values;
@@ -76,7 +76,14 @@ pub fn plan(
 }
 
 fn is_restored(old: &Record, new: &Record) -> bool {
-    old.value == new.value && old.ttl.or(new.ttl).is_none() && (new.is_default || !old.is_default)
+    let is_equal = match (&old.value, &new.value) {
+        // With `==`, NaN would differ from itself, and -0.0 would equal 0.0.
+        (Value::Double(a), Value::Double(b)) => {
+            a.to_bits() == b.to_bits() || a.is_nan() && b.is_nan()
+        }
+        (a, b) => a == b,
+    };
+    is_equal && old.ttl.or(new.ttl).is_none() && (new.is_default || !old.is_default)
 }
 
 fn size(node: &Node, key: &str) -> Option<usize> {
@@ -104,4 +111,16 @@ fn rejected(key: &str, error: &cluster_gossip::Error) -> Failure {
         _ => "",
     };
     Failure::Usage(format!("key {key:?}: {}; nothing was changed{advice}", error.message()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nan_is_unchanged_and_the_sign_of_zero_is_restored() {
+        let record = |number| Record { value: Value::Double(number), ttl: None, is_default: false };
+        assert!(is_restored(&record(f64::NAN), &record(f64::NAN)));
+        assert!(!is_restored(&record(0.0), &record(-0.0)));
+    }
 }
