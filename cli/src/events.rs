@@ -47,6 +47,11 @@ pub fn written_at(entry: &Entry) -> SystemTime {
     SystemTime::now().checked_sub(age(entry)).unwrap_or(UNIX_EPOCH)
 }
 
+/// The argument for `journal --after`. A string, because jq 1.6 and JavaScript round positions.
+pub fn cursor(member: &str, position: u64) -> String {
+    format!("{member}={position}")
+}
+
 /// A journal is a history, so its messages show when they were written, not when they were read.
 fn time_of(event: &Event) -> String {
     if let Event::Appended(entry) = event { timestamp(written_at(entry)) } else { now() }
@@ -102,7 +107,10 @@ pub fn json(directory: &Directory, event: &Event) -> Option<Value> {
             object["key"] = (**key).into();
             object["text"] = (**reason).into();
         }
-        Event::Appended(entry) => object["gap"] = entry.gap().into(),
+        Event::Appended(entry) => {
+            object["gap"] = entry.gap().into();
+            object["cursor"] = cursor(entry.member(), entry.seq()).into();
+        }
         Event::Warning(error) => object["text"] = error.message().into(),
         _ => {}
     }

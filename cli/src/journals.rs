@@ -46,7 +46,7 @@ pub struct ReadJournal {
     /// Start with only the newest N retained messages.
     #[arg(long, value_name = "N")]
     tail: Option<usize>,
-    /// Resume after this position of a publisher: `member` and `seq` in the JSON. Can be repeated.
+    /// Resume after this position of a publisher: `cursor` in the JSON. Can be repeated.
     #[arg(long, value_name = "ID=POSITION", value_parser = position, conflicts_with = "prefix")]
     after: Vec<(String, u64)>,
     /// Exit after printing N messages.
@@ -81,7 +81,13 @@ pub fn append(options: &Options, out: &mut Output, args: &Append) -> Outcome {
         return Err(unconfirmed("no other member is reachable"));
     }
     let text = format!("appended {} to {}", count_of(count, "message"), escape(&args.key));
-    let json = json!({ "key": args.key, "member": node.id(), "appended": count, "seq": last });
+    let json = json!({
+        "key": args.key,
+        "member": node.id(),
+        "appended": count,
+        "seq": last,
+        "cursor": last.map(|position| events::cursor(node.id(), position)),
+    });
     out.result(&text, &json)
 }
 

@@ -123,6 +123,8 @@ fn journal_of_departed_commands_is_read_in_order() {
     prints("journal l --prefix --raw --tail 1", b"3\n");
     let position = format!("{}={}", first["member"].as_str().unwrap(), first["seq"]);
     prints(&format!("journal log --raw --after {position}"), b"2\n3\n");
+    let line: Value = shop.text("journal log --json --count 1").parse().unwrap();
+    assert!(first["cursor"] == position && line["cursor"] == position, "{first} {line}");
     let list: Value = shop.text("journals --json").parse().unwrap();
     assert!(list[0]["key"] == "log" && list[0]["messages"] == 3, "{list}");
 }
