@@ -183,12 +183,12 @@ fn warn_full(cx: &mut Context, owner: LifeId) {
 
 /// Warns that a value of `bytes` does not fit in memory. Anti-entropy sends it again.
 pub(super) fn warn_out_of_memory(cx: &mut Context, owner: LifeId, bytes: u64) {
-    let id = cx.members.claim(owner).map(|claim| claim.life.id.clone());
+    let Some(member) = cx.members.view(owner) else { return };
     cx.warn("memory", Status::NoResources, || {
         format!(
-            "out of memory while receiving a value of {bytes} bytes from member {:?}; give this \
+            "out of memory while receiving a value of {bytes} bytes from member {}; give this \
              process more memory, or publish less data",
-            id.as_ref().map_or("", |id| id.as_str())
+            member.label()
         )
     });
 }

@@ -409,7 +409,7 @@ fn carry(cx: &mut Context, key: &str, why: &str) -> Handoff {
             Handoff::OutOfMemory
         }
         Err(error) => {
-            cx.log(Level::Warn, || format!("a shared value is not carried: {error}"));
+            cx.log(Level::Warn, || format!("cannot republish a shared value: {error}"));
             Handoff::Refused
         }
     }
