@@ -111,7 +111,7 @@ test("updates keep selection, focus and scroll position while rows move", async 
   await lab.shows("pre", "27.5");
   await page.goBack();
   await lab.shows(".pager");
-  assert.equal((await state())[2], top);
+  assert.deepEqual((await state()).slice(1), ["queue/30", top]);
   await page.click("text=Next");
   await lab.shows(firstLink, "queue/50");
 });

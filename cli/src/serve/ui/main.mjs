@@ -33,8 +33,8 @@ const root = /** @type {HTMLElement} */ (document.getElementById("app"));
 const healthFeed = { url: "api/health" };
 /** The views that the current page shows. @type {Map<string, Feed>} */
 let feeds = new Map();
-/** Those of the previous page, so that Back can restore its scroll position at once. */
-let previous = { page: "", feeds, top: 0 };
+/** Those of the previous page, so that Back can restore its focus and scroll position at once. */
+let previous = { page: "", feeds, top: 0, link: "" };
 let page = href(currentRoute().path);
 
 /** A feed has one request at a time, so fast typing cannot pile them up. @param {Feed} feed */
@@ -138,12 +138,15 @@ function navigate() {
   getSelection()?.removeAllRanges();
   const target = href(currentRoute().path);
   if (target === page) return draw();
-  const restored = previous.page === target ? previous : { feeds: new Map(), top: 0 };
-  previous = { page, feeds, top: scrollY };
+  const restored = previous.page === target ? previous : { feeds: new Map(), top: 0, link: "" };
+  const link = document.activeElement?.getAttribute("href") ?? "";
+  previous = { page, feeds, top: scrollY, link };
   [page, feeds] = [target, restored.feeds];
   draw();
   refresh();
-  focusContent();
+  const opened = root.querySelector(`main a[href="${CSS.escape(restored.link)}"]`);
+  if (opened instanceof HTMLElement) opened.focus({ preventScroll: true });
+  else focusContent();
   scrollTo(0, restored.top);
 }
 
