@@ -56,6 +56,19 @@ describe("drills", { concurrency: 4 }, () => {
     a.reconfigure({ maxMembers: 100 });
   });
 
+  drill("duplicate id", async (lab) => {
+    for (const start of [1, 2, 3, 4]) {
+      lab.add(`cart-${start}`, { id: "cart" });
+      // A finding about this process proves that the diagnosis has seen it.
+      lab.nodes.at(-1).reconfigure({ maxValueSize: 1024 });
+      assert.throws(() => lab.nodes.at(-1).set(`key-${start}`, "x".repeat(2000)));
+      await lab.shows(".finding", `key-${start}`);
+      const loops = lab.page.locator(".finding", { hasText: "Duplicate ID" });
+      if (start < 4) assert.equal(await loops.count(), 0);
+    }
+    await lab.shows(".finding", "Duplicate ID", '"cart" restarted 3 times', "its own id");
+  });
+
   const keys = newKey();
   drill(
     "lasting file errors",

@@ -8,6 +8,7 @@ mod monitor;
 mod paths;
 mod probes;
 mod replacements;
+mod restarts;
 mod warnings;
 
 use cluster_gossip::{Entry, MemberStatus};

@@ -16,6 +16,7 @@ use super::diagnosis::diagnose;
 use super::finding::{Finding, Severity, VISITS_MAX};
 use super::probes::{self, Probes};
 use super::replacements::Replacements;
+use super::restarts::Restarts;
 use crate::access::Visitor;
 use crate::failure::Outcome;
 use crate::options::Access;
@@ -62,6 +63,7 @@ pub struct Monitor {
     elections: Vec<Election>,
     abandoned: Abandoned,
     replacements: Replacements,
+    restarts: Restarts,
 }
 
 impl Monitor {
@@ -83,6 +85,7 @@ impl Monitor {
             elections: Vec::new(),
             abandoned: Abandoned::default(),
             replacements: Replacements::default(),
+            restarts: Restarts::default(),
         })
     }
 
@@ -135,6 +138,7 @@ impl Monitor {
         }
         self.review_vacancies(&mut findings);
         findings.extend(self.abandoned.findings(grace));
+        findings.extend(self.restarts.update(&self.node.members()?));
         findings.extend(self.incomplete_view()?);
         Ok(findings)
     }
