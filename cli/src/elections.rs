@@ -75,7 +75,7 @@ pub fn rules_text(election: &Election) -> String {
 /// The options of a candidate for people: `quorum 2, lease 3s`.
 pub fn options_text(options: LeaderOptions) -> String {
     match options.quorum {
-        0 => format!("no quorum, lease {:?}", options.lease),
+        0 => format!("no quorum required, lease {:?}", options.lease),
         LeaderOptions::QUORUM_AUTO => format!("quorum auto, lease {:?}", options.lease),
         quorum => format!("quorum {quorum}, lease {:?}", options.lease),
     }

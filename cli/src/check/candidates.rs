@@ -7,6 +7,7 @@ use cluster_gossip::{Election, ErrorKind, LeaderOptions, Member, Node};
 use super::finding::{Finding, NAMES_MAX, names};
 use crate::elections::{common_options, lease_range, options_text, rules_text};
 use crate::failure::Outcome;
+use crate::output::count_of;
 
 /// Time that a healthy election may take beyond one lease.
 const VOTING_TIME: Duration = Duration::from_secs(1);
@@ -70,13 +71,15 @@ fn missing_leader(election: &Election, why: Option<String>) -> Option<Finding> {
         false => "Resume paused candidates, and repair the network between them.",
     };
     let why = why.map(|why| format!("; {why}")).unwrap_or_default();
-    let text = format!("\"{name}\" has {count} candidate(s) but no leader ({rules}){why}");
+    let candidates = count_of(count as u64, "candidate");
+    let text = format!("\"{name}\" has {candidates} but no leader ({rules}){why}");
     Some(Finding::new("leaderless", "Election has no leader", name, text, remedy))
 }
 
 fn misconfiguration(election: &Election) -> Option<Finding> {
     let (name, count) = (&election.name, election.candidates.len());
-    let stand = |quorum| format!("\"{name}\" has quorum {quorum} and {count} candidate(s)");
+    let candidates = count_of(count as u64, "candidate");
+    let stand = |quorum| format!("\"{name}\" has quorum {quorum} and {candidates}");
     let (kind, title, text, remedy) = match common_options(election).map(|options| options.quorum) {
         None => (
             "options",
@@ -89,7 +92,10 @@ fn misconfiguration(election: &Election) -> Option<Finding> {
             "quorum",
             "Election has no quorum",
             format!("{}, so no leader can be elected", stand(quorum)),
-            format!("Start {} more candidate(s), or repair the network to them.", quorum - count),
+            format!(
+                "Start {}, or repair the network.",
+                count_of((quorum - count) as u64, "more candidate")
+            ),
         ),
         Some(quorum) if quorum > 0 && count >= 2 * quorum => (
             "surplus",

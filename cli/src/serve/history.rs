@@ -39,6 +39,8 @@ impl History {
         if let Some((text, json)) =
             events::text(&directory, event).zip(events::json(&directory, event))
         {
+            // The kind has its own column.
+            let text = text.strip_prefix("warning: ").unwrap_or(&text);
             self.push(
                 json!({ "kind": json["event"], "text": text, "member": json["member"]["id"] }),
             );
