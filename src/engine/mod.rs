@@ -399,6 +399,7 @@ impl Engine {
                     self.readiness.on_equal(cx, &mut self.joining, &mut self.sync, equality)
                 }
                 Effect::Admitted { life, is_newcomer } => {
+                    local::drain_for_newcomer(cx);
                     self.sync.request(cx, life);
                     if is_newcomer {
                         self.sync.send_all_rows(cx, life);

@@ -12,6 +12,7 @@ use crate::engine::input::senders::Sender;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::role::{Relation, Role};
 use crate::engine::membership::follow;
+use crate::engine::membership::local;
 use crate::engine::membership::merge::MergeOutcome;
 use crate::engine::sync::Touched;
 use crate::engine::timers::Timer;
@@ -165,6 +166,7 @@ impl Engine {
 
     /// Handles `OBSERVE`.
     pub(in crate::engine) fn handle_observe(&mut self, sender: Sender, request: Observe) {
+        local::drain_for_newcomer(&mut self.cx);
         let from = Target { address: sender.address, nonce: sender.life };
         serving::on_observe(&mut self.cx, &mut self.sync, from, request);
     }

@@ -52,6 +52,17 @@ pub(in crate::engine) fn drain_if_due(cx: &mut Context) {
     }
 }
 
+/// Includes pending writes in the state that a joining node or an observer is about to sync.
+///
+/// The runtime reads its socket before it looks for writes, and a whole join can fit in one batch
+/// of packets. Without this, A could call `listen` and then start B, and B would be synced without
+/// knowing the listener.
+pub(in crate::engine) fn drain_for_newcomer(cx: &mut Context) {
+    if cx.store.is_dirty() {
+        drain_if_due(cx);
+    }
+}
+
 /// Moves new entries of hosts from the store into the log, in a flood too.
 pub(in crate::engine) fn drain(cx: &mut Context) {
     if cx.store.is_draining() {
@@ -150,4 +161,41 @@ pub(in crate::engine) fn raise_generation(cx: &mut Context, known: u64) {
     cx.effects.push(Effect::GenerationRaised(former.generation));
     changes::touch(cx, me, Duration::ZERO);
     cx.effects.push(Effect::Announce(me));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine, record};
+    use crate::model::{LifeId, MemberStatus};
+    use crate::wire::frame::{Frame, Observe};
+    use crate::wire::packet::{self, Head};
+
+    const PEER: LifeId = LifeId(2);
+
+    #[test]
+    fn admission_includes_a_write_whose_wakeup_is_pending() {
+        let mut engine = engine(Settings::default());
+        engine.merge_for_test(START, PEER, record(PEER, 1, MemberStatus::Alive));
+        let seq = engine.cx.store.set(START, "k", SetRequest::bytes(b"v")).unwrap();
+        engine.cx.effects.push(Effect::Admitted { life: PEER, is_newcomer: true });
+        engine.settle();
+        assert!(engine.cx.members.local().log.held().has(seq));
+    }
+
+    #[test]
+    fn observer_request_includes_a_write_whose_wakeup_is_pending() {
+        let mut engine = engine(Settings::default());
+        engine.handle_timeout(START);
+        let seq = engine.cx.store.set(START, "k", SetRequest::bytes(b"v")).unwrap();
+        let record = record(PEER, 1, MemberStatus::Alive);
+        let (from, cluster) = (record.address, packet::cluster_tag(&engine.cx.settings.cluster));
+        let frame = Frame::Observe(Observe { token: 0, is_handed_on: false, record });
+        let mut bytes = packet::begin(Head { cluster, sender: PEER, target: LifeId::NONE });
+        packet::put_frame(&mut bytes, frame.kind(), &frame.encode());
+        packet::finish(&mut bytes);
+        engine.handle_datagram(START, from, &bytes);
+        assert!(engine.cx.members.local().log.held().has(seq));
+    }
 }
