@@ -48,7 +48,7 @@ class Member:
 class Cluster:
     def __init__(self, stack, settings):
         self.stack, self.members, self.crashed, self.round = stack, {}, set(), 0
-        self.tags = {}
+        self.tags, self.harmless = {}, set(HARMLESS_DROPS)
         # Members compare the hashes of their entries often, so that the test sees it.
         often = {"content_interval": "1s", "heartbeat_interval": "100ms"}
         self.settings = {"cluster": "shop", "bind": "127.0.0.1:0", **often, **settings}
@@ -95,10 +95,14 @@ class Cluster:
         self.event("MEMBER_DEAD", name, "")
 
     def check_health(self):
-        for member in self:
-            metrics = member.metrics()
+        snapshots = [(member, member.metrics()) for member in self]
+        # Each pause rotates the sender's salt, and receivers accept only the last two. If a stream
+        # overtakes datagrams across two pauses, they count as replays, within one version too.
+        if any(member.metrics()["pauses"] >= 2 for member in self):
+            self.harmless.add("dropped_replayed")
+        for member, metrics in snapshots:
             drops = {k: v for k, v in metrics.items() if k.startswith("dropped_") and v}
-            assert drops.keys() <= set(HARMLESS_DROPS), f"{member.name} has dropped {drops}"
+            assert drops.keys() <= self.harmless, f"{member.name} has dropped {drops}"
             assert not metrics["content_differences"], f"{member.name} finds other content"
             dead = {name for kind, name, _ in member.events() if kind == "MEMBER_DEAD"}
             assert dead <= self.crashed, f"{member.name} has declared {dead} dead"
