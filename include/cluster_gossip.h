@@ -534,7 +534,7 @@ gossip_status gossip_leave_nowait(gossip_node node);
 // Leaves the cluster, and waits only for the flush of gossip_leave. That takes at most
 // leave_timeout, or longer while receivers of messages make progress. Returns at once if the node
 // has nothing to flush. For destructors and exit handlers. Includes gossip_abandon_leases and
-// gossip_stop_jobs.
+// gossip_stop_jobs. Also waits for the last save of the shared_file.
 //
 // GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
 // GOSSIP_ERR_FAILED.

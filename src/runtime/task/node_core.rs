@@ -462,6 +462,13 @@ impl Shared {
         self.signals.wait(Some(timeout), || is_over().then_some(()));
     }
 
+    /// Saves the shared values for the last time, and waits a limited time for the disk.
+    pub(crate) fn save_and_wait(&self) {
+        if let Some(file) = &self.shared_file {
+            file.save_last(&self.store).wait(SAVE_WAIT);
+        }
+    }
+
     /// Whether [`Shared::report_loss`] has something to write.
     pub(crate) fn has_unreported_loss(&self) -> bool {
         self.loss().is_some() && !self.is_loss_reported.load(Ordering::SeqCst)
@@ -573,8 +580,9 @@ impl Shared {
 impl Tenant for Shared {
     fn on_exit(&self) {
         // Starts before the departure, which may use up the time that an exit waits.
-        let save = || self.shared_file.as_ref().map(|file| file.save_last(&self.store));
-        save();
+        if let Some(file) = &self.shared_file {
+            file.save_last(&self.store);
+        }
         self.depart();
         if self.store.flush.is_running() {
             self.keeper.extend_exit(self.store.flush_time_max());
@@ -582,9 +590,7 @@ impl Tenant for Shared {
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);
         }
-        if let Some(save) = save() {
-            save.wait(SAVE_WAIT);
-        }
+        self.save_and_wait();
     }
 
     fn after_exit(&self) {

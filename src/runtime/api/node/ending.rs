@@ -56,6 +56,7 @@ impl Node {
     /// Starts to leave, and waits only until a member that stays holds this node's shared values,
     /// journals and bans. Returns at once if there are none. For destructors and exit handlers.
     /// A lease under which work may still be running is not released, but runs out.
+    /// Unsaved shared values are written to the `shared_file` before it returns.
     ///
     /// # Errors
     /// `Timeout`: they were not handed off within `leave_timeout`, and may be lost.
@@ -67,6 +68,10 @@ impl Node {
             return Err(Status::WouldDeadlock.into());
         }
         shared.wait_flushed();
+        // On Windows, no exit hook of the library runs after this.
+        if !worker::serves_nodes() {
+            shared.save_and_wait();
+        }
         match shared.store.flush.failure() {
             Some(why) => Err(Error::new(Status::Timeout, why)),
             None if shared.store.flush.is_running() => {
