@@ -88,7 +88,7 @@ impl Value {
     }
 
     /// Converts a value that is to be written.
-    pub(super) fn checked(value: impl TryInto<Value, Error: Into<Error>>) -> Result<Value> {
+    pub(super) fn convert(value: impl TryInto<Value, Error: Into<Error>>) -> Result<Value> {
         value.try_into().map_err(Into::into)
     }
 

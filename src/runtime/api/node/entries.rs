@@ -78,7 +78,7 @@ impl Node {
         value: impl TryInto<Value, Error: Into<Error>>,
         options: SetOptions,
     ) -> Result<u64> {
-        let value = Value::checked(value)?;
+        let value = Value::convert(value)?;
         value.encoded(|type_url, bytes| self.set_encoded(key, type_url, bytes, options))
     }
 

@@ -47,7 +47,7 @@ impl Node {
         value: impl TryInto<Value, Error: Into<Error>>,
         keep: usize,
     ) -> Result<u64> {
-        let value = Value::checked(value)?;
+        let value = Value::convert(value)?;
         value.encoded(|type_url, bytes| self.append_encoded(key, type_url, bytes, keep))
     }
 

@@ -46,7 +46,7 @@ impl Node {
         topic: &str,
         value: impl TryInto<Value, Error: Into<Error>>,
     ) -> Result<usize> {
-        Value::checked(value)?
+        Value::convert(value)?
             .encoded(|type_url, value| self.send_encoded(Outgoing { to, topic, type_url, value }))
     }
 

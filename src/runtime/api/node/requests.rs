@@ -94,7 +94,7 @@ impl Node {
         value: impl TryInto<Value, Error: Into<Error>>,
         timeout: Duration,
     ) -> Result<Message> {
-        let call = self.call(single(to)?, topic, &Value::checked(value)?, timeout)?;
+        let call = self.call(single(to)?, topic, &Value::convert(value)?, timeout)?;
         Ok(Message(Entry::new(call.wait()?.reply()?)))
     }
 
@@ -109,7 +109,7 @@ impl Node {
         value: impl TryInto<Value, Error: Into<Error>>,
         timeout: Duration,
     ) -> Result<Message> {
-        let call = self.call(single(to)?, topic, &Value::checked(value)?, timeout)?;
+        let call = self.call(single(to)?, topic, &Value::convert(value)?, timeout)?;
         Ok(Message(Entry::new(call.wait_async().await?.reply()?)))
     }
 
@@ -125,7 +125,7 @@ impl Node {
         value: impl TryInto<Value, Error: Into<Error>>,
         timeout: Duration,
     ) -> Result<Vec<Reply>> {
-        self.call(to, topic, &Value::checked(value)?, timeout)?.wait()?.replies()
+        self.call(to, topic, &Value::convert(value)?, timeout)?.wait()?.replies()
     }
 
     /// [`Node::request_all`] without blocking the thread. The first poll sends the request.
@@ -139,7 +139,7 @@ impl Node {
         value: impl TryInto<Value, Error: Into<Error>>,
         timeout: Duration,
     ) -> Result<Vec<Reply>> {
-        let call = self.call(to, topic, &Value::checked(value)?, timeout)?;
+        let call = self.call(to, topic, &Value::convert(value)?, timeout)?;
         call.wait_async().await?.replies()
     }
 
@@ -179,7 +179,7 @@ impl Node {
             let fail = |reason: &str| _ = shared.store.reply_error(clock::now(), id, reason);
             let send = |value: Value| value.encoded(|url, value| reply(&shared, id, url, value));
             match catch_unwind(AssertUnwindSafe(|| handler(&message))) {
-                Ok(Ok(value)) => Value::checked(value)
+                Ok(Ok(value)) => Value::convert(value)
                     .and_then(send)
                     .unwrap_or_else(|error| fail(error.message())),
                 Ok(Err(error)) => fail(&error.to_string()),
@@ -201,7 +201,7 @@ impl Node {
         request: &Message,
         value: impl TryInto<Value, Error: Into<Error>>,
     ) -> Result<()> {
-        Value::checked(value)?.encoded(|url, value| self.reply_encoded(request.0.seq(), url, value))
+        Value::convert(value)?.encoded(|url, value| self.reply_encoded(request.0.seq(), url, value))
     }
 
     pub(crate) fn reply_encoded(&self, request: u64, type_url: &str, value: &[u8]) -> Result<()> {

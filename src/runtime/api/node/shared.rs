@@ -43,7 +43,7 @@ impl Node {
         value: impl TryInto<Value, Error: Into<Error>>,
         options: SetOptions,
     ) -> Result<u64> {
-        let value = Value::checked(value)?;
+        let value = Value::convert(value)?;
         value.encoded(|type_url, bytes| self.share_encoded(key, type_url, bytes, options))
     }
 
@@ -87,7 +87,7 @@ impl Node {
         key: &str,
         value: impl TryInto<Value, Error: Into<Error>>,
     ) -> Result<Option<u64>> {
-        let (value, options) = (Value::checked(value)?, SetOptions::default());
+        let (value, options) = (Value::convert(value)?, SetOptions::default());
         value.encoded(|type_url, bytes| self.share_default_encoded(key, type_url, bytes, options))
     }
 
