@@ -7,6 +7,7 @@ import json
 import os
 import random
 import subprocess
+import sys
 from pathlib import Path
 
 import cluster_gossip as cg
@@ -88,6 +89,47 @@ def test_exit_handler_saves_without_the_hook_of_the_library(tmp_path: Path) -> N
     end = "import atexit; atexit._run_exitfuncs(); os._exit(0)"
     run(f"{OPEN}\n{write}\n{end}", str(tmp_path / "shared"))
     assert list(saved(tmp_path / "shared")) == ["k"]
+
+
+# A file lease blocks other calls of `open`, as an unresponsive disk does.
+HANG = """
+signal.signal(signal.SIGIO, signal.SIG_IGN)
+fcntl.fcntl(os.open(lock, os.O_CREAT), fcntl.F_SETLEASE, fcntl.F_RDLCK)
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs file leases and the library's exit hook")
+@pytest.mark.parametrize(
+    ("fault", "reason"),
+    [
+        pytest.param("os.mkdir(lock)", "Is a directory", id="error"),
+        pytest.param(HANG, "the disk has not responded", id="hang", marks=pytest.mark.slow),
+    ],
+)
+@pytest.mark.parametrize("end", ["leave_flush", "exit"])
+def test_failed_last_save_is_reported(tmp_path, fault, reason, end):
+    """Bypasses Python's exit handler, to end as Node.js does on Windows, and as C does."""
+    code = f"""{OPEN}
+import ctypes, fcntl
+from cluster_gossip import _calls
+node.share("old", 1)
+node.wait_saved()
+lock = sys.argv[1] + ".lock"
+os.remove(lock)
+{fault}
+node.share("new", 2)
+if sys.argv[2] == "exit":
+    ctypes.CDLL(None).exit(0)
+try:
+    _calls.gossip_leave_flush(node._id)
+except TimeoutError:
+    os._exit(0)
+os._exit(1)
+"""
+    status, _, err = ending(program(code, str(tmp_path / "shared"), end))
+    assert status == 0, err
+    assert err.count("its latest shared values are lost") == 1, err
+    assert reason in err
 
 
 def kill_workers(path: Path, workers: int, kills: int) -> None:

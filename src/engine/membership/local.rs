@@ -56,7 +56,7 @@ pub(in crate::engine) fn drain_if_due(cx: &mut Context) {
 ///
 /// The runtime reads its socket before it looks for writes, and a whole join can fit in one batch
 /// of packets. Without this, A could call `listen` and then start B, and B would be synced without
-/// knowing the listener.
+/// knowing the listener. Writes that are being coalesced or held still follow after the sync.
 pub(in crate::engine) fn drain_for_newcomer(cx: &mut Context) {
     if cx.store.is_dirty() {
         drain_if_due(cx);

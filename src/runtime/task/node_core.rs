@@ -25,7 +25,7 @@ use crate::runtime::net::inbox::Input;
 use crate::runtime::net::io::Net;
 use crate::runtime::net::stats::Stats;
 use crate::runtime::task::dispatcher::{AtEnd, Dispatcher};
-use crate::runtime::task::shared_file::{SAVE_WAIT, SharedFile};
+use crate::runtime::task::shared_file::{EXIT_SAVE_WAIT, SharedFile};
 use crate::runtime::task::state_file::{self, StateFile};
 use crate::runtime::task::stderr;
 use crate::runtime::task::tracer::{self, Tracer};
@@ -244,7 +244,7 @@ impl Shared {
         let keeper = pool.keeper();
         keeper.allow_at_exit(settings.leave_timeout);
         if shared_file.is_some() {
-            keeper.allow_at_exit(SAVE_WAIT);
+            keeper.allow_at_exit(EXIT_SAVE_WAIT);
         }
         Arc::new(Shared {
             member,
@@ -465,7 +465,7 @@ impl Shared {
     /// Saves the shared values for the last time, and waits a limited time for the disk.
     pub(crate) fn save_and_wait(&self) {
         if let Some(file) = &self.shared_file {
-            file.save_last(&self.store).wait(SAVE_WAIT);
+            file.save_at_exit(&self.store);
         }
     }
 
@@ -475,7 +475,7 @@ impl Shared {
     }
 
     /// What a failed flush or save has lost.
-    fn loss(&self) -> Option<String> {
+    pub(crate) fn loss(&self) -> Option<String> {
         self.store.flush.failure().map(str::to_owned).or_else(|| self.store.unsaved_loss())
     }
 
@@ -587,13 +587,16 @@ impl Tenant for Shared {
         if self.store.flush.is_running() {
             self.keeper.extend_exit(self.store.flush_time_max());
         }
+        if self.shared_file.is_some() {
+            self.keeper.extend_exit(state_file::DISK_WAIT + EXIT_SAVE_WAIT);
+        }
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);
         }
-        self.save_and_wait();
     }
 
     fn after_exit(&self) {
+        self.save_and_wait();
         self.wait_flushed();
         self.report_loss();
         if self.store.is_frozen() {

@@ -59,7 +59,8 @@ impl Node {
     /// Unsaved shared values are written to the `shared_file` before it returns.
     ///
     /// # Errors
-    /// `Timeout`: they were not handed off within `leave_timeout`, and may be lost.
+    /// `Timeout`: they were not handed off within `leave_timeout`, or the last member could not
+    /// save them, so they may be lost. The reason is also written to standard error.
     pub fn leave_flush(&self) -> Result<()> {
         self.store()?.abandon_leases();
         self.leave_after_jobs(None)?;
@@ -71,8 +72,9 @@ impl Node {
         // On Windows, no exit hook of the library runs after this.
         if !worker::serves_nodes() {
             shared.save_and_wait();
+            shared.report_loss();
         }
-        match shared.store.flush.failure() {
+        match shared.loss() {
             Some(why) => Err(Error::new(Status::Timeout, why)),
             None if shared.store.flush.is_running() => {
                 shared.check().and(Err(Status::Timeout.into()))

@@ -18,7 +18,7 @@ use crate::error::{Error, Result, Status, shown};
 use crate::lock::Mutex;
 use crate::model::NodeState;
 use crate::model::event::Level;
-use crate::runtime::host::blocking::Job;
+use crate::runtime::host::blocking::{Job, Outcome};
 use crate::runtime::host::clock;
 use crate::runtime::host::file_lock::FileLock;
 use crate::runtime::task::stderr;
@@ -48,7 +48,10 @@ const RELOAD_INTERVAL: Duration = Duration::from_millis(50);
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Time after which a save counts as hanging. Callers, and the end of a node, wait no longer.
-pub(crate) const SAVE_WAIT: Duration = disk::LOCK_WAIT.saturating_mul(2);
+const SAVE_WAIT: Duration = disk::LOCK_WAIT.saturating_mul(2);
+
+/// The same limit at exit. It is shorter, because Docker kills a stopping process after 10 s.
+pub(crate) const EXIT_SAVE_WAIT: Duration = Duration::from_secs(5);
 
 /// The shared values file of one node.
 #[derive(Debug)]
@@ -61,6 +64,8 @@ pub(crate) struct SharedFile {
     /// Distinguishes this node's pending files from those of other workers.
     unique: u64,
     is_closing: AtomicBool,
+    /// One exit handler has timed out on the disk, so the next one does not wait again.
+    has_exit_timed_out: AtomicBool,
 }
 
 impl SharedFile {
@@ -76,8 +81,8 @@ impl SharedFile {
         }
         let disk = Disk::new(&settings.shared_file);
         let loaded = Mutex::new(disk.revision());
-        let (baseline, is_closing) = Default::default();
-        let file = SharedFile { disk, baseline, loaded, unique, is_closing };
+        let (baseline, is_closing, has_exit_timed_out) = Default::default();
+        let file = SharedFile { disk, baseline, loaded, unique, is_closing, has_exit_timed_out };
         file.check_pending(store)?;
         let (_, pending) = file.read_pending(&settings);
         let found = file.read(&settings)?;
@@ -284,10 +289,23 @@ impl SharedFile {
     /// Waits for a save for a limited time, and reports if it hangs or could not run. Returns
     /// whether it has succeeded.
     pub(crate) async fn supervise(&self, store: &Store, save: &Job<bool>) -> bool {
-        let why = match timeout(SAVE_WAIT, save.ended()).await {
-            Ok(Ok(is_saved)) => return is_saved,
-            Ok(Err(why)) => why,
-            Err(_) => format!("the disk has not responded for {SAVE_WAIT:?}"),
+        self.check_outcome(store, timeout(SAVE_WAIT, save.ended()).await.ok(), SAVE_WAIT)
+    }
+
+    /// Saves for the last time, and blocks an exit handler for a limited time.
+    pub(crate) fn save_at_exit(self: &Arc<Self>, store: &Arc<Store>) {
+        if !self.has_exit_timed_out.load(Ordering::Relaxed) {
+            let outcome = self.save_last(store).wait(EXIT_SAVE_WAIT);
+            self.has_exit_timed_out.store(outcome.is_none(), Ordering::Relaxed);
+            self.check_outcome(store, outcome, EXIT_SAVE_WAIT);
+        }
+    }
+
+    fn check_outcome(&self, store: &Store, outcome: Option<Outcome<bool>>, wait: Duration) -> bool {
+        let why = match outcome {
+            Some(Ok(is_saved)) => return is_saved,
+            Some(Err(why)) => why,
+            None => format!("the disk has not responded for {wait:?}"),
         };
         store.fail_saves(u64::MAX, self.save_error(io::Error::other(why)));
         false
