@@ -83,11 +83,12 @@ def test_write_right_before_the_end_is_saved(tmp_path: Path, end: str) -> None:
     assert saved(tmp_path / "shared") == {"k": "v"}
 
 
-def test_exit_handler_saves_without_the_hook_of_the_library(tmp_path: Path) -> None:
+@pytest.mark.parametrize("drop", ["pass", "sys.platform = 'win32'; del node"])
+def test_exit_handler_saves_without_the_hook_of_the_library(tmp_path: Path, drop: str) -> None:
     """As on Windows, the process ends right after Python's exit handlers."""
     write = "node.share('k', 'v' * 1_000_000)"
     end = "import atexit; atexit._run_exitfuncs(); os._exit(0)"
-    run(f"{OPEN}\n{write}\n{end}", str(tmp_path / "shared"))
+    run(f"{OPEN}\n{write}\n{drop}\n{end}", str(tmp_path / "shared"))
     assert list(saved(tmp_path / "shared")) == ["k"]
 
 

@@ -9,6 +9,7 @@ import contextlib
 import ctypes
 import json
 import os
+import sys
 import time
 import weakref
 from ctypes import c_uint64
@@ -40,11 +41,12 @@ if TYPE_CHECKING:
 def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> None:
     """Leaves and closes a node when it is collected, or still open at exit.
 
-    Only an exit waits for the flush. After a collection it goes on in the background.
+    After a collection the flush continues in the background, and the library's exit hook waits
+    for it. Windows has no such hook, and a local variable of `main` is collected just before exit.
     """
     try:
-        is_collected = owner() is None
-        (library.gossip_leave_nowait if is_collected else library.gossip_leave_flush)(node)
+        in_background = owner() is None and sys.platform != "win32"
+        (library.gossip_leave_nowait if in_background else library.gossip_leave_flush)(node)
     finally:
         library.gossip_close_nowait(node)
 
