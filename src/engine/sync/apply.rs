@@ -170,13 +170,13 @@ fn report(cx: &mut Context, owner: LifeId, applied: Applied) {
 
 /// Warns that new entries are refused, because those of all members use too much memory.
 fn warn_full(cx: &mut Context, owner: LifeId) {
-    let id = cx.members.claim(owner).map(|claim| claim.life.id.clone());
+    let Some(member) = cx.members.claim(owner).map(|claim| claim.contact.clone()) else { return };
     let (used, max) = (cx.memory.used(), cx.settings.state_size_max());
     cx.warn("memory", Status::Limit, || {
         format!(
-            "new entries of member {:?} are not stored on this node: other members' entries use \
+            "new entries of member {} are not stored on this node: other members' entries use \
              {used} bytes of memory, and max_state_size is {max}; raise it, or publish less data",
-            id.as_ref().map_or("", |id| id.as_str())
+            member.label()
         )
     });
 }
