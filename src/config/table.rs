@@ -119,7 +119,7 @@ settings! {
         49 observer: bool = "off", Switch in "on off", Fixed;
 
         /// Minimum level of the log lines delivered to GOSSIP_EVENT_LOG subscriptions. The library
-        /// itself prints only an otherwise unseen warning that leaving has lost data. The debug
+        /// itself prints only warnings about data loss, on standard error. The debug
         /// level adds lease grants, ballots and handoffs.
         /// The trace level logs every frame, which costs CPU time on each packet.
         42 log_level: Option<Level> = "warn",
