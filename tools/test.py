@@ -129,10 +129,16 @@ def options() -> argparse.Namespace:
     return given
 
 
+def terminate(*_: object) -> None:
+    """Exits through the cleanup that stops the running suites."""
+    # If the whole process group was signaled, make forwards a second SIGTERM during the cleanup.
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    sys.exit(143)
+
+
 def main() -> int:
     given, began = options(), time.monotonic()
-    # SIGTERM must end the running suites too.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    signal.signal(signal.SIGTERM, terminate)
     os.chdir(ROOT)
     LOGS.mkdir(parents=True, exist_ok=True)
     for old in LOGS.glob("*.log"):
