@@ -73,6 +73,7 @@ fn parse() -> Result<Cli, clap::Error> {
     let mut cli = Cli::from_arg_matches(&matches)?;
     cli.options.access.is_timeout_given =
         matches.value_source("timeout") == Some(ValueSource::CommandLine);
+    cli.options.access.settings = options::all_settings(Cli::command())?;
     Ok(cli)
 }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Arg, Args, Command};
 use cluster_gossip::Config;
 
 /// The options that every subcommand accepts.
@@ -52,6 +52,25 @@ pub struct Access {
     /// Whether `timeout` comes from the command line.
     #[arg(skip)]
     pub is_timeout_given: bool,
+}
+
+/// Returns every `-o` value of the command line, in order.
+///
+/// For a global option, clap keeps only the values after the subcommand, so
+/// `-o seal=require agent -o name=a` would lose `seal`. This parses `-o` separately at each level.
+pub fn all_settings(command: Command) -> Result<Vec<String>, clap::Error> {
+    const ID: &str = "settings";
+    fn add_to_subcommands(command: Command, option: &Arg) -> Command {
+        command.mut_subcommands(|each| add_to_subcommands(each.arg(option), option))
+    }
+    let mut option = Arg::default();
+    let command = command.mut_arg(ID, |global| {
+        option = global.global(false);
+        option.clone()
+    });
+    let matches = add_to_subcommands(command, &option).try_get_matches()?;
+    let levels = std::iter::successors(Some(&matches), |level| Some(level.subcommand()?.1));
+    Ok(levels.filter_map(|level| level.get_many::<String>(ID)).flatten().cloned().collect())
 }
 
 /// Reads a time with a unit, or a number of seconds.

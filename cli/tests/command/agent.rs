@@ -104,6 +104,18 @@ fn agent_is_a_seed_and_leaves_on_each_signal() {
 }
 
 #[test]
+fn settings_before_and_after_the_subcommand_both_apply() {
+    let args = "-o id=first -o name=first agent --json -o bind=127.0.0.1:0 -o name=second";
+    let args: Vec<_> = args.split(' ').collect();
+    let mut agent = Running(command(&args).stdout(Stdio::piped()).spawn().unwrap());
+    let lines = BufReader::new(agent.0.stdout.take().unwrap()).lines();
+    let mut events = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let started = events.find(|event| event["event"] == "started").unwrap();
+    assert_eq!(started["member"]["id"], "first");
+    assert_eq!(started["member"]["name"], "second");
+}
+
+#[test]
 fn signal_ends_a_start_that_hangs() {
     let folder = Folder::new("start");
     let pipe = folder.path("pipe");
