@@ -97,16 +97,18 @@ HANG = """
 signal.signal(signal.SIGIO, signal.SIG_IGN)
 fcntl.fcntl(os.open(lock, os.O_CREAT), fcntl.F_SETLEASE, fcntl.F_RDLCK)
 """
-
-
-@pytest.mark.skipif(sys.platform != "linux", reason="needs file leases and the library's exit hook")
-@pytest.mark.parametrize(
+on_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs file leases and the exit hook")
+disk_faults = pytest.mark.parametrize(
     ("fault", "reason"),
     [
         pytest.param("os.mkdir(lock)", "Is a directory", id="error"),
         pytest.param(HANG, "the disk has not responded", id="hang", marks=pytest.mark.slow),
     ],
 )
+
+
+@on_linux
+@disk_faults
 @pytest.mark.parametrize("end", ["leave_flush", "exit"])
 def test_failed_last_save_is_reported(tmp_path, fault, reason, end):
     """Bypasses Python's exit handler, to end as Node.js does on Windows, and as C does."""
@@ -129,8 +131,30 @@ os._exit(1)
 """
     status, _, err = ending(program(code, str(tmp_path / "shared"), end))
     assert status == 0, err
-    assert err.count("its latest shared values are lost") == 1, err
+    assert err.count("its latest shared values may be lost") == 1, err
     assert reason in err
+
+
+@on_linux
+@disk_faults
+def test_members_that_exit_together_each_report_a_failed_save(tmp_path, fault, reason):
+    code = f"""{OPEN}
+import ctypes, fcntl
+settings = dict(cluster="durable", bind="127.0.0.1:0", shared_file=sys.argv[1])
+nodes = [node, *(Node(seeds=[node.address], **settings) for _ in range(2))]
+for each in nodes:
+    each.wait_synced()
+    each.wait_saved()
+lock = sys.argv[1] + ".lock"
+if os.path.exists(lock):
+    os.remove(lock)
+{fault}
+for each in nodes:
+    each.share(each.id, 1)
+ctypes.CDLL(None).exit(0)
+"""
+    status, _, err = ending(program(code, str(tmp_path / "shared")))
+    assert (status, err.count(reason)) == (0, 3), err
 
 
 def kill_workers(path: Path, workers: int, kills: int) -> None:

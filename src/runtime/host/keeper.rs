@@ -134,7 +134,12 @@ impl Keeper {
         self.process.exit_wait_ms.fetch_max(wait_ms, SeqCst);
     }
 
-    /// Lets the exit in progress wait up to `timeout` for a flush or a save, and for its report.
+    /// Lets the exit in progress wait this much longer, for work that tenants do one at a time.
+    pub(crate) fn add_to_exit(&self, wait: Duration) {
+        self.process.exit_wait_ms.fetch_add(wait.as_millis() as u64, SeqCst);
+    }
+
+    /// Lets the exit in progress wait for a flush that takes up to `timeout`, and for its report.
     pub(crate) fn extend_exit(&self, timeout: Duration) {
         let wait_ms = (timeout + EXIT_TIME).as_millis() as u64;
         self.process.exit_wait_ms.fetch_max(wait_ms, SeqCst);

@@ -474,9 +474,10 @@ impl Shared {
         self.loss().is_some() && !self.is_loss_reported.load(Ordering::SeqCst)
     }
 
-    /// What a failed flush or save has lost.
-    pub(crate) fn loss(&self) -> Option<String> {
-        self.store.flush.failure().map(str::to_owned).or_else(|| self.store.unsaved_loss())
+    /// What a failed flush or save may have lost. A save counts even if the node has peers,
+    /// because all workers on a full disk may be stopping together.
+    fn loss(&self) -> Option<String> {
+        self.store.flush.failure().map(str::to_owned).or_else(|| self.store.unsaved_warning())
     }
 
     /// Writes the warning of a failed flush or save to standard error, once. An application that
@@ -587,15 +588,15 @@ impl Tenant for Shared {
         if self.store.flush.is_running() {
             self.keeper.extend_exit(self.store.flush_time_max());
         }
-        if self.shared_file.is_some() {
-            self.keeper.extend_exit(state_file::DISK_WAIT + EXIT_SAVE_WAIT);
-        }
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);
         }
     }
 
     fn after_exit(&self) {
+        if self.shared_file.is_some() {
+            self.keeper.add_to_exit(EXIT_SAVE_WAIT);
+        }
         self.save_and_wait();
         self.wait_flushed();
         self.report_loss();

@@ -65,9 +65,13 @@ impl Store {
 
     /// Why changes are lost if this node stops now: its last save has failed, and it has no peer.
     pub(crate) fn unsaved_loss(&self) -> Option<String> {
-        let (_, error) = self.shared.saving.progress.lock().failure.clone()?;
-        let is_alone = self.members.find_address(|_| true).is_none();
-        is_alone.then(|| format!("its latest shared values are lost. {}", error.message()))
+        self.unsaved_warning().filter(|_| self.members.find_address(|_| true).is_none())
+    }
+
+    /// The warning for a node that stops after a failed save.
+    pub(crate) fn unsaved_warning(&self) -> Option<String> {
+        let error = self.save_failure()?;
+        Some(format!("its latest shared values may be lost. {}", error.message()))
     }
 
     /// Notes a change of the index, whose write lock the caller holds.

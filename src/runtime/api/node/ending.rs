@@ -74,7 +74,7 @@ impl Node {
             shared.save_and_wait();
             shared.report_loss();
         }
-        match shared.loss() {
+        match shared.store.flush.failure().map(str::to_owned).or(shared.store.unsaved_loss()) {
             Some(why) => Err(Error::new(Status::Timeout, why)),
             None if shared.store.flush.is_running() => {
                 shared.check().and(Err(Status::Timeout.into()))

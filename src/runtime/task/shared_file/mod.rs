@@ -125,7 +125,7 @@ impl SharedFile {
     }
 
     fn save_error(&self, error: io::Error) -> Error {
-        let why = format!("cannot be saved: {error}; the node keeps its values and retries");
+        let why = format!("cannot be saved: {error}; a running node keeps its values and retries");
         self.error(Status::NoResources, &why).caused_by(error)
     }
 
