@@ -157,6 +157,24 @@ ctypes.CDLL(None).exit(0)
     assert (status, err.count(reason)) == (0, 3), err
 
 
+@on_linux
+def test_failed_flush_does_not_hide_a_failed_save(tmp_path):
+    code = f"""{OPEN}
+peer = Node(cluster="durable", bind="127.0.0.1:0", seeds=[node.address])
+peer.wait_synced()
+node.share("old", 1)
+node.wait_saved()
+node.reconfigure(leave_timeout=0)
+os.remove(sys.argv[1] + ".lock")
+os.mkdir(sys.argv[1] + ".lock")
+peer.kill()
+node.share("new", 2)
+"""
+    _, _, err = ending(program(code, str(tmp_path / "shared")))
+    assert "raise leave_timeout" in err
+    assert "cannot be saved" in err
+
+
 def kill_workers(path: Path, workers: int, kills: int) -> None:
     seed = random.randrange(1 << 32)
     print("seed", seed)

@@ -477,7 +477,10 @@ impl Shared {
     /// What a failed flush or save may have lost. A save counts even if the node has peers,
     /// because all workers on a full disk may be stopping together.
     fn loss(&self) -> Option<String> {
-        self.store.flush.failure().map(str::to_owned).or_else(|| self.store.unsaved_warning())
+        match (self.store.flush.failure(), self.store.unsaved_warning()) {
+            (Some(flush), Some(save)) => Some(format!("{flush}. Also, {save}")),
+            (flush, save) => flush.map(str::to_owned).or(save),
+        }
     }
 
     /// Writes the warning of a failed flush or save to standard error, once. An application that
