@@ -172,7 +172,7 @@ export async function shop(lab) {
     node.set("load", 0.25 + i / 8);
     node.set("service/http", { url: `http://10.42.${i}.17:8080`, ready: true });
     node.set("sessions/active", 120 + i, { ttl: 3_600_000 });
-    node.listen("cache/invalidate");
+    node.listen("cache/invalidate").on(() => {});
     if (i < 3) campaign(node, "invoice-scheduler");
   }
   nodes[4].onRequest("stock/reserve", () => true);

@@ -121,7 +121,7 @@ test("users' text stays text", async () => {
   const node = lab.add(text);
   await node.waitSynced();
   for (const write of ["set", "share", "append"]) node[write](text, text);
-  node.listen(text);
+  node.listen(text).on(() => {});
   campaign(node, text, { quorum: 2 });
   for (const view of VIEWS) {
     await openList(`${view}?q=bold`);
