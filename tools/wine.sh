@@ -13,7 +13,12 @@ server=/usr/lib/wine/wineserver64
 case $1 in
 --prepare) ;;
 --server) shift && exec "$server" "$@" ;;
-*) exec "$wine" "$@" ;;
+*)
+    # A randomized heap sometimes covers an address that Wine needs, and CreateProcess then fails
+    # with error 1359. Some containers forbid turning randomization off.
+    if setarch -R true 2>/dev/null; then exec setarch -R "$wine" "$@"; fi
+    exec "$wine" "$@"
+    ;;
 esac
 
 random=$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll
