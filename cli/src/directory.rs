@@ -42,6 +42,11 @@ fn form(text: &str) -> Form {
     }
 }
 
+/// Whether a member ID was generated, so that it changes with every restart.
+pub fn is_random(id: &str) -> bool {
+    form(id) == Form::Random
+}
+
 /// Whether two texts differ only in case, or in two swapped neighbours. Swapped digits do not
 /// count, because `web-12` and `web-21` are both meant.
 fn is_slip(text: &str, other: &str) -> bool {

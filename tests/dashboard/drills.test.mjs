@@ -122,6 +122,38 @@ describe("drills", { concurrency: 4 }, () => {
     lab.add("cart-1", { bind: binds[1] });
   });
 
+  // Each row has the dead member, its sibling, and the sibling after a graceful restart.
+  for (const [kind, names, ids = ["", "", ""]] of [
+    ["ordinals", ["db-0", "db-1", "db-1"]],
+    ["host names", ["ip-10-0-1-5/811", "ip-10-0-2-77/902", "ip-10-0-2-77/1450"]],
+    ["process IDs", ["web/811", "web/902", "web/1450"]],
+    ["pod names", ["cart-6f4d9c7b5-x2k4q", "cart-6f4d9c7b5-m8vzt", "cart-6f4d9c7b5-qw7hn"]],
+    ["fixed IDs", ["web/811", "web/902", "web/1450"], ["alice", "bob", "bob"]],
+  ]) {
+    drill(`restart beside a dead member with ${kind}`, async (lab) => {
+      const add = (i) => lab.add(names[i], { id: ids[i], tags: {} });
+      const [victim, sibling] = [add(0), add(1)];
+      for (const i of [0, 1]) await lab.shows(".node.good", names[i]);
+      victim.kill();
+      await lab.shows(".finding", "Member crashed", names[0], /dead for ([2-9]|\d\d)/);
+      await sibling.close();
+      const restarted = add(2);
+      await restarted.waitSynced();
+      // A finding about the new process proves that the diagnosis has seen it.
+      restarted.reconfigure({ testCut: victim.address });
+      await lab.shows(".finding", "Clear test_cut", names[2]);
+      await lab.shows(".finding", "Member crashed", names[0]);
+      // A dashboard that starts now has not seen the sibling leave.
+      await lab.page.close();
+      await lab.open();
+      await lab.shows(".finding", "Clear test_cut", names[2]);
+      await lab.shows(".finding", "Member crashed", names[0]);
+      await restarted.close();
+      add(2);
+      add(0);
+    });
+  }
+
   drill("rollout that kills the old pod", async (lab, [, old]) => {
     const next = "checkout-api-66b8c7d5f9-tpth4";
     await lab.go("members");
@@ -274,6 +306,7 @@ describe("drills", { concurrency: 4 }, () => {
     for (const node of nodes) node.kill();
     await lab.headline("Health unknown");
     await lab.shows(".node", "(unknown)");
+    await lab.shows(".tile", /Entries–/);
     nodes.forEach((_, i) => lab.add(PODS[i], i ? {} : { bind }));
     await lab.shows(".finding", "Dead member replaced (3)");
   });

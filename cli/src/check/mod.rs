@@ -2,6 +2,7 @@
 
 mod abandoned;
 mod candidates;
+mod departure;
 mod diagnosis;
 mod finding;
 mod monitor;

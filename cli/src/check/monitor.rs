@@ -84,7 +84,7 @@ impl Monitor {
             vacant_since: BTreeMap::new(),
             elections: Vec::new(),
             abandoned: Abandoned::default(),
-            replacements: Replacements::default(),
+            replacements: Replacements::new(),
             restarts: Restarts::default(),
         })
     }

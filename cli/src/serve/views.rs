@@ -64,6 +64,7 @@ fn overview(site: &Site) -> Answer<Value> {
     };
     let members: Vec<Value> = members(site)?.iter().map(brief).collect();
     let entries = site.node.get(cluster_gossip::Query::prefix(""))?.len();
+    let entries = (site.node.state() == NodeState::Joined).then_some(entries);
     // These are unknown while the observer is not synced.
     let shared = site.node.get_shared_prefix("").ok().map(|values| values.len());
     let elections = site.node.elections().ok();

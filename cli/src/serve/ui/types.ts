@@ -95,7 +95,7 @@ export interface Page<Row> {
 
 export interface Overview {
   members: MemberBrief[];
-  entries: number;
+  entries: number | null;
   shared: number | null;
   elections: number | null;
   leaders: number;
