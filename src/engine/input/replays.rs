@@ -50,6 +50,12 @@ impl Replays {
         {
             cx.send_as(to, packet.form, &Frame::Salt(salt));
         }
+        // Suppose that A is paused, and B changes its salt several times because A is silent. When
+        // A resumes, it may read B's last TCP message first. B's queued datagrams are then too old,
+        // although nobody has repeated them.
+        if !cx.pace.health.queued_time(cx.now).is_zero() {
+            return;
+        }
         if self.until <= cx.now {
             (self.count, self.until) = (0, cx.now + WARNING_INTERVAL);
         }

@@ -190,3 +190,27 @@ fn replays_disturb_nobody_and_give_one_warning() {
         assert!(matches!(&warnings[..], [one] if one.contains("as replays")), "{warnings:?}");
     }
 }
+
+#[test]
+fn backlog_after_a_pause_gives_no_replay_warning() {
+    let keys = KeyRing::parse(KEYS[0]).unwrap();
+    let mut hosts = Hosts::new(1, 3, &Settings { seal: SealMode::Require, keys, ..<_>::default() });
+    hosts.run(4 * SECOND);
+    let mut paused = hosts.machines.remove(0);
+    hosts.recorded.clear();
+    // Each of these short pauses gives the sender a later salt.
+    for n in 0..30 {
+        hosts.machines[0].now += 400 * MS;
+        hosts.machines[0].set("v", &n.to_string());
+        hosts.run(100 * MS);
+    }
+    paused.now += 3 * SECOND;
+    hosts.machines.insert(0, paused);
+    let backlog = hosts.recorded.iter().rev().filter(|packet| packet.to == address(0));
+    hosts.under_way.extend(backlog.cloned());
+    hosts.run(10 * SECOND);
+    let (replays, warnings) =
+        (hosts.machines[0].metric("dropped_replayed"), hosts.machines[0].warnings());
+    assert!(replays >= 20 && is_whole(&hosts), "{replays} replays");
+    assert!(!warnings.iter().any(|text| text.contains("as replays")), "{warnings:?}");
+}
