@@ -45,10 +45,30 @@ pub fn save(options: &Options, out: &mut Output, args: &Save) -> Outcome {
         return out.bytes(backup.render().as_bytes());
     };
     let (name, count) = (path.display().to_string(), backup.values.len() as u64);
+    if !has_written_values(&backup)
+        && read_previous(path).is_some_and(|old| has_written_values(&old))
+    {
+        return Err(Failure::Other(format!(
+            "{name} was not replaced, because it has shared values and the cluster has none except \
+             defaults\nIf the cluster has lost them, restore this file. Otherwise delete it, or \
+             choose another name."
+        )));
+    }
     replace(path, backup.render().as_bytes())
         .map_err(|e| Failure::Other(format!("cannot write {name}: {e}")))?;
     let text = format!("saved {} to {name}", count_of(count, "shared value"));
     out.result(&text, &json!({ "file": name, "values": count }))
+}
+
+/// Defaults do not count, because applications write them again after the cluster has lost its
+/// values. A scheduled backup must not then overwrite the only remaining copy.
+fn has_written_values(backup: &Backup) -> bool {
+    backup.values.values().any(|record| !record.is_default)
+}
+
+/// The backup at `path`, if there is one. Reading a pipe or a device could block.
+fn read_previous(path: &Path) -> Option<Backup> {
+    Backup::parse(&fs::read(Some(path).filter(|path| path.is_file())?).ok()?).ok()
 }
 
 /// Connects without joining, because a join could let unsynced members bootstrap an empty cluster.

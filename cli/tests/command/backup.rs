@@ -124,3 +124,19 @@ fn backup_fails_instead_of_omitting_values() {
         assert!(output.status.code() == Some(4) && output.stdout.is_empty(), "{output:?}");
     }
 }
+
+#[test]
+fn backup_of_a_cluster_that_lost_its_values_keeps_the_previous_file() {
+    let (shop, folder) = (Shop::open(), Folder::new("backup-empty"));
+    let path = folder.write("backup.json", GOLDEN);
+    let backup = || shop.pipe(&format!("backup {path}"), "");
+    for _ in ["empty", "only a default"] {
+        let output = backup();
+        let why = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(4) && why.contains("not replaced"), "{output:?}");
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), GOLDEN);
+        shop.node.share_default("limits/rate", 10).unwrap();
+    }
+    std::fs::remove_file(&path).unwrap();
+    assert!(backup().status.success() && backup().status.success());
+}
