@@ -75,6 +75,12 @@ test("every view has search, and detail pages that survive a reload", async () =
   await lab.shows(".empty", "Not found");
 });
 
+test("a search covers the type of a value", async () => {
+  await openList("shared?q=flags/+bool");
+  await lab.shows(".pager", /^1 of /);
+  await lab.shows(firstLink, "flags/new-checkout");
+});
+
 test("the keyboard searches, sorts and opens a row", async () => {
   await openList("members");
   await page.keyboard.type("/APP=payments");

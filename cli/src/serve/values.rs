@@ -71,7 +71,9 @@ fn page(site: &Site, params: &Params, entries: Vec<Entry>, is_detail: bool) -> A
     let (directory, now) = (Directory::read(&site.node)?, Instant::now());
     let searchable = |entry: &Entry| {
         let (key, member) = (entry.key(), directory.display_name(entry.member()));
-        format!("{key} {member} {}", text(entry.value().as_ref(), SEARCHED_MAX).0)
+        let value = entry.value();
+        let kind = value.as_ref().map_or("", type_word);
+        format!("{key} {member} {kind} {}", text(value.as_ref(), SEARCHED_MAX).0)
     };
     let rank = |entry: &Entry| match params.sort.as_str() {
         "name" => Rank::text(directory.display_name(entry.member())),
