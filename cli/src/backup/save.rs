@@ -60,10 +60,14 @@ pub fn save(options: &Options, out: &mut Output, args: &Save) -> Outcome {
     out.result(&text, &json!({ "file": name, "values": count }))
 }
 
+/// Whether a restore would write a value other than a default.
+///
 /// Defaults do not count, because applications write them again after the cluster has lost its
 /// values. A scheduled backup must not then overwrite the only remaining copy.
 fn has_written_values(backup: &Backup) -> bool {
-    backup.values.values().any(|record| !record.is_default)
+    let elapsed = backup.created.elapsed().unwrap_or_default();
+    let is_current = |record: &&Record| record.ttl.is_none_or(|ttl| ttl > elapsed);
+    backup.values.values().filter(is_current).any(|record| !record.is_default)
 }
 
 /// The backup at `path`, if there is one. Reading a pipe or a device could block.

@@ -137,6 +137,9 @@ fn backup_of_a_cluster_that_lost_its_values_keeps_the_previous_file() {
         assert_eq!(std::fs::read_to_string(&path).unwrap(), GOLDEN);
         shop.node.share_default("limits/rate", 10).unwrap();
     }
-    std::fs::remove_file(&path).unwrap();
+    // A value that has expired since the backup is not worth keeping.
+    let mut expired: Value = GOLDEN.parse().unwrap();
+    expired["values"].as_array_mut().unwrap().retain(|row| row["ttl"].is_number());
+    std::fs::write(&path, expired.to_string()).unwrap();
     assert!(backup().status.success() && backup().status.success());
 }
