@@ -86,7 +86,8 @@ fn of_accusation(accusation: &Accusation, side: Option<&String>) -> Finding {
 }
 
 fn of_ban(directory: &Directory, ban: &Ban) -> Finding {
-    let text = format!("the ban of {} hides its entries", ban_text(directory, ban));
+    let text =
+        format!("ban of {}. The banned member's entries are hidden", ban_text(directory, ban));
     let remedy = "To lift the ban, pass the member's ID to `cluster-gossip unban`.";
     Finding::new("banned", "Member banned", &ban.member, text, remedy)
 }
