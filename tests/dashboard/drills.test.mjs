@@ -123,21 +123,23 @@ describe("drills", { concurrency: 4 }, () => {
   });
 
   // Each row has the dead member, its sibling, and the sibling after a graceful restart.
-  for (const [kind, names, ids = ["", "", ""]] of [
+  for (const [kind, names, { ids = ["", "", ""], keepsPort } = {}] of [
     ["ordinals", ["db-0", "db-1", "db-1"]],
     ["host names", ["ip-10-0-1-5/811", "ip-10-0-2-77/902", "ip-10-0-2-77/1450"]],
     ["process IDs", ["web/811", "web/902", "web/1450"]],
     ["pod names", ["cart-6f4d9c7b5-x2k4q", "cart-6f4d9c7b5-m8vzt", "cart-6f4d9c7b5-qw7hn"]],
-    ["fixed IDs", ["web/811", "web/902", "web/1450"], ["alice", "bob", "bob"]],
+    ["fixed IDs", ["web/811", "web/902", "web/1450"], { ids: ["alice", "bob", "bob"] }],
+    ["fixed ports", ["web/811", "web/902", "web/1450"], { keepsPort: true }],
   ]) {
     drill(`restart beside a dead member with ${kind}`, async (lab) => {
-      const add = (i) => lab.add(names[i], { id: ids[i], tags: {} });
+      const add = (i, bind = "127.0.0.1:0") => lab.add(names[i], { id: ids[i], tags: {}, bind });
       const [victim, sibling] = [add(0), add(1)];
       for (const i of [0, 1]) await lab.shows(".node.good", names[i]);
       victim.kill();
       await lab.shows(".finding", "Member crashed", names[0], /dead for ([2-9]|\d\d)/);
+      const bind = keepsPort && sibling.address;
       await sibling.close();
-      const restarted = add(2);
+      const restarted = add(2, bind);
       await restarted.waitSynced();
       // A finding about the new process proves that the diagnosis has seen it.
       restarted.reconfigure({ testCut: victim.address });
@@ -153,6 +155,29 @@ describe("drills", { concurrency: 4 }, () => {
       add(0);
     });
   }
+
+  drill("crash during a rolling restart", async (lab) => {
+    const add = async (name) => {
+      const node = lab.add(name, { tags: {} });
+      await lab.shows(".node.good", name);
+      return node;
+    };
+    const [victim, sibling] = [await add("web/811"), await add("web/902")];
+    await sibling.close();
+    victim.kill();
+    await lab.shows(".finding", "Member crashed", "web/811", /dead for ([2-9]|\d\d)/);
+    let recycled;
+    for (const name of ["web/1001", "web/1002", "web/1003"]) {
+      await recycled?.close();
+      recycled = await add(name);
+      recycled.reconfigure({ testCut: victim.address });
+      await lab.shows(".finding", "Clear test_cut", name);
+      await lab.shows(".finding", "Member crashed", "web/811");
+    }
+    await recycled.close();
+    await add("web/1004");
+    await add("web/1005");
+  });
 
   drill("rollout that kills the old pod", async (lab, [, old]) => {
     const next = "checkout-api-66b8c7d5f9-tpth4";

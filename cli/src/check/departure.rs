@@ -16,7 +16,7 @@ const DETECTION_TIME: Duration = Duration::from_secs(5);
 
 /// A rollout starts a pod up to this long before it stops the old one, which dies instead of
 /// leaving if it does not handle SIGTERM. This covers readiness probes and the termination grace.
-const ROLLOUT_TIME: Duration = Duration::from_secs(120);
+pub(super) const ROLLOUT_TIME: Duration = Duration::from_secs(120);
 
 /// The characters of the hashes and suffixes that Kubernetes generates.
 const POD_ALPHABET: &str = "bcdfghjklmnpqrstvwxz2456789";
@@ -37,19 +37,17 @@ impl From<Accusation> for Departure {
     }
 }
 
-impl From<&Member> for Departure {
-    fn from(member: &Member) -> Departure {
+impl Departure {
+    pub(super) fn of(member: &Member, age: Duration) -> Departure {
         Departure {
             id: member.id().into(),
             name: member.name().into(),
-            age: member.status_age(),
+            age,
             address: member.address(),
             tags: member.tags().clone(),
         }
     }
-}
 
-impl Departure {
     /// Whether `member` is a restart at the same address.
     pub(super) fn shares_address(&self, member: &Member) -> bool {
         member.address() == self.address && self.allows_id(member.id())
@@ -94,7 +92,8 @@ fn revision(name: &str) -> Option<&str> {
 fn workload(name: &str) -> &str {
     let is_generated =
         |part: &str| part.len() >= 5 && part.chars().all(|c| POD_ALPHABET.contains(c));
-    let mut name = name.split_once('/').map_or(name, |(host, _)| host);
+    let process = name.rsplit_once('/').filter(|(_, pid)| pid.parse::<u32>().is_ok());
+    let mut name = process.map_or(name, |(host, _)| host);
     while let Some((start, _)) = name.rsplit_once('-').filter(|(_, end)| is_generated(end)) {
         name = start;
     }
@@ -109,7 +108,7 @@ mod tests {
     fn workload_drops_only_generated_parts() {
         let names = ["cart-api-7d9f8b6c54-x2k4q/1", "db1/4242", "ip-10-0-1-5/7"];
         assert_eq!(names.map(workload), ["cart-api", "db1", "ip-10-0-1-5"]);
-        let stable = ["cart-api-12", "cart-worker", "db-prd01"];
+        let stable = ["cart-api-12", "cart-worker", "db-prd01", "shop/db"];
         assert_eq!(stable.map(workload), stable);
     }
 

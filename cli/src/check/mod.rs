@@ -10,6 +10,7 @@ mod paths;
 mod probes;
 mod replacements;
 mod restarts;
+mod vacancies;
 mod warnings;
 
 use cluster_gossip::{Entry, MemberStatus};

@@ -10,6 +10,7 @@ use cluster_gossip::{Accusation, Member, MemberStatus, Node, Query};
 
 use super::departure::Departure;
 use super::finding::label;
+use super::vacancies::Vacancies;
 use crate::failure::Outcome;
 use crate::guest::is_transient;
 use crate::output::age;
@@ -21,42 +22,38 @@ const STABLE_AFTER: Duration = Duration::from_secs(60);
 pub(super) struct Replacements {
     /// By the ID of the dead member.
     successors: BTreeMap<String, Member>,
+    vacancies: Vacancies,
     watching_since: Instant,
 }
 
 impl Replacements {
     pub(super) fn new() -> Replacements {
-        Replacements { successors: BTreeMap::new(), watching_since: Instant::now() }
+        Replacements {
+            successors: BTreeMap::new(),
+            vacancies: Vacancies::default(),
+            watching_since: Instant::now(),
+        }
     }
 
     pub(super) fn update(&mut self, node: &Node) -> Outcome {
+        // Read first, so that a member that dies during this update is not taken to have left.
+        let mut running = node.members()?;
         let dead = node.accusations()?.into_iter().filter(|each| each.status == MemberStatus::Dead);
         let mut dead: Vec<Departure> = dead.map(Departure::from).collect();
+        running.retain(|member| !is_transient(member));
+        self.vacancies.update(&running, &dead);
+        running.retain(|member| member.status() == MemberStatus::Alive && member.is_synced());
         self.successors.retain(|id, _| dead.iter().any(|departure| departure.id == *id));
         dead.retain(|departure| !self.successors.contains_key(&departure.id));
-        if dead.is_empty() {
-            return Ok(());
-        }
-        let mut running = node.members()?;
-        running.retain(|member| {
-            member.status() == MemberStatus::Alive && member.is_synced() && !is_transient(member)
-        });
+        dead.sort_by_key(|departure| departure.age);
         // A refuted suspicion resets the status age, but a member writes its version only once.
         let versions = node.get(Query::key("cluster:version").departed())?;
         let ages: BTreeMap<_, _> = versions.iter().map(|e| (e.member(), age(e))).collect();
-        dead.sort_by_key(|departure| departure.age);
-        // Suppose that A dies, and B is then restarted. The new B must not count for A.
-        for left in left_since(node, dead[dead.len() - 1].age)? {
-            let is_free = |m: &Member| {
-                let is_namesake_of_dead = dead.iter().any(|each| each.name == m.name());
-                self.predecessor(m.id()).is_none()
-                    && (m.name() == left.name || !is_namesake_of_dead)
-            };
-            let follows = |m: &Member| left.shares_address(m) || left.has_replica(m, &ages);
-            if let Some(at) = running.iter().position(|m| is_free(m) && follows(m)) {
-                running.swap_remove(at);
-            }
-        }
+        self.vacancies.fill(&mut running, &ages, |member, left| {
+            let is_namesake_of_dead = dead.iter().any(|each| each.name == member.name());
+            !self.successors.values().any(|successor| successor.id() == member.id())
+                && (member.name() == left.name || !is_namesake_of_dead)
+        });
         // These come first: if A and B die and only A restarts, the new A must not count for B too.
         // All processes of a crash loop at one address are replaced by the one that stays up.
         for departure in &dead {
@@ -94,11 +91,4 @@ impl Replacements {
     pub(super) fn of(&self, id: &str) -> Option<String> {
         self.successors.get(id).map(label)
     }
-}
-
-/// The members that have left gracefully within `time`.
-fn left_since(node: &Node, time: Duration) -> Outcome<Vec<Departure>> {
-    let has_left = |m: &&Member| m.status() == MemberStatus::Left && m.status_age() < time;
-    let members = node.all_members()?;
-    Ok(members.iter().filter(has_left).filter(|m| !is_transient(m)).map(Departure::from).collect())
 }
