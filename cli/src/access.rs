@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Config, ErrorKind, Member, Node, NodeState, cluster_name};
 
 use crate::failure::{Failure, Outcome};
-use crate::guest::{self, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
+use crate::guest::{self, COMMAND_TAG, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
 use crate::no_access::explain;
 use crate::options::Access;
 use crate::output::{note, time};
@@ -79,10 +79,10 @@ pub fn observer_and_spare(access: &Access) -> Outcome<(Node, Option<String>)> {
     Ok((open(access, config.observer(true), spare.as_deref())?, spare))
 }
 
-/// Opens a member.
-pub fn member(access: &Access) -> Outcome<Node> {
+/// Opens a member for a command that keeps running.
+pub fn member(access: &Access, command: &str) -> Outcome<Node> {
     let Guest { config, spare, .. } = member_settings(access)?;
-    open(access, config, spare.as_deref())
+    open(access, config.tag(COMMAND_TAG, command), spare.as_deref())
 }
 
 /// Opens a member for one command. Its tag lets handlers ignore its arrival and departure.
@@ -113,7 +113,7 @@ pub fn saving_member(access: &Access) -> Outcome<Node> {
     open(access, config.shared_file(path).tag(TRANSIENT_TAG, "1"), spare.as_deref())
 }
 
-/// Opens a member that stays. With a `bind` of its own it may be the first of the seeds, which
+/// Opens the member of `lead`. With a `bind` of its own it may be the first of the seeds, which
 /// founds the cluster only after `bootstrap_timeout`.
 ///
 /// With `keeps_trying`, a network that is not ready is reported to `on_retry` instead of failing.
@@ -127,6 +127,7 @@ pub fn resident(
     const RETRY_DELAY: Duration = Duration::from_millis(500);
 
     let Guest { config, spare, .. } = as_member(guest, access)?;
+    let config = config.tag(COMMAND_TAG, "lead");
     let founding = Config::parse_duration(&config.get("bootstrap_timeout")?);
     let founding = founding.filter(|_| is_option(access, "bind")).unwrap_or_default();
     let (timeout, spare) = (access.timeout.saturating_add(founding), spare.as_deref());

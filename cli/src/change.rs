@@ -56,7 +56,7 @@ pub struct NewBan {
 /// Sets an entry and keeps it until the time is over or a signal arrives.
 pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
     let value = entry.input.read()?;
-    let node = member(&options.access)?;
+    let node = member(&options.access, "set")?;
     // Before this, a signal ends the command at once.
     let interrupt = Interrupt::catch()?;
     node.set(&entry.key, value)?;

@@ -18,6 +18,10 @@ const IDENTITY: [&str; 8] =
 /// The tag of a member that joins for one command, such as `share`.
 pub const TRANSIENT_TAG: &str = "cluster.cli";
 
+/// The tag of a member that runs a lasting command, such as `listen`. Without it, the command would
+/// look like a replica of an untagged service on the same host.
+pub const COMMAND_TAG: &str = "cluster.command";
+
 /// Whether a member has joined for one command.
 pub fn is_transient(member: &Member) -> bool {
     member.tags().contains_key(TRANSIENT_TAG)

@@ -179,6 +179,33 @@ describe("drills", { concurrency: 4 }, () => {
     await add("web/1005");
   });
 
+  drill("passing processes beside a dead worker", async (lab) => {
+    const add = (name) => lab.add(name, { tags: {} });
+    const [victim, sibling] = [add("web/811"), add("web/902")];
+    for (const name of ["web/811", "web/902"]) await lab.shows(".node.good", name);
+    victim.kill();
+    await lab.shows(".finding", "Member crashed", "web/811");
+    const commands = [
+      ["listen", "orders"],
+      ["set", "debug", "on"],
+      ["lead", "cron", "--", "sleep", "600"],
+    ];
+    for (const [i, command] of commands.entries()) {
+      const name = `web/100${i}`;
+      lab.cli("-o", `name=${name}`, "-o", `test_cut=${victim.address}`, ...command);
+      // A finding about the command proves that the diagnosis has seen it.
+      await lab.shows(".finding", "Clear test_cut", name);
+      await lab.shows(".finding", "Member crashed", "web/811");
+    }
+    for (const child of lab.children.slice(-commands.length)) child.kill("SIGTERM");
+    add("web/1450");
+    await lab.shows(".finding", "web/811", "Replaced by web/1450");
+    // The new process turns out to be the successor of the sibling.
+    await sibling.close();
+    await lab.shows(".finding", "Member crashed", "web/811");
+    add("web/1451");
+  });
+
   drill("rollout that kills the old pod", async (lab, [, old]) => {
     const next = "checkout-api-66b8c7d5f9-tpth4";
     await lab.go("members");

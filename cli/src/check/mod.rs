@@ -2,16 +2,17 @@
 
 mod abandoned;
 mod candidates;
-mod departure;
 mod diagnosis;
 mod finding;
+mod history;
 mod monitor;
 mod paths;
 mod probes;
 mod replacements;
+mod replicas;
 mod restarts;
-mod vacancies;
 mod warnings;
+mod workload;
 
 use cluster_gossip::{Entry, MemberStatus};
 use serde_json::json;

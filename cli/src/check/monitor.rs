@@ -14,8 +14,10 @@ use super::abandoned::Abandoned;
 use super::candidates::election_time;
 use super::diagnosis::diagnose;
 use super::finding::{Finding, Severity, VISITS_MAX};
+use super::history::History;
 use super::probes::{self, Probes};
 use super::replacements::Replacements;
+use super::replicas::ROLLOUT_TIME;
 use super::restarts::Restarts;
 use crate::access::Visitor;
 use crate::failure::Outcome;
@@ -62,6 +64,7 @@ pub struct Monitor {
     vacant_since: BTreeMap<String, Instant>,
     elections: Vec<Election>,
     abandoned: Abandoned,
+    history: History,
     replacements: Replacements,
     restarts: Restarts,
 }
@@ -84,7 +87,8 @@ impl Monitor {
             vacant_since: BTreeMap::new(),
             elections: Vec::new(),
             abandoned: Abandoned::default(),
-            replacements: Replacements::new(),
+            history: History::new(),
+            replacements: Replacements::default(),
             restarts: Restarts::default(),
         })
     }
@@ -115,7 +119,9 @@ impl Monitor {
         let grace =
             Config::parse_duration(&self.node.setting("departed_grace")?).unwrap_or_default();
         self.abandoned.update(&self.elections, grace);
-        self.replacements.update(&self.node)?;
+        let now = self.history.update(&self.node)?;
+        self.history.prune(now, ROLLOUT_TIME);
+        self.replacements.update(self.history.runs(), now);
         let mut findings = diagnose(&self.node, &self.probes, &self.elections)?;
         for finding in &mut findings {
             match (finding.kind, self.replacements.of(&finding.subject)) {

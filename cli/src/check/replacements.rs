@@ -1,84 +1,120 @@
-//! Recognizes the member that has taken the place of a dead one.
+//! Recognizes the dead members that have been replaced.
 //!
 //! A process with a random ID never rejoins under that ID. Without this, a cluster would look
 //! broken for `departed_grace` after its supervisor has restarted a crashed process.
+//!
+//! A crash is repaired when the member has restarted, or when its workload is back at the replica
+//! count that it had before. Each update decides this again, because a new member may turn out to
+//! be a short job, or the successor of a sibling that leaves later.
 
-use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use cluster_gossip::{Accusation, Member, MemberStatus, Node, Query};
+use cluster_gossip::Accusation;
 
-use super::departure::Departure;
-use super::finding::label;
-use super::vacancies::Vacancies;
-use crate::failure::Outcome;
-use crate::guest::is_transient;
-use crate::output::age;
+use super::history::{Run, Seconds, State};
+use super::replicas::{ROLLOUT_TIME, Replicas};
+use super::workload::Workload;
 
 /// Time without another death after which a crash loop counts as over.
 const STABLE_AFTER: Duration = Duration::from_secs(60);
 
-/// The replacements so far. They are remembered, because a rollout may replace them in turn.
+struct Successor {
+    id: String,
+    label: String,
+}
+
+/// Both maps are keyed by the ID of the dead member.
+#[derive(Default)]
 pub(super) struct Replacements {
-    /// By the ID of the dead member.
-    successors: BTreeMap<String, Member>,
-    vacancies: Vacancies,
-    watching_since: Instant,
+    successors: BTreeMap<String, Successor>,
+    /// Since when the workload has been complete. After [`ROLLOUT_TIME`] the repair is final, and
+    /// a lower replica count is a scale-down.
+    complete_since: BTreeMap<String, Seconds>,
 }
 
 impl Replacements {
-    pub(super) fn new() -> Replacements {
-        Replacements {
-            successors: BTreeMap::new(),
-            vacancies: Vacancies::default(),
-            watching_since: Instant::now(),
+    pub(super) fn update<'a>(&mut self, runs: impl Iterator<Item = &'a Run>, now: Seconds) {
+        let mut runs: Vec<&Run> = runs.collect();
+        runs.sort_by(|a, b| a.started.total_cmp(&b.started));
+        let mut dead: Vec<&Run> = runs.iter().copied().filter(|r| r.state == State::Dead).collect();
+        dead.sort_by(|a, b| a.until.total_cmp(&b.until));
+        self.successors.clear();
+        self.complete_since.retain(|id, _| dead.iter().any(|run| run.id == *id));
+        let mut restarts = BTreeMap::new();
+        let mut groups: BTreeMap<(&Workload, Option<&str>), Vec<&Run>> = BTreeMap::new();
+        for dead in dead {
+            if let Some(restart) = restart(dead, &runs) {
+                self.insert(dead, restart);
+                restarts.insert(&*dead.id, restart);
+            } else {
+                // Members that left before the history began are unknown, and a replica with
+                // another name may be the successor of one of those.
+                let name = (dead.until < 0.0).then_some(&*dead.name);
+                groups.entry((&dead.workload, name)).or_default().push(dead);
+            }
+        }
+        // A member keeps its place in the count while it restarts.
+        let ended = |run: &Run| match restarts.get(&*run.id) {
+            Some(restart) if restart.workload == run.workload => restart.started.next_down(),
+            _ => run.last_alive(),
+        };
+        for ((workload, name), dead) in groups {
+            let belongs =
+                |run: &&Run| run.workload == *workload && name.is_none_or(|n| n == run.name);
+            let replicas = Replicas(runs.iter().copied().filter(belongs).collect());
+            self.review(dead, &replicas, ended, now);
         }
     }
 
-    pub(super) fn update(&mut self, node: &Node) -> Outcome {
-        // Read first, so that a member that dies during this update is not taken to have left.
-        let mut running = node.members()?;
-        let dead = node.accusations()?.into_iter().filter(|each| each.status == MemberStatus::Dead);
-        let mut dead: Vec<Departure> = dead.map(Departure::from).collect();
-        running.retain(|member| !is_transient(member));
-        self.vacancies.update(&running, &dead);
-        running.retain(|member| member.status() == MemberStatus::Alive && member.is_synced());
-        self.successors.retain(|id, _| dead.iter().any(|departure| departure.id == *id));
-        dead.retain(|departure| !self.successors.contains_key(&departure.id));
-        dead.sort_by_key(|departure| departure.age);
-        // A refuted suspicion resets the status age, but a member writes its version only once.
-        let versions = node.get(Query::key("cluster:version").departed())?;
-        let ages: BTreeMap<_, _> = versions.iter().map(|e| (e.member(), age(e))).collect();
-        self.vacancies.fill(&mut running, &ages, |member, left| {
-            let is_namesake_of_dead = dead.iter().any(|each| each.name == member.name());
-            !self.successors.values().any(|successor| successor.id() == member.id())
-                && (member.name() == left.name || !is_namesake_of_dead)
-        });
-        // These come first: if A and B die and only A restarts, the new A must not count for B too.
-        // All processes of a crash loop at one address are replaced by the one that stays up.
-        for departure in &dead {
-            if let Some(restarted) = running.iter().find(|m| departure.shares_address(m)) {
-                self.successors.insert(departure.id.clone(), restarted.clone());
+    /// Finds successors for as many of a workload's dead members as its replica count allows.
+    fn review(
+        &mut self,
+        mut dead: Vec<&Run>,
+        replicas: &Replicas,
+        ended: impl Fn(&Run) -> Seconds,
+        now: Seconds,
+    ) {
+        let is_final = |run: &&Run| {
+            self.complete_since.get(&run.id).is_some_and(|since| now - since > ROLLOUT_TIME)
+        };
+        let mut open: Vec<&Run> = dead.iter().copied().filter(|run| !is_final(run)).collect();
+        let desired = open.iter().map(|run| replicas.desired(run, &ended)).max().unwrap_or(0);
+        let missing = desired.saturating_sub(replicas.serving());
+        for run in &open {
+            if missing == 0 {
+                self.complete_since.entry(run.id.clone()).or_insert(now);
+            } else {
+                self.complete_since.remove(&run.id);
             }
         }
-        dead.retain(|departure| !self.successors.contains_key(&departure.id));
-        running.retain(|member| self.predecessor(member.id()).is_none());
-        for departure in &dead {
-            // An observer learns of earlier deaths, but not of members that left before it started.
-            // A new replica may be the successor of one of those.
-            let was_watching = departure.age < self.watching_since.elapsed();
-            let replaces = |m: &Member| {
-                (was_watching || m.name() == departure.name) && departure.has_replica(m, &ages)
+        // The latest deaths stay problems, starting with those whose address is still unused.
+        let is_reused = |dead: &Run| replicas.0.iter().any(|run| takes_address(run, dead));
+        open.sort_by_cached_key(|run| !is_reused(run));
+        let unreplaced: BTreeSet<_> = open.iter().rev().take(missing).map(|run| &run.id).collect();
+        dead.retain(|run| !unreplaced.contains(&run.id));
+        let mut used = BTreeSet::new();
+        for dead in dead {
+            let (_, mut later) = replicas.split(dead);
+            let rank = |run: &&Run| {
+                (used.contains(&run.id), run.state == State::Left, !takes_address(run, dead))
             };
-            if let Some(at) = running.iter().position(replaces) {
-                self.successors.insert(departure.id.clone(), running.swap_remove(at));
+            later.sort_by_cached_key(rank);
+            if let Some(successor) = later.first() {
+                used.insert(&successor.id);
+                self.insert(dead, successor);
             }
         }
-        Ok(())
+    }
+
+    fn insert(&mut self, dead: &Run, successor: &Run) {
+        let name = if successor.name.is_empty() { &successor.id } else { &successor.name };
+        let label = format!("{name} at {}", successor.address);
+        self.successors.insert(dead.id.clone(), Successor { id: successor.id.clone(), label });
     }
 
     fn predecessor(&self, id: &str) -> Option<&str> {
-        self.successors.iter().find(|(_, member)| member.id() == id).map(|(dead, _)| dead.as_str())
+        self.successors.iter().find(|(_, next)| next.id == id).map(|(dead, _)| dead.as_str())
     }
 
     /// Whether this member is at least the third in a row to die, and has died just now.
@@ -88,7 +124,35 @@ impl Replacements {
     }
 
     /// Name and address of the member that has replaced this ID.
-    pub(super) fn of(&self, id: &str) -> Option<String> {
-        self.successors.get(id).map(label)
+    pub(super) fn of(&self, id: &str) -> Option<&str> {
+        self.successors.get(id).map(|successor| &*successor.label)
     }
 }
+
+fn takes_address(run: &Run, dead: &Run) -> bool {
+    run.address == dead.address && run.started > dead.started
+}
+
+/// The run that is the dead member's own restart, whatever the replica count.
+fn restart<'a>(dead: &Run, runs: &[&'a Run]) -> Option<&'a Run> {
+    let has_unique_name = !runs.iter().any(|run| {
+        let lifetime = run.started..=run.last_alive();
+        run.name == dead.name && run.id != dead.id && lifetime.contains(&dead.last_alive())
+    });
+    // With a port range or a pool of pod IPs, a known workload may take the address of another.
+    let is_newcomer = |new: &Run| {
+        runs.iter().find(|run| run.workload == new.workload).is_some_and(|first| first.id == new.id)
+    };
+    runs.iter().copied().find(|run| {
+        let keeps_name =
+            has_unique_name && run.name == dead.name && run.started > dead.last_alive();
+        let keeps_address = takes_address(run, dead)
+            && (is_newcomer(run) || run.workload == dead.workload && dead.until < 0.0);
+        (keeps_name || keeps_address)
+            && run.workload.configured_id == dead.workload.configured_id
+            && run.state != State::Syncing
+    })
+}
+
+#[cfg(test)]
+mod tests;

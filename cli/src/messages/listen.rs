@@ -59,7 +59,7 @@ pub fn listen(options: &Options, out: Output, args: &Listen) -> Outcome {
     out.check_raw(args.raw)?;
     let reply = args.reply.clone().map(|text| args.reply_type.parse(text.into_bytes()));
     let reply = reply.transpose().map_err(|why| Failure::Usage(format!("--reply: {why}")))?;
-    let node = member(&options.access)?;
+    let node = member(&options.access, "listen")?;
     let listener = Listener {
         node: node.clone(),
         args: args.clone(),

@@ -1,0 +1,134 @@
+//! Records when each member started, and when it left or died.
+//!
+//! The member list cannot show this, because it drops a member that has left as soon as another
+//! member has its address.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use cluster_gossip::{MemberStatus, Node, Query};
+
+use super::workload::Workload;
+use crate::failure::Outcome;
+use crate::guest::is_transient;
+use crate::output::age;
+
+/// A duration, or a time since the history began. Earlier times are negative.
+pub(super) type Seconds = f64;
+
+/// A process can crash this long before the cluster declares it dead.
+pub(super) const DETECTION_TIME: Seconds = 5.0;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum State {
+    Syncing,
+    Serving,
+    Left,
+    Dead,
+    /// Dead for longer than `departed_grace`.
+    Expired,
+}
+
+/// The lifetime of one member.
+pub(super) struct Run {
+    pub id: String,
+    pub name: String,
+    pub address: SocketAddr,
+    pub workload: Workload,
+    pub state: State,
+    pub started: Seconds,
+    /// When the member was last present, or was declared dead.
+    pub until: Seconds,
+}
+
+impl Run {
+    pub(super) fn has_died(&self) -> bool {
+        matches!(self.state, State::Dead | State::Expired)
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.has_died() || self.state == State::Left
+    }
+
+    /// The last time at which the process was certainly running.
+    pub(super) fn last_alive(&self) -> Seconds {
+        if self.has_died() { self.started.max(self.until - DETECTION_TIME) } else { self.until }
+    }
+}
+
+pub(super) struct History {
+    began: Instant,
+    runs: BTreeMap<String, Run>,
+}
+
+impl History {
+    pub(super) fn new() -> History {
+        History { began: Instant::now(), runs: BTreeMap::new() }
+    }
+
+    /// Records the node's view, and returns the current time.
+    pub(super) fn update(&mut self, node: &Node) -> Outcome<Seconds> {
+        // Read first, so that a member that dies during this update is not taken to have left.
+        let present = node.members()?;
+        let accused = node.accusations()?;
+        // A refuted suspicion resets the status age, but a member writes its version only once.
+        let versions = node.get(Query::key("cluster:version").departed())?;
+        let now = self.began.elapsed().as_secs_f64();
+        let ago = |age: Duration| now - age.as_secs_f64();
+        let starts: BTreeMap<_, _> = versions.iter().map(|e| (e.member(), ago(age(e)))).collect();
+        for run in self.runs.values_mut() {
+            run.state = if run.has_died() { State::Expired } else { State::Left };
+        }
+        for member in present.iter().filter(|member| !is_transient(member)) {
+            let state = match member.status() {
+                MemberStatus::Leaving => State::Left,
+                _ if member.is_synced() => State::Serving,
+                _ => State::Syncing,
+            };
+            let published = starts.get(member.id()).copied().unwrap_or(now);
+            self.record(Run {
+                id: member.id().into(),
+                name: member.name().into(),
+                address: member.address(),
+                workload: Workload::of(member.id(), member.name(), member.tags()),
+                state,
+                started: published.min(ago(member.status_age())),
+                until: now,
+            });
+        }
+        for dead in accused.into_iter().filter(|each| each.status == MemberStatus::Dead) {
+            // A process that crashes at once may be gone before it has been seen.
+            let seen = self.runs.get(&dead.member).map(|run| run.started);
+            let started = seen.or_else(|| starts.get(&*dead.member).copied());
+            self.record(Run {
+                workload: Workload::of(&dead.member, &dead.name, &dead.tags),
+                id: dead.member,
+                name: dead.name,
+                address: dead.address,
+                state: State::Dead,
+                started: started.unwrap_or(ago(dead.age) - DETECTION_TIME),
+                until: ago(dead.age),
+            });
+        }
+        Ok(now)
+    }
+
+    fn record(&mut self, mut run: Run) {
+        if let Some(known) = self.runs.get(&run.id) {
+            run.started = run.started.min(known.started);
+        }
+        self.runs.insert(run.id.clone(), run);
+    }
+
+    /// Drops the runs that ended over `lookback` before every death, past or future.
+    pub(super) fn prune(&mut self, now: Seconds, lookback: Seconds) {
+        let dead = self.runs.values().filter(|run| run.state == State::Dead);
+        let oldest = dead.map(Run::last_alive).fold(now - DETECTION_TIME, Seconds::min);
+        self.runs.retain(|_, run| run.until >= oldest - lookback);
+    }
+
+    pub(super) fn runs(&self) -> impl Iterator<Item = &Run> {
+        self.runs.values()
+    }
+}
