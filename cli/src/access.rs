@@ -82,7 +82,12 @@ pub fn observer_and_spare(access: &Access) -> Outcome<(Node, Option<String>)> {
 /// Opens a member for a command that keeps running.
 pub fn member(access: &Access, command: &str) -> Outcome<Node> {
     let Guest { config, spare, .. } = member_settings(access)?;
-    open(access, config.tag(COMMAND_TAG, command), spare.as_deref())
+    open(access, with_command_tag(config, access, command), spare.as_deref())
+}
+
+/// The user's own tags stay as they are, because they may be at the size limit.
+fn with_command_tag(config: Config, access: &Access, command: &str) -> Config {
+    if is_option(access, "tags") { config } else { config.tag(COMMAND_TAG, command) }
 }
 
 /// Opens a member for one command. Its tag lets handlers ignore its arrival and departure.
@@ -127,7 +132,7 @@ pub fn resident(
     const RETRY_DELAY: Duration = Duration::from_millis(500);
 
     let Guest { config, spare, .. } = as_member(guest, access)?;
-    let config = config.tag(COMMAND_TAG, "lead");
+    let config = with_command_tag(config, access, "lead");
     let founding = Config::parse_duration(&config.get("bootstrap_timeout")?);
     let founding = founding.filter(|_| is_option(access, "bind")).unwrap_or_default();
     let (timeout, spare) = (access.timeout.saturating_add(founding), spare.as_deref());

@@ -180,7 +180,7 @@ describe("drills", { concurrency: 4 }, () => {
   });
 
   drill("passing processes beside a dead worker", async (lab) => {
-    const add = (name) => lab.add(name, { tags: {} });
+    const add = (name) => lab.add(name, { tags: {}, weight: 0 });
     const [victim, sibling] = [add("web/811"), add("web/902")];
     for (const name of ["web/811", "web/902"]) await lab.shows(".node.good", name);
     victim.kill();
@@ -202,7 +202,8 @@ describe("drills", { concurrency: 4 }, () => {
     await lab.shows(".finding", "web/811", "Replaced by web/1450");
     // The new process turns out to be the successor of the sibling.
     await sibling.close();
-    await lab.shows(".finding", "Member crashed", "web/811");
+    await lab.shows(".finding", "Fewer replicas", "web/811", "1 of 2 replicas");
+    await lab.headline("Degraded");
     add("web/1451");
   });
 
@@ -272,6 +273,15 @@ describe("drills", { concurrency: 4 }, () => {
     victim.kill("SIGSTOP");
     await lab.shows(".finding", "paused or stalled", PODS[3], "dead for", "Resume");
     victim.kill("SIGCONT");
+  });
+
+  drill("hung member that is restarted", async (lab) => {
+    const victim = await lab.agent(PODS[3]);
+    await lab.shows(".node.good", PODS[3]);
+    victim.kill("SIGSTOP");
+    await lab.shows(".finding", PODS[3], /suspect for ([6-9]|\d\d)|dead for/);
+    await lab.agent("payments-gateway-5c6b7f9d88-zz9kd");
+    await lab.shows(".finding", PODS[3], "Replaced by payments-gateway-5c6b7f9d88-zz9kd");
   });
 
   drill(

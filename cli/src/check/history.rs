@@ -17,7 +17,7 @@ use crate::output::age;
 /// A duration, or a time since the history began. Earlier times are negative.
 pub(super) type Seconds = f64;
 
-/// A process can crash this long before the cluster declares it dead.
+/// A process can crash this long before the cluster first accuses it.
 pub(super) const DETECTION_TIME: Seconds = 5.0;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -38,7 +38,7 @@ pub(super) struct Run {
     pub workload: Workload,
     pub state: State,
     pub started: Seconds,
-    /// When the member was last present, or was declared dead.
+    /// When the member was last present or, if it has died, when it was first accused.
     pub until: Seconds,
 }
 
@@ -51,6 +51,12 @@ impl Run {
         self.has_died() || self.state == State::Left
     }
 
+    /// Whether the history covers the end of this run. If not, the replica count at that time is
+    /// unknown, because members may have left unseen.
+    pub(super) fn has_known_past(&self) -> bool {
+        self.until >= 0.0
+    }
+
     /// The last time at which the process was certainly running.
     pub(super) fn last_alive(&self) -> Seconds {
         if self.has_died() { self.started.max(self.until - DETECTION_TIME) } else { self.until }
@@ -59,12 +65,20 @@ impl Run {
 
 pub(super) struct History {
     began: Instant,
+    updated: Seconds,
     runs: BTreeMap<String, Run>,
+    /// A stalled member is suspect for a long time before it is declared dead.
+    accused_since: BTreeMap<String, Seconds>,
 }
 
 impl History {
     pub(super) fn new() -> History {
-        History { began: Instant::now(), runs: BTreeMap::new() }
+        History {
+            began: Instant::now(),
+            updated: 0.0,
+            runs: BTreeMap::new(),
+            accused_since: BTreeMap::new(),
+        }
     }
 
     /// Records the node's view, and returns the current time.
@@ -97,20 +111,28 @@ impl History {
                 until: now,
             });
         }
-        for dead in accused.into_iter().filter(|each| each.status == MemberStatus::Dead) {
-            // A process that crashes at once may be gone before it has been seen.
+        let known = std::mem::take(&mut self.accused_since);
+        for dead in accused {
+            let until = known.get(&dead.member).copied().unwrap_or(ago(dead.age));
+            self.accused_since.insert(dead.member.clone(), until);
+            if dead.status != MemberStatus::Dead {
+                continue;
+            }
             let seen = self.runs.get(&dead.member).map(|run| run.started);
             let started = seen.or_else(|| starts.get(&*dead.member).copied());
+            // A process that crashes at once can come and go between two updates.
+            let unseen = if until < 0.0 { until - DETECTION_TIME } else { until.min(self.updated) };
             self.record(Run {
                 workload: Workload::of(&dead.member, &dead.name, &dead.tags),
                 id: dead.member,
                 name: dead.name,
                 address: dead.address,
                 state: State::Dead,
-                started: started.unwrap_or(ago(dead.age) - DETECTION_TIME),
-                until: ago(dead.age),
+                started: started.unwrap_or(unseen),
+                until,
             });
         }
+        self.updated = now;
         Ok(now)
     }
 

@@ -2,6 +2,7 @@
 
 mod abandoned;
 mod candidates;
+mod comebacks;
 mod diagnosis;
 mod finding;
 mod history;

@@ -124,19 +124,9 @@ impl Monitor {
         self.replacements.update(self.history.runs(), now);
         let mut findings = diagnose(&self.node, &self.probes, &self.elections)?;
         for finding in &mut findings {
-            match (finding.kind, self.replacements.of(&finding.subject)) {
-                ("crashed" | "unreachable", Some(successor)) => {
-                    let mut death = accused.iter().filter(|each| each.member == finding.subject);
-                    (finding.severity, finding.title) =
-                        if death.any(|each| self.replacements.is_crash_loop(each)) {
-                            (Severity::Warning, "Member keeps crashing")
-                        } else {
-                            (Severity::Notice, "Dead member replaced")
-                        };
-                    finding.text += &format!(". Replaced by {successor}");
-                    finding.remedy = "Check its log to find out why it stopped.".into();
-                }
-                ("seed", _) if self.proven_seeds.contains(&finding.subject) => {
+            match finding.kind {
+                "crashed" | "unreachable" | "stalled" => self.review_death(finding, accused),
+                "seed" if self.proven_seeds.contains(&finding.subject) => {
                     finding.severity = Severity::Notice;
                 }
                 _ => {}
@@ -147,6 +137,28 @@ impl Monitor {
         findings.extend(self.restarts.update(&self.node.members()?));
         findings.extend(self.incomplete_view()?);
         Ok(findings)
+    }
+
+    /// Lowers the severity of a death that has been repaired.
+    fn review_death(&self, finding: &mut Finding, accused: &[Accusation]) {
+        if let Some(successor) = self.replacements.of(&finding.subject) {
+            let mut death = accused.iter().filter(|each| each.member == finding.subject);
+            (finding.severity, finding.title) =
+                if death.any(|each| self.replacements.is_crash_loop(each)) {
+                    (Severity::Warning, "Member keeps crashing")
+                } else {
+                    (Severity::Notice, "Dead member replaced")
+                };
+            finding.text += &format!(". Replaced by {successor}");
+            finding.remedy = "Check its log to find out why it stopped.".into();
+        } else if let Some((serving, desired)) = self.replacements.shrunk(&finding.subject) {
+            (finding.severity, finding.title) = (Severity::Warning, "Fewer replicas after a crash");
+            finding.text += &format!(
+                ". Its service recovered, but members have left since then, and it has {serving} \
+                 of {desired} replicas"
+            );
+            finding.remedy = "Restart the member, unless the service was scaled down.".into();
+        }
     }
 
     /// Reports an election without a leader as a warning for as long as a failover may take.

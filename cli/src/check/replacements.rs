@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use cluster_gossip::Accusation;
 
+use super::comebacks;
 use super::history::{Run, Seconds, State};
 use super::replicas::{ROLLOUT_TIME, Replicas};
 use super::workload::Workload;
@@ -24,13 +25,16 @@ struct Successor {
     label: String,
 }
 
-/// Both maps are keyed by the ID of the dead member.
+/// The maps are keyed by the ID of the dead member.
 #[derive(Default)]
 pub(super) struct Replacements {
     successors: BTreeMap<String, Successor>,
-    /// Since when the workload has been complete. After [`ROLLOUT_TIME`] the repair is final, and
-    /// a lower replica count is a scale-down.
-    complete_since: BTreeMap<String, Seconds>,
+    /// When the workload was last complete, from and until. After [`ROLLOUT_TIME`] the repair is
+    /// final, and a lower replica count is a scale-down.
+    complete: BTreeMap<String, (Seconds, Seconds)>,
+    /// The serving and desired replicas of workloads that recovered and then shrank gracefully.
+    shrunk: BTreeMap<String, (usize, usize)>,
+    updated: Seconds,
 }
 
 impl Replacements {
@@ -40,18 +44,15 @@ impl Replacements {
         let mut dead: Vec<&Run> = runs.iter().copied().filter(|r| r.state == State::Dead).collect();
         dead.sort_by(|a, b| a.until.total_cmp(&b.until));
         self.successors.clear();
-        self.complete_since.retain(|id, _| dead.iter().any(|run| run.id == *id));
-        let mut restarts = BTreeMap::new();
-        let mut groups: BTreeMap<(&Workload, Option<&str>), Vec<&Run>> = BTreeMap::new();
+        self.shrunk.clear();
+        self.complete.retain(|id, _| dead.iter().any(|run| run.id == *id));
+        let restarts = comebacks::find(&runs);
+        let mut groups: BTreeMap<&Workload, Vec<&Run>> = BTreeMap::new();
         for dead in dead {
-            if let Some(restart) = restart(dead, &runs) {
+            if let Some(restart) = restarts.get(&*dead.id) {
                 self.insert(dead, restart);
-                restarts.insert(&*dead.id, restart);
-            } else {
-                // Members that left before the history began are unknown, and a replica with
-                // another name may be the successor of one of those.
-                let name = (dead.until < 0.0).then_some(&*dead.name);
-                groups.entry((&dead.workload, name)).or_default().push(dead);
+            } else if dead.has_known_past() {
+                groups.entry(&dead.workload).or_default().push(dead);
             }
         }
         // A member keeps its place in the count while it restarts.
@@ -59,12 +60,12 @@ impl Replacements {
             Some(restart) if restart.workload == run.workload => restart.started.next_down(),
             _ => run.last_alive(),
         };
-        for ((workload, name), dead) in groups {
-            let belongs =
-                |run: &&Run| run.workload == *workload && name.is_none_or(|n| n == run.name);
-            let replicas = Replicas(runs.iter().copied().filter(belongs).collect());
+        for (workload, dead) in groups {
+            let replicas =
+                Replicas(runs.iter().copied().filter(|run| run.workload == *workload).collect());
             self.review(dead, &replicas, ended, now);
         }
+        self.updated = now;
     }
 
     /// Finds successors for as many of a workload's dead members as its replica count allows.
@@ -76,23 +77,28 @@ impl Replacements {
         now: Seconds,
     ) {
         let is_final = |run: &&Run| {
-            self.complete_since.get(&run.id).is_some_and(|since| now - since > ROLLOUT_TIME)
+            self.complete.get(&run.id).is_some_and(|(from, until)| until - from > ROLLOUT_TIME)
         };
         let mut open: Vec<&Run> = dead.iter().copied().filter(|run| !is_final(run)).collect();
         let desired = open.iter().map(|run| replicas.desired(run, &ended)).max().unwrap_or(0);
-        let missing = desired.saturating_sub(replicas.serving());
-        for run in &open {
-            if missing == 0 {
-                self.complete_since.entry(run.id.clone()).or_insert(now);
-            } else {
-                self.complete_since.remove(&run.id);
-            }
+        let serving = replicas.serving();
+        let missing = desired.saturating_sub(serving);
+        for run in open.iter().filter(|_| missing == 0) {
+            let ongoing = self.complete.get(&run.id).filter(|(_, until)| *until == self.updated);
+            self.complete.insert(run.id.clone(), (ongoing.map_or(now, |(from, _)| *from), now));
         }
         // The latest deaths stay problems, starting with those whose address is still unused.
         let is_reused = |dead: &Run| replicas.0.iter().any(|run| takes_address(run, dead));
         open.sort_by_cached_key(|run| !is_reused(run));
         let unreplaced: BTreeSet<_> = open.iter().rev().take(missing).map(|run| &run.id).collect();
         dead.retain(|run| !unreplaced.contains(&run.id));
+        for id in unreplaced {
+            // A scale-down looks the same as a new replica that was only a sibling's successor.
+            let left = |(from, _): &(Seconds, Seconds)| replicas.left_since(*from);
+            if self.complete.get(id).map(left) >= Some(missing) {
+                self.shrunk.insert(id.clone(), (serving, desired));
+            }
+        }
         let mut used = BTreeSet::new();
         for dead in dead {
             let (_, mut later) = replicas.split(dead);
@@ -123,6 +129,11 @@ impl Replacements {
         first.is_some() && dead.age < STABLE_AFTER
     }
 
+    /// The serving and desired replicas, if this crash looked repaired until members left.
+    pub(super) fn shrunk(&self, id: &str) -> Option<(usize, usize)> {
+        self.shrunk.get(id).copied()
+    }
+
     /// Name and address of the member that has replaced this ID.
     pub(super) fn of(&self, id: &str) -> Option<&str> {
         self.successors.get(id).map(|successor| &*successor.label)
@@ -131,27 +142,6 @@ impl Replacements {
 
 fn takes_address(run: &Run, dead: &Run) -> bool {
     run.address == dead.address && run.started > dead.started
-}
-
-/// The run that is the dead member's own restart, whatever the replica count.
-fn restart<'a>(dead: &Run, runs: &[&'a Run]) -> Option<&'a Run> {
-    let has_unique_name = !runs.iter().any(|run| {
-        let lifetime = run.started..=run.last_alive();
-        run.name == dead.name && run.id != dead.id && lifetime.contains(&dead.last_alive())
-    });
-    // With a port range or a pool of pod IPs, a known workload may take the address of another.
-    let is_newcomer = |new: &Run| {
-        runs.iter().find(|run| run.workload == new.workload).is_some_and(|first| first.id == new.id)
-    };
-    runs.iter().copied().find(|run| {
-        let keeps_name =
-            has_unique_name && run.name == dead.name && run.started > dead.last_alive();
-        let keeps_address = takes_address(run, dead)
-            && (is_newcomer(run) || run.workload == dead.workload && dead.until < 0.0);
-        (keeps_name || keeps_address)
-            && run.workload.configured_id == dead.workload.configured_id
-            && run.state != State::Syncing
-    })
 }
 
 #[cfg(test)]

@@ -15,17 +15,20 @@ impl<'a> Replicas<'a> {
         self.0.iter().filter(|run| run.state == State::Serving).count()
     }
 
+    pub(super) fn left_since(&self, time: Seconds) -> usize {
+        self.0.iter().filter(|run| run.state == State::Left && run.until > time).count()
+    }
+
     /// Splits the runs into those that `dead` cannot be replaced by, and those that came after it.
     pub(super) fn split(&self, dead: &Run) -> (Vec<&'a Run>, Vec<&'a Run>) {
         // Replicas that start together do not replace each other, even if one crashes at once. This
-        // cannot be assumed right after a departure, because a crash loop looks the same.
+        // cannot be assumed right after another death, because a crash loop looks the same.
         let just_before = dead.started - ROLLOUT_TIME..dead.started;
         let is_restart =
-            self.0.iter().any(|run| run.has_ended() && just_before.contains(&run.last_alive()));
+            self.0.iter().any(|run| run.has_died() && just_before.contains(&run.last_alive()));
         let starts_together = |run: &Run| {
             !is_restart
                 && run.started < dead.until.min(dead.started + DETECTION_TIME)
-                && run.name != dead.name
                 && run.address != dead.address
         };
         // A pod that ignores SIGTERM dies long after its successor has started.

@@ -15,9 +15,16 @@ const POD_ALPHABET: &str = "bcdfghjklmnpqrstvwxz2456789";
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Workload {
     name: String,
-    /// A configured ID survives a restart, so `bob` never replaces `alice`.
-    pub configured_id: Option<String>,
+    pub role: Role,
     tags: Vec<(String, String)>,
+}
+
+/// What even a restart at the same address must keep.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Role {
+    /// A configured ID survives a restart, so `bob` never replaces `alice`.
+    configured_id: Option<String>,
+    command: Option<String>,
 }
 
 impl Workload {
@@ -25,10 +32,13 @@ impl Workload {
         // Default names differ only in the process ID, so only tags tell a host's services apart.
         // A pod runs one service, whose tags may change in a rollout.
         let shares_host = name.rsplit_once('/').is_some_and(|(host, _)| host == stem(name));
-        let identifies = |tag: &str| tag == COMMAND_TAG || shares_host && tag != "zone";
+        let identifies = |tag: &str| shares_host && tag != "zone";
         Workload {
             name: stem(name).into(),
-            configured_id: (!is_random(id)).then(|| stem(id).into()),
+            role: Role {
+                configured_id: (!is_random(id)).then(|| stem(id).into()),
+                command: tags.get(COMMAND_TAG).cloned(),
+            },
             tags: tags.clone().into_iter().filter(|(tag, _)| identifies(tag)).collect(),
         }
     }

@@ -30,11 +30,14 @@ fn identity_of_a_service_is_taken_from_options_only() {
     let from_file = guest(&node, &mut command(&["--config", &file]));
     for member in [from_file, guest(&node, command(&[]).envs(variables))] {
         assert!(member.id() != node.id() && member.name() != "orders", "{member:?}");
-        assert_eq!(*member.tags(), [("cluster.weight".into(), "0".into())].into());
+        let tags = [("cluster.command", "set"), ("cluster.weight", "0")];
+        assert_eq!(*member.tags(), tags.map(|(name, value)| (name.into(), value.into())).into());
         assert_ne!(member.address(), node.address().unwrap());
     }
     let chosen = guest(&node, &mut command(&["--config", &file, "-o", "id=me", "-o", "zone=us"]));
     assert_eq!((chosen.id(), chosen.tags()["zone"].as_str()), ("me", "us"));
+    let tagged = guest(&node, &mut command(&["--config", &file, "-o", "tags=role=job"]));
+    assert_eq!(Vec::from_iter(tagged.tags().keys()), ["cluster.weight", "role"]);
     node.set("still", "a member").unwrap();
 }
 

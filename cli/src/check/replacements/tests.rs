@@ -137,12 +137,43 @@ fn replicas_with_the_same_name_need_one_restart_each() {
 
 #[test]
 fn replicas_that_start_together_do_not_replace_each_other() {
+    for names in [["web/1", "web/2", "web/3"], ["app"; 3]] {
+        let mut t = Timeline::default();
+        let earlier = t.start(names[0]);
+        t.wait(2.0);
+        t.stop(earlier);
+        let [first, ..] = names.map(|name| t.start(name));
+        t.wait(2.0);
+        t.kill(first);
+        assert_eq!(t.problems(), [first], "{names:?}");
+    }
+}
+
+#[test]
+fn graceful_stop_soon_after_a_repair_is_told_from_a_crash() {
     let mut t = Timeline::default();
-    let first = t.worker();
-    t.wait(2.0);
+    let [a, b, c] = t.workers();
+    let shrunk = |t: &Timeline, member: usize| t.replacements.shrunk(&t.runs[member].id);
+    t.kill(a);
     t.worker();
-    t.kill(first);
-    assert_eq!(t.problems(), [first]);
+    t.assert_healthy();
+    t.stop(b);
+    assert_eq!((t.problems(), shrunk(&t, a)), (vec![a], Some((2, 3))));
+    t.kill(c);
+    assert_eq!((t.problems(), shrunk(&t, c)), (vec![a, c], None));
+}
+
+#[test]
+fn restart_at_the_same_address_may_change_a_version_tag() {
+    let mut t = Timeline::default();
+    let first = t.start_with("web/1", 4711, &[("version", "1")]);
+    t.wait(10.0);
+    t.stop(first);
+    let second = t.start_with("web/2", 4711, &[("version", "2")]);
+    t.wait(10.0);
+    t.kill(second);
+    t.start_with("web/3", 4711, &[("version", "1")]);
+    t.assert_healthy();
 }
 
 #[test]
@@ -168,7 +199,7 @@ fn commands_are_not_replicas() {
         t.wait(10.0);
         t.stop(set);
         t.kill(victim);
-        t.start_with(command, 0, &[(COMMAND_TAG, "listen")]);
+        t.start_with(command, t.runs[victim].address.port(), &[(COMMAND_TAG, "listen")]);
         assert_eq!(t.problems(), [victim]);
         t.start(restart);
         t.assert_healthy();
@@ -200,8 +231,10 @@ fn restart_of_a_sibling_does_not_repair_a_crash() {
 
 #[test]
 fn sibling_that_takes_the_free_port_of_a_range_does_not_repair_a_crash() {
-    for names in [["web/1", "web/2", "web/3"], ["db-0", "db-1", "db-1"], ["app"; 3]] {
-        let mut t = Timeline::default();
+    let all = [["web/1", "web/2", "web/3"], ["db-0", "db-1", "db-1"], ["app"; 3]];
+    // The history begins before the crash, or between the crash and the sibling's restart.
+    for (names, now) in all.into_iter().flat_map(|names| [(names, 0.0), (names, -15.0)]) {
+        let mut t = Timeline { now, ..Timeline::default() };
         let (victim, sibling) =
             (t.start_with(names[0], 4711, &[]), t.start_with(names[1], 4712, &[]));
         t.wait(10.0);
@@ -256,10 +289,10 @@ fn deploy_whose_first_start_crashes_recovers() {
     let [old] = t.workers();
     t.stop(old);
     t.wait(1.0);
-    let first = t.worker();
+    let first = t.worker_at(4711);
     t.kill(first);
     t.wait(0.1);
-    t.worker();
+    t.worker_at(4711);
     t.assert_healthy();
 }
 
@@ -342,6 +375,16 @@ fn restart_may_change_either_the_name_or_the_address_and_tags() {
         t.start_with(name, port, &[("version", "1.5")]);
         t.assert_healthy();
     }
+}
+
+#[test]
+fn death_before_the_history_is_not_repaired_by_a_shared_name() {
+    let mut t = Timeline { now: -60.0, ..Timeline::default() };
+    let [victim, _] = ["app"; 2].map(|name| t.start(name));
+    t.wait(10.0);
+    t.kill(victim);
+    t.start("app");
+    assert_eq!(t.problems(), [victim]);
 }
 
 #[test]
