@@ -141,5 +141,7 @@ fn backup_of_a_cluster_that_lost_its_values_keeps_the_previous_file() {
     let mut expired: Value = GOLDEN.parse().unwrap();
     expired["values"].as_array_mut().unwrap().retain(|row| row["ttl"].is_number());
     std::fs::write(&path, expired.to_string()).unwrap();
+    assert!(backup().status.success());
+    std::fs::remove_file(&path).unwrap();
     assert!(backup().status.success() && backup().status.success());
 }
