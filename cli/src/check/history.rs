@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{MemberStatus, Node, Query};
+use cluster_gossip::{Accusation, MemberStatus, Node, Query};
 
 use super::workload::Workload;
 use crate::failure::Outcome;
@@ -112,25 +112,19 @@ impl History {
             });
         }
         let known = std::mem::take(&mut self.accused_since);
-        for dead in accused {
-            let until = known.get(&dead.member).copied().unwrap_or(ago(dead.age));
-            self.accused_since.insert(dead.member.clone(), until);
-            if dead.status != MemberStatus::Dead {
+        for accusation in accused {
+            let Accusation { member: id, name, address, tags, status, age, .. } = accusation;
+            let until = known.get(&id).copied().unwrap_or(ago(age));
+            self.accused_since.insert(id.clone(), until);
+            if status != MemberStatus::Dead {
                 continue;
             }
-            let seen = self.runs.get(&dead.member).map(|run| run.started);
-            let started = seen.or_else(|| starts.get(&*dead.member).copied());
+            let seen = self.runs.get(&id).map(|run| run.started);
             // A process that crashes at once can come and go between two updates.
             let unseen = if until < 0.0 { until - DETECTION_TIME } else { until.min(self.updated) };
-            self.record(Run {
-                workload: Workload::of(&dead.member, &dead.name, &dead.tags),
-                id: dead.member,
-                name: dead.name,
-                address: dead.address,
-                state: State::Dead,
-                started: started.unwrap_or(unseen),
-                until,
-            });
+            let started = seen.or_else(|| starts.get(&*id).copied()).unwrap_or(unseen);
+            let workload = Workload::of(&id, &name, &tags);
+            self.record(Run { id, name, address, workload, state: State::Dead, started, until });
         }
         self.updated = now;
         Ok(now)

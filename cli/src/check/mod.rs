@@ -2,10 +2,10 @@
 
 mod abandoned;
 mod candidates;
-mod comebacks;
 mod diagnosis;
 mod finding;
 mod history;
+mod identity;
 mod monitor;
 mod paths;
 mod probes;

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use cluster_gossip::Accusation;
 
-use super::comebacks;
 use super::history::{Run, Seconds, State};
+use super::identity::find_restarts;
 use super::replicas::{ROLLOUT_TIME, Replicas};
 use super::workload::Workload;
 
@@ -25,13 +25,24 @@ struct Successor {
     label: String,
 }
 
+/// The latest period in which a workload had all of its replicas after a death.
+struct Recovery {
+    from: Seconds,
+    until: Seconds,
+}
+
+impl Recovery {
+    /// Once a recovery is final, a lower replica count is a scale-down.
+    fn is_final(&self) -> bool {
+        self.until - self.from > ROLLOUT_TIME
+    }
+}
+
 /// The maps are keyed by the ID of the dead member.
 #[derive(Default)]
 pub(super) struct Replacements {
     successors: BTreeMap<String, Successor>,
-    /// When the workload was last complete, from and until. After [`ROLLOUT_TIME`] the repair is
-    /// final, and a lower replica count is a scale-down.
-    complete: BTreeMap<String, (Seconds, Seconds)>,
+    recoveries: BTreeMap<String, Recovery>,
     /// The serving and desired replicas of workloads that recovered and then shrank gracefully.
     shrunk: BTreeMap<String, (usize, usize)>,
     updated: Seconds,
@@ -45,8 +56,8 @@ impl Replacements {
         dead.sort_by(|a, b| a.until.total_cmp(&b.until));
         self.successors.clear();
         self.shrunk.clear();
-        self.complete.retain(|id, _| dead.iter().any(|run| run.id == *id));
-        let restarts = comebacks::find(&runs);
+        self.recoveries.retain(|id, _| dead.iter().any(|run| run.id == *id));
+        let restarts = find_restarts(&runs);
         let mut groups: BTreeMap<&Workload, Vec<&Run>> = BTreeMap::new();
         for dead in dead {
             if let Some(restart) = restarts.get(&*dead.id) {
@@ -60,47 +71,57 @@ impl Replacements {
             Some(restart) if restart.workload == run.workload => restart.started.next_down(),
             _ => run.last_alive(),
         };
-        for (workload, dead) in groups {
+        for (workload, mut dead) in groups {
             let replicas =
                 Replicas(runs.iter().copied().filter(|run| run.workload == *workload).collect());
-            self.review(dead, &replicas, ended, now);
+            let unreplaced = self.unreplaced(&dead, &replicas, ended, now);
+            dead.retain(|run| !unreplaced.contains(&*run.id));
+            self.assign_successors(&dead, &replicas);
         }
         self.updated = now;
     }
 
-    /// Finds successors for as many of a workload's dead members as its replica count allows.
-    fn review(
+    /// Picks one of a workload's dead members for each replica that the workload lacks.
+    fn unreplaced<'a>(
         &mut self,
-        mut dead: Vec<&Run>,
+        dead: &[&'a Run],
         replicas: &Replicas,
         ended: impl Fn(&Run) -> Seconds,
         now: Seconds,
-    ) {
-        let is_final = |run: &&Run| {
-            self.complete.get(&run.id).is_some_and(|(from, until)| until - from > ROLLOUT_TIME)
-        };
-        let mut open: Vec<&Run> = dead.iter().copied().filter(|run| !is_final(run)).collect();
+    ) -> BTreeSet<&'a str> {
+        let is_open = |run: &&Run| !self.recoveries.get(&run.id).is_some_and(Recovery::is_final);
+        let mut open: Vec<&Run> = dead.iter().copied().filter(is_open).collect();
         let desired = open.iter().map(|run| replicas.desired(run, &ended)).max().unwrap_or(0);
         let serving = replicas.serving();
         let missing = desired.saturating_sub(serving);
-        for run in open.iter().filter(|_| missing == 0) {
-            let ongoing = self.complete.get(&run.id).filter(|(_, until)| *until == self.updated);
-            self.complete.insert(run.id.clone(), (ongoing.map_or(now, |(from, _)| *from), now));
+        if missing == 0 {
+            open.iter().for_each(|run| self.record_recovery(run, now));
         }
         // The latest deaths stay problems, starting with those whose address is still unused.
         let is_reused = |dead: &Run| replicas.0.iter().any(|run| takes_address(run, dead));
         open.sort_by_cached_key(|run| !is_reused(run));
-        let unreplaced: BTreeSet<_> = open.iter().rev().take(missing).map(|run| &run.id).collect();
-        dead.retain(|run| !unreplaced.contains(&run.id));
-        for id in unreplaced {
-            // A scale-down looks the same as a new replica that was only a sibling's successor.
-            let left = |(from, _): &(Seconds, Seconds)| replicas.left_since(*from);
-            if self.complete.get(id).map(left) >= Some(missing) {
-                self.shrunk.insert(id.clone(), (serving, desired));
+        let unreplaced: BTreeSet<_> = open.iter().rev().take(missing).map(|run| &*run.id).collect();
+        // A scale-down looks the same as a new replica that was only a sibling's successor.
+        let has_shrunk = |recovery: &Recovery| replicas.left_since(recovery.from) >= missing;
+        for &id in &unreplaced {
+            if self.recoveries.get(id).is_some_and(has_shrunk) {
+                self.shrunk.insert(id.into(), (serving, desired));
             }
         }
+        unreplaced
+    }
+
+    /// Extends the recovery of the previous update, or starts a new one.
+    fn record_recovery(&mut self, dead: &Run, now: Seconds) {
+        let ongoing = self.recoveries.get(&dead.id).filter(|last| last.until >= self.updated);
+        let from = ongoing.map_or(now, |recovery| recovery.from);
+        self.recoveries.insert(dead.id.clone(), Recovery { from, until: now });
+    }
+
+    /// Names a successor for each replaced member. A chain of successors reveals a crash loop.
+    fn assign_successors(&mut self, replaced: &[&Run], replicas: &Replicas) {
         let mut used = BTreeSet::new();
-        for dead in dead {
+        for dead in replaced {
             let (_, mut later) = replicas.split(dead);
             let rank = |run: &&Run| {
                 (used.contains(&run.id), run.state == State::Left, !takes_address(run, dead))

@@ -6,7 +6,7 @@ use super::history::{Run, State};
 use super::replicas::ROLLOUT_TIME;
 
 /// The restart of each dead member that has had one, by ID. `runs` are ordered by their start.
-pub(super) fn find<'a>(runs: &[&'a Run]) -> BTreeMap<&'a str, &'a Run> {
+pub(super) fn find_restarts<'a>(runs: &[&'a Run]) -> BTreeMap<&'a str, &'a Run> {
     let (mut by_name, mut by_address) = (BTreeMap::new(), BTreeMap::new());
     for &run in runs {
         by_name.entry(&run.name).or_insert_with(Vec::new).push(run);
