@@ -200,6 +200,9 @@ describe("drills", { concurrency: 4 }, () => {
     for (const child of lab.children.slice(-commands.length)) child.kill("SIGTERM");
     add("web/1450");
     await lab.shows(".finding", "web/811", "Replaced by web/1450");
+    await lab.go("members");
+    await lab.shows("tr", "web/1450", /alive\d\d s/);
+    await lab.go("");
     // The new process turns out to be the successor of the sibling.
     await sibling.close();
     await lab.shows(".finding", "Fewer replicas", "web/811", "1 of 2 replicas");

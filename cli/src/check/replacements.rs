@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use cluster_gossip::Accusation;
 
-use super::history::{Run, Seconds, State};
+use super::history::{DETECTION_TIME, Run, Seconds, State};
 use super::identity::find_restarts;
 use super::replicas::{ROLLOUT_TIME, Replicas};
 use super::workload::Workload;
@@ -32,6 +32,11 @@ struct Recovery {
 }
 
 impl Recovery {
+    /// A shorter recovery may be a stale view that still counts a sibling that has stopped.
+    fn is_certain(&self) -> bool {
+        self.until - self.from > DETECTION_TIME
+    }
+
     /// Once a recovery is final, a lower replica count is a scale-down.
     fn is_final(&self) -> bool {
         self.until - self.from > ROLLOUT_TIME
@@ -102,7 +107,9 @@ impl Replacements {
         open.sort_by_cached_key(|run| !is_reused(run));
         let unreplaced: BTreeSet<_> = open.iter().rev().take(missing).map(|run| &*run.id).collect();
         // A scale-down looks the same as a new replica that was only a sibling's successor.
-        let has_shrunk = |recovery: &Recovery| replicas.left_since(recovery.from) >= missing;
+        let has_shrunk = |recovery: &Recovery| {
+            recovery.is_certain() && replicas.left_since(recovery.from) >= missing
+        };
         for &id in &unreplaced {
             if self.recoveries.get(id).is_some_and(has_shrunk) {
                 self.shrunk.insert(id.into(), (serving, desired));

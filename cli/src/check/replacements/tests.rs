@@ -164,6 +164,19 @@ fn graceful_stop_soon_after_a_repair_is_told_from_a_crash() {
 }
 
 #[test]
+fn leave_that_arrives_after_the_siblings_restart_is_no_recovery() {
+    let mut t = Timeline::default();
+    let [victim, sibling] = t.workers();
+    t.kill(victim);
+    t.wait(10.0);
+    t.worker();
+    t.wait(2.0);
+    t.stop(sibling);
+    assert_eq!(t.problems(), [victim]);
+    assert_eq!(t.replacements.shrunk(&t.runs[victim].id), None);
+}
+
+#[test]
 fn restart_at_the_same_address_may_change_a_version_tag() {
     let mut t = Timeline::default();
     let first = t.start_with("web/1", 4711, &[("version", "1")]);
