@@ -1,4 +1,4 @@
-//! The protocol in the simulator, with a module for each room of the engine. Times are virtual.
+//! The protocol in the simulator. The modules mirror those of the engine. Times are virtual.
 //!
 //! `cargo test --release --test protocol NAME` runs the tests whose path contains NAME. A failing
 //! run prints its seed. See `docs/internals/simulation.md`.
@@ -7,33 +7,18 @@
 //! `-- --include-ignored` to run them too.
 
 mod adversary;
-mod consensus;
+mod coordination;
 mod detector;
+mod discovery;
 mod figures;
 mod helpers;
 mod hostile;
-mod journals;
-mod journals_lives;
-mod keys;
+mod lifecycle;
+mod link;
 mod log;
 mod membership;
-mod merged;
-mod messages;
-mod observed_values;
-mod observers;
-mod observing;
-mod operators;
-mod paths;
-mod pauses;
-mod proxies;
-mod renaming;
+mod messaging;
+mod report;
 mod rumor;
-mod sealing;
-mod services;
-mod small;
-mod snapshots;
-mod steps;
+mod store;
 mod sync;
-mod test_cut;
-mod version;
-mod workloads;

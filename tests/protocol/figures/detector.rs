@@ -6,7 +6,7 @@ use gossip_sim::figures;
 use gossip_sim::run::{MS, SECOND, at_rest};
 use gossip_sim::world::{Network, World};
 
-use crate::detector::slowest_death;
+use crate::detector::probing::slowest_death;
 use crate::helpers::until_dead;
 
 #[test]

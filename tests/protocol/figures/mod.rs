@@ -4,11 +4,12 @@
 //! `cargo test --release --test protocol figures -- --include-ignored --nocapture` prints them.
 
 mod batches;
+mod deliveries;
 mod detector;
+mod joining;
 mod nearby;
 mod rumor;
 mod saturation;
-mod services;
 mod surges;
 mod sync;
 mod zones;

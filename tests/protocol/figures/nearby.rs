@@ -6,7 +6,7 @@ use gossip_sim::figures;
 use gossip_sim::run::{MS, SECOND, cluster};
 use gossip_sim::world::{Network, World};
 
-use crate::services::nearby::{ended_cluster, new_world, on_lan, restart, until_one};
+use crate::discovery::nearby::{ended_cluster, new_world, on_lan, restart, until_one};
 
 const MEMBERS: usize = 20;
 

@@ -14,7 +14,7 @@ use gossip_sim::world::{Network, World};
 
 use super::memory;
 use crate::helpers::{noise, warnings};
-use crate::sealing::seal;
+use crate::link::sealing::seal;
 
 const SEED: u64 = 1;
 

@@ -3,4 +3,5 @@
 mod addresses;
 mod lives;
 mod partitions;
+mod snapshots;
 pub(crate) mod surges;

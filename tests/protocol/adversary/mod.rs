@@ -1,5 +1,8 @@
 //! Random faults of every kind, drawn from one seed. After the last one, all members must agree.
 
+mod small;
+mod workloads;
+
 use std::ops::Range;
 
 use gossip_sim::checks::coverage::Coverage;

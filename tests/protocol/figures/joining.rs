@@ -1,27 +1,10 @@
-//! Time and traffic of joining and of proofs of delivery.
+//! Time and traffic of joining.
 
 use gossip_sim::figures;
 use gossip_sim::run::{SECOND, cluster, converge};
 use gossip_sim::world::{Network, World};
 
 use crate::helpers::{address_of, equal_cluster, start_with};
-use crate::services::deliveries::spread_and_proven;
-
-#[test]
-#[ignore = "slow"]
-fn delivery_is_proven_soon_and_costs_nothing_without_a_wait() {
-    figures::check(9, |seed, figures| {
-        for rumors in [true, false] {
-            let (spread, proven) = spread_and_proven(seed, 100, rumors);
-            let factor = proven.div_duration_f64(spread);
-            figures.below(
-                &format!("rumors {rumors}: time of the proof / of the spread"),
-                factor,
-                2.3,
-            );
-        }
-    });
-}
 
 /// Each member proves the address of each other one, which must not delay them.
 #[test]

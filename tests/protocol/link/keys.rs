@@ -8,7 +8,7 @@ use gossip_sim::run::{MS, SECOND, converge, seeds};
 use gossip_sim::world::{Network, World};
 
 use crate::helpers::{has, warnings};
-use crate::sealing::{reseal, seal};
+use crate::link::sealing::{reseal, seal};
 
 /// Two keys with one id, which is not that of `key(0)`.
 fn twins() -> [String; 2] {

@@ -1,0 +1,13 @@
+//! Leader election, shared values, the roster, bans, acknowledged writes and the topology.
+
+mod auto_quorum;
+mod bans;
+pub(crate) mod deliveries;
+mod handoff;
+mod heartbeat;
+mod leaders;
+mod proofs;
+mod roster;
+mod shared;
+mod shared_file;
+mod topology;

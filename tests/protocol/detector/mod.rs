@@ -1,0 +1,4 @@
+//! Failure detection.
+
+pub(crate) mod probing;
+mod proxies;

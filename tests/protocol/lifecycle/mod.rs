@@ -1,0 +1,3 @@
+//! Leaving the cluster.
+
+mod leaving;

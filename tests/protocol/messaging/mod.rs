@@ -1,0 +1,3 @@
+//! Messages and requests between members.
+
+mod messages;
