@@ -91,8 +91,15 @@ fn nanos_of_forged(size: usize) -> f64 {
     let settings = Arc::new(settings(&new_key().expect("random numbers")));
     let address: SocketAddr = ([127, 0, 0, 1], 1).into();
     let id = MemberId::new("me").expect("a good id");
-    let identity =
-        Identity { id, generation: 1, nonce: LifeId(1), address, rng_seed: 1, token_key: 1 };
+    let identity = Identity {
+        id,
+        generation: 1,
+        nonce: LifeId(1),
+        address,
+        rng_seed: 1,
+        token_key: 1,
+        version: None,
+    };
     let now = Time::from_micros(1 << 50);
     let store = Arc::new(Store::new(0, identity.life(), settings.clone(), Arc::new(NoWaker)));
     let key = settings.keys.ids().as_slice()[0];

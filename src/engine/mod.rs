@@ -165,7 +165,7 @@ pub struct Engine {
     leases: Leases,
     carrier: Carrier,
     path_faults: PathFaults,
-    alerts: Option<PublishedAlerts>,
+    alerts: PublishedAlerts,
     deliveries: Deliveries,
     messaging: Messaging,
     latest: Latest,
@@ -268,7 +268,7 @@ impl Engine {
             leases: Leases::default(),
             carrier: Carrier::default(),
             path_faults: PathFaults::default(),
-            alerts: None,
+            alerts: PublishedAlerts::default(),
             deliveries: Deliveries::default(),
             messaging: Messaging::default(),
             latest: Latest::default(),
@@ -279,7 +279,7 @@ impl Engine {
             foreign_key: ForeignKey::default(),
             isolation: Isolation::new(now),
             test_cut: TestCut::default(),
-            version: None,
+            version: identity.version,
             pruned: 0,
             cx,
         };
@@ -294,16 +294,6 @@ impl Engine {
     /// Sets the IP versions of this node's sockets; both if this is not called.
     pub fn set_family(&mut self, family: Family) {
         self.cx.outbox.routes.family = family;
-    }
-
-    /// Makes this member publish its warnings. Without this call it only logs them.
-    pub fn publish_warnings(&mut self) {
-        self.alerts.get_or_insert_default();
-    }
-
-    /// Sets the library version that this member publishes. Without this call it publishes none.
-    pub fn set_version(&mut self, version: &'static str) {
-        self.version = Some(version);
     }
 
     /// Replaces the thresholds, before the first input. Only the simulator does so.

@@ -27,7 +27,15 @@ pub(super) fn engine(settings: Settings) -> Engine {
     let id = MemberId::new("me").expect("an id");
     let address = ([127, 0, 0, 1], 4000).into();
     let (nonce, rng_seed, token_key) = (LifeId(1), 1, 1);
-    let identity = Identity { id, generation: 1, nonce, address, rng_seed, token_key };
+    let identity = Identity {
+        id,
+        generation: 1,
+        nonce,
+        address,
+        rng_seed,
+        token_key,
+        version: Some(env!("CARGO_PKG_VERSION")),
+    };
     let store = Arc::new(Store::new(0, identity.life(), settings.clone(), Arc::new(NoWaker)));
     Engine::new(settings, identity, store, START)
 }

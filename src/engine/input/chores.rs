@@ -76,9 +76,7 @@ impl Engine {
         self.leases.on_timeout(cx);
         cx.store.review_seats(cx.now, cx.clocks.steady);
         self.path_faults.look(cx, &mut self.detector);
-        if let Some(alerts) = &mut self.alerts {
-            alerts.update(cx);
-        }
+        self.alerts.update(cx);
     }
 
     /// Sends the warnings that have waited.

@@ -114,8 +114,6 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
     let state_file = opened.start(&store, &net);
     let mut engine = Engine::with_hints(settings, identity, store.clone(), clock::now(), &nearby);
     engine.set_family(family);
-    engine.publish_warnings();
-    engine.set_version(env!("CARGO_PKG_VERSION"));
     listen(&net, listener, store.clone(), nonce, engine.gate());
 
     let (udp, tasks, inbox) = (net.udp.clone(), net.tasks.clone(), net.inbox.clone());
@@ -220,5 +218,6 @@ fn identity(settings: &Settings, address: SocketAddr) -> Result<Identity> {
         address,
         rng_seed: clock::random_u64()?,
         token_key: u128::from(clock::random_u64()?) << 64 | u128::from(clock::random_u64()?),
+        version: Some(env!("CARGO_PKG_VERSION")),
     })
 }

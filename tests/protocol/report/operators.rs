@@ -82,7 +82,6 @@ fn observer_of_newcomer_sees_earlier_death_until_the_id_rejoins() {
 #[test]
 fn warning_is_published_while_its_cause_lasts() {
     let mut world = at_rest(1, Network::default(), 3);
-    (0..3).for_each(|n| world.call(n, |engine, _| engine.publish_warnings()));
     let published = |world: &World| world.nodes[2].store.get(world.now, None, key::WARNINGS, false);
     world.run(10 * SECOND);
     assert!(published(&world).is_empty());
@@ -102,8 +101,7 @@ fn warning_is_published_while_its_cause_lasts() {
 #[test]
 fn refusal_is_published_while_the_entry_is_missing() {
     let mut world = at_rest(1, Network::default(), 2);
-    let strict = world.start("strict", &[0], |s| s.max_value_size = 100);
-    world.call(strict, |engine, _| engine.publish_warnings());
+    world.start("strict", &[0], |s| s.max_value_size = 100);
     for (size, expected) in [(500, 1), (50, 0)] {
         world.set(0, "catalog", &vec![1; size], None);
         world.run(100 * SECOND);

@@ -305,6 +305,7 @@ impl World {
             address,
             rng_seed: self.rng.random(),
             token_key: self.rng.random(),
+            version: self.version,
         };
         let nonce = identity.nonce;
         let flags = Arc::new(Flags::default());
@@ -320,7 +321,6 @@ impl World {
         let mut engine =
             Engine::with_hints(settings.clone(), identity, store.clone(), self.now, nearby);
         engine.set_tuning(self.tuning);
-        self.version.into_iter().for_each(|version| engine.set_version(version));
         let queue = self.subscription(&store);
         let small = self.events != 0 && number < 200;
         let consensus = self.vote.filter(|_| small).map(|key| {

@@ -137,6 +137,7 @@ impl Hosts {
                 address: address(n),
                 rng_seed: rng.random(),
                 token_key: rng.random(),
+                version: Some(env!("CARGO_PKG_VERSION")),
             };
             let store =
                 Arc::new(Store::new(0, identity.life(), settings.clone(), Arc::new(NoWaker)));
