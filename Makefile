@@ -175,6 +175,7 @@ sim-elections: ## Short adversarial runs with the faults that matter most to lea
 model-check: ## Checks the election's state machine exhaustively, and that the check finds its mutants.
 	@tests/model/run.sh
 
+plots: export SIM_PROFILE = release
 plots: ## Draws the simulated curves of docs/internals/benchmarks.md anew, and prints their figures.
 	$(SIMULATE) --scenario regions --members 90 --regions 40,75,60 --svg docs/images/regions.svg
 	$(SIMULATE) --scenario load --members 50 --work 100 --svg docs/images/load.svg
@@ -182,6 +183,7 @@ plots: ## Draws the simulated curves of docs/internals/benchmarks.md anew, and p
 
 # Huge pages, because these runs mostly wait for memory.
 sim-large: export GLIBC_TUNABLES = glibc.malloc.hugetlb=1
+sim-large: export SIM_PROFILE = release
 sim-large: ## Simulates 10,000 members that are split and heal, and that start at once. Needs up to 64 GiB.
 	$(SIMULATE) --scenario large --begin acquainted --members 10000 --runs 1 --apart 0.5 --apart-for 35 --set departed_grace=20s
 	$(SIMULATE) --scenario surge --begin acquainted --members 3 --joining 9997 --dying 0

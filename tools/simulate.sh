@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Builds the simulator's command and runs it: tools/simulate.sh --help
+# SIM_PROFILE=release gives the same results sooner in long runs, but checks no assertions.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET
-# With the example, the library has the same features as in `make library`, and is compiled once.
-cargo build --manifest-path "$root/Cargo.toml" --release --locked --quiet \
-    --workspace --exclude gossip-generate --example demo --bin simulate
-exec "$root/target/release/simulate" "$@"
+profile=${SIM_PROFILE:-sim}
+cargo build --manifest-path "$root/Cargo.toml" --profile "$profile" --locked --quiet \
+    -p gossip-simulate --bin simulate
+exec "$root/target/$profile/simulate" "$@"

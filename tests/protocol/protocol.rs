@@ -1,7 +1,7 @@
 //! The protocol in the simulator. The modules mirror those of the engine. Times are virtual.
 //!
-//! `cargo test --release --test protocol NAME` runs the tests whose path contains NAME. A failing
-//! run prints its seed. See `docs/internals/simulation.md`.
+//! `cargo test --profile sim -p gossip-protocol-tests NAME` runs the tests whose path contains
+//! NAME. A failing run prints its seed. See `docs/internals/simulation.md`.
 //!
 //! Long and large runs, further seeds and all of [`figures`] are ignored as slow. Add
 //! `-- --include-ignored` to run them too.

@@ -35,6 +35,7 @@ fn test_program() -> String {
     let file = file.file_stem().unwrap_or_default().to_string_lossy();
     match file.rsplit_once('-') {
         Some(("gossip_sim", _)) => "-p gossip-sim".into(),
+        Some(("protocol", _)) => "-p gossip-protocol-tests".into(),
         Some((name, _)) => format!("--test {name}"),
         None => String::new(),
     }
@@ -44,7 +45,8 @@ fn test_program() -> String {
 pub(crate) fn repeat_command(seed: u64) -> String {
     // The harness names a test's thread after the test.
     let test = std::thread::current().name().unwrap_or_default().to_owned();
-    format!("SIM_SEED={seed} cargo test --release {} {test} -- --include-ignored", test_program())
+    let program = test_program();
+    format!("SIM_SEED={seed} cargo test --profile sim {program} {test} -- --include-ignored")
 }
 
 /// Panics on an error, with the seed and the command that repeats the run.

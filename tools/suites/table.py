@@ -11,7 +11,6 @@ from .schedule import Step
 
 PYTHON = "build/venv/bin/python"
 PROGRAMS = "--lib --bins --test api --test repo --test command"
-OPTIMISED = "cargo test --locked --release --test protocol"
 BINDGEN = "cargo test --locked --manifest-path tests/bindgen/Cargo.toml --target-dir build/bindgen"
 
 
@@ -20,6 +19,12 @@ def unoptimised(everything: bool) -> str:
     packages = "--workspace --exclude gossip-simulate --exclude cluster-gossip-capi"
     features = " --features gossip-generate/proto" if everything else ""
     return f"cargo test --locked --no-fail-fast {packages}{features}"
+
+
+def protocol(everything: bool) -> str:
+    """The gate reuses the optimized library. `make test-all` also checks the assertions."""
+    build = "--profile sim -p gossip-protocol-tests" if everything else "--release --test protocol"
+    return f"cargo test --locked {build}"
 
 
 def builds(everything: bool) -> list[Step]:
@@ -40,7 +45,13 @@ def builds(everything: bool) -> list[Step]:
             computes=True,
             holds="release",
         ),
-        Step("build-protocol", f"{OPTIMISED} --no-run", "build", computes=True, holds="release"),
+        Step(
+            "build-protocol",
+            f"{protocol(everything)} --no-run",
+            "build",
+            computes=True,
+            holds="release",
+        ),
         Step("build-valgrind", "tests/c/run.sh valgrind build", "setup build", computes=True),
         Step("build-asan", "tests/c/run.sh asan build", "setup build", computes=True),
         Step("build-fuzz", "tools/fuzz.sh build", "setup", computes=True),
@@ -99,7 +110,7 @@ def suites(everything: bool) -> list[Step]:
             compiles=True,
         ),
         Step("linters", "tools/lint.sh others", "setup build", closing_line, computes=True),
-        Step("protocol", f"{OPTIMISED} -- {ignored}", "build-protocol", cargo, computes=True),
+        Step("protocol", f"{protocol(everything)} -- {ignored}", "build-protocol", cargo, True),
         Step("rust-docs", f"{debug} --doc", "build-rust", cargo, True, holds="debug"),
         Step(
             "python-types",

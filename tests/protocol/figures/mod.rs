@@ -1,7 +1,8 @@
 //! Times, bytes and packets. They are counted in virtual time, so they do not depend on the
 //! machine. Each limit holds for the median of several seeds; see [`gossip_sim::figures`].
 //!
-//! `cargo test --release --test protocol figures -- --include-ignored --nocapture` prints them.
+//! `cargo test --profile sim -p gossip-protocol-tests figures -- --include-ignored --nocapture`
+//! prints them.
 
 mod batches;
 mod deliveries;
