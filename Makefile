@@ -189,10 +189,10 @@ sim-large: ## Simulates 10,000 members that are split and heal, and that start a
 	$(SIMULATE) --scenario surge --begin acquainted --members 3 --joining 9997 --dying 0
 
 sim-coverage: ## Prints which part of the lines of the engine and the store the simulator's tests run.
-	@tools/sim-coverage.sh
+	@tools/sim/coverage.sh
 
 mutants: ## Puts bugs into copies of the engine: which checker of the simulator finds each, at which seed.
-	@tools/mutants.py
+	@tools/sim/mutants.py
 
 lint: ## Checks format, rustdoc and dependencies, and runs the linter of each language; warnings are errors.
 	@tools/setup.sh lint

@@ -13,7 +13,7 @@ from platforms import DIST, PLATFORMS, ROOT, WORK, Platform, output, run
 # What cargo needs to build the library. It checks that the programs which Cargo.toml names exist.
 RUST = ["Cargo.toml", "Cargo.lock", "build.rs", "src", "bindings/c", "include", "examples"]
 RUST += ["cli", "benches/*.rs", "tests/protocol", "tests/sim", "tests/hosts", "README.md"]
-RUST += ["tools/generate", "tools/simulate"]
+RUST += ["tools/generate", "tools/sim/simulate"]
 
 
 def build_all() -> None:

@@ -1,4 +1,4 @@
-//! Measurements that tests and `tools/simulate` share: one value, and many writers.
+//! Measurements that tests and `tools/sim/simulate` share: one value, and many writers.
 
 use std::time::Duration;
 

@@ -99,7 +99,7 @@ def suites(everything: bool) -> list[Step]:
         python("exports", "tests/repo/exports.py", "setup build"),
         python("monitoring", "tests/repo/monitoring.py", "setup build"),
         python("tools", "tests/repo/{lines,linters,runner}.py", "setup build"),
-        Step("mutants-apply", "tools/mutants.py --check", "setup", closing_line),
+        Step("mutants-apply", "tools/sim/mutants.py --check", "setup", closing_line),
         Step(
             "lint",
             "tools/lint.sh rust",

@@ -5,7 +5,7 @@
 # Needs llvm-cov and llvm-profdata of rustc's LLVM version: `rustup component add llvm-tools`, or
 # the package of a distribution (Debian: llvm-22).
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET RUSTFLAGS
 
 version=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')

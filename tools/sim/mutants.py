@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests whether the simulator finds bugs: tools/mutants.py [NAME...]. `make mutants` runs all.
+"""Tests whether the simulator finds bugs: tools/sim/mutants.py [NAME...]. `make mutants` runs all.
 
 Each file of tests/mutants is a patch that puts one bug into a copy of the tree. The lines before
 its first "---" describe the bug. The script builds each mutant and runs up to 1,024 seeds of the
@@ -14,7 +14,7 @@ Compiling costs more than running. So all mutants share one incremental build wi
 optimisation, and those of one file follow each other. The seed that found a bug in the last run is
 tried first.
 
-`tools/mutants.py --check` only checks that the patches still apply; `make test` runs it. Each patch
+`tools/sim/mutants.py --check` only checks that the patches still apply; `make test` runs it. Each patch
 must remove a line, so that it applies at one place only, even after other lines have moved.
 """
 
@@ -26,7 +26,7 @@ import shutil
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 MUTANTS = ROOT / "tests" / "mutants"
 WORK = ROOT / "build" / "mutants"
 TREE = WORK / "tree"
