@@ -11,12 +11,12 @@ updates:
     groups:
       go: {patterns: ["*"]}
   - package-ecosystem: pip
-    directory: /tools
+    directory: /tools/setup
     schedule: {interval: monthly}
     groups:
       python: {patterns: ["*"]}
   - package-ecosystem: npm
-    directories: ["/", "/tests/hosts/generic_ffi", "/tools/pm2"]
+    directories: ["/", "/tests/hosts/generic_ffi", "/tools/setup/pm2"]
     schedule: {interval: monthly}
   - package-ecosystem: github-actions
     directory: /

@@ -10,7 +10,7 @@ project=$here/../bindings/csharp/ClusterGossip.Protobuf/ClusterGossip.Protobuf.c
 version=$(sed -n 's/.*"Google.Protobuf" Version="\(.*\)".*/\1/p' "$project")
 [[ ! -e $folder/Google.Protobuf.$version.nupkg ]] || exit 0
 
-"$here/../tools/google-protobuf.sh"
+"$here/../tools/setup/google-protobuf.sh"
 source=$folder/google-protobuf
 rm -rf "$source"
 mkdir -p "$folder"

@@ -35,7 +35,7 @@ def build_all() -> None:
     properties = [f"-p:NativeLibraries={runtimes}", f"-p:Notices={LICENSES[-1]}"]
     projects = sorted((ROOT / "bindings" / "csharp").glob("ClusterGossip*/*.csproj"))
     has_own_sdk = (ROOT / "build" / "dotnet" / "sdk").is_dir()
-    probe = ROOT / "tools" / "nuget-reachable.sh"
+    probe = ROOT / "tools" / "setup" / "nuget-reachable.sh"
     is_offline = has_own_sdk and subprocess.call(probe, env={**os.environ, **ENVIRONMENT}) != 0
     properties.append(f"-p:ClusterGossipOffline={str(is_offline).lower()}")
     if is_offline:

@@ -230,8 +230,8 @@ def run_c_tests(root: Path, compiler: str, emulator: Command) -> None:
 
 def wine() -> Command:
     """Returns the command that runs a program for Windows."""
-    run("tools/wine.sh", "--prepare")
-    return [str(ROOT / "tools" / "wine.sh")]
+    run("tools/cross/wine.sh", "--prepare")
+    return [str(ROOT / "tools" / "cross" / "wine.sh")]
 
 
 # ---- Python
@@ -255,7 +255,7 @@ def python(folder: Path) -> Command:
 def python_backplanes(_: Path) -> None:
     """The extras must bring all that the adapters import. pip downloads the frameworks."""
     (wheel,) = DIST.glob("*manylinux*_x86_64.whl")
-    pins = ROOT / "tools" / "requirements-backplanes.txt"
+    pins = ROOT / "tools" / "setup" / "requirements-backplanes.txt"
     with tempfile.TemporaryDirectory(prefix="dist-test-") as outside:
         interpreter = virtual_environment(Path(outside))
         run(interpreter, "-m", "pip", "install", "-c", pins, f"{wheel}[channels,socketio]")

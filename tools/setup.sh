@@ -193,7 +193,7 @@ conda_forge() {
     return 1
 }
 dotnet_install() {
-    conda_forge tools/dotnet_install.py build/dotnet "$@" &&
+    conda_forge tools/setup/dotnet_install.py build/dotnet "$@" &&
         ln -sfn sdk/lib/dotnet/dotnet build/dotnet/dotnet
 } >build/setup-dotnet.log 2>&1
 dotnet_get() {
@@ -250,18 +250,18 @@ python_tools() {
     printf '%s\n' "$stamp" >"$1/stamp"
 }
 case $suite in
-test | test-all | lint | cargo | windows) python_tools build/venv tools/requirements.txt ;;
+test | test-all | lint | cargo | windows) python_tools build/venv tools/setup/requirements.txt ;;
 native) python_tools build/venv-native tests/platforms/requirements.txt ;;
 bench) python_tools build/venv-bench benches/processes/requirements.txt ;;
-docs) python_tools build/venv-docs tools/requirements-docs.txt ;;
+docs) python_tools build/venv-docs tools/setup/requirements-docs.txt ;;
 esac
-! is_for check zig || python_tools build/venv-dist tools/requirements-dist.txt
-! is_for conan || python_tools build/venv-conan tools/requirements-conan.txt
-! is_for bench test-all || python_tools build/venv-backplanes tools/requirements-backplanes.txt
+! is_for check zig || python_tools build/venv-dist tools/setup/requirements-dist.txt
+! is_for conan || python_tools build/venv-conan tools/setup/requirements-conan.txt
+! is_for bench test-all || python_tools build/venv-backplanes tools/setup/requirements-backplanes.txt
 
 if is_for test-all; then
-    python_tools build/venv-recipes tools/requirements-recipes.txt
-    python_tools build/venv-servers tools/requirements-servers.txt
+    python_tools build/venv-recipes tools/setup/requirements-recipes.txt
+    python_tools build/venv-servers tools/setup/requirements-servers.txt
 fi
 
 # conda_tools FOLDER PACKAGE...: installs programs from conda-forge, unless they are there
@@ -272,7 +272,7 @@ conda_tools() {
     say "installing $* into $folder"
     mkdir -p build
     rm -rf "$folder"
-    if ! conda_forge tools/conda_install.py "$folder" "$@" >"$log" 2>&1; then
+    if ! conda_forge tools/setup/conda_install.py "$folder" "$@" >"$log" 2>&1; then
         tail -n 3 "$log" >&2
         fail "the tools could not be installed (the whole output: $log)"
     fi
@@ -313,7 +313,7 @@ if is_for node demo test bench lint; then
     fi
     is_for dist dist-test || npm_packages .
     ! is_for test-all || npm_packages tests/dashboard
-    ! is_for test-all || npm_packages tools/pm2
+    ! is_for test-all || npm_packages tools/setup/pm2
 fi
 
 if is_for windows; then

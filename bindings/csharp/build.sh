@@ -122,7 +122,7 @@ signalr() {
 protoactor() {
     local from=build/google-protobuf name=ClusterGossip.ProtoActor tests=bindings/csharp/tests files
     local google=$out/Google.Protobuf.dll
-    tools/google-protobuf.sh
+    tools/setup/google-protobuf.sh
     if ! is_new "$google"; then
         # Later compilers allow what it does with references only in unsafe code.
         sed -i 's/public ref struct ParseContext/public unsafe ref struct ParseContext/' \

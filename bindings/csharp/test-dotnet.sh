@@ -33,7 +33,7 @@ skip() {
 rm -rf "$work"
 mkdir -p "$work/source" "$work/app"
 offline=
-[[ ! -d $root/build/dotnet/sdk ]] || "$root/tools/nuget-reachable.sh" || offline=true
+[[ ! -d $root/build/dotnet/sdk ]] || "$root/tools/setup/nuget-reachable.sh" || offline=true
 export ClusterGossipOffline=${offline:-false}
 pytest=("$root/build/venv/bin/python" -m pytest -q -p no:cacheprovider)
 projects=(ClusterGossip ClusterGossip.{Extensions.Hosting,SignalR,Protobuf,ProtoActor})

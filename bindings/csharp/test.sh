@@ -36,7 +36,7 @@ if ((!$#)); then
     run Hosting "$root/tools/dotnet.sh" "$root/build/csharp/ClusterGossip.Hosting.Tests.exe"
 fi
 if ((!$#)) && [[ ${TEST_ALL:-} ]]; then
-    if "$root/tools/google-protobuf.sh" >"$log" 2>&1; then
+    if "$root/tools/setup/google-protobuf.sh" >"$log" 2>&1; then
         "$root/bindings/csharp/build.sh" protoactor
         run ProtoActor \
             "$root/tools/dotnet.sh" "$root/build/csharp/ClusterGossip.ProtoActor.Tests.exe"

@@ -97,7 +97,7 @@ def test_service_reloads_scales_and_restarts_under_pm2(desk, tmp_path_factory):
     # Without this file and these variables, PM2 contacts its vendor.
     (home / "touch").touch()
     desk.env.update(PM2_HOME=str(home), PM2_DISABLE_VERSION_CHECK="1", PM2_NO_INTERACTION="true")
-    desk.env["PATH"] = f"{ROOT}/tools/pm2/node_modules/.bin:{desk.env['PATH']}"
+    desk.env["PATH"] = f"{ROOT}/tools/setup/pm2/node_modules/.bin:{desk.env['PATH']}"
 
     def run(command):
         subprocess.run(command.split(), cwd=desk.folder, env=desk.env, check=True, timeout=180)

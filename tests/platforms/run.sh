@@ -10,7 +10,7 @@ PATH=$(tools/dotnet.sh --root):$PATH:/usr/sbin:/sbin
 if [[ ! ${TEST_NAMESPACE:-} ]]; then
     mkdir -p build/platforms
     if [[ $TEST_PLATFORM != linux ]]; then
-        tools/cross-cargo.sh x86_64-pc-windows-gnu build --release --locked \
+        tools/cross/cargo.sh x86_64-pc-windows-gnu build --release --locked \
             --package cluster-gossip-capi --package cluster-gossip-cli --target-dir build/windows
     fi
     [[ $TEST_PLATFORM != build ]] || exit 0
@@ -25,10 +25,10 @@ mount --bind "build/platforms/resolv-$1.conf" /etc/resolv.conf
 files=(tests/platforms/test_{cli,dns,network}.py)
 if [[ $TEST_PLATFORM == wine ]]; then
     files=(tests/platforms/test_{cli,dns,suites}.py)
-    tools/wine.sh --prepare
+    tools/cross/wine.sh --prepare
     # Wine's services would otherwise inherit the pipes of the first test, and keep them open.
-    tools/wine.sh --server --persistent
-    tools/wine.sh cmd /c exit </dev/null >/dev/null 2>&1
-    trap 'tools/wine.sh --server --kill' EXIT
+    tools/cross/wine.sh --server --persistent
+    tools/cross/wine.sh cmd /c exit </dev/null >/dev/null 2>&1
+    trap 'tools/cross/wine.sh --server --kill' EXIT
 fi
 build/venv/bin/python -m pytest -q -p no:cacheprovider -rfEsP "${files[@]}" "${@:2}"

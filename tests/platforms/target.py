@@ -44,7 +44,7 @@ def native(word: str | Path) -> str:
 
 
 def command(*words: str | Path) -> list[str]:
-    prefix = [str(ROOT / "tools/wine.sh")] if IS_WINE else []
+    prefix = [str(ROOT / "tools/cross/wine.sh")] if IS_WINE else []
     return prefix + [native(word) for word in words]
 
 

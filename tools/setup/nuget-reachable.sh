@@ -7,7 +7,7 @@ case ${ClusterGossipOffline:-} in
 true) exit 1 ;;
 false) exit 0 ;;
 esac
-root=$(cd "$(dirname "$0")/.." && pwd)
+root=$(cd "$(dirname "$0")/../.." && pwd)
 # Inside the repository, so that the same nuget.config files apply as to its projects.
 probe=$(mktemp -d "$root/build/nuget-probe.XXXXXX")
 trap 'rm -rf "$probe"' EXIT

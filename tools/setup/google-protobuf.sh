@@ -3,7 +3,7 @@
 #
 # They build and test what needs Google.Protobuf where NuGet is out of reach. Installs nothing.
 set -euo pipefail
-out=$(cd "$(dirname "$0")/.." && pwd)/build/google-protobuf
+out=$(cd "$(dirname "$0")/../.." && pwd)/build/google-protobuf
 [[ ! -e $out/complete ]] || exit 0
 rm -rf "$out"
 mkdir -p "$out/apt/sources" "$out/apt/lists/partial" "$out/include/google/protobuf" "$out/protoc"

@@ -4,7 +4,7 @@
 #     wine.sh --prepare            creates the prefix in build/wine; run it first
 #     wine.sh --server OPTION...   runs the wineserver of that prefix
 set -eu
-WINEPREFIX=$(cd "$(dirname "$0")/.." && pwd)/build/wine
+WINEPREFIX=$(cd "$(dirname "$0")/../.." && pwd)/build/wine
 export WINEPREFIX WINEDEBUG="${WINEDEBUG:--all}" LC_ALL=C.UTF-8
 # Python 3.12 crashes in the WMI of Wine 8, and the crash dialog would wait for a click.
 export WINEDLLOVERRIDES=wbemprox,winedbg.exe=
