@@ -196,11 +196,11 @@ mutants: ## Puts bugs into copies of the engine: which checker of the simulator 
 
 lint: ## Checks format, rustdoc and dependencies, and runs the linter of each language; warnings are errors.
 	@tools/setup.sh lint
-	@TEST_ALL=1 tools/lint.sh
+	@TEST_ALL=1 tools/lint/run.sh
 
 deny: ## Checks licenses, sources and advisories of all dependencies.
 	@tools/setup.sh cargo
-	@tools/deny.sh
+	@tools/lint/deny.sh
 
 fuzz: ## Runs all fuzz targets, SECONDS=300 in total (fuzz/README.md).
 	@tools/setup.sh cargo

@@ -1,4 +1,4 @@
-"""tools/lines.py counts the product, and leaves out tests and add-ons."""
+"""tools/lint/lines.py counts the product, and leaves out tests and add-ons."""
 
 import subprocess
 from pathlib import Path
@@ -37,7 +37,7 @@ def test_lines_of_a_small_tree(tmp_path):
     for name, text in FILES.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    printed = subprocess.check_output([ROOT / "tools" / "lines.py", tmp_path], text=True)
+    printed = subprocess.check_output([ROOT / "tools" / "lint" / "lines.py", tmp_path], text=True)
     assert {
         "rumor/ 4 1",
         "engine/ 8 2",

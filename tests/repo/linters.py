@@ -1,4 +1,4 @@
-"""Each linter of tools/linters.py accepts a good file and refuses a bad one."""
+"""Each linter of tools/lint/linters.py accepts a good file and refuses a bad one."""
 
 import shutil
 import subprocess
@@ -37,7 +37,7 @@ def empty_folder():
 
 def failing_linters(name, text):
     (WORK / name).write_text(text)
-    command = [ROOT / "tools" / "linters.py", WORK / name]
+    command = [ROOT / "tools" / "lint" / "linters.py", WORK / name]
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     print(done.stdout)
     failing = [line[8:] for line in done.stdout.splitlines() if line.startswith("FAILED: ")]

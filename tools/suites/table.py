@@ -102,14 +102,14 @@ def suites(everything: bool) -> list[Step]:
         Step("mutants-apply", "tools/sim/mutants.py --check", "setup", closing_line),
         Step(
             "lint",
-            "tools/lint.sh rust",
+            "tools/lint/run.sh rust",
             "setup build",
             closing_line,
             computes=True,
             holds="debug",
             compiles=True,
         ),
-        Step("linters", "tools/lint.sh others", "setup build", closing_line, computes=True),
+        Step("linters", "tools/lint/run.sh others", "setup build", closing_line, computes=True),
         Step("protocol", f"{protocol(everything)} -- {ignored}", "build-protocol", cargo, True),
         Step("rust-docs", f"{debug} --doc", "build-rust", cargo, True, holds="debug"),
         Step(

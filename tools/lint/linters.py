@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Runs the usual linter of each language but Rust: tools/linters.py [FILE...]
+"""Runs the usual linter of each language but Rust: tools/lint/linters.py [FILE...]
 
-Without names it checks each file of the repository that tools/unlinted.txt does not list. mypy
+Without names it checks each file of the repository that tools/lint/unlinted.txt does not list. mypy
 checks source alone, the others check tests too. Go modules that the gate does not build are checked
 only with TEST_ALL=1, or by the names of their files. Without names and TEST_ALL, a linter that has
 passed does not run again until one of its inputs changes.
@@ -21,15 +21,16 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from xml.sax.saxutils import quoteattr
 
-ROOT = Path(__file__).resolve().parent.parent
-UNLINTED = Path("tools/unlinted.txt")
+ROOT = Path(__file__).resolve().parents[2]
+UNLINTED = Path("tools/lint/unlinted.txt")
 # staticcheck has to download and compile their dependencies.
 SLOW_MODULES = ("tests/outside/", "benches/jobs/", "benches/servers/go/")
 # Programs of the releases never change, so `make test` does not lint them again.
 FROZEN = "tests/compat/releases/"
 # Besides the sources of its language, these files can change a linter's result.
 CONFIGURATION = re.compile(
-    r"^tools/[^/]+$|\.(toml|mod|conf|ini|json|props|targets|editorconfig|clang-tidy)$"
+    r"^tools/(lint/|setup/)?[^/]+$"
+    r"|\.(toml|mod|conf|ini|json|props|targets|editorconfig|clang-tidy)$"
 )
 STAMPS = Path("build/lint-stamps")
 TOOLS = ROOT / "build/venv/bin"
@@ -158,11 +159,12 @@ def dotnet_format(files: list[Path]) -> bool:
 
 
 def eslint(files: list[Path]) -> bool:
-    return run("tools/with-node.sh", "eslint", "--max-warnings=0", "--no-warn-ignored", *files)
+    options = ("--config=tools/lint/eslint.config.mjs", "--max-warnings=0", "--no-warn-ignored")
+    return run("tools/with-node.sh", "eslint", *options, *files)
 
 
 def prettier(files: list[Path]) -> bool:
-    options = ("--check", "--log-level=warn", "--ignore-path=.prettierignore")
+    options = ("--check", "--log-level=warn", "--ignore-path=tools/lint/prettierignore")
     return run("tools/with-node.sh", "prettier", *options, *files)
 
 

@@ -1,3 +1,4 @@
+// The patterns are relative to the repository root, where linters.py runs ESLint with `--config`.
 import js from "@eslint/js";
 import { defineConfig, globalIgnores } from "eslint/config";
 import globals from "globals";
@@ -11,6 +12,6 @@ export default defineConfig(
   {
     files: ["bindings/node/src/**/*.ts"],
     extends: [ts.configs.recommendedTypeChecked],
-    languageOptions: { parserOptions: { projectService: true } },
+    languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: process.cwd() } },
   },
 );

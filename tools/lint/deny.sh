@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Checks all dependencies against deny.toml: tools/deny.sh [--offline]
+# Checks all dependencies against deny.toml: tools/lint/deny.sh [--offline]
 #
 # Bans, licenses and sources always run. Advisories need the RustSec database, which each run
 # fetches. If that fails, the script prints a notice, and fails only if ADVISORIES=required.
 # --offline skips advisories.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 deny=build/venv/bin/cargo-deny
 log=build/deny-fetch.log
 

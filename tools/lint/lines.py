@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the size of the product: tools/lines.py [ROOT OF A CHECKOUT]
+"""Prints the size of the product: tools/lint/lines.py [ROOT OF A CHECKOUT]
 
 Lines are whole lines, with comments and empty ones. Tests, benchmarks and add-ons are left out.
 """
@@ -82,7 +82,7 @@ def print_table(titles: list[str], rows: Mapping[str, list[int]]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("root", nargs="?", type=Path, default=Path(__file__).resolve().parents[1])
+    parser.add_argument("root", nargs="?", type=Path, default=Path(__file__).resolve().parents[2])
     root = parser.parse_args().root
     engine = "".join(text for _, text in rust_files(root / "src" / "engine"))
     timers = TIMERS.search(engine)

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Static checks of the sources, each counted as one test. Warnings are errors.
-# `lint.sh rust` and `lint.sh others` each run one half, so that the halves can run in parallel.
+# `run.sh rust` and `run.sh others` each run one half, so that the halves can run in parallel.
 #
 # TEST_ALL=1, which `make lint` sets, adds the code that only slow tests and benchmarks build (the
 # fuzz targets, the protobuf generator and two Go modules), and two more passes over the library.
 set -uo pipefail
-cd "$(dirname "$0")/.." || exit
+cd "$(dirname "$0")/../.." || exit
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET
 
 passed=0
@@ -28,8 +28,8 @@ finish() {
 }
 
 if [[ ${1:-} != rust ]]; then
-    check "width of text" tools/width.py
-    check "other languages" tools/linters.py
+    check "width of text" tools/lint/width.py
+    check "other languages" tools/lint/linters.py
     check "strict tsc" tools/with-node.sh node bindings/node/build.mjs --check
 fi
 [[ ${1:-} != others ]] || finish
@@ -54,5 +54,5 @@ fi
 for manifest in Cargo.toml fuzz/Cargo.toml benches/cluster/Cargo.toml tests/bindgen/Cargo.toml; do
     check "unused dependencies" build/venv/bin/cargo-shear --locked "$(dirname "$manifest")"
 done
-check "licenses and sources" tools/deny.sh --offline
+check "licenses and sources" tools/lint/deny.sh --offline
 finish

@@ -9,7 +9,7 @@ import re
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 COLUMNS = 100
 COMMENT = re.compile(r"\s*(//|# |\*|/\*)")
 GENERATED = (
