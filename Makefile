@@ -219,7 +219,7 @@ install: ## Installs the command, libraries, headers, pkg-config and CMake files
 docs: ## Sets the machine up, builds the documentation site in build/docs/site, and checks its links.
 	@tools/setup.sh docs
 	@$(MAKE) --no-print-directory library
-	@tools/docs.py
+	@tools/docs/build.py
 
 dist: ## Sets the machine up and makes the packages of a release in dist/ (PARTS=python: one, for this machine; PLATFORMS: see RELEASING.md).
 	@needs=$$(python3 packaging/dist.py --needs $(PARTS)) && NEEDS=$$needs tools/setup.sh dist

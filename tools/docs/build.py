@@ -14,7 +14,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 WORK = ROOT / "build" / "docs"
 PAGES = WORK / "pages"
 SITE = WORK / "site"
@@ -103,7 +103,7 @@ def copy_pages() -> None:
 
 
 def build_pages() -> None:
-    go = run("go", "run", "tools/go_reference.go", "bindings/go")
+    go = run("go", "run", "tools/docs/go_reference.go", "bindings/go")
     (PAGES / "reference").mkdir()
     (PAGES / "reference" / "go.md").write_text(go)
     shutil.copy(ROOT / "docs" / "site" / "book.toml", WORK)
