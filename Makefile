@@ -221,7 +221,7 @@ docs: ## Sets the machine up, builds the documentation site in build/docs/site, 
 	@$(MAKE) --no-print-directory library
 	@tools/docs/build.py
 
-dist: ## Sets the machine up and makes the packages of a release in dist/ (PARTS=python: one, for this machine; PLATFORMS: see RELEASING.md).
+dist: ## Sets the machine up and makes the packages of a release in dist/ (PARTS=python: one, for this machine; PLATFORMS: see docs/internals/releasing.md).
 	@needs=$$(python3 packaging/dist.py --needs $(PARTS)) && NEEDS=$$needs tools/setup.sh dist
 	@PATH="$(CURDIR)/build/venv-dist/bin:$$PATH" python3 packaging/dist.py $(PARTS)
 

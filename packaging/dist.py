@@ -1,6 +1,7 @@
 """Makes everything that a release has, in dist/: dist.py [--needs] [PART...]
 
-Without arguments it makes all parts. The variable PLATFORMS chooses platforms (RELEASING.md).
+Without arguments it makes all parts. The variable PLATFORMS chooses platforms; see
+docs/internals/releasing.md.
 With --needs it only prints what tools/setup.sh has to install.
 """
 

@@ -1,7 +1,7 @@
 """Makes the Go modules of the release, with the static library of each platform inside.
 
 `dist/go` is a module proxy made of files: GOPROXY=file://.../dist/go. The proxies of the internet
-read git tags instead; RELEASING.md says how to make these.
+read git tags instead; docs/internals/releasing.md says how to make these.
 """
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
-# Builds and tests all packages for a version tag. Publishing them is a manual step (RELEASING.md).
+# Builds and tests all packages for a version tag. Publishing them is a manual step: see
+# docs/internals/releasing.md.
 name: release
 
 on:
