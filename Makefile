@@ -202,9 +202,9 @@ deny: ## Checks licenses, sources and advisories of all dependencies.
 	@tools/setup.sh cargo
 	@tools/lint/deny.sh
 
-fuzz: ## Runs all fuzz targets, SECONDS=300 in total (fuzz/README.md).
+fuzz: ## Runs all fuzz targets, SECONDS=300 in total (tests/fuzz/README.md).
 	@tools/setup.sh cargo
-	@tools/fuzz.sh $(SECONDS)
+	@tests/fuzz/run.sh $(SECONDS)
 
 fmt: ## Formats the Rust sources.
 	cargo fmt --all
@@ -230,6 +230,6 @@ dist-test: ## Installs in each way of docs/install.md, and runs programs that sh
 	@python3 packaging/test.py $(WAYS)
 
 clean: ## Removes everything that was built.
-	rm -rf target build dist tests/bindgen/target tests/model/target fuzz/target
+	rm -rf target build dist tests/bindgen/target tests/model/target tests/fuzz/target
 	rm -rf node_modules tools/setup/pm2/node_modules bindings/node/native
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: cargo
-    directories: ["/", "/fuzz", "/tests/bindgen", "/tests/model", "/benches/cluster"]
+    directories: ["/", "/tests/fuzz", "/tests/bindgen", "/tests/model", "/benches/cluster"]
     schedule: {interval: monthly}
     groups:
       rust: {patterns: ["*"], update-types: [minor, patch]}

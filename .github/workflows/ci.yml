@@ -132,10 +132,10 @@ jobs:
       # What earlier runs have found goes on from there.
       - uses: actions/cache@v4
         with:
-          path: fuzz/corpus
+          path: tests/fuzz/corpus
           key: fuzz-corpus-${{ github.run_id }}
           restore-keys: fuzz-corpus-
       - run: make fuzz SECONDS=300
       - if: failure()
         uses: actions/upload-artifact@v4
-        with: {name: fuzz-artifacts, path: fuzz/artifacts}
+        with: {name: fuzz-artifacts, path: tests/fuzz/artifacts}

@@ -44,15 +44,16 @@ if [[ ${TEST_ALL:-} ]]; then
     check "library alone" cargo clippy --locked --package cluster-gossip --lib -- -D warnings
     # With this path set, nothing builds libFuzzer. It need not exist, because clippy links nothing.
     CUSTOM_LIBFUZZER_PATH=/none/libfuzzer.a check "fuzz targets" \
-        cargo clippy --locked --manifest-path fuzz/Cargo.toml --target-dir target -- -D warnings
+        cargo clippy --locked --manifest-path tests/fuzz/Cargo.toml --target-dir target \
+        -- -D warnings
     check "election model" cargo clippy --locked --manifest-path tests/model/Cargo.toml \
         --target-dir build/model/target -- -D warnings
     # Private items too: most of the documentation is for people who work on the library.
     RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" check rustdoc \
         cargo doc --workspace --locked --no-deps --document-private-items
 fi
-for manifest in Cargo.toml fuzz/Cargo.toml benches/cluster/Cargo.toml tests/bindgen/Cargo.toml; do
-    check "unused dependencies" build/venv/bin/cargo-shear --locked "$(dirname "$manifest")"
+for workspace in . tests/fuzz benches/cluster tests/bindgen; do
+    check "unused dependencies" build/venv/bin/cargo-shear --locked "$workspace"
 done
 check "licenses and sources" tools/lint/deny.sh --offline
 finish

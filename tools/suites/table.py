@@ -54,7 +54,7 @@ def builds(everything: bool) -> list[Step]:
         ),
         Step("build-valgrind", "tests/c/run.sh valgrind build", "setup build", computes=True),
         Step("build-asan", "tests/c/run.sh asan build", "setup build", computes=True),
-        Step("build-fuzz", "tools/fuzz.sh build", "setup", computes=True),
+        Step("build-fuzz", "tests/fuzz/run.sh build", "setup", computes=True),
         Step("build-releases", f"{PYTHON} tests/compat/checkout.py", "setup", computes=True),
         Step("build-cli", "make build", "build", computes=True, holds="release"),
         Step("build-windows", "tests/platforms/run.sh build", "setup", computes=True),
@@ -142,7 +142,7 @@ def suites(everything: bool) -> list[Step]:
         Step("platforms", "tests/platforms/run.sh linux", "setup build-cli", pytest),
         Step("bindgen", BINDGEN, "build build-bindgen", cargo),
         Step("model", "tests/model/run.sh", "setup", closing_line, computes=True),
-        Step("fuzz", "tools/fuzz.sh 300", "build-fuzz", closing_line, computes=True),
+        Step("fuzz", "tests/fuzz/run.sh 300", "build-fuzz", closing_line, computes=True),
     ]
     return gate + rest if everything else gate
 

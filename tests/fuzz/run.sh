@@ -1,35 +1,36 @@
 #!/usr/bin/env bash
-# Runs fuzz targets side by side, each counted as one test: tools/fuzz.sh SECONDS [TARGET...]
+# Runs fuzz targets side by side, each counted as one test: tests/fuzz/run.sh SECONDS [TARGET...]
 #
 # SECONDS is the sum over all targets. Without names all targets run. They start with the inputs in
-# fuzz/corpus.tar.xz. New inputs go to fuzz/corpus, crashes to fuzz/artifacts. `tools/fuzz.sh keep`
-# puts the useful inputs into the archive, and `tools/fuzz.sh build` only builds.
+# corpus.tar.xz. New inputs go to corpus/, crashes to artifacts/. `run.sh keep` puts the useful
+# inputs into the archive, and `run.sh build` only builds.
 #
 # RUSTC_BOOTSTRAP lets a stable compiler use AddressSanitizer, so that no nightly one is needed.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET RUSTFLAGS
 export RUSTC_BOOTSTRAP=1 ASAN_OPTIONS=detect_odr_violation=0
 
 fuzz=build/venv/bin/cargo-fuzz
-total=${1:?usage: tools/fuzz.sh SECONDS [TARGET...]}
+total=${1:?usage: tests/fuzz/run.sh SECONDS [TARGET...]}
 targets=("${@:2}")
-((${#targets[@]})) || mapfile -t targets < <($fuzz list)
+((${#targets[@]})) || mapfile -t targets < <($fuzz list --fuzz-dir tests/fuzz)
 host=$(rustc --print host-tuple)
-programs=fuzz/target/$host/release
-$fuzz build --target "$host" --codegen-units 16
+programs=tests/fuzz/target/$host/release
+$fuzz build --fuzz-dir tests/fuzz --target "$host" --codegen-units 16
 [[ $total != build ]] || exit 0
-tar -xf fuzz/corpus.tar.xz -C fuzz
+tar -xf tests/fuzz/corpus.tar.xz -C tests/fuzz
 
 if [[ $total == keep ]]; then
     for target in "${targets[@]}"; do
-        kept=$(mktemp -d fuzz/corpus/kept.XXXX)
-        "$programs/$target" -set_cover_merge=1 -use_counters=0 "$kept" "fuzz/corpus/$target"
-        rm -r "fuzz/corpus/$target"
-        mv "$kept" "fuzz/corpus/$target"
+        kept=$(mktemp -d tests/fuzz/corpus/kept.XXXX)
+        "$programs/$target" -set_cover_merge=1 -use_counters=0 "$kept" \
+            "tests/fuzz/corpus/$target"
+        rm -r "tests/fuzz/corpus/$target"
+        mv "$kept" "tests/fuzz/corpus/$target"
     done
-    exec tar -cJf fuzz/corpus.tar.xz --sort=name --mtime=2026-01-01 --owner=0 --group=0 \
-        -C fuzz corpus
+    exec tar -cJf tests/fuzz/corpus.tar.xz --sort=name --mtime=2026-01-01 --owner=0 --group=0 \
+        -C tests/fuzz corpus
 fi
 
 # Fuzzes one target. The last line of its log shows that it has found nothing.
@@ -39,10 +40,10 @@ run() {
     local leaks=1
     [[ $1 != abi ]] || leaks=0
     ASAN_OPTIONS+=:detect_leaks=$leaks
-    mkdir -p "fuzz/corpus/$1" "fuzz/artifacts/$1"
+    mkdir -p "tests/fuzz/corpus/$1" "tests/fuzz/artifacts/$1"
     "$programs/$1" -max_total_time=$((total / ${#targets[@]})) -timeout=120 -print_final_stats=1 \
         -len_control=0 -detect_leaks=$leaks \
-        -artifact_prefix="fuzz/artifacts/$1/" "fuzz/corpus/$1" && echo passed
+        -artifact_prefix="tests/fuzz/artifacts/$1/" "tests/fuzz/corpus/$1" && echo passed
 }
 
 for target in "${targets[@]}"; do
