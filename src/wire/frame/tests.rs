@@ -2,6 +2,7 @@ use std::net::SocketAddr;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use proptest::test_runner::FileFailurePersistence;
 
 use super::record::read_status;
 use super::*;
@@ -313,8 +314,14 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
     ]
 }
 
+/// Replays the saved failures first. By default, proptest looks for them at the top level.
+fn config() -> ProptestConfig {
+    let saved = FileFailurePersistence::SourceParallel("tests/proptest-regressions");
+    ProptestConfig { cases: 1500, ..ProptestConfig::with_failure_persistence(saved) }
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(1500))]
+    #![proptest_config(config())]
 
     #[test]
     fn frame_encoded_decodes_to_itself(frame in frame()) {
