@@ -49,7 +49,7 @@ def checked():
 
 
 def renamed():
-    """The three rolling updates of docs/upgrading.md, in a sealed cluster with the default name."""
+    """The three rolling updates of docs/operations.md, in a sealed cluster named "default"."""
     with Lab("renamed", 3, cluster="default", keys=KEY, seal="require") as lab:
         files = {host: BUILD / f"renamed-{host}.state" for host in lab.hosts}
         for file in files.values():
