@@ -1,4 +1,4 @@
-//! The text of a state file, as docs/networking.md describes it.
+//! The text of a state file, as docs/reference/networking.md describes it.
 
 use std::fmt::Write;
 use std::net::SocketAddr;
