@@ -60,7 +60,8 @@ def test_missing_cargo_is_named(name: str, user: str, advice: str, tmp_path: Pat
 
 
 def test_both_python_projects_describe_one_package() -> None:
-    at_root = (ROOT / "pyproject.toml").read_text().split("\n", 1)[1]
+    package, _, _tools = (ROOT / "pyproject.toml").read_text().partition("\n# Development tools")
+    at_root = package.split("\n", 1)[1]
     binding = (ROOT / "bindings/python/pyproject.toml").read_text()
     assert binding.startswith(at_root.replace("bindings/python/", ""))
 
