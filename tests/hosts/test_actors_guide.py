@@ -1,4 +1,4 @@
-"""Runs the Proto.Actor programs of docs/roster.md through restarts, signals and an exclusion.
+"""Runs the Proto.Actor programs of the READMEs through restarts, signals and an exclusion.
 
 Go uses the real Proto.Actor. C# uses a test double, unless ClusterGossipOffline is false.
 ACTORS_ROLLOUTS sets the number of rolling restarts.
@@ -96,7 +96,8 @@ def exits_after_saving(member: Terminal, status: int) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", ["go", "csharp", "csharp-hosted"])
 def test_program_is_safe_as_written(desk: Desk, variant: str) -> None:
-    command = build(desk.folder, desk.open("docs/roster.md"), variant)
+    package = ROOT / "bindings" / "go" / "protoactor" if variant == "go" else PROVIDER
+    command = build(desk.folder, desk.open(str(package / "README.md")), variant)
     hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
     seeds = [f"{host}:{desk.port}" for host in hosts[:2]]
 
