@@ -2,8 +2,8 @@
 
 A fenced block whose info string names a file, such as ```c file=hello.c, is a program. It is
 compiled with warnings as errors. Those of the first pages run in terminals, with the commands of
-their page, and must print what it shows. Those in docs/operations.md are servers: they must be
-ready exactly when their node knows the cluster.
+their page, and must print what it shows. Those in the deployment reference are servers: they
+must be ready exactly when their node knows the cluster.
 """
 
 import contextlib
@@ -44,7 +44,7 @@ PROGRAMS = [
 # Ends a build that hangs.
 BUILD_SECONDS = 3600
 # They answer the readiness probes of Kubernetes.
-SERVERS = PROGRAM.findall((ROOT / "docs" / "operations.md").read_text(encoding="utf-8"))
+SERVERS = PROGRAM.findall((ROOT / "docs/reference/deployment.md").read_text(encoding="utf-8"))
 FOLDERS = [ROOT / "docs", ROOT / "bindings", ROOT / "tests" / "hosts"]
 DOCUMENTS = [*ROOT.glob("*.md"), *(path for folder in FOLDERS for path in folder.rglob("*.md"))]
 
