@@ -394,7 +394,7 @@ def test_page_of_events_has_each_kind_by_the_rule_of_each_language():
     def text(*path):
         return ROOT.joinpath(*path).read_text(encoding="utf-8")
 
-    page = text("docs", "events.md")
+    page = text("docs", "reference", "events.md")
     kinds = set(re.findall(r"^#define GOSSIP_EVENT_(\w+)", text("include/cluster_gossip.h"), re.M))
     rows = set(re.findall(r"^\| `([A-Z_]+)` \|", page, re.M))
     assert rows == kinds - {"HELD", "ASKED", "LEADER", "READY"}
