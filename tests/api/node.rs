@@ -464,7 +464,8 @@ fn alerts_dashboard_and_docs_name_existing_metrics() {
     let dashboard: serde_json::Value =
         serde_json::from_str(&read("prometheus/dashboard.json")).unwrap();
     assert!(dashboard["panels"].as_array().is_some_and(|panels| !panels.is_empty()));
-    for file in ["prometheus/dashboard.json", "prometheus/alerts.yml", "metrics.md"] {
+    let pages = ["metrics.md", "reference/metrics.md"];
+    for file in ["prometheus/dashboard.json", "prometheus/alerts.yml"].into_iter().chain(pages) {
         let text = read(file);
         let names = metrics_in(&text);
         assert!(names.len() > 5, "{file}: {names:?}");
