@@ -7,8 +7,9 @@ import os
 import shlex
 import subprocess
 
-from driver import BUILD, PEERS, ROOT, SLOW_PEERS
+from driver import BUILD, PEERS, SLOW_PEERS
 from situations import LANGUAGES
+from support.checkout import ROOT
 
 left_out = [] if os.environ.get("TEST_ALL") else SLOW_PEERS
 examples = "--examples" if os.environ.get("TEST_ALL") else "--example peer --example guest"

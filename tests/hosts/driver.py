@@ -18,21 +18,13 @@ import threading
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parent.parent
+# Scripts use this module too, without the path that pytest sets.
+sys.path.append(str(HERE.parent))
+
+from support.checkout import INCLUDE, IS_BUILT, LINK, RELEASE, ROOT
+from support.waiting import LIMIT_SECONDS, until
+
 BUILD = ROOT / "build" / "hosts"
-RELEASE = ROOT / "target" / "release"
-# Ends a wait that hangs. No test measures it, so a slow machine passes.
-LIMIT_SECONDS = 60
-
-os.environ.setdefault("CLUSTER_GOSSIP_LIBRARY", str(RELEASE / "libcluster_gossip.so.1"))
-BINDING = str(ROOT / "bindings" / "python" / "src")
-os.environ["PYTHONPATH"] = BINDING
-sys.path.append(BINDING)
-# tools/setup.sh installs Node.js there if the system has no suitable version.
-os.environ["PATH"] = f"{ROOT}/build/node/bin{os.pathsep}{os.environ['PATH']}"
-
-INCLUDE = f"-Wall -Wextra -Werror -I{ROOT}/include -I{ROOT}/bindings/cpp"
-LINK = f"-L{RELEASE} -lcluster_gossip -pthread -Wl,-rpath,{RELEASE}"
 CXX = f"c++ -std=c++17 {INCLUDE} {HERE}/peers/peer.cpp {LINK}"
 # With the race detector, a race ends a program with a status other than 0. The gate does without,
 # because Go would compile its standard library twice.
@@ -55,8 +47,6 @@ PEERS = {
 }
 SLOW_PEERS = ["C++ without exceptions"]
 LANGUAGES = [language for language in PEERS if language not in SLOW_PEERS]
-# tools/test.py has run build.py. Building again would replace programs that other suites run.
-IS_BUILT = bool(os.environ.get("HOSTS_BUILT"))
 
 
 @functools.cache
@@ -67,16 +57,6 @@ def built(language):
     if not IS_BUILT:
         subprocess.run(shlex.split(build), cwd=ROOT, check=True)
     return shlex.split(command)
-
-
-def until(what, probe, seconds=LIMIT_SECONDS):
-    """Calls probe until it returns something true, and returns that."""
-    deadline = time.monotonic() + seconds
-    while not (result := probe()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"after {seconds:.0f} s still not: {what} (last: {result!r})")
-        time.sleep(0.02)
-    return result
 
 
 def escape(text):

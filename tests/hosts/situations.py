@@ -9,7 +9,8 @@ import re
 import subprocess
 import sys
 
-from driver import BUILD, DOTNET, INCLUDE, LINK, RACE, RELEASE, ROOT
+from driver import BUILD, DOTNET, RACE
+from support.checkout import INCLUDE, LINK, RELEASE, ROOT
 
 LEFT, DEAD = "left", "dead"
 # The library cannot send the notice if the exiting thread holds one of its locks.

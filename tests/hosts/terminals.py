@@ -10,37 +10,25 @@ from __future__ import annotations
 import contextlib
 import os
 import pty
-import random
 import re
 import signal
-import socket
 import subprocess
 import sys
 import threading
 from collections.abc import Callable
 from pathlib import Path
 
-from driver import LIMIT_SECONDS, ROOT, until
+from support.checkout import ROOT
+from support.ports import PORT_COUNT, free_ports
+from support.waiting import LIMIT_SECONDS, until
 
 BLOCK = re.compile(r"^```\w+ (file|name)=(\S+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-SHOWN_PORTS = range(4711, 4721)
+SHOWN_PORTS = range(4711, 4711 + PORT_COUNT)
 COMMAND = os.environ.get("CLUSTER_GOSSIP_COMMAND", f"{ROOT}/target/debug/cluster-gossip")
 # What differs from run to run: random ids, times, and names of host and process.
 VARIABLE = {r"\b[0-9a-f]{32}\b": "ID", r"\b\d+ (ms|s|min)\b": "TIME", r"^\S+/\d+ ": "NAME "}
 # The library version differs from release to release.
 VARIABLE[r"(?<= )\d+\.\d+\.\d+(?=\s|$)"] = "VERSION"
-
-
-def free_ports() -> int:
-    """The first of as many free ports as the pages use, below those that port 0 gives."""
-    while True:
-        first = random.SystemRandom().randrange(20_000, 32_000, len(SHOWN_PORTS))
-        with contextlib.suppress(OSError):
-            for port in range(first, first + len(SHOWN_PORTS)):
-                for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
-                    with socket.socket(type=kind) as trial:
-                        trial.bind(("", port))
-            return first
 
 
 def plain(line: str) -> str:

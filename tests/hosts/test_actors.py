@@ -10,8 +10,8 @@ import shlex
 import subprocess
 
 import pytest
-from driver import ROOT
 from netns import actors, lab
+from support.checkout import ROOT
 
 # Scenarios at the same time. More would starve each other on two cores.
 PARALLEL = 4

@@ -15,10 +15,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from driver import LIMIT_SECONDS, ROOT, until
+from support.checkout import ROOT
+from support.waiting import LIMIT_SECONDS, until
 from terminals import Desk, Page, Terminal
 
-# The driver puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 import cluster_gossip
 

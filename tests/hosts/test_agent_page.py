@@ -18,8 +18,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from driver import LIMIT_SECONDS, ROOT, until
 from netns import lab
+from support.checkout import ROOT
+from support.waiting import LIMIT_SECONDS, until
 
 PROGRAMS = [str(ROOT / name) for name in ("target/debug", "build/nginx/sbin", "build/nginx/bin")]
 ENVIRONMENT = {**os.environ, "PATH": ":".join([*PROGRAMS, os.environ["PATH"]])}

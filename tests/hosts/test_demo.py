@@ -8,7 +8,8 @@ import sys
 
 import pytest
 
-from driver import ROOT, until
+from support.checkout import ROOT
+from support.waiting import until
 
 DRIVER = ROOT / "examples" / "demo" / "run.py"
 TABLE = ROOT / "examples" / "demo" / "languages.txt"

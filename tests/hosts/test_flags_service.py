@@ -23,10 +23,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from driver import LIMIT_SECONDS, ROOT, until
-from terminals import free_ports
+from support.checkout import ROOT
+from support.ports import free_ports
+from support.waiting import LIMIT_SECONDS, until
 
-# The driver puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 from cluster_gossip import Node
 

@@ -7,7 +7,8 @@ import sys
 
 import pytest
 
-from driver import HERE, ROOT, Peer, play
+from driver import HERE, Peer, play
+from support.checkout import ROOT
 
 HOSTS = HERE / "generic_ffi"
 BUILD = ROOT / "build" / "generic_ffi"

@@ -16,10 +16,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from driver import LIMIT_SECONDS, ROOT
-from terminals import free_ports
+from support.checkout import ROOT
+from support.ports import free_ports
+from support.waiting import LIMIT_SECONDS
 
-# The driver puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 from cluster_gossip import Node
 

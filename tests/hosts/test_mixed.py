@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from driver import LANGUAGES, Peer, Term, escape, until
+from driver import LANGUAGES, Peer, Term, escape
+from support.waiting import until
 from cluster_gossip import Kind, Node
 
 RANDOM = random.Random(1)

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from driver import IS_BUILT, ROOT
+from support.checkout import IS_BUILT, ROOT
 from netns import (
     addresses,
     data,

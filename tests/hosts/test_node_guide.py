@@ -11,8 +11,10 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from driver import LIMIT_SECONDS, ROOT, until
-from terminals import Desk, free_ports
+from support.checkout import ROOT
+from support.ports import free_ports
+from support.waiting import LIMIT_SECONDS, until
+from terminals import Desk
 
 PAGE = "bindings/node/README.md"
 SLOW_PROGRAMS = [pytest.param(name, marks=pytest.mark.slow) for name in ("agree", "partition")]

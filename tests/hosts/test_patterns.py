@@ -16,7 +16,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from driver import LIMIT_SECONDS, ROOT, until
+from support.checkout import ROOT
+from support.waiting import LIMIT_SECONDS, until
 
 # isort: split
 # The driver has put the binding on the path.

@@ -7,7 +7,6 @@ must be ready exactly when their node knows the cluster.
 """
 
 import contextlib
-import http.client
 import os
 import re
 import shlex
@@ -15,13 +14,14 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 import urllib.parse
 
 import pytest
 
-from driver import INCLUDE, LIMIT_SECONDS, LINK, RELEASE, ROOT, until
-from terminals import Desk, free_ports
+from support.checkout import INCLUDE, LINK, RELEASE, ROOT
+from support.ports import free_ports, until_readiness
+from support.waiting import LIMIT_SECONDS, until
+from terminals import Desk
 
 import cluster_gossip
 
@@ -408,25 +408,6 @@ def test_page_of_events_has_each_kind_by_the_rule_of_each_language():
         assert f"\n    {camel}" in text("src/runtime/api/event.rs")
 
 
-def answer(port):
-    """The status with which a program answers the probe, or None if it does not listen yet."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=LIMIT_SECONDS)
-    try:
-        connection.request("GET", "/ready")
-        return connection.getresponse().status
-    except ConnectionRefusedError:
-        return None
-    finally:
-        connection.close()
-
-
-def until_answer(port, status):
-    end = time.monotonic() + LIMIT_SECONDS
-    while (found := answer(port)) != status:
-        assert time.monotonic() < end, f"it answers {found}, not {status}"
-        time.sleep(0.05)
-
-
 @pytest.mark.parametrize("language, file, code", cases(SERVERS))
 def test_program_is_ready_when_it_knows_the_cluster(language, file, code, tmp_path):
     keys = tmp_path / "keys"
@@ -446,11 +427,11 @@ def test_program_is_ready_when_it_knows_the_cluster(language, file, code, tmp_pa
     path.write_text(code, encoding="utf-8")
     with subprocess.Popen(shlex.split(compiled(language, path))) as program:
         try:
-            until_answer(port, 503)
+            until_readiness(port, 503)
             with cluster_gossip.Node(
                 cluster="shop", bind=f"127.0.0.1:{seed}", seal="require", keys_file=str(keys)
             ):
-                until_answer(port, 200)
+                until_readiness(port, 200)
         finally:
             program.kill()
 

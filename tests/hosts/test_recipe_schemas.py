@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from driver import ROOT
+from support.checkout import ROOT
 
 DEPLOY = ROOT / "examples" / "deploy"
 KUBERNETES = [f"{ROOT}/build/venv-recipes/bin/kubernetes-validate", "--strict"]

@@ -11,11 +11,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-from driver import LIMIT_SECONDS, ROOT, until
-from terminals import free_ports
-from test_readme import until_answer
+from support.checkout import ROOT
+from support.ports import free_ports, until_readiness
+from support.waiting import LIMIT_SECONDS, until
 
-# The driver puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 import cluster_gossip
 
@@ -58,9 +58,9 @@ def test_service_is_ready_with_its_cluster_and_leaves_on_sigterm(tmp_path: Path)
     environment = {**os.environ, **variables, "HTTP_PORT": str(port)}
     with subprocess.Popen(SERVICE, env=environment) as service:
         try:
-            until_answer(port, 503)
+            until_readiness(port, 503)
             with cluster_gossip.Node(bind=seed, **sealed) as node:
-                until_answer(port, 200)
+                until_readiness(port, 200)
                 service.terminate()
                 assert service.wait(LIMIT_SECONDS) == 0
                 until("the service is gone", lambda: len(node.members()) == 1)

@@ -14,7 +14,8 @@ import time
 
 import pytest
 
-from driver import LANGUAGES, Peer, escape, until
+from driver import LANGUAGES, Peer, escape
+from support.waiting import until
 from cluster_gossip import new_key
 
 ETH_P_ALL = 3

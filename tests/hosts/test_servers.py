@@ -17,13 +17,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from driver import BINDING, HERE, LIMIT_SECONDS, ROOT, until
-from terminals import free_ports
+from support.checkout import BINDING, ROOT
+from support.ports import free_ports
+from support.waiting import LIMIT_SECONDS, until
 
-# The driver puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 from cluster_gossip import Change, Kind, Node
 
+HERE = Path(__file__).resolve().parent
 RECIPES = ROOT / "examples" / "servers"
 PROGRAMS = ROOT / "build" / "venv-servers" / "bin"
 # {fd} is a socket of the test, so that no other process can take the port first.

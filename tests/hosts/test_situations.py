@@ -16,7 +16,9 @@ import threading
 
 import pytest
 
-from driver import BUILD, IS_BUILT, LIMIT_SECONDS, ROOT, until
+from driver import BUILD
+from support.checkout import IS_BUILT, ROOT
+from support.waiting import LIMIT_SECONDS, until
 from situations import LANGUAGES, cells, expected
 from cluster_gossip import Kind, Node
 

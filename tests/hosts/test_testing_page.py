@@ -4,7 +4,7 @@ import os
 import sys
 
 import pytest
-from driver import RELEASE, ROOT
+from support.checkout import RELEASE, ROOT
 from test_readme import GO_BINDING, PROGRAM, run
 
 pytestmark = pytest.mark.slow

@@ -11,7 +11,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from driver import LIMIT_SECONDS
+import support.checkout  # noqa: F401 (lets life.py find the binding)
+from support.waiting import LIMIT_SECONDS
 
 
 class Process:

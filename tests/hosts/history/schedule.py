@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from driver import LIMIT_SECONDS
+from support.waiting import LIMIT_SECONDS
 
 from . import checks
 from .network import Network, address

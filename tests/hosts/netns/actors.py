@@ -15,8 +15,8 @@ import select
 import subprocess
 import time
 
-from driver import until
 from netns.lab import ANSWER_SECONDS, PORT, Lab
+from support.waiting import until
 
 ACTORS = 30
 RESTARTS = int(os.environ.get("ACTORS_RESTARTS", "4"))

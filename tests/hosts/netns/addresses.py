@@ -1,6 +1,6 @@
 """Scenarios about addresses (README.md): which one a node advertises, and wrong settings."""
 
-from driver import until
+from support.waiting import until
 from netns.lab import PORT, Lab, run
 from netns.scenarios import at_most, nobody, words
 

@@ -20,9 +20,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from driver import BINDING, until
 from netns.lab import ANSWER_SECONDS, BUILD, Lab, run
 from netns.manifests import DEPLOY, Program
+from support.checkout import BINDING
+from support.waiting import until
 
 # The address of the switch. Probes come from there.
 GATEWAY = "10.0.0.254"

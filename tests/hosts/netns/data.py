@@ -5,7 +5,7 @@ import subprocess
 import threading
 import time
 
-from driver import until
+from support.waiting import until
 from netns.lab import PORT, Lab
 from netns.scenarios import nobody, words
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import base64
 import time
 
-from driver import until
 from netns.lab import PORT, Lab, Peer, run
 from netns.scenarios import at_most
+from support.waiting import until
 
 SEALED = {"seal": "require", "keys": base64.b64encode(bytes(range(32))).decode()}
 GATEWAY = "10.0.0.253"

@@ -9,11 +9,11 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from driver import until
 from netns.containers import GATEWAY, Container, Site, own, site
 from netns.manifests import Workload
+from support.waiting import until
 
-# The driver puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 import cluster_gossip
 

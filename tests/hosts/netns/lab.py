@@ -25,7 +25,8 @@ import subprocess
 import threading
 import time
 
-from driver import RELEASE, ROOT, until
+from support.checkout import RELEASE, ROOT
+from support.waiting import until
 
 BUILD = ROOT / "build" / "netns"
 PEER = RELEASE / "examples" / "netns_peer"

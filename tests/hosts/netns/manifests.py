@@ -8,7 +8,7 @@ import shlex
 from dataclasses import dataclass, field
 from typing import Any
 
-from driver import ROOT
+from support.checkout import ROOT
 
 DEPLOY = ROOT / "examples" / "deploy"
 # systemd chooses a number between 61184 and 65519.

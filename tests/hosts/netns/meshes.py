@@ -8,10 +8,10 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-from driver import until
 from netns import sidecar
 from netns.lab import PORT, Lab, Peer, run
 from netns.scenarios import at_most, nobody, span, words
+from support.waiting import until
 
 UNKNOWN = "for an unknown reason"
 STALLED = "its host accepts connections, but the process does not answer"

@@ -6,9 +6,9 @@ import pathlib
 import subprocess
 import time
 
-from driver import until
 from netns.addresses import add_network, advertised
 from netns.lab import ANSWER_SECONDS, BUILD, PEER, PORT, Lab
+from support.waiting import until
 
 SERVER = "10.0.0.254"
 # No host has this address, and `silence` makes packets to it vanish.

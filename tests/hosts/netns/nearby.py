@@ -6,9 +6,9 @@ import pathlib
 import tempfile
 import time
 
-from driver import until
 from netns.addresses import add_network, advertised
 from netns.lab import PORT, Lab, Peer, run
+from support.waiting import until
 
 LAN_PORT = 4710
 LAN = f"lan+{LAN_PORT}"

@@ -4,8 +4,9 @@ import json
 import subprocess
 from functools import partial
 
-from driver import ROOT, until
 from netns.lab import BUILD, PORT, Lab
+from support.checkout import ROOT
+from support.waiting import until
 
 COMMAND = ROOT / "target" / "debug" / "cluster-gossip"
 KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="

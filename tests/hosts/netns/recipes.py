@@ -6,13 +6,13 @@ import json
 import time
 from pathlib import Path
 
-from driver import until
 from netns.containers import Container, Site, own, site
 from netns.kubelet import Kubernetes, kubernetes
 from netns.lab import Lab, run
 from netns.manifests import Unit, compose_service
+from support.waiting import until
 
-# The driver puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 import cluster_gossip
 

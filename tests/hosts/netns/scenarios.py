@@ -2,7 +2,7 @@
 
 import time
 
-from driver import until
+from support.waiting import until
 from netns.lab import PORT, Lab
 
 # Time to observe that something does not happen.

@@ -8,8 +8,8 @@ import itertools
 import pathlib
 import time
 
-from driver import until
 from netns.lab import BUILD, PORT, Lab, Peer, run
+from support.waiting import until
 
 SEED = f"10.0.0.1:{PORT}"
 # Longer than the library needs to notice a pause, which gives the process a later salt.
