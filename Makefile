@@ -145,7 +145,7 @@ soak: ## Programs of all languages exit, fail and fork in ROUNDS=20 rounds: 200 
 		-lcluster_gossip -lpthread -Wl,-rpath,$(CURDIR)/target/release
 	ROUNDS=$(ROUNDS) build/race
 	ROUNDS=$(ROUNDS) build/venv/bin/python -m pytest -q -p no:cacheprovider \
-		tests/hosts/test_situations.py
+		tests/conformance/test_situations.py
 
 SECONDS ?= 300
 MEMBERS ?= 20

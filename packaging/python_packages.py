@@ -12,7 +12,8 @@ from platforms import DIST, PLATFORMS, ROOT, WORK, Platform, output, run
 
 # What cargo needs to build the library. It checks that the programs which Cargo.toml names exist.
 RUST = ["Cargo.toml", "Cargo.lock", "build.rs", "src", "bindings/c", "include", "examples"]
-RUST += ["cli", "benches/*.rs", "tests/protocol", "tests/sim", "tests/hosts", "README.md"]
+RUST += ["cli", "benches/*.rs", "tests/protocol", "tests/sim", "README.md"]
+RUST += ["tests/conformance", "tests/deployments/netns/peer.rs"]
 RUST += ["tools/generate", "tools/sim/simulate"]
 
 

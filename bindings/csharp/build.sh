@@ -159,8 +159,8 @@ for part in "$@"; do
     bench) program "$out" bench bindings/csharp/bench "${net[@]}" ;;
     bench-servers) program "$out" bench-servers bindings/csharp/bench-servers "${net[@]}" ;;
     demo) program "$out" demo examples/demo/csharp "${net[@]}" ;;
-    peer) program "$out" peer tests/hosts/peers/csharp "${net[@]}" ;;
-    guest) program "$out" guest tests/hosts/guests/csharp "${net[@]}" ;;
+    peer) program "$out" peer tests/conformance/peers/csharp "${net[@]}" ;;
+    guest) program "$out" guest tests/conformance/guests/csharp "${net[@]}" ;;
     standard)
         assembly "$out/standard" ClusterGossip -d:NETSTANDARD,NETSTANDARD2_0 \
             "-r:${roslyn%/Roslyn/*}/ref/netstandard.dll"
@@ -168,7 +168,7 @@ for part in "$@"; do
     mono)
         assembly "$out/mono" ClusterGossip "${mono[@]}"
         program "$out/mono" ClusterGossip.Tests bindings/csharp/tests "${mono[@]}"
-        program "$out/mono" peer tests/hosts/peers/csharp "${mono[@]}"
+        program "$out/mono" peer tests/conformance/peers/csharp "${mono[@]}"
         ;;
     *.cs)
         cp "$out/ClusterGossip.dll" "$(dirname "$part")"

@@ -55,14 +55,14 @@ else
     else
         check "the provider under partitions" \
             env ACTORS_MEMBER="'$root/tools/dotnet.sh' '$work/member/Member.dll'" \
-            "${pytest[@]}" "$root/tests/hosts/test_actors.py"
+            "${pytest[@]}" "$root/tests/deployments/test_actors.py"
     fi
 fi
 for project in "${projects[@]}"; do
     check "pack $project" dotnet pack "$here/$project" "${pack[@]}"
 done
 check "the Proto.Actor programs of the guide" \
-    "${pytest[@]}" "$root/tests/hosts/test_actors_guide.py" -k csharp
+    "${pytest[@]}" "$root/tests/manual/test_actors_guide.py" -k csharp
 
 has_only_package_dependencies() {
     local name=ClusterGossip.Extensions.Hosting nuspec

@@ -23,7 +23,7 @@ count() {
 
 formatted() {
     local unformatted
-    unformatted=$(gofmt -l . ../../examples/{cache,demo/go} ../../tests/hosts) &&
+    unformatted=$(gofmt -l . ../../examples/{cache,demo/go} ../../tests/conformance) &&
         [[ ! $unformatted ]] && return
     echo "not formatted (gofmt -w): $unformatted"
     return 1
@@ -39,7 +39,7 @@ tests() {
         (($(grep -c '^--- FAIL' "$log") > failed_before)) || broken=$((broken + 1))
     fi
 }
-modules=(. ../../examples/{cache,demo/go} ../../tests/hosts/{peers,guests}/go)
+modules=(. ../../examples/{cache,demo/go} ../../tests/conformance/{peers,guests}/go)
 [[ ! ${TEST_ALL:-} ]] || modules+=(pb prom protoactor)
 for module in "${modules[@]}"; do
     count go vet -C "$module" ./...

@@ -1,4 +1,4 @@
-//! The state file with real nodes. Multicast is tested in namespaces (tests/hosts/netns).
+//! The state file with real nodes. Multicast is tested in namespaces (tests/deployments/netns).
 
 use std::fs;
 use std::time::Duration;

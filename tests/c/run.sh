@@ -96,7 +96,7 @@ compile() { # NAME COMMAND...
     stamp=$out/$1.built
     shift
     if [ "$(cat "$stamp" 2>/dev/null)" = "$*" ] &&
-        [ -z "$(find "$here" "$root/include" "$root/bindings/cpp" "$root/tests/hosts/peers" \
+        [ -z "$(find "$here" "$root/include" "$root/bindings/cpp" "$root/tests/conformance/peers" \
             "$root/examples/demo" "$library" -type f -newer "$stamp")" ]; then
         return 0
     fi
@@ -212,8 +212,8 @@ fi
 # ---- the scenario of all bindings; the suite "scenario" plays it in plain mode ----
 
 scenario() { # NAME "COMPILER FLAGS" SOURCE
-    build "build-$1" $2 -o "$out/$1" "$root/tests/hosts/peers/$3" $link &&
-        runs one "scenario-$1" python3 "$root/tests/hosts/driver.py" $runner "$out/$1"
+    build "build-$1" $2 -o "$out/$1" "$root/tests/conformance/peers/$3" $link &&
+        runs one "scenario-$1" python3 "$root/tests/conformance/driver.py" $runner "$out/$1"
 }
 if [ "$mode" != plain ]; then
     scenario peer_c "$c11" peer.c

@@ -8,5 +8,5 @@ import sys
 from target import HOST_BUILD, NAMES, ROOT, WORK
 
 os.environ["CLUSTER_GOSSIP_LIBRARY"] = str(HOST_BUILD / NAMES[sys.platform])
-sys.path += [str(ROOT / "bindings/python/src"), str(ROOT / "tests/hosts")]
+sys.path += [str(ROOT / "bindings/python/src"), str(ROOT / "tests/conformance")]
 WORK.mkdir(parents=True, exist_ok=True)

@@ -23,7 +23,7 @@ from target import (
     run,
 )
 
-PEERS = ROOT / "tests/hosts/peers"
+PEERS = ROOT / "tests/conformance/peers"
 
 
 def excluded(suite: str) -> list[str]:

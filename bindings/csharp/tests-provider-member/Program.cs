@@ -1,5 +1,5 @@
-// A process of the partition tests in tests/hosts/netns/actors.py, which describes its arguments
-// and answers.
+// A process of the partition tests in tests/deployments/netns/actors.py, which describes its
+// arguments and answers.
 
 using System;
 using System.Collections.Concurrent;

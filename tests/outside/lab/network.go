@@ -1,5 +1,5 @@
 // Package lab runs candidates as real processes, each on a host of its own, and records when they
-// lead. Hosts are network namespaces on one bridge, as in tests/hosts/netns.
+// lead. Hosts are network namespaces on one bridge, as in tests/deployments/netns.
 //
 // A failure of the lab itself is a panic.
 package lab

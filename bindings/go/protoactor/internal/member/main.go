@@ -1,5 +1,5 @@
-// Member is a process of the partition tests in tests/hosts/netns/actors.py, which describes its
-// arguments and answers.
+// Member is a process of the partition tests in tests/deployments/netns/actors.py, which describes
+// its arguments and answers.
 package main
 
 import (

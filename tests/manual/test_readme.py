@@ -45,7 +45,8 @@ PROGRAMS = [
 BUILD_SECONDS = 3600
 # They answer the readiness probes of Kubernetes.
 SERVERS = PROGRAM.findall((ROOT / "docs/reference/deployment.md").read_text(encoding="utf-8"))
-FOLDERS = [ROOT / "docs", ROOT / "bindings", ROOT / "tests" / "hosts"]
+SUITES = ["conformance", "deployments", "manual"]
+FOLDERS = [ROOT / "docs", ROOT / "bindings", *(ROOT / "tests" / name for name in SUITES)]
 DOCUMENTS = [*ROOT.glob("*.md"), *(path for folder in FOLDERS for path in folder.rglob("*.md"))]
 
 

@@ -104,7 +104,7 @@ WITH_HANDLERS = [
 ]
 FATAL = "the runtime does not survive it"
 CLOSES = "the binding closes open nodes in an exit handler of its own"
-GUESTS = "tests/hosts/guests"
+GUESTS = "tests/conformance/guests"
 # A listed language must have its program: a failed build fails each of its cells.
 LANGUAGES = {
     "C": Language(

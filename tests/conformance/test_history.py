@@ -19,7 +19,7 @@ LONG_ROUNDS = 5
 def play(folder: Path, is_long: bool) -> None:
     seed = int(REPEATED) if REPEATED else random.randrange(1 << 32)
     name = "long_round" if is_long else "short_round"
-    print(f"HISTORY_SEED={seed} build/venv/bin/pytest tests/hosts/test_history.py -k {name}")
+    print(f"HISTORY_SEED={seed} build/venv/bin/pytest tests/conformance/test_history.py -k {name}")
     with contextlib.ExitStack() as stack:
         try:
             cluster = schedule.Round(stack, seed, folder)

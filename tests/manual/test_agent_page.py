@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from netns import lab
+from deployments.netns import lab
 from support.checkout import ROOT
 from support.waiting import LIMIT_SECONDS, until
 
