@@ -149,9 +149,10 @@ settings! {
 
         /// How long a node that is in its own seed list, or a group of unsynced nodes, waits for
         /// silent seeds before it bootstraps a new cluster. It then counts as synced, and merges
-        /// with the other seeds when they respond. A lower value makes the first member ready
-        /// sooner, but also a member that is merely partitioned. With 0, a lone node never
-        /// bootstraps, and a group waits for silent seeds until it spans two hosts, then 10 s.
+        /// with the other seeds when they respond. With a lower value the first member is ready
+        /// sooner, but so is a member that is only cut off from its cluster. With 0, a single node
+        /// or a group on one host waits for silent seeds indefinitely. A group on several hosts
+        /// still bootstraps after 10 s.
         58 bootstrap_timeout: Duration = "10s", Time in "0ms..24h", Fixed;
 
         /// Alternative cluster name, used to rename a running cluster. The node accepts packets

@@ -131,7 +131,7 @@ def broken_links(path):
             broken.append(target)
         elif anchor and file.suffix == ".md":
             headings = re.findall(r"^#+ +(.*)$", prose(file), re.M)
-            if anchor not in map(slug, headings):
+            if anchor not in map(slug, headings) and f'<a id="{anchor}">' not in prose(file):
                 broken.append(target)
     return broken
 

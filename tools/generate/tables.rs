@@ -1,35 +1,110 @@
 //! The pages of `docs/` on settings and statuses.
 
-use cluster_gossip::config::table::{GROUPS, Group, ROWS, Setting};
+use cluster_gossip::config::Profile;
+use cluster_gossip::config::table::{GROUPS, Group, ROWS, Setting, find};
 use cluster_gossip::error::Code;
+
+/// The settings that most applications use. Each gets a section, in this order.
+const COMMON: [&str; 15] = [
+    "cluster",
+    "bind",
+    "seeds",
+    "advertise",
+    "seal",
+    "keys_file",
+    "id",
+    "name",
+    "tags",
+    "shared_file",
+    "state_file",
+    "bootstrap_timeout",
+    "leave_timeout",
+    "log_level",
+    "profile",
+];
+
+/// The descriptions also serve the C API, but the page is for all languages. Each name on the left
+/// is replaced by the text on the right.
+const C_NAMES: [(&str, &str); 4] = [
+    ("GOSSIP_ERR_", ""),
+    ("GOSSIP_EVENT_", ""),
+    ("GOSSIP_GET_DEPARTED", "the departed option"),
+    ("gossip_key_new", "cluster-gossip keygen"),
+];
 
 /// `docs/configuration.md`.
 pub fn configuration() -> String {
-    let mut page = String::from(include_str!("configuration.md.in"));
-    for Group { title, indexes } in GROUPS {
-        let rows = indexes.iter().map(|index| &ROWS[*index]);
-        page += &format!(
-            "\n## {title}\n\n\
-             | Setting | Type | Default | Allowed | |\n| --- | --- | --- | --- | --- |\n"
-        );
-        page.extend(rows.clone().map(summary));
-        for row in rows {
-            page +=
-                &format!("\n### `{}`\n\n{}\n", row.name(), wrapped(&row.text.to_string_lossy()));
-        }
-    }
-    page
+    include_str!("configuration.md.in")
+        .replace("{common}\n", &common_settings())
+        .replace("{other}\n", &other_settings())
+        .replace("{profiles}\n", &profiles())
 }
 
-/// The line of a setting in the table of its group.
-fn summary(row: &Setting) -> String {
-    let [kind, default, bounds] =
-        [row.kind().name(), row.default, row.bounds].map(|c| c.to_string_lossy());
-    let default = if default.is_empty() { "(empty)".into() } else { format!("`{default}`") };
-    let flags = [(row.live, "live"), (row.secret, "secret")];
-    let flags: Vec<_> = flags.iter().filter(|f| f.0).map(|f| f.1).collect();
+/// A table of the common settings, and a section for each.
+fn common_settings() -> String {
+    let mut table = String::from("| Setting | Default | Allowed |\n| --- | --- | --- |\n");
+    let mut sections = String::new();
+    for name in COMMON {
+        let row = find(name).expect("COMMON names only existing settings");
+        table += &format!("| [`{name}`](#{name}) | {} | {} |\n", default(row), allowed(row));
+        sections += &format!("\n### `{name}`\n\n{}\n", wrapped(&description(row)));
+    }
+    table + &sections
+}
+
+/// One table of all other settings. Each row has an anchor, so that any setting can be linked.
+fn other_settings() -> String {
+    let mut table =
+        String::from("| Setting | Default | Allowed | Description |\n| --- | --- | --- | --- |\n");
+    for Group { title, indexes } in GROUPS {
+        let rows = indexes.iter().map(|index| &ROWS[*index]);
+        let lines: String = rows.filter(|row| !COMMON.contains(&row.name())).map(line).collect();
+        if !lines.is_empty() {
+            table += &format!("| **{title}** | | | |\n{lines}");
+        }
+    }
+    table
+}
+
+/// The line of a setting in the table of other settings.
+fn line(row: &Setting) -> String {
     let name = row.name();
-    format!("| [`{name}`](#{name}) | {kind} | {default} | {bounds} | {} |\n", flags.join(", "))
+    let cells = [default(row), allowed(row), description(row)].join(" | ");
+    format!("| <a id=\"{name}\"></a>`{name}` | {cells} |\n")
+}
+
+/// A table of the settings whose default depends on the profile.
+fn profiles() -> String {
+    let mut table =
+        String::from("| Setting | `local` | `lan` | `wan` |\n| --- | ---: | ---: | ---: |\n");
+    for row in ROWS {
+        let defaults = [Profile::Local, Profile::Lan, Profile::Wan].map(|it| row.default_with(it));
+        if defaults.iter().any(|default| *default != defaults[0]) {
+            table += &format!("| `{}` | {} |\n", row.name(), defaults.join(" | "));
+        }
+    }
+    table
+}
+
+fn default(row: &Setting) -> String {
+    let default = row.default.to_string_lossy();
+    if default.is_empty() { "(empty)".into() } else { format!("`{default}`") }
+}
+
+/// The type and bounds of a setting, and whether it is live or secret.
+fn allowed(row: &Setting) -> String {
+    let kind = row.kind().name().to_string_lossy();
+    let live = if row.live { "; live" } else { "" };
+    let secret = if row.secret { "; secret" } else { "" };
+    format!("{kind}: {}{live}{secret}", row.bounds.to_string_lossy())
+}
+
+fn description(row: &Setting) -> String {
+    let mut text = row.text.to_string_lossy().into_owned();
+    for (c_name, neutral) in C_NAMES {
+        text = text.replace(c_name, neutral);
+    }
+    text
 }
 
 /// `docs/status.md`.
@@ -41,6 +116,9 @@ pub fn statuses() -> String {
          Codes and names are stable and are never reused. The error message of a failed call\n\
          adds the details, such as the offending value.\n\n\
          *Retryable* means that the same call may succeed later without any change on your side.\n\
+         It does not say whether a retry is *safe*. For example, a request that fails with\n\
+         `NOT_FOUND` was not handled, so you can [safely send it again](messages.md#requests), but\n\
+         it keeps failing until a member has a handler for its topic.\n\n\
          [Troubleshooting](troubleshooting.md#a-call-fails) has fixes for the common errors.\n\n\
          | Code | Name | Meaning | Retryable |\n| ---: | --- | --- | --- |\n",
     );
