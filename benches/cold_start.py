@@ -12,9 +12,12 @@ import ctypes
 import os
 import signal
 import statistics
-import subprocess
 import sys
 import time
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
+from support import namespaces
 
 FIRST_PORT = 4711
 TIMEOUT_MS = 30_000
@@ -70,12 +73,8 @@ def main() -> None:
     parser.add_argument("--members", type=int, default=100)
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--rounds", type=int, default=11)
-    parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
-    if not options.isolated:
-        command = ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv, "--isolated"]
-        os.execvp(command[0], command)
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    namespaces.isolate()
     libraries = [ctypes.CDLL(os.path.abspath(path)) for path in options.libraries]
     seeds = ",".join(f"127.0.0.1:{FIRST_PORT + index}" for index in range(options.seeds))
     rounds = [

@@ -2,36 +2,21 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-INSIDE = "DISCOVERY_BENCH_NAMESPACE"
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests"))
+from support.namespaces import Namespace
+
 # Stays a shell until its network is ready. Without IPv6, the kernel sends nothing of its own.
 WAITING = """
 hostname "$0" || exit
 test ! -d /proc/sys/net/ipv6 || echo 1 >/proc/sys/net/ipv6/conf/default/disable_ipv6
 echo && read -r _ && exec "$@"
 """
-
-
-def is_isolated() -> bool:
-    return os.getpid() == 1 and INSIDE in os.environ
-
-
-def isolate() -> None:
-    """Runs this program anew without the machine's network. Its children end with it."""
-    environment = {**os.environ, INSIDE: "1", "PATH": f"{os.environ['PATH']}:/usr/sbin:/sbin"}
-    options = ["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
-    os.execvpe("unshare", ["unshare", *options, sys.executable, *sys.argv], environment)
-
-
-def ip(*lines: str, within: int | None = None) -> None:
-    inside = ["nsenter", f"--target={within}", "--net"] if within else []
-    subprocess.run([*inside, "ip", "-batch", "-"], input="\n".join(lines), text=True, check=True)
 
 
 def address(number: int) -> str:
@@ -41,9 +26,10 @@ def address(number: int) -> str:
 class Host:
     """A host, whose program starts with `start`."""
 
-    def __init__(self, name: str, number: int, command: list[str]) -> None:
+    def __init__(self, switch: Namespace, name: str, number: int, command: list[str]) -> None:
+        self.namespace = Namespace(switch)
         self.process = subprocess.Popen(
-            ["unshare", "--net", "--uts", "sh", "-c", WAITING, name, *command],
+            [*self.namespace.prefix, "unshare", "--uts", "sh", "-c", WAITING, name, *command],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             bufsize=0,
@@ -52,18 +38,8 @@ class Host:
         self.input, self.output = self.process.stdin, self.process.stdout
         if not self.output.readline():
             raise SystemExit(f"the host {name} could not be made")
-        pid = self.process.pid
-        ip(
-            f"link add p{pid} type veth peer name eth0 netns {pid}",
-            f"link set p{pid} master switch up",
-        )
-        ip(
-            "link set lo up",
-            f"addr add {address(number)}/24 dev eth0",
-            "link set eth0 up",
-            "route add default dev eth0",
-            within=pid,
-        )
+        self.namespace.connect(switch, f"port{number}", "lan", address(number))
+        self.namespace.ip("route add default dev eth0")
 
     def start(self) -> None:
         self.input.write(b"\n")
@@ -78,17 +54,18 @@ class Host:
         # Neither program leaves on SIGTERM, and Serf then completes its snapshot.
         self.process.terminate()
         self.process.communicate()
+        self.namespace.close()
 
 
 @contextmanager
 def hosts(commands: dict[str, tuple[int, list[str]]]) -> Iterator[list[Host]]:
     """A new switch with hosts. Each name has the last number of its address, and a command."""
-    ip("link add switch type bridge mcast_snooping 0", "link set switch up")
     with ExitStack() as stack:
-        stack.callback(ip, "link del switch")
+        switch = stack.enter_context(Namespace())
+        switch.ip("link add lan up type bridge mcast_snooping 0")
         made = []
         for name, (number, command) in commands.items():
-            made.append(Host(name, number, command))
+            made.append(Host(switch, name, number, command))
             stack.callback(made[-1].end)
         try:
             yield made

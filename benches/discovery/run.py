@@ -234,10 +234,7 @@ def main() -> None:
         parser.error(f"--runs is {options.runs}, and must be at least 1")
     if not options.library.exists():
         parser.error(f"there is no {options.library}: run make build")
-    # Go may have to fetch Serf, which it cannot do without the machine's network.
-    if not network.is_isolated():
-        build(options.library.absolute())
-        network.isolate()
+    build(options.library.absolute())
     libraries: list[Library] = [Ours()]
     if (BUILD / "serf").exists():
         libraries.append(Serf())

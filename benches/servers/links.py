@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import ctypes
 import os
 import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -12,7 +12,9 @@ from pathlib import Path
 from clusters import LOOPBACK, Failure, Route, end
 from systems import BUILT, HERE
 
-CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests"))
+from support import namespaces
+
 DEVICE = "delay0"
 # A packet to the second address comes back from it, addressed to the first.
 DELAYED = Route("192.0.2.1", "192.0.2.2")
@@ -31,13 +33,10 @@ def configure(command: str) -> None:
 
 def isolate() -> None:
     """Moves this process into a new network namespace, which ends with it."""
-    user = os.geteuid()
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET | (CLONE_NEWUSER if user else 0)):
-        reason = os.strerror(ctypes.get_errno())
-        raise Failure(f"cannot create a network namespace: {reason}; run this as root")
-    if user:
-        Path("/proc/self/uid_map").write_text(f"0 {user} 1", encoding="ascii")
-    configure("ip link set lo up")
+    try:
+        namespaces.isolate()
+    except namespaces.UnavailableError as error:
+        raise Failure(f"cannot create a network namespace: {error}; run this as root") from error
     # Otherwise TCP would start each run with the RTT and the window of the previous run.
     Path("/proc/sys/net/ipv4/tcp_no_metrics_save").write_text("1", encoding="ascii")
 

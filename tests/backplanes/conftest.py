@@ -1,18 +1,18 @@
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from adapters import ADAPTERS
 from harness import Service
+from support.namespaces import isolate
 
 
 @pytest.fixture(scope="session", autouse=True)
 def private_network() -> None:
-    if os.environ.get("BACKPLANES_NAMESPACE") != os.readlink("/proc/self/ns/net"):
-        pytest.exit("these tests use the default ports: run them with tests/backplanes/run.sh")
+    """The adapters run on their default ports."""
+    isolate()
 
 
 @pytest.fixture(params=ADAPTERS)

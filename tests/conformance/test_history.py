@@ -10,7 +10,8 @@ import random
 from pathlib import Path
 
 import pytest
-from history import checks, network, schedule
+from history import checks, schedule
+from support.namespaces import UnavailableError
 
 REPEATED = os.environ.get("HISTORY_SEED")
 LONG_ROUNDS = 5
@@ -23,7 +24,7 @@ def play(folder: Path, is_long: bool) -> None:
     with contextlib.ExitStack() as stack:
         try:
             cluster = schedule.Round(stack, seed, folder)
-        except network.UnavailableError as error:
+        except UnavailableError as error:
             pytest.skip(f"no network namespaces: {error}")
         history = cluster.play(is_long)
     file = folder / "history.jsonl"

@@ -32,7 +32,6 @@ def acted(request):
     if reason := lab.why_not(needs_dns=False):
         assert "ACTORS_MEMBER" not in os.environ, reason
         pytest.skip(reason)
-    lab.sweep()
     program = member_program()
     selected = [
         item.callspec.params["scenario"]

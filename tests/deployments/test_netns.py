@@ -28,7 +28,6 @@ def played(request):
     """The selected scenarios, as futures. Those of a group run at the same time."""
     if reason := lab.why_not():
         pytest.skip(reason)
-    lab.sweep()
     if not IS_BUILT:
         subprocess.run(
             ["cargo", "build", "--release", "--locked", "--quiet", "--example", "netns_peer"],

@@ -18,8 +18,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from deployments.netns import lab
 from support.checkout import ROOT
+from support.namespaces import Namespace, UnavailableError
 from support.waiting import LIMIT_SECONDS, until
 
 PROGRAMS = [str(ROOT / name) for name in ("target/debug", "build/nginx/sbin", "build/nginx/bin")]
@@ -37,10 +37,7 @@ class Host:
 
     def __init__(self, stack: contextlib.ExitStack, folder: Path) -> None:
         self.stack, self.folder = stack, folder
-        self.enter = ["unshare", "--net"]
-        holder = self.start("holder", "ip link set lo up && echo up && exec cat")
-        self.expect("holder", "up\n")
-        self.enter = ["nsenter", f"--net=/proc/{holder.pid}/ns/net"]
+        self.enter = [*stack.enter_context(Namespace()).prefix]
 
     def start(self, name: str, script: str) -> subprocess.Popen[bytes]:
         with (self.folder / name).open("w") as output:
@@ -79,10 +76,12 @@ def children(pid: int) -> list[str]:
 
 @pytest.fixture
 def host(tmp_path: Path) -> Iterator[Host]:
-    if reason := lab.why_not():
-        pytest.skip(reason)
     with contextlib.ExitStack() as stack:
-        yield Host(stack, tmp_path)
+        try:
+            created = Host(stack, tmp_path)
+        except UnavailableError as error:
+            pytest.skip(f"no network namespaces: {error}")
+        yield created
 
 
 @pytest.mark.slow

@@ -68,7 +68,7 @@ def ruff_format(files: list[Path]) -> bool:
 
 def mypy(files: list[Path]) -> bool:
     sources = [file for file in files if not any(part.startswith("tests") for part in file.parts)]
-    os.environ["MYPYPATH"] = "bindings/python/src"
+    os.environ["MYPYPATH"] = "bindings/python/src:tests"
     command = ("--strict", "--follow-imports=silent", "--cache-dir=build/mypy-linters")
     # One run for each top folder and benchmark, because their scripts may have the same name.
     groups = itertools.groupby(

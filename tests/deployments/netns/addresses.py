@@ -1,7 +1,7 @@
 """Scenarios about addresses (README.md): which one a node advertises, and wrong settings."""
 
 from support.waiting import until
-from netns.lab import PORT, Lab, run
+from netns.lab import PORT, Lab
 from netns.scenarios import at_most, nobody, words
 
 # Time to observe that nobody is suspected.
@@ -15,8 +15,7 @@ def advertised(peer):
 
 def add_network(lab, host, name, address, *more):
     """Gives a host an address in another network, where nobody else is. `more`: for `ip`."""
-    lab.ip(
-        lab.namespace(host),
+    lab.namespace(host).ip(
         f"link add {name}0 type veth peer name {name}1",
         f"addr add {address}/24 dev {name}0",
         f"link set {name}0 up",
@@ -28,7 +27,7 @@ def add_network(lab, host, name, address, *more):
 def without_network():
     """The first node starts without a network, then with one that is not the cluster's."""
     with Lab("nonet", 3) as lab:
-        lab.ip(lab.namespace(1), "link set eth0 down")
+        lab.namespace(1).ip("link set eth0 down")
         first = lab.open(1)
         with lab.step("without a network the node advertises loopback, and a warning says so"):
             assert advertised(first) == f"127.0.0.1:{PORT}"
@@ -37,7 +36,7 @@ def without_network():
             add_network(lab, 1, "other", "172.31.0.1")
             until("it moves", lambda: advertised(first) == f"172.31.0.1:{PORT}")
         with lab.step("the cluster's network is up: members find the node there"):
-            lab.ip(lab.namespace(1), "link set eth0 up")
+            lab.namespace(1).ip("link set eth0 up")
             others = [lab.open(host, seeds=f"{lab.address(1)}:{PORT}") for host in (2, 3)]
             until("it moves", lambda: advertised(first) == f"{lab.address(1)}:{PORT}")
             lab.whole()
@@ -65,7 +64,7 @@ def versions():
     """Members with IPv4, with IPv6 and with both are in one cluster."""
     with Lab("versions", 6) as lab:
         for host in lab.hosts:
-            lab.ip(lab.namespace(host), f"addr add fd00::{host}/64 dev eth0 nodad")
+            lab.namespace(host).ip(f"addr add fd00::{host}/64 dev eth0 nodad")
         v4, v6 = f"{lab.address(1)}:{PORT}", f"[fd00::1]:{PORT}"
         both = [lab.open(1, bind=f":{PORT}")]
         both += [lab.open(host, bind=f":{PORT}", seeds=f"{v6},{v4}") for host in (2, 3)]
@@ -142,10 +141,10 @@ def link_local():
     """Hosts have nothing but the link-local IPv6 addresses that each interface gives itself."""
     with Lab("link", 3, bind=f":{PORT}") as lab:
         for host in lab.hosts:
-            lab.ip(lab.namespace(host), f"addr del {lab.address(host)}/24 dev eth0")
+            lab.namespace(host).ip(f"addr del {lab.address(host)}/24 dev eth0")
 
         def own(host):
-            line = run("ip", "-n", lab.namespace(host), "-o", "-6", "addr", "show", "dev", "eth0")
+            line = lab.namespace(host).run("ip", "-o", "-6", "addr", "show", "dev", "eth0")
             return "" if "tentative" in line else line.split()[3].split("/")[0]
 
         until("the addresses can be used", lambda: all(own(host) for host in lab.hosts))

@@ -7,7 +7,6 @@ the library of this checkout stand in for the wheel.
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import http.client
 import json
 import os
@@ -20,22 +19,15 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from netns.lab import ANSWER_SECONDS, BUILD, Lab, run
+from netns.lab import ANSWER_SECONDS, BUILD, Lab
 from netns.manifests import DEPLOY, Program
 from support.checkout import BINDING
+from support.namespaces import Namespace
 from support.waiting import until
 
 # The address of the switch. Probes come from there.
 GATEWAY = "10.0.0.254"
-CLONE_NEWNET = 0x40000000
 PATH = "/usr/bin:/bin"
-
-
-def enter(namespace: str) -> None:
-    """Moves this thread into a network namespace."""
-    with open(f"/run/netns/{namespace}", "rb") as file:
-        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), f"cannot enter {namespace}")
 
 
 def own(path: Path, mode: int, user: int = 0, group: int = 0) -> Path:
@@ -65,16 +57,16 @@ class Site:
         return own(self.root / name, 0o644)
 
     def nft(self, host: int, rules: str) -> None:
-        run("ip", "netns", "exec", self.lab.namespace(host), "nft", "-f", "-", text=rules)
+        self.lab.namespace(host).run("nft", "-f", "-", text=rules)
 
-    def name_server(self, namespace: str, address: str) -> None:
+    def name_server(self, namespace: Namespace, address: str) -> None:
         """Starts a server that has the records of `publish`, and denies all other names."""
         log = self.file(f"dnsmasq-{len(self.name_servers)}.log", "")
         options = "--keep-in-foreground --conf-file=/dev/null --no-resolv --no-hosts --local=/#/"
         options += f" --user=root --pid-file --bind-interfaces --listen-address={address}"
         files = [f"--addn-hosts={self.records}", f"--log-facility={log}"]
         server = subprocess.Popen(
-            ["ip", "netns", "exec", namespace, "dnsmasq", *options.split(), *files],
+            [*namespace.prefix, "dnsmasq", *options.split(), *files],
             stdin=subprocess.DEVNULL,
             stderr=self.lab.errors,
         )
@@ -152,8 +144,8 @@ def site(name: str, hosts: int) -> Iterator[Site]:
     assert shutil.which("bwrap"), "bubblewrap is missing: run tools/setup.sh test-all"
     with contextlib.ExitStack() as stack:
         lab = stack.enter_context(Lab(name, hosts))
-        lab.ip(lab.switch, f"addr add {GATEWAY}/24 dev half0")
-        prober = ThreadPoolExecutor(1, initializer=enter, initargs=(lab.switch,))
+        lab.switch.ip(f"addr add {GATEWAY}/24 dev half0")
+        prober = ThreadPoolExecutor(1, initializer=lab.switch.enter)
         made = Site(lab, stack.enter_context(prober))
         try:
             yield made
@@ -182,7 +174,7 @@ class Container:
 
     def start(self) -> Container:
         self.site.lab.say(f"--- {self.name} is started on host {self.host}")
-        command = ["ip", "netns", "exec", self.site.lab.namespace(self.host), "bwrap"]
+        command = [*self.site.lab.namespace(self.host).prefix, "bwrap"]
         command += ["--unshare-pid", "--as-pid-1", "--unshare-uts", "--hostname", self.name]
         command += ["--proc", "/proc", "--dev", "/dev"]
         system = {path: Path(path) for path in ("/usr", "/bin", "/lib", "/lib64")}

@@ -83,7 +83,7 @@ def small_packets():
     # The headers of IPv4 and UDP take 28 bytes.
     with Lab("small", 5, max_packet=str(mtu - 28)) as lab:
         for host in lab.hosts:
-            lab.ip(lab.namespace(host), f"link set eth0 mtu {mtu}")
+            lab.namespace(host).ip(f"link set eth0 mtu {mtu}")
         peers = lab.open_all()
         with lab.step("packets of 576 bytes: small and large values are everywhere"):
             for peer in peers:

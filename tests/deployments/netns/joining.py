@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import time
 
-from netns.lab import PORT, Lab, Peer, run
+from netns.lab import PORT, Lab, Peer
 from netns.scenarios import at_most
 from support.waiting import until
 
@@ -18,15 +18,10 @@ def warnings(peer: Peer) -> list[str]:
     return [event["text"] for event in peer.told("warning")]
 
 
-def in_switch(lab: Lab, *command: str, text: str | None = None) -> None:
-    run("ip", "netns", "exec", lab.switch, *command, text=text)
-
-
 def route_through_switch(lab: Lab) -> None:
     """Makes the switch the router to the virtual IP."""
-    lab.ip(lab.switch, f"addr add {GATEWAY}/24 dev half0")
-    in_switch(
-        lab,
+    lab.switch.ip(f"addr add {GATEWAY}/24 dev half0")
+    lab.switch.run(
         "sysctl",
         "-qew",
         "net.ipv4.ip_forward=1",
@@ -35,7 +30,7 @@ def route_through_switch(lab: Lab) -> None:
         "net.ipv4.conf.half0.send_redirects=0",
     )
     for host in lab.hosts:
-        lab.ip(lab.namespace(host), f"route add {VIRTUAL_IP} via {GATEWAY}")
+        lab.namespace(host).ip(f"route add {VIRTUAL_IP} via {GATEWAY}")
 
 
 def balance(lab: Lab, backends: dict[int, int], masquerade: bool) -> None:
@@ -60,7 +55,7 @@ def balance(lab: Lab, backends: dict[int, int], masquerade: bool) -> None:
             }}
         }}
     """
-    in_switch(lab, "nft", "-f", "-", text=table)
+    lab.switch.run("nft", "-f", "-", text=table)
 
 
 def first_roll_out() -> Lab:
@@ -92,7 +87,7 @@ def first_roll_out() -> Lab:
 def own_addresses() -> Lab:
     """The only seed is the node itself, at an address from which its host does not send."""
     with Lab("own", 2, bootstrap_timeout="0") as lab:
-        lab.ip(lab.namespace(2), "addr add 10.0.0.102/24 dev eth0")
+        lab.namespace(2).ip("addr add 10.0.0.102/24 dev eth0")
         for host, address in ((1, "127.0.1.1"), (2, "10.0.0.102")):
             with lab.step(f"the node knows itself at {address}"):
                 peer = lab.open(host, seeds=f"{address}:{PORT}")

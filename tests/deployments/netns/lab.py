@@ -5,10 +5,9 @@
 
 Each lab has a namespace for its switch, and one for each host. The address of host N is 10.0.0.N,
 and exists only in these namespaces, so that labs can run at the same time. The end of the `with`
-block removes all namespaces. `sweep` removes those of a killed run.
+block removes all namespaces.
 """
 
-import atexit
 import contextlib
 import fcntl
 import heapq
@@ -17,7 +16,6 @@ import os
 import pathlib
 import queue
 import random
-import re
 import select
 import signal
 import struct
@@ -26,64 +24,30 @@ import threading
 import time
 
 from support.checkout import RELEASE, ROOT
+from support.namespaces import Namespace, UnavailableError
 from support.waiting import until
 
 BUILD = ROOT / "build" / "netns"
 PEER = RELEASE / "examples" / "netns_peer"
-PREFIX = "cgossip"
 PORT = 4711
 # Ends a wait for an answer that never comes.
 ANSWER_SECONDS = 60
-
-
-def run(*command, text=None):
-    done = subprocess.run(
-        command, input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
-    )
-    assert done.returncode == 0, f"{' '.join(command)}\n{text or ''}\n{done.stdout}"
-    return done.stdout
 
 
 def why_not(needs_dns=True):
     """Returns the reason why this machine cannot run a lab, or an empty text if it can."""
     if os.geteuid() != 0:
         return "network namespaces need root"
-    name = f"{PREFIX}-{os.getpid()}-try"
     try:
-        run("ip", "netns", "add", name)
-    except (OSError, AssertionError) as error:
-        return f"no network namespace can be made: {error}".strip().replace("\n", " ")
-    try:
-        run("ip", "-n", name, "link", "add", "p0", "type", "bridge")
-        run("ip", "-n", name, "link", "add", "eth0", "type", "veth", "peer", "name", "p1")
-        run(
-            "ip",
-            "netns",
-            "exec",
-            name,
-            "nft",
-            "-f",
-            "-",
-            text=BLOCK.format(port="p1", match="meta l4proto udp"),
-        )
-        os.close(os.open("/dev/net/tun", os.O_RDWR))
-        if needs_dns:
-            run("dnsmasq", "--version")
-    except (OSError, AssertionError) as error:
-        return f"this system lacks what the hosts are made of: {error}".strip().replace("\n", " ")
-    finally:
-        run("ip", "netns", "del", name)
+        with Namespace() as trial:
+            trial.ip("link add p0 type bridge", "link add eth0 type veth peer name p1")
+            trial.run("nft", "-f", "-", text=BLOCK.format(port="p1", match="meta l4proto udp"))
+            os.close(os.open("/dev/net/tun", os.O_RDWR))
+            if needs_dns:
+                trial.run("dnsmasq", "--version")
+    except (OSError, UnavailableError) as error:
+        return f"this system cannot simulate the hosts: {error}".strip().replace("\n", " ")
     return ""
-
-
-def sweep():
-    """Removes the processes and namespaces of killed runs."""
-    for name in re.findall(rf"^({PREFIX}-\d+-\S+)", run("ip", "netns", "list"), re.M):
-        if pathlib.Path(f"/proc/{name.split('-')[1]}").exists():
-            continue
-        for pid in run("ip", "netns", "pids", name).split():
-            os.kill(int(pid), signal.SIGKILL)
-        run("ip", "netns", "del", name)
 
 
 # Drops packets from a host as they enter the switch. With a rule on the host itself, sending would
@@ -218,11 +182,10 @@ class Wire(threading.Thread):
 
     def plug(self, namespace):
         """Creates eth0 of a namespace and connects it to this switch."""
-        fd = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
-        name = f"cg{os.getpid():x}x{fd}"
+        with namespace.entered():
+            fd = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
         # TUNSETIFF; IFF_TAP, IFF_NO_PI
-        fcntl.ioctl(fd, 0x400454CA, struct.pack("16sH22x", name.encode(), 0x0002 | 0x1000))
-        run("ip", "link", "set", name, "netns", namespace, "name", "eth0")
+        fcntl.ioctl(fd, 0x400454CA, struct.pack("16sH22x", b"eth0", 0x0002 | 0x1000))
         self.ports[fd] = namespace
 
     def run(self):
@@ -309,7 +272,8 @@ class Lab:
             "log_level": "info",
             **settings,
         }
-        self.switch = f"{PREFIX}-{os.getpid()}-{name}-switch"
+        self.switch = None
+        self.namespaces = {}
         self.wire = Wire(1) if wire else None
         self.peers = {}
         self.others = []
@@ -321,16 +285,15 @@ class Lab:
         self.resolv = None
 
     def namespace(self, host):
-        return f"{PREFIX}-{os.getpid()}-{self.name}-{host}"
+        return self.namespaces[host]
 
     def address(self, host):
         return f"10.0.0.{host}"
 
     def within(self, host):
         """The beginning of a command line that runs on a host."""
-        command = ["ip", "netns", "exec", self.namespace(host)]
+        command = [*self.namespace(host).prefix]
         if self.resolv:
-            # `ip netns exec` gives each process its own mounts, so this affects no other process.
             command += [
                 "sh",
                 "-c",
@@ -340,71 +303,35 @@ class Lab:
         return command
 
     def __enter__(self):
-        atexit.register(self.remove)
-        run("ip", "netns", "add", self.switch)
-        links = [
-            "link set lo up",
-            "link add half1 type bridge",
-            "link add half0 type bridge",
-            "link add cable1 type veth peer name cable0",
-        ]
-        for half in (0, 1):
-            links += [
-                f"link set cable{half} master half{half}",
-                f"link set half{half} up",
-                f"link set cable{half} up",
-            ]
-        self.ip(self.switch, *links)
-        for host in self.hosts:
-            namespace = self.namespace(host)
-            run("ip", "netns", "add", namespace)
+        with contextlib.ExitStack() as stack:
+            self.switch = stack.enter_context(Namespace())
+            self.switch.ip("link add cable1 type veth peer name cable0")
+            for half in (0, 1):
+                self.switch.ip(
+                    f"link add half{half} up type bridge",
+                    f"link set cable{half} master half{half} up",
+                )
+            for host in self.hosts:
+                namespace = self.namespaces[host] = stack.enter_context(Namespace(self.switch))
+                if self.wire:
+                    self.wire.plug(namespace)
+                    namespace.ip("link set eth0 up", f"addr add {self.address(host)}/24 dev eth0")
+                else:
+                    namespace.connect(
+                        self.switch, f"p{host}", f"half{host % 2}", self.address(host)
+                    )
             if self.wire:
-                self.wire.plug(namespace)
-            else:
-                run(
-                    "ip",
-                    "-n",
-                    namespace,
-                    "link",
-                    "add",
-                    "eth0",
-                    "type",
-                    "veth",
-                    "peer",
-                    "name",
-                    f"p{host}",
-                    "netns",
-                    self.switch,
-                )
-                self.ip(
-                    self.switch, f"link set p{host} master half{host % 2}", f"link set p{host} up"
-                )
-            self.ip(
-                namespace,
-                "link set lo up",
-                "link set eth0 up",
-                f"addr add {self.address(host)}/24 dev eth0",
-            )
-        if self.wire:
-            self.wire.start()
+                self.wire.start()
+                stack.callback(self.wire.end)
+            self.cleanup = stack.pop_all()
         return self
 
     def __exit__(self, *_):
-        self.remove()
-
-    def remove(self):
-        atexit.unregister(self.remove)
         for process in [peer.process for peer in self.peers.values()] + self.others:
             if process.poll() is None:
                 process.kill()
             process.wait()
-        if self.wire:
-            self.wire.end()
-        for namespace in [self.switch, *map(self.namespace, self.hosts)]:
-            subprocess.run(["ip", "netns", "del", namespace], stderr=subprocess.DEVNULL)
-
-    def ip(self, namespace, *lines):
-        run("ip", "-n", namespace, "-batch", "-", text="\n".join(lines) + "\n")
+        self.cleanup.close()
 
     # ---- log and figures
 
@@ -561,47 +488,29 @@ class Lab:
 
     def unplug(self, host):
         self.say(f"--- the cable of host {host} is cut")
-        self.ip(self.switch, f"link set p{host} down")
+        self.switch.ip(f"link set p{host} down")
 
     def plug(self, host):
         self.say(f"--- the cable of host {host} is back")
-        self.ip(self.switch, f"link set p{host} up")
+        self.switch.ip(f"link set p{host} up")
 
     def split(self):
         self.say("--- the switch is split")
-        self.ip(self.switch, "link set cable0 down")
+        self.switch.ip("link set cable0 down")
 
     def join(self):
         self.say("--- the switch is whole")
-        self.ip(self.switch, "link set cable0 up")
+        self.switch.ip("link set cable0 up")
 
     def block_from(self, host, match):
         """Drops packets from a host that match an nftables expression."""
         self.say(f"--- what comes from host {host} is dropped: {match}")
-        run(
-            "ip",
-            "netns",
-            "exec",
-            self.switch,
-            "nft",
-            "-f",
-            "-",
-            text=BLOCK.format(port=f"p{host}", match=match),
-        )
+        self.switch.run("nft", "-f", "-", text=BLOCK.format(port=f"p{host}", match=match))
 
     def block_to(self, host, match):
         """Drops packets to a host that match an nftables expression."""
         self.say(f"--- what goes to host {host} is dropped: {match}")
-        run(
-            "ip",
-            "netns",
-            "exec",
-            self.namespace(host),
-            "nft",
-            "-f",
-            "-",
-            text=BLOCK_IN.format(match=match),
-        )
+        self.namespace(host).run("nft", "-f", "-", text=BLOCK_IN.format(match=match))
 
     def unblock(self, host):
         self.say(f"--- nothing is dropped at host {host}")
@@ -610,22 +519,12 @@ class Lab:
             (self.switch, f"netdev block_p{host}"),
             (self.namespace(host), "ip block"),
         ):
-            run(
-                "ip",
-                "netns",
-                "exec",
-                namespace,
-                "nft",
-                "-f",
-                "-",
-                text=f"table {table}\ndelete table {table}\n",
-            )
+            namespace.run("nft", "-f", "-", text=f"table {table}\ndelete table {table}\n")
 
     def move(self, host, address):
         """Changes the address of a host."""
         self.say(f"--- host {host} gets the address {address}")
-        self.ip(
-            self.namespace(host),
+        self.namespace(host).ip(
             f"addr del {self.address(host)}/24 dev eth0",
             f"addr add {address}/24 dev eth0",
         )
@@ -636,13 +535,10 @@ class Lab:
         hosts.write_text("")
         config.write_text("nameserver 10.0.0.254\noptions timeout:1 attempts:2\n")
         self.resolv = config
-        self.ip(self.switch, "addr add 10.0.0.254/24 dev half0")
+        self.switch.ip("addr add 10.0.0.254/24 dev half0")
         server = subprocess.Popen(
             [
-                "ip",
-                "netns",
-                "exec",
-                self.switch,
+                *self.switch.prefix,
                 "dnsmasq",
                 "--keep-in-foreground",
                 "--conf-file=/dev/null",

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 
 from netns import sidecar
-from netns.lab import PORT, Lab, Peer, run
+from netns.lab import PORT, Lab, Peer
 from netns.scenarios import at_most, nobody, span, words
 from support.waiting import until
 
@@ -19,7 +19,7 @@ ENDED = "its process has ended, or another one has its address"
 
 
 def nft(lab: Lab, host: int, rules: str) -> None:
-    run(*lab.within(host), "nft", "-f", "-", text=rules + "\n")
+    lab.namespace(host).run("nft", "-f", "-", text=rules + "\n")
 
 
 def add_proxy(lab: Lab, host: int, mode: str, hook: str = "output") -> Callable[[str], None]:
@@ -168,13 +168,13 @@ def icmp_errors(name: str, near: str, far: str, bits: int) -> Lab:
 
         def ip(host: int, *lines: str) -> None:
             for line in lines:
-                run("ip", "-n", lab.namespace(host), version, *line.split())
+                lab.namespace(host).run("ip", version, *line.split())
 
         router = ["net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1"]
-        run(*lab.within(5), "sysctl", "-qw", *router, "net.ipv4.icmp_ratelimit=0")
-        ip(5, f"link add far0 type veth peer name far0 netns {lab.namespace(4)}")
+        lab.namespace(5).run("sysctl", "-qw", *router, "net.ipv4.icmp_ratelimit=0")
+        ip(5, f"link add far0 type veth peer name far0 netns {lab.namespace(4).pid}")
         for host in lab.hosts:
-            run("ip", "-n", lab.namespace(host), "-4", "addr", "flush", "dev", "eth0")
+            lab.namespace(host).run("ip", "-4", "addr", "flush", "dev", "eth0")
         for host in (1, 2, 3, 5):
             ip(host, f"addr add {near}{host}/{bits} dev eth0 {flag}")
         for host in (4, 5):

@@ -22,8 +22,8 @@ def name_server(lab: Lab, resolv: str, *lines: str) -> None:
     own = ["bind-interfaces", f"listen-address={SERVER}", "no-resolv", "no-hosts", "local=/test/"]
     config.write_text("\n".join([*own, *lines, ""]))
     lab.resolv.write_text(resolv)
-    lab.ip(lab.switch, f"addr add {SERVER}/24 dev half0")
-    command = ["ip", "netns", "exec", lab.switch, "dnsmasq", "--keep-in-foreground", "--pid-file"]
+    lab.switch.ip(f"addr add {SERVER}/24 dev half0")
+    command = [*lab.switch.prefix, "dnsmasq", "--keep-in-foreground", "--pid-file"]
     command += [f"--conf-file={config}", "--user=root", "--log-facility=-"]
     lab.others.append(
         subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=lab.errors, stderr=lab.errors)
@@ -37,7 +37,7 @@ def silence(lab: Lab) -> None:
     for namespace, device in [(lab.switch, "half0")] + [
         (lab.namespace(host), "eth0") for host in lab.hosts
     ]:
-        lab.ip(namespace, f"neigh add {SILENT} lladdr 02:00:00:00:00:99 dev {device}")
+        namespace.ip(f"neigh add {SILENT} lladdr 02:00:00:00:00:99 dev {device}")
 
 
 def refusal(lab: Lab, host: int, *settings: str) -> str:
@@ -187,10 +187,10 @@ def interfaces() -> Lab:
         with lab.step("all have the address of the cluster's network"):
             lab.whole()
         with lab.step("advertise follows the interface, and warns while it has no address"):
-            lab.ip(lab.namespace(4), "addr flush dev eth0")
+            lab.namespace(4).ip("addr flush dev eth0")
             lab.move(5, lab.address(55))
             until("a warning", lambda: moving[0].texts("warning", "or subnet matches no"))
-            lab.ip(lab.namespace(4), f"addr add {lab.address(44)}/24 dev eth0")
+            lab.namespace(4).ip(f"addr add {lab.address(44)}/24 dev eth0")
             there = [f"{lab.address(host)}:{PORT}" for host in (44, 55)]
             until("both move", lambda: [advertised(peer) for peer in moving] == there)
             lab.whole()

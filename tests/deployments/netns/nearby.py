@@ -7,7 +7,7 @@ import tempfile
 import time
 
 from netns.addresses import add_network, advertised
-from netns.lab import PORT, Lab, Peer, run
+from netns.lab import PORT, Lab, Peer
 from support.waiting import until
 
 LAN_PORT = 4710
@@ -24,7 +24,7 @@ def warnings(peer: Peer, cause: str) -> list[str]:
 
 def listeners(lab: Lab, host: int) -> int:
     """The number of sockets on a host that are bound to the port of beacons."""
-    tables = run(*lab.within(host), "cat", "/proc/net/udp", "/proc/net/udp6")
+    tables = lab.namespace(host).run("cat", "/proc/net/udp", "/proc/net/udp6")
     return sum(line.split()[1].endswith(f":{LAN_PORT:04X}") for line in tables.splitlines())
 
 
@@ -59,13 +59,13 @@ def lan_clusters() -> Lab:
 def lan_late_network() -> Lab:
     """Workers meet on a host with only loopback, and meet others when its interface is up."""
     with Lab("lanlate", 2, seeds=LAN, bind=":0") as lab:
-        lab.ip(lab.namespace(1), "link set eth0 down")
+        lab.namespace(1).ip("link set eth0 down")
         with lab.step("workers meet on loopback"):
             workers = [lab.open(1, f"w{n}") for n in range(3)]
             lab.whole()
         with lab.step("the interface is up"):
             lab.open(2)
-            lab.ip(lab.namespace(1), "link set eth0 up")
+            lab.namespace(1).ip("link set eth0 up")
             lab.whole(MERGE_SECONDS)
             lab.exchange(lab.running(), "there")
         with lab.step("nodes without the seed close their sockets"):
@@ -93,14 +93,14 @@ def lan_ipv6() -> Lab:
     """Hosts have only IPv6: first link-local addresses, then others too."""
     with Lab("lansix", 3, seeds=LAN, bind=f":{PORT}") as lab:
         for host in lab.hosts:
-            lab.ip(lab.namespace(host), f"addr del {lab.address(host)}/24 dev eth0")
+            lab.namespace(host).ip(f"addr del {lab.address(host)}/24 dev eth0")
         with lab.step("link-local addresses"):
             peers = [lab.open(host) for host in lab.hosts]
             lab.whole()
         with lab.step("other addresses"):
             for peer in peers:
                 peer.kill()
-                lab.ip(lab.namespace(peer.host), f"addr add fd00::{peer.host}/64 dev eth0 nodad")
+                lab.namespace(peer.host).ip(f"addr add fd00::{peer.host}/64 dev eth0 nodad")
             peers = [lab.open(host, f"g{host}") for host in lab.hosts]
             lab.whole()
             assert advertised(peers[0]) == f"[fd00::1]:{PORT}"
@@ -112,7 +112,7 @@ def lan_in_vain() -> Lab:
     with Lab("lanvain", 4, seeds=LAN) as lab:
         for host in (1, 2, 4):
             lab.block_from(host, "ip daddr 224.0.0.0/4")
-        lab.ip(lab.namespace(3), "link set eth0 down", "link set lo down")
+        lab.namespace(3).ip("link set eth0 down", "link set lo down")
         lab.open(4, "squatter", cluster="other", seeds="", bind=f"0.0.0.0:{LAN_PORT}")
         causes = {
             1: "the network must support multicast",
@@ -163,7 +163,7 @@ def bad_disks() -> Lab:
             "read-only": 'mount -t tmpfs -o ro none "$0"',
             "single": 'touch "$0/state" && mount --bind "$0/../single" "$0/state"',
         }
-        # `ip netns exec` gives each process its own mounts.
+        # Each process has its own mounts.
         within = lab.within(1)
         for name, mount in mounts.items():
             command = [*within, "sh", "-c", f'{mount} && exec "$@"', str(inside)]

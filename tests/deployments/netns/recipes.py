@@ -8,7 +8,7 @@ from pathlib import Path
 
 from netns.containers import Container, Site, own, site
 from netns.kubelet import Kubernetes, kubernetes
-from netns.lab import Lab, run
+from netns.lab import Lab
 from netns.manifests import Unit, compose_service
 from support.waiting import until
 
@@ -157,8 +157,9 @@ def connections(lab: Lab, counter: str) -> int:
     """The sum of a counter of SIDECAR over all hosts."""
     total = 0
     for host in lab.hosts:
-        command = f"ip netns exec {lab.namespace(host)} nft --json list counter ip mesh {counter}"
-        total += json.loads(run(*command.split()))["nftables"][-1]["counter"]["packets"]
+        command = f"nft --json list counter ip mesh {counter}"
+        listing = lab.namespace(host).run(*command.split())
+        total += json.loads(listing)["nftables"][-1]["counter"]["packets"]
     return total
 
 

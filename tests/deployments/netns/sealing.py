@@ -6,9 +6,10 @@ import base64
 import hashlib
 import itertools
 import pathlib
+import subprocess
 import time
 
-from netns.lab import BUILD, PORT, Lab, Peer, run
+from netns.lab import BUILD, PORT, Lab, Peer
 from support.waiting import until
 
 SEED = f"10.0.0.1:{PORT}"
@@ -33,7 +34,7 @@ class Snapshots(Lab):
         super().__init__(name, 4, seeds=SEED, **settings)
         self.preloaded = BUILD / f"{name}.so"
         source = pathlib.Path(__file__).with_name("same_start.c")
-        run("cc", "-shared", "-fPIC", "-o", str(self.preloaded), str(source))
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", self.preloaded, source], check=True)
 
     def within(self, host: int) -> list[str]:
         same = ["env", f"LD_PRELOAD={self.preloaded}"] if host >= 3 else []
