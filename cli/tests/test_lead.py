@@ -11,14 +11,14 @@ import subprocess
 import sys
 import termios
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from support.checkout import ROOT
 from support.ports import free_ports
-from support.waiting import LIMIT_SECONDS
+from support.waiting import LIMIT_SECONDS, until
 
 # support.checkout puts the binding on the path.
 # isort: split
@@ -65,13 +65,6 @@ if os.geteuid() == 0:
     SIGNALING["su"] = f"exec su -c '{WORK}; true'"
 
 
-def until(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + LIMIT_SECONDS
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-
-
 def state(pid: int) -> str:
     try:
         return Path(f"/proc/{pid}/stat").read_text().rsplit(") ", 1)[1][0]
@@ -115,7 +108,7 @@ class Site:
         return path.read_text() if path.exists() else ""
 
     def expect(self, name: str, text: str, count: int = 1) -> None:
-        until(lambda: self.read(name).count(text) >= count)
+        until(f"{name} has {text!r}", lambda: self.read(name).count(text) >= count)
 
     def worker(self, number: int = 1) -> int:
         self.expect("pids", "\n", number)
@@ -149,7 +142,7 @@ def test_no_descendant_survives(site: Site, wrapper: str, fault: str) -> None:
     if fault in ("kill guard", "stop timeout"):
         lead.wait(LIMIT_SECONDS)
         assert is_gone(worker)
-    until(lambda: all(map(is_gone, [worker, *descendants])))
+    until("all processes are gone", lambda: all(map(is_gone, [worker, *descendants])))
 
 
 @pytest.mark.parametrize("wrapper", WRAPPERS)
@@ -235,7 +228,10 @@ def test_unhealthy_program_is_replaced(site: Site, failure: str) -> None:
     assert site.read("signals") == ""
     site.touch("sick")
     # A standby that is starved of CPU misses its turn, and gets another after the next failure.
-    until(lambda: int(site.read("pids").split()[-1]) in family(standby.pid))
+    until(
+        "the standby runs the job",
+        lambda: int(site.read("pids").split()[-1]) in family(standby.pid),
+    )
     assert all(is_gone(int(pid)) for pid in [worker, *site.read("checks").split()])
     site.expect("log", "unhealthy: ")
     started = len(site.read("pids").split())
@@ -299,7 +295,10 @@ def test_check_reports_an_election_that_has_lost_its_voters(site: Site) -> None:
     for lead in leads[1:]:
         lead.send_signal(signal.SIGSTOP)
     check = shlex.split(f"{site.cli} --timeout 3 check")
-    until(lambda: b"leaderless: " in subprocess.run(check, capture_output=True, check=False).stdout)
+    until(
+        "`check` reports no leader",
+        lambda: b"leaderless: " in subprocess.run(check, capture_output=True, check=False).stdout,
+    )
 
 
 TASKS = """
@@ -332,7 +331,7 @@ def test_celery_finishes_its_task_before_the_successor_starts(site: Site, script
     time.sleep(4)  # longer than the lease
     site.touch("finish")
     assert successor.wait(LIMIT_SECONDS) == 0
-    until(lambda: all(map(is_gone, processes)))
+    until("all processes are gone", lambda: all(map(is_gone, processes)))
 
 
 class Terminal:
@@ -377,10 +376,10 @@ def test_program_prompts_and_obeys_job_control(site: Site, line: str) -> None:
         terminal.type("fg\ntwo\n")
         terminal.expect("got two")
         terminal.type("\x03")
-        until(lambda: is_gone(program))
+        until("the program is gone", lambda: is_gone(program))
         terminal.type("echo status $?\n")
         terminal.expect("status 130")
-        until(lambda: site.node.leader("job") is None)
+        until("the job has no leader", lambda: site.node.leader("job") is None)
         assert termios.tcgetattr(terminal.fd)[3] & termios.ECHO
 
 
@@ -412,7 +411,7 @@ def test_closing_the_terminal_stops_the_command(
         terminal.type(line + "\n")
         terminal.expect("synced: ") if command == "agent" else site.worker()
         processes = family(terminal.leader.pid)
-    until(lambda: all(map(is_gone, processes)))
+    until("all processes are gone", lambda: all(map(is_gone, processes)))
 
 
 @pytest.mark.parametrize("line", ["nohup {} &", "{} & disown;"])

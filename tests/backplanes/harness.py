@@ -7,21 +7,12 @@ import os
 import select
 import signal
 import subprocess
-import time
-from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import cached_property
 from pathlib import Path
 
 from adapters import Adapter
 from clients import TIMEOUT, Client
-
-
-def until(what: str, condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting until {what}"
-        time.sleep(0.02)
 
 
 class Worker:

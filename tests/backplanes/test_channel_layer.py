@@ -20,7 +20,7 @@ from clients import TIMEOUT
 from cluster_gossip import _backplane, _channel_router
 from cluster_gossip.channels import GossipChannelLayer
 from django.utils.module_loading import import_string
-from harness import until
+from support.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 NewLayer = Callable[..., GossipChannelLayer]

@@ -15,7 +15,8 @@ import hosts
 import pytest
 from clients import TIMEOUT, Client
 from cluster_gossip import Node
-from harness import Service, until
+from harness import Service
+from support.waiting import until
 
 
 def numbers(*bounds: int) -> list[str]:

@@ -9,7 +9,8 @@ import socketio
 from adapters import ADAPTERS
 from clients import TIMEOUT
 from cluster_gossip.socketio import GossipManager
-from harness import Service, until
+from harness import Service
+from support.waiting import until
 
 MANAGERS = [name for name in ADAPTERS if name.startswith("python-socketio")]
 

@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 from adapters import NODE
 from clients import TIMEOUT
-from harness import Service, until
+from harness import Service
+from support.waiting import until
 
 pytestmark = pytest.mark.parametrize("service", ["signalr"], indirect=True)
 

@@ -15,6 +15,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from support.waiting import until
+
 PACKAGE, ORDER = sys.argv[1:]
 LOCAL: dict[str, Any] = {"cluster": f"greenlets-{os.getpid()}", "bind": "127.0.0.1:0"}
 if ORDER != "nothing":
@@ -27,11 +29,6 @@ if PACKAGE == "gevent":
 else:
     green.monkey_patch()
 cg = importlib.import_module("cluster_gossip")
-
-
-def until(condition: Callable[[], object]) -> None:
-    while not condition():
-        time.sleep(0.005)
 
 
 def ended_by(action: Callable[[], object], wait: Callable[[], Any]) -> Any:
@@ -53,13 +50,13 @@ def callbacks(node: Any) -> None:
     node.view("called", added=lambda change: seen.append("view"))
     node.on_fold("called", len, seen.append)
     node.set("called", 1)
-    until(lambda: {"change", "view", 1} <= set(seen))
+    until("the callbacks have run", lambda: {"change", "view", 1} <= set(seen))
     with node.consensus("part", part=lambda entry: entry.raw) as agreed:
         ended_by(lambda: node.set("part", 1), agreed.wait)
     other = cg.Node(**LOCAL)
     other.on_change(lambda change: seen.append(other.close()))
     other.set("key", 1)
-    until(lambda: None in seen)
+    until("the callback has closed its node", lambda: None in seen)
 
 
 def iterators(node: Any) -> None:
@@ -89,7 +86,7 @@ def waits(node: Any) -> None:
         others.append(cg.Node(**LOCAL, seeds=node.address, **settings))
 
     ended_by(join, lambda: node.wait_for_members(2))
-    until(lambda: len(node.topology().members) == 2)
+    until("both members are in the topology", lambda: len(node.topology().members) == 2)
     topology = node.topology()
     ended_by(join, lambda: node.wait_topology(topology))
     ended_by(join, lambda: node.set_and_wait("held", 1, 4))
@@ -111,7 +108,7 @@ def signals() -> None:
     signal.signal(signal.SIGALRM, lambda *_: node.close())
     signal.setitimer(signal.ITIMER_REAL, 0.05)
     time.sleep(0.1)
-    until(lambda: node.closed)
+    until("the node is closed", lambda: node.closed)
     if ORDER != "callback":
         signal.signal(signal.SIGTERM, lambda *_: sys.exit())
         node = cg.Node(**LOCAL)

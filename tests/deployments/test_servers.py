@@ -258,7 +258,8 @@ def test_processes_and_pools_leave(
 @pytest.mark.parametrize("package", ["gevent", "eventlet"])
 def test_waits_let_other_greenlets_run(package: str, order: str) -> None:
     command = [PROGRAMS / "python", HERE / "greenlets.py", package, order]
+    env = {**os.environ, "PYTHONPATH": f"{BINDING}:{HERE.parent}"}
     done = subprocess.run(
-        command, capture_output=True, text=True, timeout=LIMIT_SECONDS, check=False
+        command, env=env, capture_output=True, text=True, timeout=LIMIT_SECONDS, check=False
     )
     assert (done.returncode, done.stdout) == (0, "done\n"), done.stderr
