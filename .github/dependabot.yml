@@ -16,7 +16,7 @@ updates:
     groups:
       python: {patterns: ["*"]}
   - package-ecosystem: npm
-    directories: ["/", "/tests/conformance/generic_ffi", "/tools/setup/pm2"]
+    directories: ["/", "/tools/setup/pm2"]
     schedule: {interval: monthly}
   - package-ecosystem: github-actions
     directory: /

@@ -1,13 +1,8 @@
-"""Preprocesses the library's header, so that a generic FFI can parse it.
+"""Preprocesses the library's header, so that a generic FFI can parse it."""
 
-header.py FILE      writes the result to a file, for hosts that cannot run a preprocessor
-"""
-
-import json
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 
 HEADER = pathlib.Path(__file__).resolve().parents[3] / "include" / "cluster_gossip.h"
@@ -33,10 +28,3 @@ def preprocess():
             if number:
                 constants[name] = int(number[1], 0)
     return declarations, constants
-
-
-if __name__ == "__main__":
-    declarations, constants = preprocess()
-    pathlib.Path(sys.argv[1]).write_text(
-        json.dumps({"declarations": declarations, "constants": constants})
-    )
