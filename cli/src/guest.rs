@@ -63,6 +63,10 @@ pub fn read(access: &Access) -> Outcome<Guest> {
     if has_keys(&config)? && config.get("seal")? == "off" {
         // Members that do not seal are reached too.
         config.set("seal", "accept")?;
+        // In a service's file, `off` is a migration step that the cluster may pass at any time.
+        if !is_option(access, "seal") {
+            config = config.follow_seal();
+        }
     }
     if config.get("seeds")?.is_empty() {
         let text = "no member address given: pass --address HOST:PORT\nFor a `cluster-gossip \

@@ -4,6 +4,8 @@
 mod agent;
 #[path = "command/backup.rs"]
 mod backup;
+#[path = "command/encryption.rs"]
+mod encryption;
 #[path = "command/guests.rs"]
 mod guests;
 #[path = "command/handlers.rs"]

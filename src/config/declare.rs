@@ -23,13 +23,15 @@ macro_rules! settings {
         #[derive(Clone, Debug)]
         pub struct Settings {
             $($($(#[doc = $doc])+ pub $name: $type,)+)+
+            /// See [`Config::follow_seal`]. Only the CLI needs this, so it has no row.
+            pub follows_seal: bool,
         }
 
         impl Default for Settings {
             fn default() -> Settings {
                 Settings {$($(
                     $name: $form$(($argument))?.read($bounds, $default).expect("a valid default"),
-                )+)+}
+                )+)+ follows_seal: false }
             }
         }
 

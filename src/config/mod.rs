@@ -116,6 +116,20 @@ impl Config {
         value_of(&self.settings, name)
     }
 
+    /// Whether a setting was set, even if to its default.
+    #[doc(hidden)]
+    pub fn is_given(&self, name: &str) -> bool {
+        self.given.contains(name)
+    }
+
+    /// Makes `seal` only the initial mode: the node requires encryption when its cluster does, and
+    /// admits no plaintext client before it is synced. For the CLI, when it has keys.
+    #[doc(hidden)]
+    pub fn follow_seal(mut self) -> Config {
+        self.settings.follows_seal = true;
+        self
+    }
+
     /// Names of all settings.
     pub fn names() -> impl Iterator<Item = &'static str> {
         ROWS.iter().map(Setting::name)

@@ -51,6 +51,7 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
     // Checks the direction of `seal`, and all new values against each other.
     changed.seal = settings.seal;
     apply_live(&mut changed, "seal", wanted.seal.word())?;
+    changed.follows_seal = wanted.follows_seal && !changed.keys.is_empty();
     *settings = changed;
     Ok(found)
 }

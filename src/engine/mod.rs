@@ -430,6 +430,7 @@ impl Engine {
     }
 
     fn on_status_changed(&mut self, life: LifeId) {
+        self.follow_seal_of(life);
         let cx = &mut self.cx;
         self.detector.on_status_changed(cx, life);
         key_proofs::on_changed(cx, life);

@@ -29,10 +29,14 @@ pub mod key {
     pub const VERSION: &str = "cluster:version";
     /// The member's current warnings, as text.
     pub const WARNINGS: &str = "cluster:warnings";
+    /// Present if the member adopts its encryption mode from the other members.
+    pub const SEAL: &str = "cluster:seal";
 
     /// All reserved keys.
-    pub const ALL: [&str; 11] =
-        [TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION, WARNINGS];
+    pub const ALL: [&str; 12] = [
+        TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION, WARNINGS,
+        SEAL,
+    ];
 }
 
 /// Maximum size in bytes of a value under a reserved key. Fits a message whatever `max_value_size`

@@ -8,7 +8,7 @@ use crate::access::missing_name;
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
 use crate::output::note;
-use crate::sources::{self, is_option};
+use crate::sources::{self, has_keys, is_option};
 
 /// Every address, and the port that a seed without a port means.
 const BIND: &str = ":4711";
@@ -28,6 +28,9 @@ fn given(access: &Access) -> Outcome<Config> {
     // Keys on the command line mean a sealed cluster, and options replace the file.
     if access.keys_file.is_some() && config.get("seal")? == "off" && !is_option(access, "seal") {
         config.set("seal", "require")?;
+    }
+    if has_keys(&config)? && !config.is_given("seal") {
+        config = config.follow_seal();
     }
     Ok(config)
 }

@@ -7,6 +7,7 @@ use crate::engine::discovery::observer::serving;
 use crate::engine::discovery::version;
 use crate::engine::input::housekeeping;
 use crate::engine::input::rejected;
+use crate::engine::input::seal_following;
 use crate::engine::input::test_cut;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
@@ -19,6 +20,7 @@ impl Engine {
         self.cx.store.age_arrivals();
         self.check_self();
         self.repeat_requests();
+        self.review_seal();
         if !self.observes() {
             self.do_chores_of_member();
         }
@@ -63,6 +65,7 @@ impl Engine {
 
     fn do_chores_of_member(&mut self) {
         let cx = &mut self.cx;
+        seal_following::publish(cx);
         if let Some(own) = self.version.take_if(|_| version::is_due(cx)) {
             version::publish(cx, own);
         }

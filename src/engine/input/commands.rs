@@ -8,6 +8,7 @@ use crate::engine::coordination::delivery::flush::Flush;
 use crate::engine::discovery::leave::{self, Leaving};
 use crate::engine::discovery::observer::{observing, serving};
 use crate::engine::input::housekeeping;
+use crate::engine::input::seal_following;
 use crate::engine::input::test_cut;
 use crate::engine::members::claim::shared_tags;
 use crate::engine::membership::local;
@@ -21,6 +22,12 @@ impl Engine {
     /// Adopts new settings. Only live ones may differ.
     pub fn reconfigure(&mut self, now: Time, settings: Arc<Settings>) {
         self.begin(now);
+        self.adopt_settings(seal_following::keep_adopted(&self.cx.settings, settings));
+        self.finish();
+    }
+
+    /// Puts settings into force, within a call that has begun.
+    pub(in crate::engine) fn adopt_settings(&mut self, settings: Arc<Settings>) {
         let old = std::mem::replace(&mut self.cx.settings, settings.clone());
         self.cx.store.set_settings(settings.clone());
         self.cx.sealer.configure(&settings);
@@ -62,7 +69,6 @@ impl Engine {
         if old.content_interval != settings.content_interval {
             self.sync.reschedule_contents(cx);
         }
-        self.finish();
     }
 
     /// Starts to leave. `Store::leave_result` and the node's state show the result. Further calls

@@ -234,6 +234,7 @@ impl Engine {
     }
 
     pub(in crate::engine) fn on_connected(&mut self, to: SocketAddr, reached: Reached) {
+        self.follow_seal_of_seed(to, reached);
         let cx = &mut self.cx;
         let to = cx.outbox.routes.advertised(to);
         match reached {

@@ -5,8 +5,8 @@
 //! hosts. [`chores`] is the work of each second, and [`housekeeping`] expires and prunes state.
 //! [`receive`] decodes packets, with [`senders`],
 //! [`rejected`] and [`replays`]. [`observer`] chooses what an observer handles. [`roll_out`]
-//! changes keys, and [`nearby`] connects the ways to find members without a seed. Frames:
-//! `COMPRESSED`, `PADDING`, `CLUSTER`.
+//! changes keys, [`seal_following`] adopts the cluster's encryption mode, and [`nearby`] connects
+//! the ways to find members without a seed. Frames: `COMPRESSED`, `PADDING`, `CLUSTER`.
 
 mod chores;
 pub(in crate::engine) mod commands;
@@ -20,6 +20,7 @@ pub(in crate::engine) mod receive;
 pub(in crate::engine) mod rejected;
 pub(in crate::engine) mod replays;
 pub(in crate::engine) mod roll_out;
+mod seal_following;
 pub(in crate::engine) mod senders;
 mod stage;
 pub(in crate::engine) mod test_cut;

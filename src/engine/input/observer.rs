@@ -120,6 +120,7 @@ impl Engine {
             if follow::follow(&mut self.cx, record) != MergeOutcome::Deferred {
                 touched.lives.push(record.nonce);
             }
+            self.follow_seal_of(record.nonce);
         }
         if !self.cx.members.get(server).is_some_and(|m| m.is_present()) {
             self.observing.on_lost(&mut self.cx, server);

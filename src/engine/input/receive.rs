@@ -11,7 +11,7 @@ use crate::engine::input::housekeeping;
 use crate::engine::input::senders::{
     Sender, answer_where_sent, identify, locate, note_heard, send_requested,
 };
-use crate::engine::input::{rejected, replays};
+use crate::engine::input::{rejected, replays, seal_following};
 use crate::engine::link::outbox::{Form, Target};
 use crate::engine::link::sealing::Opened;
 use crate::engine::members::claim::ClaimSource;
@@ -54,7 +54,7 @@ impl Engine {
             return rejected::count_former(&mut self.cx, from, &id);
         }
         match opened {
-            Ok((head, _)) if self.cx.sealer.refuses_plain(head.sender) => {
+            Ok((head, _)) if self.refuses_plain(from, head) => {
                 self.foreign_key.on_plain(&self.cx, from, head);
                 self.reject(from, Reject::Plain);
             }
@@ -78,8 +78,9 @@ impl Engine {
     fn answers_name(&mut self, from: SocketAddr, path: Path, bytes: &[u8]) -> bool {
         let Ok((head, mut frames)) = packet::open(bytes, packet::ANY_CLUSTER) else { return false };
         let is_request = matches!(frames.next(), Some(Ok((kind::CLUSTER, []))));
-        let is_open =
-            self.cx.settings.seal != SealMode::Require && self.cx.members.role().informs();
+        let is_open = self.cx.settings.seal != SealMode::Require
+            && !seal_following::is_undecided(&self.cx)
+            && self.cx.members.role().informs();
         if is_request && is_open && path == Path::Datagram {
             self.cx.sealer.begin_packet(from, Form::Plain);
             let name = self.cx.settings.cluster.clone();
@@ -261,6 +262,9 @@ impl Engine {
             && self.handle_answer_to_search(sender.source(), token)
         {
             return Ok(());
+        }
+        if let Frame::Join(join) = &frame {
+            self.follow_seal_of_newcomer(&join.record);
         }
         // Not once for the packet, because an earlier frame may have introduced the sender.
         let relation = self.cx.members.relation(sender.life);

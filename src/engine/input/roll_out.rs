@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use crate::config::settings::Settings;
 use crate::engine::Engine;
+use crate::engine::input::seal_following;
 use crate::engine::link::sealing::forms::Has;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::{Claim, SealMode};
@@ -54,6 +55,7 @@ impl Engine {
     /// `BadSetting`, with those that are not ready.
     pub fn check_sealing(&self, new: &Settings) -> Result<()> {
         let (cx, old) = (&self.cx, &*self.cx.settings);
+        let new = &*seal_following::keep_adopted(old, new.clone().into());
         let keeps_keys = old.keys.iter().all(|key| new.keys.contains(key));
         if keeps_keys && old.seal == new.seal || new.seal_force {
             return Ok(());

@@ -199,6 +199,11 @@ impl Joining {
             || self.comeback.has_contacted(to)
     }
 
+    /// Whether a `JOIN` comes from a seed, or from an instance that this node has challenged.
+    pub(crate) fn expects_join(&self, from: SocketAddr, life: LifeId) -> bool {
+        self.has_sent_join(from) || self.confirmations.iter().any(|c| c.life == life)
+    }
+
     /// Takes the challenge of a life that is confirming its record. Returns how the record arrived.
     fn take_confirmation(&mut self, now: Time, life: LifeId) -> Option<ClaimSource> {
         self.confirmations.retain(|c| c.until > now);

@@ -174,7 +174,7 @@ impl Sealer {
     /// Passes the salt that a peer has of this life, if this process has not come so far. Returns
     /// whether that is so.
     pub(in crate::engine) fn pass(&mut self, seen: Salt) -> bool {
-        let is_sealed = matches!(self.current, Some((_, Form::Sealed(_))));
+        let is_sealed = self.is_packet_sealed();
         let is_beyond = if seen.salt == self.salt_before {
             seen.number > self.sealed[0]
         } else {
@@ -261,6 +261,11 @@ impl Sealer {
     /// Begins to handle a packet from this source. Answers to it have the same form.
     pub(in crate::engine) fn begin_packet(&mut self, from: SocketAddr, form: Form) {
         self.current = Some((from, form));
+    }
+
+    /// Whether an encrypted packet is being handled.
+    pub(in crate::engine) fn is_packet_sealed(&self) -> bool {
+        matches!(self.current, Some((_, Form::Sealed(_))))
     }
 
     /// Ends the handling of a packet.
