@@ -18,10 +18,11 @@
 //! | room | concern |
 //! | --- | --- |
 //! | [`input`] | packets, timers and commands, passed to their rooms |
-//! | [`report`] | reports on request |
+//! | [`report`] | reports and published diagnostics |
+//! | [`lifecycle`] | draining, leaving and flushing |
 //! | [`messaging`] | direct messages and requests |
 //! | [`coordination`] | bans, shared values, leader election, roster, acknowledged writes |
-//! | [`discovery`] | seeds, joining, observers, leaving |
+//! | [`discovery`] | seeds, joining, observers |
 //! | [`detector`] | who is alive |
 //! | [`rumor`] | speed: fresh entries and claims, down a tree |
 //! | [`sync`] | certainty: comparison and transfer |
@@ -46,6 +47,7 @@ pub mod drain;
 mod effects;
 mod input;
 mod interface;
+mod lifecycle;
 mod link;
 mod log;
 mod members;
@@ -80,10 +82,10 @@ use crate::wire::{packet, sealed};
 use address::proofs;
 use address::vouching::Vouching;
 use context::Context;
+use coordination::announcement::Announcement;
 use coordination::bans::Bans;
 use coordination::delivery::Deliveries;
 pub use coordination::delivery::Outcome;
-use coordination::delivery::flush::Flush;
 use coordination::heartbeat::Heartbeat;
 use coordination::latest::Latest;
 use coordination::leases::Leases;
@@ -91,20 +93,13 @@ use coordination::roster::Roster;
 use coordination::shared::Carrier;
 use coordination::topology::Topology;
 use detector::Detector;
-use discovery::alerts::PublishedAlerts;
-use discovery::announcement::Announcement;
-use discovery::copies::Copies;
-use discovery::isolation::Isolation;
+use discovery::joining::copies::Copies;
 use discovery::joining::join::Joining;
 use discovery::joining::readiness::Readiness;
-use discovery::key_proofs;
-use discovery::leave::Leaving;
 use discovery::nearby::beacons::Beacons;
 use discovery::nearby::hints::Hints;
 use discovery::nearby::remembering::Remembering;
 use discovery::observer::observing::Observing;
-use discovery::path_faults::PathFaults;
-use discovery::renaming;
 use effects::{Effect, Effects, Proven};
 use input::housekeeping;
 use input::rejected::ForeignKey;
@@ -113,6 +108,8 @@ use input::test_cut::{self, TestCut};
 use input::{observer, rejected};
 pub use interface::{Action, Identity, Path, Progress, Reached, Report, SendFailure, Transmit};
 pub use interface::{Nearby, Remembered};
+use lifecycle::departure::Leaving;
+use lifecycle::handoff::Flush;
 use link::outbox::Outbox;
 use link::paths::address_token::AddressTokens;
 use link::sealing::Sealer;
@@ -120,8 +117,11 @@ pub use link::sealing::arrivals::Gate;
 use members::Members;
 use members::claim::{ClaimSource, shared_tags};
 use members::role::Role;
+use membership::isolation::Isolation;
+use membership::key_proofs;
 pub(crate) use membership::local::GENERATION_AHEAD_MAX;
 use membership::merge::MergeOutcome;
+use membership::renaming;
 use membership::revival::Revival;
 use membership::{deaths, local, merge, pieces, update};
 use messaging::Messaging;
@@ -129,6 +129,8 @@ use pace::Pace;
 use pace::budgets::work::WorkBudget;
 use pace::health::PAUSE_MIN;
 pub use report::accusations::Accusation;
+use report::alerts::PublishedAlerts;
+use report::path_faults::PathFaults;
 use rumor::Rumors;
 pub use sync::largest_read;
 use sync::own_numbers::OwnNumbers;

@@ -37,6 +37,13 @@ impl Deref for Claim {
 }
 
 impl Claim {
+    /// Whether the member was declared dead only for its silence. It may be alive behind a
+    /// partition, and consider this node dead.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        let has_ended = matches!(self.cause, Cause::Refused | Cause::Replaced);
+        self.status == MemberStatus::Dead && !has_ended
+    }
+
     /// The first claim of a life: alive since its start.
     pub(crate) fn first(contact: triomphe::Arc<Contact>, since: Time) -> Claim {
         let nonce = contact.life.nonce;

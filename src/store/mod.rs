@@ -18,8 +18,6 @@ pub mod events;
 pub mod export;
 mod flush;
 pub(crate) mod goal;
-mod leader_jobs;
-mod leader_work;
 pub mod leaders;
 pub mod members;
 pub mod merge;

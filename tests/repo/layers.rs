@@ -33,6 +33,7 @@ const ROOMS: [(&str, &[&str]); 3] = [
         &[
             "input",
             "report",
+            "lifecycle",
             "messaging",
             "coordination",
             "discovery",
@@ -49,7 +50,28 @@ const ROOMS: [(&str, &[&str]); 3] = [
             "telemetry",
         ],
     ),
-    ("store", &["consensus", "export", "events", "merge", "entries", "members"]),
+    (
+        "store",
+        &[
+            "messages",
+            "leaders",
+            "roster",
+            "owners",
+            "goal",
+            "announced",
+            "flush",
+            "consensus",
+            "export",
+            "events",
+            "shared",
+            "merge",
+            "entries",
+            "members",
+            "news",
+            "alerts",
+            "statistics",
+        ],
+    ),
 ];
 
 /// The files in the root of the engine. All rooms may use them, and the engine has no others
@@ -258,14 +280,15 @@ fn rooms_import_only_lower_rooms() {
 }
 
 #[test]
-fn each_part_of_the_engine_has_a_rank() {
-    let (_, rooms) = ROOMS.iter().find(|(layer, _)| *layer == "engine").expect("in ROOMS");
+fn each_part_of_the_engine_and_the_store_has_a_rank() {
     for module in Sources::read("src").files.keys() {
         if let [layer, part, ..] = &module[..]
-            && layer == "engine"
+            && (layer == "engine" || layer == "store")
         {
-            let is_known = rooms.iter().chain(&ENGINE_ROOT).any(|known| known == part);
-            assert!(is_known, "move src/engine/{part} into a room, or add it to ROOMS");
+            let (_, rooms) = ROOMS.iter().find(|(name, _)| name == layer).expect("in ROOMS");
+            let root = ENGINE_ROOT.iter().filter(|_| layer == "engine");
+            let is_known = rooms.iter().chain(root).any(|known| known == part);
+            assert!(is_known, "move src/{layer}/{part} into a room, or add it to ROOMS");
         }
     }
 }

@@ -2,13 +2,13 @@
 //! wakes rarely.
 
 use crate::engine::Engine;
-use crate::engine::discovery::key_proofs;
 use crate::engine::discovery::observer::serving;
-use crate::engine::discovery::version;
 use crate::engine::input::housekeeping;
 use crate::engine::input::rejected;
 use crate::engine::input::seal_following;
 use crate::engine::input::test_cut;
+use crate::engine::membership::key_proofs;
+use crate::engine::report::version;
 use crate::engine::timers::Timer;
 use crate::model::event::Level;
 

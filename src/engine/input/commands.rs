@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use crate::config::settings::Settings;
 use crate::engine::Engine;
-use crate::engine::coordination::delivery::flush::Flush;
-use crate::engine::discovery::leave::{self, Leaving};
 use crate::engine::discovery::observer::{observing, serving};
-use crate::engine::input::housekeeping;
 use crate::engine::input::seal_following;
 use crate::engine::input::test_cut;
+use crate::engine::lifecycle::departure::{self, Leaving};
+use crate::engine::lifecycle::handoff::Flush;
 use crate::engine::members::claim::shared_tags;
+use crate::engine::membership::expiry;
 use crate::engine::membership::local;
 use crate::engine::membership::removal;
 use crate::error::{Result, Status};
@@ -89,12 +89,12 @@ impl Engine {
     /// Leaves the cluster, after messages and requests have drained.
     pub(in crate::engine) fn announce_departure(&mut self) {
         if self.cx.is_staying() {
-            housekeeping::expire(&mut self.cx);
+            expiry::expire(&mut self.cx);
             self.remembering.write(&mut self.cx);
             self.bans.on_leave(&mut self.cx);
             self.carrier.on_leave(&mut self.cx);
             self.rumors.on_leave(&mut self.cx);
-            leave::publish(&mut self.cx);
+            departure::publish(&mut self.cx);
             local::drain_written(&mut self.cx);
             self.settle();
             let seeds = self.joining.unknown_admissions(&self.cx);
@@ -124,7 +124,7 @@ impl Engine {
     pub fn ban_with(&mut self, now: Time, id: &str, options: BanOptions) -> Result<()> {
         self.require_member()?;
         self.begin(now);
-        housekeeping::expire(&mut self.cx);
+        expiry::expire(&mut self.cx);
         let result = self.bans.ban(&mut self.cx, id, options);
         self.finish();
         result
@@ -138,7 +138,7 @@ impl Engine {
     pub fn unban(&mut self, now: Time, id: &str) -> Result<()> {
         self.require_member()?;
         self.begin(now);
-        housekeeping::expire(&mut self.cx);
+        expiry::expire(&mut self.cx);
         let result = self.bans.unban(&mut self.cx, id);
         self.finish();
         result

@@ -8,12 +8,13 @@ use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::coordination::delivery::Outcome;
 use crate::engine::discovery::observer::serving;
-use crate::engine::discovery::renaming;
 use crate::engine::effects::Effect;
 use crate::engine::input::housekeeping;
 use crate::engine::input::observer::needs_timer;
 use crate::engine::link::paths::{IPV4_DATAGRAM, smaller};
+use crate::engine::membership::expiry;
 use crate::engine::membership::local;
+use crate::engine::membership::renaming;
 use crate::engine::membership::{pieces, removal};
 use crate::engine::timers::Timer;
 use crate::engine::{Engine, Path, Progress, Reached, Report, SendFailure};
@@ -63,7 +64,7 @@ impl Engine {
     /// Handles new writes of hosts to the store.
     pub fn handle_dirty(&mut self, now: Time) {
         self.begin(now);
-        housekeeping::expire(&mut self.cx);
+        expiry::expire(&mut self.cx);
         if self.cx.members.role().writes() {
             self.heartbeat.on_changed(&mut self.cx);
         }
@@ -76,7 +77,7 @@ impl Engine {
         let late = now.since(self.next_timeout());
         self.begin(now);
         self.cx.times.lateness.add(late);
-        housekeeping::expire(&mut self.cx);
+        expiry::expire(&mut self.cx);
         local::drain_if_due(&mut self.cx);
         self.settle();
         let mut last = None;
@@ -102,7 +103,7 @@ impl Engine {
             renaming::follow(cx);
         }
         match timer {
-            Timer::Expiry => housekeeping::expire(cx),
+            Timer::Expiry => expiry::expire(cx),
             Timer::Cut => local::drain_if_due(cx),
             Timer::Rumor => self.rumors.on_timeout(cx),
             Timer::Hop => self.rumors.on_hop_timeout(cx),

@@ -1,7 +1,7 @@
 //! Connects messaging with leaving and closing.
 
 use crate::engine::Engine;
-use crate::engine::coordination::delivery::flush;
+use crate::engine::lifecycle::handoff;
 use crate::time::Time;
 
 impl Engine {
@@ -25,7 +25,7 @@ impl Engine {
         let is_joining = self.messaging.is_stopping()
             && self.cx.is_staying()
             && !self.cx.store.messages.reception.is_closed()
-            && flush::needs_join(&mut self.cx);
+            && handoff::needs_join(&mut self.cx);
         if is_joining {
             self.settle();
         }

@@ -7,7 +7,6 @@ use crate::engine::context::Context;
 use crate::engine::coordination::delivery::proof;
 use crate::engine::detector::Comparison;
 use crate::engine::discovery::joining::{comeback, echo};
-use crate::engine::input::housekeeping;
 use crate::engine::input::senders::{
     Sender, answer_where_sent, identify, locate, note_heard, send_requested,
 };
@@ -16,6 +15,7 @@ use crate::engine::link::outbox::{Form, Target};
 use crate::engine::link::sealing::Opened;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::members::role::Relation;
+use crate::engine::membership::expiry;
 use crate::engine::membership::merge::{self, MergeOutcome};
 use crate::engine::membership::{deaths, inform};
 use crate::engine::sync::{Touched, cancel_pushes, largest_read};
@@ -38,7 +38,7 @@ impl Engine {
         // Decompressed frames have the same limit as a message on a stream.
         let plain = largest_read(self.cx.settings.max_value_size) + (1 << 20);
         self.work.reset(bytes.len(), plain);
-        housekeeping::expire(&mut self.cx);
+        expiry::expire(&mut self.cx);
         if self.is_knock_of_other_cluster(from, bytes) {
             self.cx.counters.dropped_cluster += 1;
             return;

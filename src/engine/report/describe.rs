@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use crate::engine::Engine;
-use crate::engine::discovery::version;
 use crate::engine::link::sealing::forms::Has;
 use crate::engine::members::member::Member;
 use crate::engine::membership::follow;
 use crate::engine::report::accusations::{self, Accusation};
+use crate::engine::report::version;
 use crate::engine::telemetry::metrics::DROPPED;
 use crate::model::JoinStage;
 use crate::model::keys::key;

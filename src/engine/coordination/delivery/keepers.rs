@@ -69,7 +69,7 @@ impl Search {
     }
 }
 
-pub(super) fn warn(cx: &mut Context) {
+pub(in crate::engine) fn warn(cx: &mut Context) {
     cx.warn("shared", Status::Limit, || {
         "no other member will keep the shared values of this node, because the members that have \
          received them run a release without shared values; they are lost when this node stops. \

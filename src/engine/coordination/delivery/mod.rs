@@ -8,8 +8,7 @@
 //! Uses the frames `STATEMENT` with the purpose `QUERY`, `WITHHOLDING`, `READABLE_QUERY` and
 //! `READABLE`, and the timer `Delivery`.
 
-pub(in crate::engine) mod flush;
-mod keepers;
+pub(in crate::engine) mod keepers;
 pub(in crate::engine) mod proof;
 mod standstill;
 
@@ -454,7 +453,7 @@ fn is_shared_value(cx: &Context, seq: u64) -> bool {
 }
 
 /// Names some members, for a host.
-fn labels(cx: &Context, lives: &[LifeId]) -> String {
+pub(in crate::engine) fn labels(cx: &Context, lives: &[LifeId]) -> String {
     let labels = lives.iter().filter_map(|life| Some(cx.members.claim(*life)?.label()));
     let mut labels: Vec<String> = labels.collect();
     labels.sort();

@@ -81,7 +81,7 @@ pub(super) fn is_issued(cx: &Context, number: u64) -> bool {
 }
 
 /// The numbers of this node that a peer is known to hold; `None` if they prove nothing.
-pub(super) fn held_by(cx: &Context, peer: LifeId) -> Option<Held> {
+pub(in crate::engine) fn held_by(cx: &Context, peer: LifeId) -> Option<Held> {
     let peer = &cx.members.get(peer).filter(|member| !member.peer.contact().withholds)?.peer;
     let (me, local) = (cx.me(), cx.members.local());
     // The proof covers what this node held at that position, so not entries of hosts that still

@@ -12,7 +12,6 @@ use rand::seq::SliceRandom;
 use super::field::Field;
 use super::quorum::Evidence;
 use crate::engine::context::Context;
-use crate::engine::discovery::leave::is_cut_off;
 use crate::engine::link::outbox::Target;
 use crate::model::{LifeId, MemberStatus, Voters};
 use crate::time::Time;
@@ -90,7 +89,7 @@ impl Peer {
             (_, Some(MemberStatus::Alive)) => Liveness::Alive,
             (_, Some(MemberStatus::Suspect)) => Liveness::Suspect,
             (Liveness::Terminated(until), _) => Liveness::Terminated(until),
-            _ if is_banned || claim.is_some_and(|claim| !is_cut_off(claim)) => {
+            _ if is_banned || claim.is_some_and(|claim| !claim.is_cut_off()) => {
                 Liveness::Terminated(now + self.lease)
             }
             (Liveness::Unreachable(since), _) if !timeout.is_zero() && since + timeout <= now => {

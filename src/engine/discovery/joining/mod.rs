@@ -2,12 +2,13 @@
 //!
 //! [`join`] is the handshake, and [`admission`] its other side. [`seeds`] tries the seeds, and
 //! [`founding`] decides when a node that finds no cluster bootstraps one; [`ballot`] does so for a
-//! group. [`readiness`] decides when a node is synced. Frames: `JOIN`, `CHALLENGE`,
-//! `BOOTSTRAP_VOTE`.
+//! group. [`readiness`] decides when a node is synced, and [`copies`] detects a clone of this
+//! process. Frames: `JOIN`, `CHALLENGE`, `BOOTSTRAP_VOTE`, `COPY`.
 
 mod admission;
 mod ballot;
 pub(in crate::engine) mod comeback;
+pub(in crate::engine) mod copies;
 pub(in crate::engine) mod echo;
 pub(in crate::engine) mod first_request;
 mod founding;

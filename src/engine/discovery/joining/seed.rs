@@ -22,7 +22,7 @@ pub(in crate::engine::discovery) const CONNECT_TIMEOUT: Duration = Duration::fro
 const SHOWN_MAX: usize = 16;
 
 /// Answer of a seed to a newcomer that has left. The token of a real challenge is never 0.
-pub(in crate::engine::discovery) const DEPARTURE_ACK: Challenge =
+pub(in crate::engine) const DEPARTURE_ACK: Challenge =
     Challenge { token: 0, generation: 0, padding: 0 };
 
 /// A seed that may have admitted this node, because this node has answered its challenge.

@@ -19,7 +19,7 @@ use crate::collections::hash::HashSet;
 use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::coordination::delivery::{keepers, labels, proof};
-use crate::engine::discovery::leave::{REFUSED_TIMEOUT, REPEAT_INTERVAL, is_cut_off};
+use crate::engine::lifecycle::departure::{REFUSED_TIMEOUT, REPEAT_INTERVAL};
 use crate::engine::members::member::Member;
 use crate::engine::membership::{inform, local};
 use crate::engine::timers::Timer;
@@ -370,7 +370,7 @@ impl Flush {
         let cx = &*cx;
         let answer = |life| self.peers.iter().find(|peer| peer.life == life).map(|p| p.answer);
         let may_stay = |(life, member): &(LifeId, &Member)| {
-            is_cut_off(&member.claim) || may_hold(cx, member) && answer(*life) != Some(Answer::Gone)
+            member.claim.is_cut_off() || may_hold(cx, member) && answer(*life) != Some(Answer::Gone)
         };
         let staying: Vec<LifeId> =
             cx.members.others().filter(may_stay).map(|(life, _)| life).collect();

@@ -1,6 +1,9 @@
 //! Elections as hosts read them: this node's seats, and the entries of all candidates. The engine
 //! decides who leads.
 
+mod jobs;
+mod work;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,8 +17,8 @@ use crate::model::keys::{LEAD_PREFIX, check_election, lead_key};
 use crate::model::{JobOptions, LeaderOptions, LifeId};
 use crate::store::entries::entry::EntryView;
 use crate::store::events::queue::Note;
-pub use crate::store::leader_work::Intent;
-use crate::store::leader_work::Work;
+pub use crate::store::leaders::work::Intent;
+use crate::store::leaders::work::Work;
 use crate::store::members::MemberView;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
@@ -40,12 +43,12 @@ pub struct Seat {
     pub id: u64,
     /// Name of the election.
     pub name: String,
-    pub(super) state: Mutex<SeatState>,
+    state: Mutex<SeatState>,
 }
 
 /// The tenure and the work share a lock, so that no work starts in a term that is being released.
 #[derive(Debug)]
-pub(super) struct SeatState {
+struct SeatState {
     /// An error: this node is no candidate any more.
     pub tenure: Result<Option<Tenure>>,
     pub work: Work,
@@ -55,12 +58,12 @@ pub(super) struct SeatState {
 
 impl SeatState {
     /// The term that the engine holds.
-    pub(super) fn term(&self) -> Option<u64> {
+    fn term(&self) -> Option<u64> {
         Some(self.tenure.as_ref().ok()?.as_ref()?.term)
     }
 
     /// The tenure, unless the work was told to stop.
-    pub(super) fn usable(&self) -> Option<Tenure> {
+    fn usable(&self) -> Option<Tenure> {
         self.tenure.as_ref().ok()?.filter(|tenure| self.work.may_use(tenure.term))
     }
 }

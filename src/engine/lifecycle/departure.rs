@@ -22,7 +22,7 @@ use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::keys::key;
-use crate::model::{Cause, Claim, LifeId, MemberStatus, NodeState};
+use crate::model::{LifeId, MemberStatus, NodeState};
 use crate::store::entries::writer::SetRequest;
 use crate::time::Time;
 use crate::wire::frame::{Challenge, Frame, Join};
@@ -95,13 +95,6 @@ pub(crate) fn publish(cx: &mut Context) {
         cx.log(Level::Debug, || format!("{} is not published: {error}", key::LEFT));
     }
     cx.store.refuse_writes(Some(Status::Left));
-}
-
-/// Whether a member was declared dead only for its silence. It may be alive behind a partition, and
-/// hold this node dead.
-pub(crate) fn is_cut_off(claim: &Claim) -> bool {
-    let has_ended = matches!(claim.cause, Cause::Refused | Cause::Replaced);
-    claim.status == MemberStatus::Dead && !has_ended
 }
 
 impl Leaving {
@@ -238,7 +231,7 @@ impl Leaving {
         if progress.acknowledged > 0 {
             return (true, "enough members have acknowledged the departure".to_owned());
         }
-        match cx.members.others().filter(|(_, m)| is_cut_off(&m.claim)).count() {
+        match cx.members.others().filter(|(_, m)| m.claim.is_cut_off()).count() {
             0 => (true, "there is no other member".to_owned()),
             n => (false, format!("no member can acknowledge the departure: {n} do not answer")),
         }
