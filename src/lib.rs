@@ -65,8 +65,8 @@
 //! | `messages` | `Value::message`, `Entry::to_message` and `Node::get_state` for `prost` 0.14 |
 //! | `metrics` | `Metrics::record`, which hands the metrics to the crate `metrics` 0.25 |
 //! | `capi` | the functions of the C ABI, for the package that links the shared library |
-// Without `internals`, code that only the C ABI, the simulator and tests use is dead.
-#![cfg_attr(not(feature = "internals"), allow(dead_code, unused_imports))]
+// Without `internals` or `capi`, code that only the C ABI, the simulator and tests use is dead.
+#![cfg_attr(not(all(feature = "internals", feature = "capi")), allow(dead_code, unused_imports))]
 // Without the feature all modules are private, so the lint would reject most `pub` items.
 #![cfg_attr(feature = "internals", deny(unreachable_pub))]
 #![cfg_attr(not(feature = "internals"), warn(missing_debug_implementations))]
