@@ -8,3 +8,9 @@ mod names_3a24483;
 
 #[path = "../compat/releases/3f2ab1a/names.rs"]
 mod names_3f2ab1a;
+
+#[path = "../compat/releases/2b1cfa6/names.rs"]
+mod names_2b1cfa6;
+
+#[path = "../compat/releases/2b1cfa6/program.rs"]
+mod program_2b1cfa6;

@@ -9,7 +9,9 @@ from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parent.parent
-RELEASES = sorted(folder for folder in (HERE / "releases").iterdir() if folder.is_dir())
+ORDER = HERE / "releases/order.txt"
+# Oldest first.
+RELEASES = [HERE / "releases" / commit for commit in ORDER.read_text().split()]
 TARGET = REPOSITORY / "build/releases/target"
 # Ends a wait for something that never happens.
 PATIENCE_SECONDS = 60
@@ -41,6 +43,18 @@ TODAY = Checkout(
     chosen("LIBRARY", ROOT / "target/release/libcluster_gossip.so.1"),
     chosen("COMMAND", ROOT / "target/debug/cluster-gossip"),
 )
+
+
+def released_facts(release, kind):
+    """All facts of a release. Its own directory has only those that no earlier release has."""
+    paths = (each / "facts" / f"{kind}.txt" for each in RELEASES[: RELEASES.index(release) + 1])
+    return {fact for path in paths if path.exists() for fact in path.read_text().splitlines()}
+
+
+def releases_with(function):
+    """The releases whose library exports a function."""
+    fact = f"the library exports {function}"
+    return [each for each in RELEASES if fact in released_facts(each, "c")]
 
 
 def binding():
@@ -86,16 +100,32 @@ def in_history(commit):
     return True
 
 
+def missing_history(commit):
+    """The reason for skipping a test that needs a release, or None if the history has it."""
+    if in_history(commit):
+        return None
+    return (
+        f"NOT CHECKED: the git history lacks the release {commit}."
+        " Use a full clone, or run `git fetch --unshallow`."
+    )
+
+
+def extract(commit, folder):
+    """Writes the files of a commit into a directory."""
+    folder.mkdir(parents=True, exist_ok=True)
+    archive = folder.with_suffix(".tar")
+    run("git", "archive", "--output", archive, commit, cwd=REPOSITORY)
+    # With the time of now, so that cargo does not take the build of another release for this.
+    run("tar", "--extract", "--touch", "--file", archive, cwd=folder)
+    archive.unlink()
+
+
 def build(commit):
     """Builds the library and the command of a commit in build/releases, unless they are there."""
     folder = REPOSITORY / "build/releases" / commit
     built = Checkout(folder / "tree", folder / "libcluster_gossip.so.1", folder / "cluster-gossip")
     if not built.command.exists():
-        built.root.mkdir(parents=True, exist_ok=True)
-        run("git", "archive", "--output", folder / "tree.tar", commit, cwd=REPOSITORY)
-        # With the time of now, so that cargo does not take the build of another release for this.
-        run("tar", "--extract", "--touch", "--file", folder / "tree.tar", cwd=built.root)
-        (folder / "tree.tar").unlink()
+        extract(commit, built.root)
         packages = ["--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"]
         cargo(built.root, "build", "--locked", *packages)
         made = TARGET / "debug"

@@ -1,6 +1,6 @@
 import pytest
 
-from checkout import RELEASES, build, in_history
+from checkout import RELEASES, build, missing_history
 
 
 @pytest.fixture(scope="session", params=RELEASES, ids=lambda folder: folder.name)
@@ -12,9 +12,6 @@ def release(request):
 @pytest.fixture(scope="session")
 def old(release):
     """The release, built from the history."""
-    if not in_history(release.name):
-        pytest.skip(
-            f"NOT CHECKED: the git history lacks the release {release.name}, so it cannot be built."
-            " Use a whole clone, or run `git fetch --unshallow`."
-        )
+    if reason := missing_history(release.name):
+        pytest.skip(reason)
     return build(release.name)

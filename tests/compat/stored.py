@@ -4,11 +4,13 @@ As a program, it writes them with the examined tree: stored.py FOLDER
 """
 
 import json
+import shutil
 import socket
 import sys
+import tempfile
 from pathlib import Path
 
-from checkout import PATIENCE_SECONDS, binding
+from checkout import PATIENCE_SECONDS, TODAY, binding, run
 from listers.reports import in_force
 
 gossip = binding()
@@ -31,6 +33,9 @@ max_state_size_per_member=1MiB
 rumors=off
 log_level=info
 """
+VALUES = {"text": "héllo", "bool": True, "int": -7, "double": 0.5, "bytes": b"\0\1"}
+VALUES.update(json={"a": [1]}, message=gossip.Any("type.googleapis.com/shop.Order", b"\x08\x01"))
+SHARED = {**VALUES, "default": 10}
 
 
 def node(**settings):
@@ -54,12 +59,8 @@ def allowed_values():
 
 def example():
     """Returns the snapshot of a value of each type and a journal, and the journal's positions."""
-    values = {"text": "héllo", "bool": True, "int": -7, "double": 0.5, "bytes": b"\0\1"}
-    values.update(
-        json={"a": [1]}, message=gossip.Any("type.googleapis.com/shop.Order", b"\x08\x01")
-    )
     with node(id="stored", topology_members=0) as writer:
-        for key, value in values.items():
+        for key, value in VALUES.items():
             writer.set(key, value)
         positions = [writer.append("journal", text) for text in ("one", "two")]
         return writer.snapshot(), positions
@@ -80,7 +81,29 @@ def first_packet(**settings):
             return seed.recv(65536).hex()
 
 
+def command(member, *words):
+    """Runs the CLI in the cluster of a member."""
+    options = ["--address", member.address, "--setting=bind=127.0.0.1:0"]
+    return run(TODAY.command, *options, f"--timeout={PATIENCE_SECONDS}", *words)
+
+
+def write_shared(folder):
+    """Writes a shared values file and a backup, with each type, a default and a deletion."""
+    with tempfile.TemporaryDirectory() as temporary:
+        # The node also creates a lock file beside its file.
+        path = Path(temporary, "shared")
+        with node(id="stored", shared_file=str(path)) as writer:
+            writer.wait_synced(PATIENCE_SECONDS)
+            for key, value in {**VALUES, "deleted": 1}.items():
+                writer.share(key, value)
+            writer.unshare("deleted")
+            writer.share_default("default", SHARED["default"])
+            command(writer, "backup", folder / "backup.json")
+        shutil.copyfile(path, folder / "shared-values.bin")
+
+
 def write(folder):
+    write_shared(folder)
     keys = [gossip.new_key(), gossip.new_key()]
     names = [line.partition("=")[0].strip() for line in SETTINGS_TEXT.splitlines() if "=" in line]
     snapshot, positions = example()

@@ -5,19 +5,19 @@ import signal
 
 import pytest
 
-from checkout import PATIENCE_SECONDS, RELEASES, TODAY, build, in_history, until
+from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with, until
 from test_upgrade import Cluster
 
 pytestmark = pytest.mark.slow
 
 # Older releases only relay these entries; test_jobs.py covers them.
-COORDINATING = [each for each in RELEASES if "gossip_roster" in (each / "facts/c.txt").read_text()]
+COORDINATING = releases_with("gossip_roster")
 
 
 @pytest.fixture(params=COORDINATING, ids=lambda folder: folder.name)
 def folder(request):
-    if not in_history(request.param.name):
-        pytest.skip(f"NOT CHECKED: the git history lacks the release {request.param.name}")
+    if reason := missing_history(request.param.name):
+        pytest.skip(reason)
     return request.param
 
 

@@ -7,20 +7,15 @@ import sys
 import pytest
 
 import listers
-from checkout import HERE, RELEASES, run
+from checkout import HERE, RELEASES, released_facts, run
 
 facts_of_today = functools.cache(listers.facts)
 
 
-def frozen(release, kind):
-    path = release / "facts" / f"{kind}.txt"
-    return set(path.read_text().splitlines()) if path.exists() else set()
-
-
-# A binding has no facts in the releases that predate it. test_frozen.py notices a deleted file.
+# A release has no file for a kind without new facts. test_frozen.py notices a deleted file.
 RECORDED = [
     pytest.param(folder, path.stem, id=f"{folder.name}-{path.stem}")
-    for folder in [*RELEASES, HERE / "unreleased"]
+    for folder in RELEASES
     for path in sorted(folder.glob("facts/*.txt"))
 ]
 
@@ -31,13 +26,15 @@ def test_each_kind_is_recorded():
 
 @pytest.mark.parametrize("release, kind", RECORDED)
 def test_facts_of_release_hold(release, kind):
-    released, today = frozen(release, kind), facts_of_today(kind)
-    assert released, f"the release has no facts about {kind}"
-    lost = sorted(released - today)
+    added = set((release / "facts" / f"{kind}.txt").read_text().splitlines())
+    assert added, f"the release has no facts about {kind}"
+    today = facts_of_today(kind)
+    lost = sorted(added - today)
+    unreleased = today - released_facts(RELEASES[-1], kind)
     lines = [f"{kind}: this breaks the release {release.name}. Facts lost: {len(lost)}"]
     for fact in lost[:30]:
         lines.append(f"was: {fact}")
-        lines += [f" is: {each}" for each in difflib.get_close_matches(fact, today - released, 1)]
+        lines += [f" is: {each}" for each in difflib.get_close_matches(fact, unreleased, 1)]
     if lost:
         advice = "Change the product: docs/internals/compatibility.md"
         pytest.fail("\n".join([*lines, advice]), pytrace=False)
@@ -48,4 +45,4 @@ def test_facts_of_release_hold(release, kind):
 def test_frozen_facts_are_those_of_release(release, old, kind):
     """Nobody has removed a fact to make a break pass."""
     listed = run(sys.executable, "-m", "listers", kind, cwd=HERE, env=old.environment())
-    assert set(listed.splitlines()) - {""} == frozen(release, kind)
+    assert set(listed.splitlines()) - {""} == released_facts(release, kind)

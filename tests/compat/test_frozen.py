@@ -1,6 +1,6 @@
 """The data of the releases only grows, so that nobody can adapt it to a break."""
 
-from checkout import REPOSITORY, run
+from checkout import ORDER, RELEASES, REPOSITORY, run
 
 FROZEN = ["tests/compat/releases", "tests/golden/former"]
 
@@ -22,3 +22,8 @@ def test_each_file_has_all_lines_with_which_it_was_added():
         assert not lost, f"{line} has lost {len(lost)} lines. Restore it, and change the product"
         checked += 1
     assert checked
+
+
+def test_order_names_each_release_once():
+    """The other tests would ignore a release that is missing from the list."""
+    assert sorted(RELEASES) == sorted(each for each in ORDER.parent.iterdir() if each.is_dir())

@@ -49,12 +49,18 @@ def test_python_program_runs(source, tmp_path):
     run(sys.executable, source, env=env, cwd=tmp_path)
 
 
-@pytest.mark.parametrize("source", sorted(HERE.rglob("program.mjs")), ids=lambda it: it.parent.name)
+@programs("program.mjs")
 def test_node_program_runs(source, tmp_path):
     (tmp_path / "node_modules").mkdir()
     (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
     env = {**TODAY.environment(), "NODE_PATH": str(REPOSITORY / "node_modules")}
-    run(REPOSITORY / "tools/with-node.sh", "node", shutil.copy(source, tmp_path), env=env)
+    run(
+        REPOSITORY / "tools/with-node.sh",
+        "node",
+        shutil.copy(source, tmp_path),
+        env=env,
+        cwd=tmp_path,
+    )
 
 
 @pytest.mark.slow
@@ -79,6 +85,7 @@ def test_rust_names_exist_without_internals(release, tmp_path):
         cluster-gossip = {{ path = "{ROOT}", features = ["messages", "metrics"] }}
         futures-core = {{ version = "0.3", default-features = false }}
         prost = "0.14"
+        prost-types = {{ version = "0.14", default-features = false }}
     """)
     shutil.copy(ROOT / "Cargo.lock", tmp_path)
     cargo(tmp_path, "check", "--quiet")

@@ -1,11 +1,12 @@
 """What users have stored with a release opens, and means the same."""
 
 import json
+import shutil
 
 import pytest
 
 import stored
-from checkout import PATIENCE_SECONDS, until
+from checkout import HERE, PATIENCE_SECONDS, until
 from listers.reports import in_force
 from wire import Packet, varint
 
@@ -112,3 +113,44 @@ def test_snapshot_has_same_encoding(release):
     wanted = entries((release / "stored/snapshot.bin").read_bytes())
     assert len(wanted) == 8
     assert entries(stored.example()[0]) == wanted, "snapshots have another encoding"
+
+
+def files(pattern):
+    paths = sorted(HERE.glob(f"releases/*/{pattern}"))
+    assert paths, f"no release has {pattern}"
+    return pytest.mark.parametrize(
+        "path", paths, ids=lambda path: f"{path.parents[1].name}-{path.name}"
+    )
+
+
+def shared_values(node):
+    return {entry.key: entry.value for entry in node.shared_entries()}
+
+
+@files("stored/shared-values.bin")
+def test_shared_values_file_has_its_values_default_and_deletion(path, tmp_path):
+    with stored.node(shared_file=str(shutil.copy(path, tmp_path))) as node:
+        node.wait_synced(PATIENCE_SECONDS)
+        # A default loses to a deletion, so this has no effect.
+        node.share_default("deleted", 2)
+        assert shared_values(node) == stored.SHARED
+        assert node.get_shared("text").member == "stored"
+        backup = json.loads(stored.command(node, "backup"))
+    assert [each["key"] for each in backup["values"] if each.get("default")] == ["default"]
+
+
+@files("stored/backup.json")
+def test_backup_restores_its_values(path):
+    with stored.node() as node:
+        node.wait_synced(PATIENCE_SECONDS)
+        stored.command(node, "restore", path)
+        assert shared_values(node) == stored.SHARED
+
+
+@files("documents/app.*")
+def test_config_document_gives_same_settings(path, monkeypatch):
+    monkeypatch.setenv("SHOP_TILL", "7")
+    wanted = json.loads(path.with_name("expected.json").read_text())
+    section = None if path.suffix == ".env" else "services.gossip"
+    with stored.gossip.Node.load(path, section, bind="127.0.0.1:0") as node:
+        assert {name: node.setting(name) for name in wanted} == wanted

@@ -26,8 +26,13 @@ def facts():
     yield from options("cluster-gossip")
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         script = Script(Path(folder), stack)
-        for part in (script.alone, script.access, script.read, script.write, script.follow):
-            yield from part()
+        parts = [script.alone, script.access, script.read, script.write]
+        # The script also runs against the releases that predate these subcommands.
+        if "\n  listen " in run(TODAY.command, "-h", env=ENVIRONMENT):
+            parts += [script.documents, script.backups, script.messages]
+        for part in (*parts, script.follow):
+            # Whether the version of a departed member is still known is not guaranteed.
+            yield from (fact for fact in part() if not fact.endswith(".version is null"))
 
 
 def options(name, *command):
@@ -168,6 +173,37 @@ class Script:
         )
         yield from self.inside("--json unban x", lambda found: found["banned"])
 
+    def documents(self):
+        settings = {"seeds": [self.a.address], **self.sealed}
+        self.words["FILE"].write_text(json.dumps({"app": {"gossip": settings}}))
+        yield from self.use("members --load FILE --format json --section app.gossip")
+        yield from self.use("members --load FILE --format json --section missing")
+
+    def backups(self):
+        self.a.wait_synced(PATIENCE_SECONDS)
+        self.a.wait_held(self.a.share("flag", True), ["b"], PATIENCE_SECONDS)
+        yield from self.inside("--json backup FILE")
+        yield from self.inside("backup NOWHERE")
+        yield from self.inside("--json restore FILE", lambda found: found["unchanged"])
+        yield from self.inside("restore KEYS")
+        self.a.unshare("flag")
+
+    def messages(self):
+        for text in ("topics", "send jobs x", "request jobs x"):
+            yield from self.inside(text)
+        listener = self.start("--config CONFIG --json listen jobs --reply done")
+        until("the listener is known", lambda: bool(self.a.listeners("jobs")))
+        yield from self.inside("--json topics", lambda rows: [row["topic"] for row in rows])
+        yield from self.inside("--json send jobs 7 --type int")
+        yield from shape(json.loads(listener.stdout.readline()), "`--json listen` $")
+        yield from self.inside("--json request jobs x --all --deadline 60", values)
+        yield from self.inside("--json request jobs x --deadline 60")
+        listener.terminate()
+        yield f"`listen` ends with {listener.wait()} at SIGTERM"
+        with self.a.listen("jobs", replies=True):
+            self.a.wait_listening(PATIENCE_SECONDS)
+            yield from self.inside("request jobs unanswered --deadline 50ms")
+
     def follow(self):
         """Changes the cluster while `watch` and `serve` run."""
         server = self.start("--config CONFIG --json serve --listen 127.0.0.1:0")
@@ -196,6 +232,8 @@ class Script:
         self.a.ban("x", "full", 3600)
         self.b.kill()
         yield from event("dead")
+        # `check` reports a plaintext packet as a warning, but only for a minute.
+        self.start("members -a A -c shop --timeout 0.1").wait()
         yield from self.inside("--json check", lambda found: [p["kind"] for p in found["problems"]])
         yield from self.inside("--json members --all", lambda found: "b dead" in statuses(found))
         yield from self.inside("--json describe")
