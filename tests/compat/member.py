@@ -2,7 +2,7 @@
 
 Reads calls as lines of JSON, [function, argument...], and answers each with one line. Needs only
 what the first release has, so that it runs with the binding and the library of each one. Only
-releases that have them get the calls for owners, leaders, the roster and shared values.
+releases that have them get the calls for owners, leaders, the roster, shared values and messages.
 """
 
 import ctypes
@@ -24,6 +24,7 @@ node.on_change(
 )
 agreed = node.consensus("agreed")
 leads = []
+inbox = []
 
 
 def shown(value):
@@ -54,6 +55,34 @@ def stand(name, quorum):
     threading.Thread(target=run, daemon=True).start()
 
 
+def run_job(name):
+    """Like `stand`, as a leader job with the automatic quorum."""
+
+    def work(lead):
+        leads.append(lead)
+        lead.wait_end()
+
+    job = node.leader_job(name, quorum="auto", lease=1)
+    threading.Thread(target=job.run, args=[work], daemon=True).start()
+
+
+def serve(topic):
+    """Records messages, and answers requests for a number. Any other request fails."""
+    node.on_message(topic, lambda it: inbox.append([it.member, it.gap or shown(it.value)]))
+    node.on_request(f"{topic}/double", lambda request: int(request.value) * 2)
+
+
+def send_bytes(topic, size):
+    value = random.Random(f"{node.id} {size}").randbytes(size)
+    node.send(topic, value)
+    return shown(value)
+
+
+def ask_all(topic, value):
+    replies = node.request_all(topic, value, timeout=60)
+    return {each.member: [each.status.name, each.value] for each in replies}
+
+
 def roster():
     """The ids in the roster, or the error. The Python binding has no call for it."""
     library, version, entries = load(), ctypes.c_uint64(), ctypes.c_void_p()
@@ -73,17 +102,22 @@ CALLS = {
     "address": lambda: node.address,
     "agreed": lambda: agreed.entry and agreed.entry.value,
     "ask": lambda topic, value: node.request(topic, value, timeout=60).value,
+    "ask_all": ask_all,
     "echo": lambda topic: bool(node.on_request(topic, lambda request: request.value)),
     "events": lambda: events,
     "get": lambda key: {member: shown(entry.value) for member, entry in node.get(key).items()},
     "get_shared": lambda key: (entry := node.get_shared(key)) and [entry.member, entry.value],
     "heartbeats": node.heartbeats,
     "holders": lambda key: sorted(node.get(key)),
+    "inbox": lambda: inbox,
     "journal": journal,
     "leader": lambda name: (leader := node.leader(name)) and leader.id,
     "members": lambda: {each.id: each.status.name for each in node.members(departed=True)},
     "owners": lambda key: [each.id for each in node.owners(key)],
     "roster": roster,
+    "run_job": run_job,
+    "send_bytes": send_bytes,
+    "serve": serve,
     "set_bytes": set_bytes,
     "stand": stand,
     "tags": lambda: {each.id: each.tags for each in node.members()},
