@@ -167,3 +167,16 @@ fn symbolic_link_stays_and_leads_to_the_file() {
     assert!(fs::read_link(format!("{directory}/link")).is_ok());
     assert!(fs::read_to_string(format!("{directory}/real")).unwrap().ends_with("end\n"));
 }
+
+#[test]
+#[ignore = "slow"]
+fn idle_node_restores_a_deleted_file_and_warns() {
+    let (first, second, _, path) = pair("deleted");
+    let line = format!("member {}\n", first.address().unwrap());
+    let is_written = || fs::read_to_string(&path).is_ok_and(|text| text.contains(&line));
+    crate::node::until("the file is written", is_written);
+    fs::remove_file(&path).unwrap();
+    crate::node::until("the file is written again", is_written);
+    let warnings = close(second);
+    assert!(warnings.iter().any(|text| text.contains("was deleted")), "{warnings:?}");
+}

@@ -290,3 +290,143 @@ fn new_worker_loads_what_an_old_one_saves_before_they_meet() {
         std::thread::sleep(Duration::from_millis(10));
     }
 }
+
+/// What a deployment or a cleanup job does to the file. `older` is an earlier content.
+const DAMAGES: [&str; 4] = ["deleted", "directory", "truncated", "older"];
+
+/// Opens a node that has saved the key `kept`, and then damages its file. Also returns the path.
+fn open_and_damage(test: &str, damage: &str) -> (Node, String) {
+    let (path, config) = prepare(&format!("{test}-{damage}"));
+    let node = Node::open(&config).unwrap();
+    node.share("deleted", 1).unwrap();
+    node.wait_saved(LONG).unwrap();
+    let older = fs::read(&path).unwrap();
+    node.unshare("deleted").unwrap();
+    node.share("kept", 2).unwrap();
+    node.wait_saved(LONG).unwrap();
+    // Lets the node record the file as intact.
+    node.wait_saved(LONG).unwrap();
+    let directory = std::path::Path::new(&path).parent().unwrap();
+    let elsewhere = format!("{}-new", directory.display());
+    let _ = fs::remove_dir_all(&elsewhere);
+    // Each damage is one step, so that a periodic check cannot see half of it.
+    match damage {
+        "deleted" => fs::remove_file(&path),
+        "directory" => fs::rename(directory, &elsewhere),
+        "truncated" => {
+            fs::File::options().write(true).open(&path).and_then(|file| file.set_len(40))
+        }
+        _ => fs::write(format!("{path}.old"), older)
+            .and_then(|()| fs::rename(format!("{path}.old"), &path)),
+    }
+    .unwrap();
+    (node, path)
+}
+
+#[test]
+fn wait_saved_leave_and_close_restore_a_damaged_file() {
+    for call in ["wait_saved", "leave", "close"] {
+        for damage in DAMAGES {
+            let (node, path) = open_and_damage(call, damage);
+            match call {
+                "wait_saved" => node.wait_saved(LONG),
+                "leave" => node.leave(LONG),
+                _ => node.close(),
+            }
+            .unwrap();
+            assert_eq!(saved_keys(&path), ["kept"], "{call}, {damage}");
+        }
+    }
+}
+
+#[test]
+fn idle_node_restores_a_damaged_file_and_warns_once() {
+    let damaged = DAMAGES.map(|damage| open_and_damage("idle", damage));
+    let texts = ["was deleted", "was deleted", "truncated or corrupt", "older copy"];
+    for ((node, path), text) in damaged.into_iter().zip(texts) {
+        let is_valid = || fs::read(&path).is_ok_and(|bytes| decode(&bytes).is_ok());
+        crate::node::until("the file is restored", || is_valid() && saved_keys(&path) == ["kept"]);
+        let warnings = close(node);
+        assert!(matches!(&warnings[..], [w] if w.contains(text)), "{text}: {warnings:?}");
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn restored_file_and_directory_keep_their_modes() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let (path, config) = prepare("modes");
+    let directory = std::path::Path::new(&path).parent().unwrap();
+    fs::write(&path, golden()).unwrap();
+    let modes = [(directory, 0o710), (path.as_ref(), 0o640)];
+    for (path, mode) in modes {
+        fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
+    }
+    let node = Node::open(&config).unwrap();
+    node.wait_saved(LONG).unwrap();
+    fs::remove_dir_all(directory).unwrap();
+    node.wait_saved(LONG).unwrap();
+    for (path, mode) in modes {
+        assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, mode, "{path:?}");
+    }
+}
+
+#[test]
+fn wait_saved_and_leave_fail_if_the_file_cannot_be_restored() {
+    let (path, config) = prepare("unrestorable");
+    let node = Node::open(&config).unwrap();
+    node.share("k", 1).unwrap();
+    node.wait_saved(LONG).unwrap();
+    fs::write(format!("{path}.new"), "buy milk\n").unwrap();
+    fs::rename(format!("{path}.new"), &path).unwrap();
+    assert_eq!(node.wait_saved(LONG).unwrap_err().kind(), ErrorKind::BadSetting);
+    assert!(node.leave(LONG).unwrap_err().message().contains("may be lost"));
+}
+
+#[test]
+fn workers_restore_their_own_values_and_then_leave_the_file_alone() {
+    let (path, config) = prepare("workers");
+    // They never meet, and each would write its own limits.
+    let workers = [1 << 20, 2 << 20].map(|size| Node::open(&config.clone().max_shared_size(size)));
+    let workers = workers.map(Result::unwrap);
+    let check_all = || workers.iter().for_each(|worker| worker.wait_saved(LONG).unwrap());
+    workers[0].share("a", 1).unwrap();
+    workers[1].share("b", 2).unwrap();
+    check_all();
+    fs::remove_file(&path).unwrap();
+    check_all();
+    assert_eq!(saved_keys(&path), ["a", "b"]);
+
+    let modified = || fs::metadata(&path).unwrap().modified().unwrap();
+    let before = modified();
+    fs::remove_file(format!("{path}.lock")).unwrap();
+    check_all();
+    crate::node::until("a wait without a timeout succeeds", || {
+        workers[0].wait_saved(Some(Duration::ZERO)).is_ok()
+    });
+    workers.iter().for_each(|worker| worker.close().unwrap());
+    assert_eq!(modified(), before);
+    assert!(!fs::exists(format!("{path}.lock")).unwrap(), "a check takes no lock");
+}
+
+#[cfg(unix)]
+#[test]
+fn deleted_lock_file_lets_no_worker_undo_a_save() {
+    let (path, config) = prepare("lock");
+    let slow = Node::open(&config).unwrap();
+    let quick = Node::open(&config).unwrap();
+    for round in 0..5 {
+        // A large value keeps the first worker in its save while the second saves.
+        slow.share("large", vec![round; 1 << 19]).unwrap();
+        std::thread::scope(|scope| {
+            let saving = scope.spawn(|| slow.wait_saved(LONG).unwrap());
+            while !saving.is_finished() && !fs::exists(format!("{path}.tmp")).unwrap() {}
+            let _ = fs::remove_file(format!("{path}.lock"));
+            quick.share(&format!("key-{round}"), 1).unwrap();
+            quick.wait_saved(LONG).unwrap();
+        });
+        assert!(saved_keys(&path).contains(&format!("key-{round}")));
+    }
+    assert_eq!([close(slow), close(quick)], [[""; 0]; 2]);
+}

@@ -202,6 +202,9 @@ impl Node {
     /// Watches until the node reaches a goal.
     #[cfg(feature = "capi")]
     pub(crate) fn watch_goal(&self, id: u64, goal: Goal) -> Result<Watch> {
+        if goal == Goal::Saved {
+            self.check_shared_file()?;
+        }
         let watch = GoalWatch::new(goal);
         self.store()?.add_goal(id, &watch);
         Ok(Watch { id, condition: Condition::Goal(watch) })

@@ -49,7 +49,7 @@ impl Store {
 
     /// Reports the result of leaving after the next save, because the process may end right then.
     pub(in crate::store) fn report_left_when_saved(&self, acknowledged: bool) {
-        let number = self.request_save();
+        let number = self.request_check();
         self.shared.saving.progress.lock().leave = Some((acknowledged, number));
         self.report_saves();
     }
@@ -87,9 +87,7 @@ impl Store {
     /// waits for one.
     pub(crate) fn needs_save(&self) -> bool {
         let progress = self.shared.saving.progress.lock();
-        self.shared.saving.is_dirty.load(Ordering::SeqCst)
-            || progress.failure.is_some()
-            || progress.awaited > progress.begun
+        self.has_unsaved(&progress) || progress.awaited > progress.begun
     }
 
     /// Whether a caller waits for a save that has not begun.
@@ -98,12 +96,30 @@ impl Store {
         progress.awaited > progress.begun
     }
 
+    /// Whether all versions have been saved, and no save is running or due.
+    pub(crate) fn is_saver_idle(&self) -> bool {
+        let progress = self.shared.saving.progress.lock();
+        !self.has_unsaved(&progress) && progress.saved >= progress.begun.max(progress.awaited)
+    }
+
+    fn has_unsaved(&self, progress: &Progress) -> bool {
+        self.shared.saving.is_dirty.load(Ordering::SeqCst) || progress.failure.is_some()
+    }
+
     /// Returns the number of the save that covers all present versions, and has it start at once.
     pub(crate) fn request_save(&self) -> u64 {
-        let mut progress = self.shared.saving.progress.lock();
-        if !self.shared.saving.is_dirty.load(Ordering::SeqCst) && progress.failure.is_none() {
-            return progress.begun;
+        let progress = self.shared.saving.progress.lock();
+        if !self.has_unsaved(&progress) {
+            return progress.begun.max(progress.awaited);
         }
+        drop(progress);
+        self.request_check()
+    }
+
+    /// Has another save start at once, and returns its number. If no value has changed, that save
+    /// checks that the file is intact.
+    pub(crate) fn request_check(&self) -> u64 {
+        let mut progress = self.shared.saving.progress.lock();
         progress.awaited = progress.begun + 1;
         self.waker.wake_saver();
         progress.awaited
@@ -118,6 +134,18 @@ impl Store {
         let progress = self.shared.saving.progress.lock();
         let failure = progress.failure.as_ref().filter(|(last, _)| number <= *last);
         (number <= progress.saved).then_some(Ok(())).or(failure.map(|(_, why)| Err(why.clone())))
+    }
+
+    /// Begins a save that only checks the file. Returns false, and begins nothing, if there are
+    /// unsaved versions. If the check fails, [`Store::begin_save`] must follow.
+    pub(crate) fn begin_check(&self) -> bool {
+        let mut progress = self.shared.saving.progress.lock();
+        if self.has_unsaved(&progress) {
+            return false;
+        }
+        // A periodic check takes no number, so that it delays no caller.
+        progress.begun = progress.begun.max(progress.awaited);
+        true
     }
 
     /// Begins a save, and returns what to save. Saves must not overlap.

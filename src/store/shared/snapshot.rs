@@ -75,6 +75,22 @@ impl Baseline {
     pub(crate) fn covers(&self, record: &Record) -> bool {
         self.0.get(record.key.as_str()).is_some_and(|rank| *rank >= record.rank())
     }
+
+    /// The number of these versions that `saved`, ordered by key, neither holds nor replaces.
+    ///
+    /// A save drops the oldest tombstones to make room for newer records. So a missing tombstone
+    /// counts only if the file has nothing as new.
+    pub(crate) fn count_missing(&self, saved: &[Record]) -> usize {
+        let stamp_max = saved.iter().map(|record| record.stamp).max();
+        let is_missing = |key: &str, rank: &Rank| {
+            let (stamp, _, is_deleted) = *rank;
+            match saved.binary_search_by(|record| record.key.as_str().cmp(key)) {
+                Ok(at) => saved[at].rank() < *rank,
+                Err(_) => !is_deleted || stamp_max < Some(stamp),
+            }
+        };
+        self.0.iter().filter(|(key, rank)| is_missing(key, rank)).count()
+    }
 }
 
 /// Merges the records that a node holds, ordered by key, into those of a file. Returns the result,

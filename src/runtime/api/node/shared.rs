@@ -106,12 +106,14 @@ impl Node {
 
     /// Waits until the shared values that this node holds now are in its
     /// [`shared_file`](crate::Config::shared_file), and on disk. Without this call, the node saves
-    /// shortly after each change, and when it leaves or closes.
+    /// shortly after each change, and when it leaves or closes. A file that was deleted or
+    /// damaged is written again.
     ///
     /// # Errors
     /// `Timeout`. `NoResources`: the save has failed, as on a full disk; the node retries.
     /// `BadSetting`: the node has no file, or another file has taken its place. `Closed`.
     pub fn wait_saved(&self, timeout: Option<Duration>) -> Result<()> {
+        self.check_shared_file()?;
         self.wait_explained(Goal::Saved, timeout)
     }
 
@@ -120,7 +122,17 @@ impl Node {
     /// # Errors
     /// Those of [`Node::wait_saved`] but `Timeout`.
     pub async fn wait_saved_async(&self) -> Result<()> {
+        self.check_shared_file()?;
         self.wait_async(Goal::Saved).await
+    }
+
+    /// Starts a wait for [`Goal::Saved`]: the file may have been deleted since the last save.
+    pub(in crate::runtime::api) fn check_shared_file(&self) -> Result<()> {
+        let shared = self.open_shared()?;
+        if let Some(file) = &shared.shared_file {
+            file.check_before_wait(&shared.store);
+        }
+        Ok(())
     }
 
     /// Deletes a shared value, whoever has written it. Returns a sequence number as

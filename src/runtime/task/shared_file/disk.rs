@@ -7,11 +7,12 @@
 
 #![allow(clippy::disallowed_methods, reason = "polls for a lock that another process holds")]
 
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::lock::Mutex;
 use crate::runtime::host::clock;
 use crate::runtime::host::file_lock::{FileLock, private_file};
 use crate::runtime::task::state_file::disk::{behind_links, copy_owner, read, sync_directory};
@@ -35,6 +36,9 @@ pub(super) struct Disk {
     /// Absolute, because the process may change its directory, and with symbolic links resolved, so
     /// that all workers use the same lock.
     pub path: PathBuf,
+    /// The owner and mode that the data file and its directory had last, to recreate them with.
+    file_access: Mutex<Option<Metadata>>,
+    directory_access: Mutex<Option<Metadata>>,
 }
 
 /// See [`Disk::revision`].
@@ -43,11 +47,16 @@ pub(super) struct Disk {
 pub(super) struct Revision {
     size: u64,
     modified: Option<std::time::SystemTime>,
+    identity: Option<[u64; 2]>,
 }
 
 impl Disk {
     pub(super) fn new(given: &str) -> Disk {
-        Disk { path: behind_links(&std::path::absolute(given).unwrap_or_else(|_| given.into())) }
+        Disk::at(behind_links(&std::path::absolute(given).unwrap_or_else(|_| given.into())))
+    }
+
+    fn at(path: PathBuf) -> Disk {
+        Disk { path, file_access: Mutex::default(), directory_access: Mutex::default() }
     }
 
     fn sibling(&self, suffix: &str) -> PathBuf {
@@ -78,14 +87,14 @@ impl Disk {
         let mut paths: Vec<PathBuf> =
             entries.map(|entry| entry.path()).filter(is_pending).collect();
         paths.sort_unstable();
-        paths.into_iter().map(|path| Disk { path }).collect()
+        paths.into_iter().map(Disk::at).collect()
     }
 
     /// Writes a pending file atomically and durably. It is never replaced, because the lock's
     /// holder could then delete values that it has not merged.
     pub(super) fn add_pending(&self, unique: u64, content: &Content) -> io::Result<()> {
         let name = format!("{PENDING}{unique:016x}{:x}", clock::now().as_micros());
-        self.write(&self.sibling(&format!("{name}.tmp")), &self.sibling(&name), content)
+        self.write(&self.sibling(&format!("{name}.tmp")), &self.sibling(&name), content, || Ok(()))
     }
 
     /// Deletes a pending file that is merged. If that fails, the next save merges it again.
@@ -104,6 +113,7 @@ impl Disk {
         let probe = self.sibling(&format!(".{unique:016x}.tmp"));
         File::create_new(&probe)?;
         fs::remove_file(probe)?;
+        self.restore_directory()?;
         self.try_lock().map(drop)
     }
 
@@ -114,9 +124,36 @@ impl Disk {
 
     /// What tells two states of the data apart without reading it.
     pub(super) fn revision(&self) -> Vec<Revision> {
-        let pending = self.pending();
-        let files = pending.iter().chain([self]).flat_map(|file| fs::metadata(&file.path));
-        files.map(|data| Revision { size: data.len(), modified: data.modified().ok() }).collect()
+        self.pending().iter().chain([self]).filter_map(Disk::data_revision).collect()
+    }
+
+    /// The same for the data file alone. `None` if it is missing.
+    pub(super) fn data_revision(&self) -> Option<Revision> {
+        let data = fs::metadata(&self.path).ok()?;
+        let revision = Revision {
+            size: data.len(),
+            modified: data.modified().ok(),
+            identity: identity(&data),
+        };
+        *self.file_access.lock() = Some(data);
+        Some(revision)
+    }
+
+    /// Creates the directory again if it was deleted after an earlier call had found it.
+    pub(super) fn restore_directory(&self) -> io::Result<()> {
+        let Some(directory) = self.path.parent() else { return Ok(()) };
+        if let Ok(found) = fs::metadata(directory) {
+            *self.directory_access.lock() = Some(found);
+            return Ok(());
+        }
+        let Some(former) = self.directory_access.lock().clone() else { return Ok(()) };
+        let missing: Vec<&Path> = directory.ancestors().take_while(|path| !path.exists()).collect();
+        fs::create_dir_all(directory)?;
+        if let Ok(created) = File::open(directory) {
+            copy_owner(&former, &created);
+            let _ = created.set_permissions(former.permissions());
+        }
+        missing.into_iter().try_for_each(sync_directory)
     }
 
     /// Takes the lock that every change of the data file needs. `None` if it is busy, and the node
@@ -138,7 +175,8 @@ impl Disk {
     /// Gives a file the owner and mode of the data file, so that one run as root does not lock the
     /// service out. Best effort: it needs privileges, and some file systems have no owners.
     fn copy_access(&self, file: &File) {
-        let Ok(data) = fs::metadata(&self.path) else { return };
+        let found = fs::metadata(&self.path).ok();
+        let Some(data) = found.or_else(|| self.file_access.lock().clone()) else { return };
         copy_owner(&data, file);
         if !data.permissions().readonly() {
             let _ = file.set_permissions(data.permissions());
@@ -146,20 +184,32 @@ impl Disk {
     }
 
     /// Replaces the file atomically and durably. A failure leaves the old file intact.
-    pub(super) fn replace(&self, _lock: &FileLock, content: &Content) -> io::Result<()> {
+    ///
+    /// Fails with `NotFound` if the lock file was deleted. Suppose that worker A holds the lock,
+    /// the lock file is deleted, and B locks a new one and saves. A's content lacks B's changes.
+    pub(super) fn replace(&self, lock: &FileLock, content: &Content) -> io::Result<()> {
+        let check_lock = || check_is_at(&lock.file, &self.sibling(".lock"));
         // One fixed name, so that killed workers leave at most one such file behind.
-        self.write(&self.sibling(".tmp"), &self.path, content)
+        self.write(&self.sibling(".tmp"), &self.path, content, check_lock)
     }
 
-    fn write(&self, temporary: &Path, path: &Path, content: &Content) -> io::Result<()> {
-        let write = || {
-            let _ = fs::remove_file(temporary);
-            let mut file = private_file().create_new(true).open(temporary)?;
-            self.copy_access(&file);
-            file.write_all(&shared_file::encode(content))?;
-            file.sync_all()
-        };
-        let result = write().and_then(|()| fs::rename(temporary, path));
+    /// `check_lock` fails if `temporary` and `path` may belong to another worker by now.
+    fn write(
+        &self,
+        temporary: &Path,
+        path: &Path,
+        content: &Content,
+        check_lock: impl Fn() -> io::Result<()>,
+    ) -> io::Result<()> {
+        let bytes = shared_file::encode(content);
+        check_lock()?;
+        let _ = fs::remove_file(temporary);
+        let mut file = private_file().create_new(true).open(temporary)?;
+        self.copy_access(&file);
+        let written = file.write_all(&bytes).and_then(|()| file.sync_all());
+        check_lock().and_then(|()| check_is_at(&file, temporary))?;
+        drop(file);
+        let result = written.and_then(|()| fs::rename(temporary, path));
         result.inspect_err(|_| _ = fs::remove_file(temporary))?;
         self.sync_directory()
     }
@@ -179,4 +229,25 @@ impl Disk {
         }
         fs::rename(&self.path, &target).map(|()| target)
     }
+}
+
+/// The device and inode numbers. Windows has none here, but it cannot delete a held lock file.
+#[cfg_attr(not(unix), allow(unused_variables))]
+fn identity(file: &Metadata) -> Option<[u64; 2]> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::MetadataExt;
+        Some([file.dev(), file.ino()])
+    }
+    #[cfg(not(unix))]
+    None
+}
+
+/// Fails with `NotFound` if `path` no longer names the open `file`.
+fn check_is_at(file: &File, path: &Path) -> io::Result<()> {
+    let Some(open) = identity(&file.metadata()?) else { return Ok(()) };
+    if fs::metadata(path).is_ok_and(|named| identity(&named) == Some(open)) {
+        return Ok(());
+    }
+    Err(io::Error::new(io::ErrorKind::NotFound, format!("{path:?} was deleted during the save")))
 }

@@ -1,6 +1,9 @@
 //! The shared values file: loads it when a node opens, and saves changes on a thread of their own.
 //!
 //! Several workers may use one path, so each save locks the file, reads it, and merges into it.
+//!
+//! A deployment or a cleanup job may delete the file, or put an older copy in its place. A save
+//! without changes therefore checks the file, and writes only if saved versions are missing.
 
 #![allow(clippy::disallowed_methods, reason = "paces the saves")]
 
@@ -44,6 +47,17 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// Interval at which an unsynced node looks for changes by other workers.
 const RELOAD_INTERVAL: Duration = Duration::from_millis(50);
 
+/// Interval at which an idle node checks its file. A crash loses the values only if it follows a
+/// deletion of the file within this time. A check of an unchanged file costs one `stat`.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Maximum time for which the start of `wait_saved` blocks for that check.
+const CHECK_WAIT: Duration = Duration::from_millis(50);
+
+/// Number of attempts of a save whose files are deleted while it runs. A recursive deletion can
+/// hit one attempt with the files, and the next with the directory.
+const ATTEMPTS: u32 = 3;
+
 /// Minimum pause before a failed save is retried.
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -61,6 +75,8 @@ pub(crate) struct SharedFile {
     baseline: Mutex<Baseline>,
     /// The state of the file before it was last loaded.
     loaded: Mutex<Vec<Revision>>,
+    /// A state of the data file that is known to hold the baseline.
+    verified: Mutex<Option<Revision>>,
     /// Distinguishes this node's pending files from those of other workers.
     unique: u64,
     is_closing: AtomicBool,
@@ -81,8 +97,15 @@ impl SharedFile {
         }
         let disk = Disk::new(&settings.shared_file);
         let loaded = Mutex::new(disk.revision());
-        let (baseline, is_closing, has_exit_timed_out) = Default::default();
-        let file = SharedFile { disk, baseline, loaded, unique, is_closing, has_exit_timed_out };
+        let file = SharedFile {
+            disk,
+            baseline: Mutex::default(),
+            loaded,
+            verified: Mutex::default(),
+            unique,
+            is_closing: AtomicBool::new(false),
+            has_exit_timed_out: AtomicBool::new(false),
+        };
         file.check_pending(store)?;
         let (_, pending) = file.read_pending(&settings);
         let found = file.read(&settings)?;
@@ -232,12 +255,32 @@ impl SharedFile {
         Ok(())
     }
 
+    /// Whether the files still hold the versions of the last save. It takes no lock and writes
+    /// nothing, so idle workers that share a file do not disturb each other or a file watcher.
+    fn is_intact(&self, settings: &Settings, baseline: &Baseline) -> bool {
+        // Before the read, so that a change during the read causes another check.
+        let revision = self.disk.data_revision();
+        if revision.is_some() && revision == *self.verified.lock() {
+            return true;
+        }
+        let (files, pending) = self.read_pending(settings);
+        let records = match self.read(settings) {
+            Ok(Found::Content(content)) => content.records,
+            Ok(Found::Missing) => Vec::new(),
+            Ok(Found::Corrupt) | Err(_) => return false,
+        };
+        let is_intact = baseline.count_missing(&unite(records, pending, settings).0) == 0;
+        *self.verified.lock() = revision.filter(|_| is_intact && files.is_empty());
+        is_intact
+    }
+
     /// Merges `held` into the file, and writes it if that changes it.
     fn write(&self, store: &Store, held: Vec<Record>, baseline: &Baseline) -> Result<()> {
         let is_stopping = || {
             self.is_closing.load(Ordering::Relaxed)
                 || matches!(store.state(), NodeState::Leaving | NodeState::Left)
         };
+        self.disk.restore_directory().map_err(|error| self.save_error(error))?;
         let lock = self.disk.lock(is_stopping).map_err(|error| self.save_error(error))?;
         let settings = store.settings();
         let (cluster, limits) = (settings.cluster.clone(), snapshot::limits(&settings));
@@ -245,9 +288,14 @@ impl SharedFile {
             let content = Content { cluster, limits, records: held };
             return self.disk.add_pending(self.unique, &content).map_err(|e| self.save_error(e));
         };
-        let old = self.read_locked(&lock, store)?.unwrap_or_default();
+        let existed = self.disk.data_revision().is_some();
+        let old = self.read_locked(&lock, store)?;
+        // A corrupt file has its own warning.
+        let was_corrupt = existed && old.is_none();
+        let old = old.unwrap_or_default();
         let (files, pending) = self.read_pending(&settings);
         let (saved, has_grown) = unite(old.records, pending, &settings);
+        let missing = baseline.count_missing(&saved);
         let (records, has_changed) = snapshot::merge(saved, held, baseline, &settings);
         let result = if has_grown || has_changed || cluster != old.cluster || limits != old.limits {
             self.disk.replace(&lock, &Content { cluster, limits, records })
@@ -257,33 +305,69 @@ impl SharedFile {
         };
         result.map_err(|error| self.save_error(error))?;
         files.into_iter().for_each(|file| file.remove(&lock));
+        if missing > 0 && has_changed && !was_corrupt {
+            let what = if existed { "replaced by an older copy" } else { "deleted" };
+            let why = format!(
+                "was {what} while the node was running, and has been written again (missing keys: \
+                 {missing}); choose a path that deployments and cleanup jobs leave alone"
+            );
+            let error = self.error(Status::BadSetting, &why);
+            store.warn("shared_file", Level::Warn, error.status(), TARGET, error.message());
+        }
         Ok(())
+    }
+
+    /// Checks the file for a caller that is about to wait for a save.
+    ///
+    /// It blocks for the check, which usually takes a fraction of a millisecond, so that a wait
+    /// with a timeout of zero still succeeds if everything is saved.
+    pub(crate) fn check_before_wait(self: &Arc<Self>, store: &Arc<Store>) {
+        if !store.is_saver_idle() || self.save(store).wait(CHECK_WAIT) != Some(Ok(true)) {
+            store.request_check();
+        }
     }
 
     /// Like [`SharedFile::save`], for a node that closes or exits.
     pub(crate) fn save_last(self: &Arc<Self>, store: &Arc<Store>) -> Job<bool> {
         self.is_closing.store(true, Ordering::Relaxed);
-        self.save(store)
+        self.start_save(store, true)
     }
 
-    /// Starts a save, which does nothing if all changes are saved. The store gets the result.
+    /// Starts a save, which only checks the file if all changes are saved. The store gets the
+    /// result.
     fn save(self: &Arc<Self>, store: &Arc<Store>) -> Job<bool> {
+        self.start_save(store, false)
+    }
+
+    fn start_save(self: &Arc<Self>, store: &Arc<Store>, is_last: bool) -> Job<bool> {
         let (file, store) = (self.clone(), store.clone());
         Job::start(move || {
             let mut baseline = file.baseline.lock();
-            if !store.needs_save() {
+            // This thread may run after the node has closed, when the file is no longer its own.
+            if !is_last && file.is_closing.load(Ordering::Relaxed) && !store.needs_save() {
                 return Ok(true);
             }
-            let held = store.begin_save(clock::now(), clock::wall_us());
-            let next = Baseline::of(&held);
-            let result = file.write(&store, held, &baseline);
+            let result = match store.begin_check() && file.is_intact(&store.settings(), &baseline) {
+                true => Ok(()),
+                false => file.save_versions(&store, &mut baseline),
+            };
             let is_saved = result.is_ok();
-            if is_saved {
-                *baseline = next;
-            }
             store.end_save(result);
             Ok(is_saved)
         })
+    }
+
+    fn save_versions(&self, store: &Store, baseline: &mut Baseline) -> Result<()> {
+        *self.verified.lock() = None;
+        let mut attempt = 1;
+        loop {
+            let held = store.begin_save(clock::now(), clock::wall_us());
+            let next = Baseline::of(&held);
+            match self.write(store, held, baseline) {
+                Err(error) if attempt < ATTEMPTS && is_caused_by_deletion(&error) => attempt += 1,
+                result => return result.map(|()| *baseline = next),
+            }
+        }
     }
 
     /// Waits for a save for a limited time, and reports if it hangs or could not run. Returns
@@ -346,13 +430,14 @@ impl SharedFile {
         }
     }
 
-    /// Saves changes until the node ends.
+    /// Saves changes and checks the file, until the node ends.
     pub(crate) async fn follow(self: Arc<Self>, store: Arc<Store>, signals: Arc<Signals>) {
         let mut resume = clock::now();
         loop {
-            signals.wait_as_saver(|| store.needs_save()).await;
-            let delay = resume.since(clock::now()).max(DELAY);
-            let _ = timeout(delay, signals.wait_as_saver(|| store.is_save_awaited())).await;
+            if timeout(CHECK_INTERVAL, signals.wait_as_saver(|| store.needs_save())).await.is_ok() {
+                let delay = resume.since(clock::now()).max(DELAY);
+                let _ = timeout(delay, signals.wait_as_saver(|| store.is_save_awaited())).await;
+            }
             let (began, save) = (clock::now(), self.save(&store));
             let is_saved = self.supervise(&store, &save).await;
             // Waits for a save that hangs, so that threads do not pile up.
@@ -386,6 +471,12 @@ fn warn_of_corruption(store: &Store, text: &str) {
     if !store.hub.has_warning_readers() {
         stderr::warn(store, text);
     }
+}
+
+fn is_caused_by_deletion(error: &Error) -> bool {
+    let cause =
+        std::error::Error::source(error).and_then(|cause| cause.downcast_ref::<io::Error>());
+    cause.is_some_and(|cause| cause.kind() == io::ErrorKind::NotFound)
 }
 
 fn is_full(error: &io::Error) -> bool {

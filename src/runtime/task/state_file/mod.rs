@@ -29,7 +29,7 @@ use format::{Content, Foreign};
 /// Part of the library that the warnings name.
 const TARGET: &str = "runtime";
 
-/// Pause before a write that has failed is repeated.
+/// Pause before a write that has failed is repeated, and between two checks of the file.
 const RETRY: Duration = Duration::from_secs(10);
 
 /// Maximum time for which the start and the end of a node wait for the disk.
@@ -203,26 +203,50 @@ impl StateFile {
         format!("state_file: {:?} {why}", self.path)
     }
 
-    /// Writes what the engine requests, until the node ends.
+    /// Whether the file has lost what this node wrote, and warns if so. Other addresses do not
+    /// count, because workers that share the file would then take turns to rewrite it.
+    fn is_lost(&self, store: &Store, written: &Remembered) -> bool {
+        let what = match self.read() {
+            Ok(None) => "deleted",
+            Ok(Some(content)) if content.is_damaged => "damaged",
+            Ok(Some(content)) => return content.generation < written.generation,
+            // The write reports why the file must be left alone.
+            Err(_) => return true,
+        };
+        let why = format!(
+            "was {what} while the node was running, and is written again; choose a path that \
+             deployments and cleanup jobs leave alone"
+        );
+        warn(store, &self.named(&why));
+        true
+    }
+
+    /// Writes what the engine requests, and restores a lost file, until the node ends.
     async fn follow(
         self: Arc<Self>,
         store: Arc<Store>,
         mut requests: watch::Receiver<Option<Remembered>>,
     ) {
+        let mut is_written = false;
         loop {
             let new = requests.borrow_and_update().clone();
-            let is_written = match new {
-                Some(new) => {
-                    self.clone().write(store.clone(), new, false).ended().await == Ok(true)
+            if let Some(new) = new {
+                if is_written {
+                    let file = self.clone();
+                    let store = store.clone();
+                    let written = new.clone();
+                    let check = Job::start(move || Ok(file.is_lost(&store, &written)));
+                    is_written = check.ended().await != Ok(true);
                 }
-                None => true,
-            };
-            let changed = match is_written {
-                true => requests.changed().await,
-                false => timeout(RETRY, requests.changed()).await.unwrap_or(Ok(())),
-            };
-            if changed.is_err() {
-                return;
+                if !is_written {
+                    let write = self.clone().write(store.clone(), new, false);
+                    is_written = write.ended().await == Ok(true);
+                }
+            }
+            match timeout(RETRY, requests.changed()).await {
+                Ok(Ok(())) => is_written = false,
+                Ok(Err(_)) => return,
+                Err(_) => {}
             }
         }
     }
