@@ -37,7 +37,7 @@ var __exportStar = (this && this.__exportStar) || function(m, exports) {
     for (var p in m) if (p !== "default" && !Object.prototype.hasOwnProperty.call(exports, p)) __createBinding(exports, m, p);
 };
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.newKey = exports.version = exports.Double = exports.Any = exports.Node = exports.GossipError = void 0;
+exports.newKey = exports.version = exports.Double = exports.Any = exports.leaveOnSignals = exports.Node = exports.GossipError = void 0;
 /// <reference types="node" preserve="true" />
 const c = __importStar(require("./generated/calls"));
 var errors_1 = require("./errors");
@@ -45,6 +45,8 @@ Object.defineProperty(exports, "GossipError", { enumerable: true, get: function 
 __exportStar(require("./generated/settings"), exports);
 var node_1 = require("./node");
 Object.defineProperty(exports, "Node", { enumerable: true, get: function () { return node_1.Node; } });
+var signals_1 = require("./signals");
+Object.defineProperty(exports, "leaveOnSignals", { enumerable: true, get: function () { return signals_1.leaveOnSignals; } });
 var values_1 = require("./values");
 Object.defineProperty(exports, "Any", { enumerable: true, get: function () { return values_1.Any; } });
 Object.defineProperty(exports, "Double", { enumerable: true, get: function () { return values_1.Double; } });

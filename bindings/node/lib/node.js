@@ -34,7 +34,7 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.Node = void 0;
+exports.Node = exports.openNodes = void 0;
 const node_worker_threads_1 = require("node:worker_threads");
 const cluster_1 = require("./cluster");
 const config_1 = require("./config");
@@ -44,11 +44,12 @@ const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const leader_1 = require("./leader");
 const wait_1 = require("./wait");
-const openNodes = new Set();
+/** @internal By handle. */
+exports.openNodes = new Map();
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
     const leave = (node) => (0, errors_1.attempt)(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
-    process.on("exit", () => openNodes.forEach(leave));
+    process.on("exit", () => [...exports.openNodes.keys()].forEach(leave));
 }
 /** One member of a cluster. It stays open until `close` or process exit. */
 class Node extends cluster_1.AttachedNode {
@@ -60,7 +61,7 @@ class Node extends cluster_1.AttachedNode {
         if (!node_worker_threads_1.isMainThread)
             throw new errors_1.GossipError("NOT_SUPPORTED", advice);
         super((0, config_1.open)(settings, (0, convert_1.named)(sources)));
-        openNodes.add(this.handle);
+        exports.openNodes.set(this.handle, this);
     }
     /** Gives a worker thread access to a node of the main thread. */
     static attach(handle) {
@@ -112,12 +113,12 @@ class Node extends cluster_1.AttachedNode {
     }
     /** Closes the node without leaving, so that other members see a crash. For tests. */
     kill() {
-        if (openNodes.delete(this.handle))
+        if (exports.openNodes.delete(this.handle))
             c.gossip_close(this.handle);
     }
     /** Whether the node is closed or closing. */
     get closed() {
-        return this.closing !== undefined || !openNodes.has(this.handle);
+        return this.closing !== undefined || !exports.openNodes.has(this.handle);
     }
     [Symbol.asyncDispose] = () => this.close();
 }

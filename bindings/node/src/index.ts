@@ -12,6 +12,7 @@ export * from "./generated/settings";
 export type { Lead, LeaderOptions, Work } from "./leader";
 export type { ListenOptions, Reply, RequestHandler, RequestOptions, SendOptions } from "./messages";
 export { Node } from "./node";
+export { leaveOnSignals } from "./signals";
 export type { Filter, ReadOptions, WriteOptions } from "./state";
 export { Any, Double, type Value } from "./values";
 export type { WaitOptions } from "./wait";

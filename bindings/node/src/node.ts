@@ -9,11 +9,12 @@ import type { LiveSettings, Settings } from "./generated/settings";
 import { campaign, type LeaderOptions, type Work } from "./leader";
 import { waitFor, type WaitOptions } from "./wait";
 
-const openNodes = new Set<number>();
+/** @internal By handle. */
+export const openNodes = new Map<number, Node>();
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
   const leave = (node: number) => attempt(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
-  process.on("exit", () => openNodes.forEach(leave));
+  process.on("exit", () => [...openNodes.keys()].forEach(leave));
 }
 
 /** One member of a cluster. It stays open until `close` or process exit. */
@@ -26,7 +27,7 @@ export class Node extends AttachedNode {
     const advice = "open nodes on the main thread, and call Node.attach(node.handle) in workers";
     if (!isMainThread) throw new GossipError("NOT_SUPPORTED", advice);
     super(open(settings, named(sources)));
-    openNodes.add(this.handle);
+    openNodes.set(this.handle, this);
   }
 
   /** Gives a worker thread access to a node of the main thread. */

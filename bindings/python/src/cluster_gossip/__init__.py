@@ -40,6 +40,7 @@ from ._node import Node
 from ._options import LiveSettings, Settings
 from ._records import Any, Ban, Change, Entry, Member, ReadValue, Roster, Topology, Value
 from ._settings import Setting, SettingValue, settings
+from ._termination import leave_on_signals
 from ._views import View
 from ._watch import Consensus, Holders
 from .errors import GossipError
@@ -82,6 +83,7 @@ __all__ = [
     "View",
     "ViewChange",
     "errors",
+    "leave_on_signals",
     "load",
     "new_key",
     "settings",

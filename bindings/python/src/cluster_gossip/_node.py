@@ -71,7 +71,7 @@ class Node(Members, Messaging):
     still open at exit, announces that it leaves, without waiting for acknowledgements. A node also
     leaves when its child of ``multiprocessing`` ends. It is not collected while it has callbacks. A
     signal without a handler, such as SIGTERM, ends Python without an exit: to other members the
-    node has crashed.
+    node has crashed, unless the program has called :func:`leave_on_signals`.
     """
 
     _name: Optional[str] = None

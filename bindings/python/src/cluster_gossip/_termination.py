@@ -1,0 +1,89 @@
+"""Leaves the cluster before a signal ends the process."""
+
+from __future__ import annotations
+
+import _thread
+import atexit
+import ctypes
+import os
+import signal
+import sys
+import threading
+from contextlib import suppress
+from types import TracebackType
+
+from . import _exit, _green, errors
+
+#: The processes in which a signal has arrived. A forked child inherits its parent's entry.
+_stopping: set[int] = set()
+
+
+def leave_on_signals() -> None:
+    """Makes all nodes of this process leave before SIGTERM, SIGINT or SIGHUP kills it.
+
+    The program keeps running while the nodes leave, so that leader jobs and handlers can finish.
+    The signal then kills the process as usual, without running ``finally`` blocks or exit handlers.
+
+    A signal that is ignored or has a handler does not change. That includes Python's own handler
+    for Ctrl-C: it raises KeyboardInterrupt, and the nodes leave as at any other exit.
+
+    Call this on the main thread, before or after opening nodes. Forked children inherit it.
+    """
+    for name in ("SIGTERM", "SIGINT", "SIGHUP"):
+        # Windows has no SIGHUP.
+        number = getattr(signal, name, None)
+        if number is not None and signal.getsignal(number) == signal.SIG_DFL:
+            signal.signal(number, _on_signal)
+
+
+def _on_signal(number: int, _frame: object) -> None:
+    # One stop often sends several signals: a closed terminal sends SIGHUP twice.
+    if os.getpid() in _stopping:
+        return
+    _stopping.add(os.getpid())
+    _hide_errors_of_stopped_nodes()
+    # The program may reach its end first, because leaving ends its loops.
+    atexit.register(_leave_and_die, number, os.getpid())
+    # Not on this thread, which may be running the leader job or the event loop.
+    try:
+        if _green.is_patched():
+            # Thread.start would wait, which the greenlet of the event loop cannot do.
+            _thread.start_new_thread(_leave_and_die, (number, os.getpid()))
+        else:
+            arguments = (number, os.getpid())
+            threading.Thread(target=_leave_and_die, args=arguments, daemon=False).start()
+    except RuntimeError:
+        # No thread can be started, for lack of memory or at exit.
+        _leave_and_die(number, os.getpid())
+
+
+def _hide_errors_of_stopped_nodes() -> None:
+    """A loop that writes to a node ends with an error, which is no reason for a traceback."""
+    report = sys.excepthook
+
+    def hook(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+        if not isinstance(error, (errors.LeftError, errors.ClosedError)):
+            report(kind, error, trace)
+
+    sys.excepthook = hook
+
+
+def _leave_and_die(number: int, pid: int) -> None:
+    if os.getpid() != pid:
+        return
+    try:
+        nodes = list(_exit.nodes)
+        for node in nodes:
+            # Nothing stops the work in a `leading` block, so its lease must run out.
+            node._library.gossip_abandon_leases(node._id)
+            with suppress(errors.GossipError):
+                node.leave()
+        for node in nodes:
+            # Unlike Node.close, this does not wait for a callback that never returns.
+            node._library.gossip_close(node._id)
+    finally:
+        # signal.signal works only on the main thread.
+        ctypes.pythonapi.PyOS_setsig(number, None)
+        signal.raise_signal(number)
+        # The first process of a container is immune to signals that it does not handle.
+        os._exit(128 + number)
