@@ -8,6 +8,7 @@ import pytest
 import socketio
 from adapters import ADAPTERS
 from clients import TIMEOUT
+from cluster_gossip import backplanes
 from cluster_gossip.socketio import GossipManager
 from harness import Service
 from support.waiting import until
@@ -39,7 +40,23 @@ def test_write_only_manager_reaches_a_server_in_the_same_process() -> None:
         sid = manager.connect("transport", "/")
         emitter.enter_room(sid, "/", "room")
         until("the client is in the room", lambda: "room" in manager.get_rooms(sid, "/"))
+        manager.disconnect(sid, "/", ignore_queue=True)
     until("the listener has ended with its node", lambda: not manager.thread.is_alive())
+
+
+def test_threaded_manager_follows_a_closed_node_until_shutdown(caplog) -> None:
+    settings = {"cluster": "reopened", "bind": "127.0.0.1:0"}
+    manager, emitter = GossipManager(**settings), GossipManager(**settings, write_only=True)
+    socketio.Server(async_mode="threading", client_manager=manager)
+    sid = manager.connect("transport", "/")
+    first = manager.thread
+    manager.get_node().close()
+    first.join(TIMEOUT)
+    emitter.enter_room(sid, "/", "room")
+    until("the client is in the room", lambda: "room" in manager.get_rooms(sid, "/"))
+    backplanes.close()
+    until("the listener has ended for good", lambda: not manager.thread.is_alive())
+    assert "connected clients get no messages" in caplog.text
 
 
 def test_gevent_without_monkey_patching_is_refused() -> None:

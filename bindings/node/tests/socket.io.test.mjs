@@ -8,7 +8,7 @@ import { createServer } from "node:http";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { deserialize, serialize } from "node:v8";
-import { createAdapter } from "cluster-gossip/socket.io";
+import { createAdapter, waitSent } from "cluster-gossip/socket.io";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
 import { INVALID, next, slowTest, start } from "./support.mjs";
@@ -62,6 +62,18 @@ test("invalid options are reported", async (t) => {
   ]) {
     assert.throws(() => new Server({ adapter: createAdapter(options) }), { ...INVALID, message });
   }
+});
+
+test("an emitter flushes, reports a dropped event, and closes", async (t) => {
+  const [server] = await servers(t, 1);
+  const logger = { warn() {}, error() {} };
+  const adapter = createAdapter({ node: server.node, topic: "other", logger });
+  const unattached = new Server({ adapter });
+  unattached.emit("news", "x".repeat(5 << 20));
+  assert.deepEqual([await waitSent(unattached), await waitSent(unattached)], [false, true]);
+  await unattached.close();
+  const emitter = new Server({ adapter: createAdapter({ node: server.node, writeOnly: true }) });
+  await emitter.close();
 });
 
 slowTest("operations apply in order, locally and remotely", async (t) => {

@@ -39,8 +39,15 @@ class GossipAdapter extends socket_io_adapter_1.Adapter {
         });
     }
     async close() {
+        // io.close() closes the engine next, but a server that never listened has none.
+        const server = this.nsp.server;
+        server.engine ??= { close: () => undefined };
         // Disconnect handlers often call fetchSockets() while the server closes.
         await this.backplane.detach(this.nsp.name, this, Promise.allSettled(this.requests));
+    }
+    /** @internal */
+    waitSent(timeout) {
+        return this.backplane.waitSent(timeout);
     }
     /** Calls within one tick share their result, on which `broadcastWithAck` relies. */
     serverCount() {

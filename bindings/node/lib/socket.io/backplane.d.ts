@@ -22,10 +22,13 @@ export declare class Backplane {
     private readonly subscriptions;
     private readonly warnings?;
     private listening?;
+    private hasDropped;
     constructor(options: AdapterOptions);
     attach(namespace: string, receiver: Receiver): void;
     /** After the last namespace, waits for `requests` and for the delivery of all messages. */
     detach(namespace: string, receiver: Receiver, requests: Promise<unknown>): Promise<void>;
+    /** Resolves to whether all events since the last call have left this process. */
+    waitSent(timeout: number): Promise<boolean>;
     /** Resolves to whether the other servers know of this server. */
     waitListening(): Promise<boolean>;
     /** Never rejects, because Socket.IO would leave the rejection unhandled. */

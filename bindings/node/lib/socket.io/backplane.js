@@ -61,6 +61,7 @@ class Backplane {
     subscriptions = [];
     warnings;
     listening;
+    hasDropped = false;
     constructor(options) {
         const { node, topic, writeOnly, requestsTimeout, parser, logger, ...settings } = options;
         const unused = node && Object.keys(settings).join(", ");
@@ -97,6 +98,22 @@ class Backplane {
             .catch((error) => this.warn("closing before all events are delivered", error));
         setTimeout(() => void this.ownNode?.close(), LINGER_MS).unref();
     }
+    /** Resolves to whether all events since the last call have left this process. */
+    async waitSent(timeout) {
+        await this.outbox.drained;
+        const isComplete = !this.hasDropped;
+        this.hasDropped = false;
+        try {
+            await this.node.waitSent({ timeout });
+            return isComplete;
+        }
+        catch (error) {
+            if (!(error instanceof errors_1.GossipError))
+                throw error;
+            this.warn("some events may not have been delivered", error);
+            return false;
+        }
+    }
     /** Resolves to whether the other servers know of this server. */
     waitListening() {
         return (this.listening ??= this.node.waitListening({ timeout: outbox_1.READY_TIMEOUT_MS }).then(() => true, (error) => {
@@ -121,6 +138,7 @@ class Backplane {
                 this.warnings?.poll().forEach(this.logWarning);
             this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly });
         }, (error) => {
+            this.hasDropped = true;
             if (this.writeOnly)
                 (0, outbox_1.failAtExit)();
             this.logger.error(`cluster-gossip: ${command[0]} was not sent: ${String(error)}`);

@@ -2,9 +2,11 @@
 "use strict";
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.createAdapter = createAdapter;
+exports.waitSent = waitSent;
 const convert_1 = require("../convert");
 const adapter_1 = require("./adapter");
 const backplane_1 = require("./backplane");
+const outbox_1 = require("./outbox");
 /** Returns the adapter constructor for `io.adapter()`, or for the server's `adapter` option. */
 function createAdapter(options = {}) {
     (0, convert_1.named)(options);
@@ -15,4 +17,15 @@ function createAdapter(options = {}) {
         backplanes.set(nsp.server, backplane);
         return new adapter_1.GossipAdapter(nsp, backplane);
     };
+}
+/**
+ * Waits until the events emitted so far no longer depend on this process. The server remains usable.
+ * Resolves to false if an event could not be sent since the last call, or if a receiver has not
+ * acknowledged its events within `timeout` milliseconds. The reason is logged.
+ */
+async function waitSent(io, options = {}) {
+    const { adapter } = io.sockets;
+    if (!(adapter instanceof adapter_1.GossipAdapter))
+        return (0, convert_1.invalid)("the server has another adapter");
+    return adapter.waitSent((0, convert_1.named)(options).timeout ?? outbox_1.READY_TIMEOUT_MS);
 }

@@ -46,8 +46,16 @@ export class GossipAdapter extends Adapter {
   }
 
   override async close(): Promise<void> {
+    // io.close() closes the engine next, but a server that never listened has none.
+    const server: { engine?: { close(): unknown } } = this.nsp.server;
+    server.engine ??= { close: () => undefined };
     // Disconnect handlers often call fetchSockets() while the server closes.
     await this.backplane.detach(this.nsp.name, this, Promise.allSettled(this.requests));
+  }
+
+  /** @internal */
+  waitSent(timeout: number): Promise<boolean> {
+    return this.backplane.waitSent(timeout);
   }
 
   /** Calls within one tick share their result, on which `broadcastWithAck` relies. */

@@ -5,7 +5,7 @@
 import type { Changes } from "../changes";
 import type { AttachedNode } from "../cluster";
 import { integer, invalid } from "../convert";
-import { attempt, tolerate } from "../errors";
+import { attempt, GossipError, tolerate } from "../errors";
 import * as c from "../generated/calls";
 import * as k from "../generated/constants";
 import type { Change } from "../generated/records";
@@ -41,6 +41,7 @@ export class Backplane {
   private readonly subscriptions: Changes[] = [];
   private readonly warnings?: Changes;
   private listening?: Promise<boolean>;
+  private hasDropped = false;
 
   constructor(options: AdapterOptions) {
     const { node, topic, writeOnly, requestsTimeout, parser, logger, ...settings } = options;
@@ -77,6 +78,21 @@ export class Backplane {
     setTimeout(() => void this.ownNode?.close(), LINGER_MS).unref();
   }
 
+  /** Resolves to whether all events since the last call have left this process. */
+  async waitSent(timeout: number): Promise<boolean> {
+    await this.outbox.drained;
+    const isComplete = !this.hasDropped;
+    this.hasDropped = false;
+    try {
+      await this.node.waitSent({ timeout });
+      return isComplete;
+    } catch (error) {
+      if (!(error instanceof GossipError)) throw error;
+      this.warn("some events may not have been delivered", error);
+      return false;
+    }
+  }
+
   /** Resolves to whether the other servers know of this server. */
   waitListening(): Promise<boolean> {
     return (this.listening ??= this.node.waitListening({ timeout: READY_TIMEOUT_MS }).then(
@@ -108,6 +124,7 @@ export class Backplane {
         this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly });
       },
       (error) => {
+        this.hasDropped = true;
         if (this.writeOnly) failAtExit();
         this.logger.error(`cluster-gossip: ${command[0]} was not sent: ${String(error)}`);
       },

@@ -1,9 +1,10 @@
 // The Socket.IO adapter: `io.adapter(createAdapter({ cluster: "chat" }))`.
 import type { Namespace, Server } from "socket.io";
-import { named } from "../convert";
+import { invalid, named } from "../convert";
 import { GossipAdapter } from "./adapter";
 import { Backplane } from "./backplane";
 import type { AdapterOptions } from "./options";
+import { READY_TIMEOUT_MS } from "./outbox";
 
 export type { AdapterOptions, GossipAdapter };
 
@@ -17,4 +18,15 @@ export function createAdapter(options: AdapterOptions = {}): (nsp: Namespace) =>
     backplanes.set(nsp.server, backplane);
     return new GossipAdapter(nsp, backplane);
   };
+}
+
+/**
+ * Waits until the events emitted so far no longer depend on this process. The server remains usable.
+ * Resolves to false if an event could not be sent since the last call, or if a receiver has not
+ * acknowledged its events within `timeout` milliseconds. The reason is logged.
+ */
+export async function waitSent(io: Server, options: { timeout?: number } = {}): Promise<boolean> {
+  const { adapter } = io.sockets;
+  if (!(adapter instanceof GossipAdapter)) return invalid("the server has another adapter");
+  return adapter.waitSent(named(options).timeout ?? READY_TIMEOUT_MS);
 }

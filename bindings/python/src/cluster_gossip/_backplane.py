@@ -10,7 +10,7 @@ import threading
 import time
 from contextlib import suppress
 from typing import Any, Mapping
-from weakref import WeakValueDictionary
+from weakref import WeakSet, WeakValueDictionary
 
 from . import errors
 from ._node import Node
@@ -28,6 +28,10 @@ _MUST_WAIT = (errors.NotReadyError, errors.LimitError)
 # its settings, and a node for each layer would exhaust the port range.
 _nodes: dict[frozenset[tuple[str, str]], Node] = {}
 _locks: dict[int, threading.RLock] = {}
+# The nodes that the application has passed to adapters.
+_borrowed: WeakSet[Node] = WeakSet()
+# The nodes that were closed because the process is about to exit.
+_retired: WeakSet[Node] = WeakSet()
 
 
 def setup_lock() -> threading.RLock:
@@ -55,6 +59,9 @@ class Backplane:
             )
         self._node = node
         self._settings = {"backplane": True, **settings} if node is None else None
+        if node is not None:
+            with setup_lock():
+                _borrowed.add(node)
         # An event loop has an entry only while one of its tasks is waiting to send.
         self._turns: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
 
@@ -64,6 +71,25 @@ class Backplane:
             self._node = _open(self._settings)
         assert self._node is not None
         return self._node
+
+    @functools.cached_property
+    def identity(self) -> object:
+        """Equal for all backplanes that use the same node, also after it has been reopened."""
+        return self._node if self._settings is None else frozenset(encode(self._settings))
+
+    def should_reopen(self, node: Node) -> bool:
+        """Decides whether waiting receivers replace a node that has stopped, and logs why."""
+        # The main thread has ended by the time the exit handlers close the nodes.
+        if not node.closed or not threading.main_thread().is_alive():
+            return False
+        if self._settings is None or node in _retired:
+            logger.warning("the backplane's node was closed, so connected clients get no messages")
+            return False
+        logger.warning(
+            "the backplane's node was closed, so connected clients miss messages until a new node "
+            "has joined; call cluster_gossip.backplanes.wait_sent() instead of closing the node"
+        )
+        return True
 
     def send(self, topic: str, data: bytes) -> int:
         """Sends to all listeners, once the node is synced and has buffer space."""
@@ -92,11 +118,37 @@ class Backplane:
 @takes_secrets
 def _open(settings: Mapping[str, Any]) -> Node:
     key = frozenset(encode(settings))
+    try:
+        return _open_once(key, settings)
+    except errors.BindError:
+        if key not in _nodes:
+            raise
+    # Another thread may still be closing the previous node, which holds the port until then.
+    if (previous := _nodes[key]).closed:
+        previous.close()
+    return _open_once(key, settings)
+
+
+@takes_secrets
+def _open_once(key: frozenset[tuple[str, str]], settings: Mapping[str, Any]) -> Node:
     with setup_lock():
         if key not in _nodes or _nodes[key].closed:
             _nodes[key] = Node.from_env(**settings)
             _nodes[key].log_to(logger)
         return _nodes[key]
+
+
+def open_nodes() -> list[Node]:
+    """Returns the open nodes of all adapters in this process."""
+    with setup_lock():
+        return [node for node in {*_nodes.values(), *_borrowed} if not node.closed]
+
+
+def retire_nodes() -> list[Node]:
+    """Returns the nodes that the adapters have opened. No receiver will reopen them."""
+    with setup_lock():
+        _retired.update(_nodes.values())
+        return list(_nodes.values())
 
 
 def _remaining(end: float) -> float:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import itertools
 import threading
-import time
 from collections import deque
 from contextlib import suppress
 from ctypes import c_uint64
@@ -31,8 +30,11 @@ class Reader:
     time than the rest of a delivery. Here a thread reads only while no event loop does.
     """
 
-    def __init__(self, node: Node, lock: threading.RLock) -> None:
+    def __init__(self, node: Node, lock: threading.RLock, on_closed: Callable[[], None]) -> None:
         self._node, self._lock = node, lock
+        self._on_closed = on_closed
+        # Set when a subscription ends with the node, to cut the thread's sleep short.
+        self._interrupted = threading.Event()
         self._queue = Queue()
         self._unread: deque[Change] = deque()
         self._handlers: dict[int, Callable[[Change], None]] = {}
@@ -75,6 +77,8 @@ class Reader:
                 change = self._unread.popleft()
                 if change.kind is Kind.MESSAGE and (handler := self._handlers.get(change.tag)):
                     handler(change)
+                elif change.kind is Kind.CLOSED and self._node.closed:
+                    self._interrupted.set()
             return count
 
     def _run(self) -> None:
@@ -86,9 +90,10 @@ class Reader:
                 with self._lock:
                     has_loop = any(loop.is_running() for loop in self._loops)
                 if has_loop:
-                    time.sleep(_STANDBY)
+                    self._interrupted.wait(_STANDBY)
                     continue
                 self._queue.notify(wakeups, 0, c_uint64())
                 while not (wakeups.take(deque(), -1) or self._node.closed):
                     pass
                 self._read_batch()
+            self._on_closed()

@@ -11,6 +11,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import secrets
 import threading
 import time
@@ -21,7 +22,7 @@ from typing import Any, Callable, Protocol
 import msgpack  # type: ignore
 
 from . import errors
-from ._backplane import TIMEOUT, log_gap, log_malformed, logger
+from ._backplane import TIMEOUT, Backplane, log_gap, log_malformed, logger
 from ._channel_mailbox import Mailbox, wake
 from ._channel_reader import Reader, Unsubscribe
 from ._node import Node
@@ -71,8 +72,10 @@ class Group:
 class Router:
     """Thread-safe, because ``async_to_sync`` runs event loops on many threads."""
 
-    def __init__(self, node: Node, prefix: str, limits: Limits) -> None:
-        self.node, self.limits, self._prefix = node, limits, prefix
+    def __init__(self, backplane: Backplane, prefix: str, limits: Limits) -> None:
+        self.node, self.limits, self._prefix = backplane.node(), limits, prefix
+        self._backplane = backplane
+        self.pid = os.getpid()
         # Not the member ID, which may contain characters that a channel name cannot.
         self.id = secrets.token_hex(8)
         # Reentrant, because the garbage collector can end an abandoned receive at any point.
@@ -80,22 +83,45 @@ class Router:
         self._mailboxes: dict[str, Mailbox] = {}
         self._groups: dict[str, Group] = {}
         self._last_sweep = time.monotonic()
-        self._is_listening = self._is_announced = False
-        self._reader = Reader(node, self._lock)
-        self._reader.start()
+        self._is_announced = False
+        # Set once this process has channels of its own.
+        self._unsubscribe: Unsubscribe | None = None
+        self._reader = self._start_reader()
 
     def topic(self, kind: str, name: str) -> str:
         return f"{self._prefix}:{kind}:{name}"
+
+    def follow(self) -> None:
+        """Moves the channels and groups to a new node, if the node was closed."""
+        if not self.node.closed:
+            return
+        node = self._backplane.node()
+        with self._lock:
+            if node is self.node or not self.node.closed:
+                return
+            self._reader.catch_up()
+            self.node = node
+            self._reader = self._start_reader()
+            self._is_announced = False
+            if self._unsubscribe is not None:
+                self._unsubscribe()
+                self._listen_as_owner()
+            for name, group in self._groups.items():
+                group.unsubscribe()
+                group.unsubscribe = self._listen(self.topic("g", name), self.put_group, name)
+                group.is_announced = False
+            for mailbox in self._mailboxes.values():
+                _stop_listening(mailbox)
+            # Each receiver attaches its event loop to the new reader, and listens again.
+            wake(self._mailboxes.values())
 
     async def wait_announced(self) -> None:
         """Waits until other processes can send to this process's channels."""
         if not self._is_announced:
             # Not in the constructor: only a node without listeners waits for paused workers.
             with self._lock:
-                if not self._is_listening:
-                    self._listen(self.topic("p", self.id), self._put_or_log)
-                    self.node.on_request(self.topic("m", self.id), self._on_membership_request)
-                    self._is_listening = True
+                if self._unsubscribe is None:
+                    self._listen_as_owner()
             await self.node.wait_listening_async(TIMEOUT)
             self._is_announced = True
 
@@ -130,6 +156,7 @@ class Router:
 
     async def receive(self, channel: str) -> bytes:
         while True:
+            self.follow()
             with self._lock:
                 self._sweep()
                 mailbox = self._mailbox(channel)
@@ -183,6 +210,22 @@ class Router:
             # Waiting receivers continue with a new mailbox.
             wake(self._mailboxes.values())
             self._mailboxes.clear()
+
+    def _start_reader(self) -> Reader:
+        reader = Reader(self.node, self._lock, partial(self._on_closed, self.node))
+        reader.start()
+        return reader
+
+    def _on_closed(self, node: Node) -> None:
+        with self._lock:
+            waiting = [mailbox for mailbox in self._mailboxes.values() if mailbox.waiters]
+            # A receiver reopens the node when it wakes, and fails if that is impossible.
+            if waiting and self._backplane.should_reopen(node):
+                wake(waiting)
+
+    def _listen_as_owner(self) -> None:
+        self._unsubscribe = self._listen(self.topic("p", self.id), self._put_or_log)
+        self.node.on_request(self.topic("m", self.id), self._on_membership_request)
 
     def _mailbox(self, channel: str) -> Mailbox:
         if channel not in self._mailboxes:

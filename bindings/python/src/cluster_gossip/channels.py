@@ -13,14 +13,15 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import secrets
-from typing import TYPE_CHECKING, Any, Mapping, Pattern
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Mapping, Pattern
 
 import msgpack  # type: ignore
 from channels.exceptions import ChannelFull, MessageTooLarge  # type: ignore
-from channels.layers import BaseChannelLayer  # type: ignore
+from channels.layers import BaseChannelLayer, channel_layers  # type: ignore
 
-from . import errors
+from . import backplanes, errors
 from ._backplane import TIMEOUT, Backplane, logger, setup_lock
 from ._channel_router import Router, owner_of, pack
 from ._node import Node
@@ -31,10 +32,10 @@ if TYPE_CHECKING:
 
     from ._options import Settings
 
-__all__ = ["GossipChannelLayer"]
+__all__ = ["GossipChannelLayer", "lifespan"]
 
 # Layers with the same node and prefix share their channels, like layers with the same Redis.
-_routers: dict[tuple[Node, str], Router] = {}
+_routers: dict[tuple[object, str], Router] = {}
 
 
 class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
@@ -157,15 +158,17 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         return msgpack.unpackb(message, strict_map_key=False)
 
     def _router(self) -> Router:
-        node = self.get_node()
-        if self._cached_router is None or self._cached_router.node is not node:
+        # A forked child must not use the channels of its parent.
+        if self._cached_router is None or self._cached_router.pid != os.getpid():
+            key = (self._backplane.identity, self.prefix)
             with setup_lock():
-                for closed in [key for key in _routers if key[0].closed]:
-                    del _routers[closed]
-                router = _routers.get((node, self.prefix)) or Router(node, self.prefix, self)
+                for stale in [old for old in _routers if _is_stale(old[0], _routers[old])]:
+                    del _routers[stale]
+                router = _routers.get(key) or Router(self._backplane, self.prefix, self)
                 # A layer that replaces another, as after override_settings, brings new limits.
                 router.limits = self
-                self._cached_router = _routers[node, self.prefix] = router
+                self._cached_router = _routers[key] = router
+        self._cached_router.follow()
         return self._cached_router
 
     async def _send(self, topic: str, data: bytes, any_one: bool = False) -> int:
@@ -191,3 +194,32 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         except errors.TimeoutError as error:
             logger.warning("channel %r did not confirm a change of %r: %s", channel, group, error)
         return True
+
+
+def _is_stale(identity: object, router: Router) -> bool:
+    """Whether no layer can use a router again. Only a node of the application is never reopened."""
+    return router.pid != os.getpid() or (isinstance(identity, Node) and identity.closed)
+
+
+async def lifespan(
+    scope: Mapping[str, Any],
+    receive: Callable[[], Awaitable[Mapping[str, Any]]],
+    send: Callable[[dict[str, Any]], Awaitable[None]],
+) -> None:
+    """An ASGI application that opens the layers' nodes at startup, and closes them at shutdown.
+
+    Add it to your ``ProtocolTypeRouter`` under the key ``"lifespan"``.
+    """
+    await receive()
+    try:
+        for alias in channel_layers.configs:
+            if isinstance(layer := channel_layers[alias], GossipChannelLayer):
+                layer.get_node()
+    except Exception as error:
+        # A server would take an exception for a lack of lifespan support, and start anyway.
+        await send({"type": "lifespan.startup.failed", "message": str(error)})
+        raise
+    await send({"type": "lifespan.startup.complete"})
+    await receive()
+    await backplanes.aclose()
+    await send({"type": "lifespan.shutdown.complete"})

@@ -12,7 +12,7 @@ import asyncio
 import json as standard_json
 import logging
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, AsyncIterator, Iterator
+from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Iterator
 
 from socketio import PubSubManager  # type: ignore
 from socketio.async_pubsub_manager import AsyncPubSubManager  # type: ignore
@@ -40,6 +40,9 @@ class _Manager:
     """The parts that do not depend on the concurrency model."""
 
     name = "cluster-gossip"
+    write_only: bool
+    rooms: dict[str, Any]
+    initialize: Callable[[], None]
 
     @takes_secrets
     def __init__(
@@ -56,11 +59,28 @@ class _Manager:
         self.json: Any = json or getattr(self, "json", standard_json)
         self._backplane = Backplane(node, settings)
         self._topic = f"python-socketio:{channel}"
+        # The node on which the manager listens, and whether the other servers know that.
+        self._listening_node: Node | None = None
         self._accepts_clients = write_only
 
     def get_node(self) -> Node:
         """Returns this process's node, and opens it if necessary."""
         return self._backplane.node()
+
+    def _needs_listener(self) -> bool:
+        """Whether the manager has never listened, or its node has been replaced since."""
+        return not self.write_only and self._listening_node is not self.get_node()
+
+    def _awaits_callback(self, data: dict[str, Any]) -> bool:
+        return bool(data.get("callback")) and self._listening_node is not None
+
+    def _follow(self, node: Node) -> None:
+        """Listens on a new node if clients are connected. Otherwise the next client does that."""
+        try:
+            if self.rooms and self._backplane.should_reopen(node):
+                self.initialize()
+        except errors.GossipError as error:
+            logger.error("stopped receiving from other Socket.IO servers: %s", error)
 
     def _encode(self, data: dict[str, Any]) -> bytes:
         text = self.json.dumps(data)
@@ -95,8 +115,11 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
         if mode != "threading" and not _green.is_patched():
             raise RuntimeError(f"GossipManager requires monkey patching to work with {mode}")
         with setup_lock():
-            if self._messages is None and not self.write_only:
-                self._messages = self.get_node().listen(self._topic)
+            if self._needs_listener():
+                node = self.get_node()
+                self._messages = node.listen(self._topic)
+                self._listening_node = node
+                self._accepts_clients = False
                 super().initialize()
 
     def pre_connect(self, *arguments: Any) -> Any:
@@ -110,22 +133,26 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
         return super().connect(*arguments)
 
     def _wait_listening(self) -> None:
-        if not self._accepts_clients:
+        if not self._accepts_clients or self._needs_listener():
             # The server calls this only once, even if the call fails.
             self.initialize()
             self.get_node().wait_listening(TIMEOUT)
             self._accepts_clients = True
 
     def _publish(self, data: dict[str, Any]) -> None:
+        if self._awaits_callback(data):
+            self._wait_listening()
         # Includes this node, because a write-only manager may share it with a server.
         self._backplane.send(self._topic, self._encode(data))
 
     def _listen(self) -> Iterator[dict[str, Any]]:
-        assert self._messages is not None
+        node = self._listening_node
+        assert self._messages is not None and node is not None
         try:
             yield from filter(None, map(self._decode, self._messages))
         except errors.GossipError as error:
             logger.error("stopped receiving from other Socket.IO servers: %s", error)
+        self._follow(node)
         raise _NodeClosed
 
     def _thread(self) -> None:
@@ -140,8 +167,11 @@ class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
 
     def initialize(self) -> None:
         """Starts listening, unless the manager already listens or is write-only."""
-        if self._messages is None and not self.write_only:
-            self._messages = self.get_node().listen_async(self._topic)
+        if self._needs_listener():
+            node = self.get_node()
+            self._messages = node.listen_async(self._topic)
+            self._listening_node = node
+            self._accepts_clients = False
             super().initialize()
 
     async def pre_connect(self, *arguments: Any) -> Any:
@@ -155,24 +185,28 @@ class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
         return await super().connect(*arguments)
 
     async def _wait_listening(self) -> None:
-        if not self._accepts_clients:
+        if not self._accepts_clients or self._needs_listener():
             self.initialize()
             await self.get_node().wait_listening_async(TIMEOUT)
             self._accepts_clients = True
 
     async def _publish(self, data: dict[str, Any]) -> None:
+        if self._awaits_callback(data):
+            await self._wait_listening()
         await self._backplane.send_async(self._topic, self._encode(data))
         # Sending rarely waits, so a loop of emits would otherwise starve the other tasks.
         await asyncio.sleep(0)
 
     async def _listen(self) -> AsyncIterator[dict[str, Any]]:
-        assert self._messages is not None
+        node = self._listening_node
+        assert self._messages is not None and node is not None
         try:
             async for message in self._messages:
                 if data := self._decode(message):
                     yield data
         except errors.GossipError as error:
             logger.error("stopped receiving from other Socket.IO servers: %s", error)
+        self._follow(node)
         raise _NodeClosed
 
     async def _thread(self) -> None:
