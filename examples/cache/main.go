@@ -40,7 +40,11 @@ func main() {
 
 // run is the life of a member: it joins, takes its share of the keys, hands it over, and leaves.
 func run(address, origin string, patience time.Duration) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // It is ignored under nohup.
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
 	listener, err := net.Listen("tcp", address)
 	if err != nil {

@@ -168,7 +168,7 @@ static int64_t now_ms(void) {
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* Counts until the time is over or SIGINT or SIGTERM is pending. Both are blocked. */
+/* Counts until the time is over or SIGINT, SIGTERM or SIGHUP is pending. They are blocked. */
 static int count(gossip_node node, double seconds) {
     char message[GOSSIP_ERRBUF];
     const int64_t end = now_ms() + (int64_t)(seconds * 1000);
@@ -188,6 +188,7 @@ static int count(gossip_node node, double seconds) {
         nanosleep(&wait, NULL);
         sigpending(&pending);
         if (sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM)) break;
+        if (sigismember(&pending, SIGHUP)) break;
     }
     return 1;
 }
@@ -197,6 +198,7 @@ int main(int argc, char **argv) {
     gossip_node node = {0};
     gossip_sub following = {0};
     gossip_status status;
+    struct sigaction hangup;
     sigset_t ends;
     size_t whole;
     int good;
@@ -205,6 +207,8 @@ int main(int argc, char **argv) {
     sigemptyset(&ends);
     sigaddset(&ends, SIGINT);
     sigaddset(&ends, SIGTERM);
+    sigaction(SIGHUP, NULL, &hangup);
+    if (hangup.sa_handler != SIG_IGN) sigaddset(&ends, SIGHUP); /* ignored under nohup */
     pthread_sigmask(SIG_BLOCK, &ends, NULL);
 
     if (!open_node(&options, &node)) return 1;

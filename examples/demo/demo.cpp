@@ -85,13 +85,16 @@ private:
     std::map<std::string, member> members_;
 };
 
-// Blocks SIGINT and SIGTERM and polls for them, so that the demo can leave the cluster first.
+// Blocks SIGINT, SIGTERM and SIGHUP and polls for them, so that the demo can leave the cluster first.
 class ending {
 public:
     ending() {
+        struct sigaction hangup {};
         sigemptyset(&signals_);
         sigaddset(&signals_, SIGINT);
         sigaddset(&signals_, SIGTERM);
+        sigaction(SIGHUP, nullptr, &hangup);
+        if (hangup.sa_handler != SIG_IGN) sigaddset(&signals_, SIGHUP); // ignored under nohup
         pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
     }
 
@@ -100,7 +103,8 @@ public:
         std::this_thread::sleep_until(time);
         sigset_t pending;
         sigpending(&pending);
-        return sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM);
+        return sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM) ||
+               sigismember(&pending, SIGHUP);
     }
 
 private:

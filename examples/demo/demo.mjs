@@ -17,7 +17,7 @@ const { language, seeds, seconds, expect, "print-address": addressFile } = optio
 const node = new Node({ cluster: "demo", bind: "127.0.0.1:0", seeds, tags: { language } });
 const changes = node.changes({ kinds: ["entry_changed"], prefix: "demo:", initial: true });
 const stop = () => changes.close();
-process.on("SIGINT", stop).on("SIGTERM", stop);
+process.on("SIGINT", stop).on("SIGTERM", stop).on("SIGHUP", stop);
 setTimeout(stop, seconds * 1000).unref();
 
 if (addressFile) {

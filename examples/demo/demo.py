@@ -137,6 +137,8 @@ def run(options: argparse.Namespace) -> int:
     stop = []
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.append(True))
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, lambda *_: stop.append(True))
     settings: Dict[str, Any] = {
         "cluster": "demo",
         "bind": "127.0.0.1:0",

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster_gossip::{Config, Event, Filter, Node, Value};
-use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
@@ -78,10 +78,14 @@ fn write_address(node: &Node, path: &str) -> Result<(), Box<dyn Error>> {
     Ok(std::fs::rename(temporary, path)?)
 }
 
-/// Notified when Ctrl-C or SIGTERM ends the program.
+/// Notified when Ctrl-C, SIGTERM or SIGHUP ends the program.
+#[allow(unsafe_code, reason = "signal-hook cannot tell whether a signal is ignored")]
 fn end_asked() -> Result<Arc<Notify>, Box<dyn Error>> {
     let asked = Arc::new(Notify::new());
-    let mut signals = Signals::new([SIGINT, SIGTERM])?;
+    // SAFETY: this installs no handler. Under nohup, SIGHUP is ignored already and stays so.
+    let is_ignored = unsafe { libc::signal(SIGHUP, libc::SIG_IGN) } == libc::SIG_IGN;
+    let hangup = (!is_ignored).then_some(SIGHUP);
+    let mut signals = Signals::new([SIGINT, SIGTERM].into_iter().chain(hangup))?;
     std::thread::spawn({
         let tell = asked.clone();
         move || signals.forever().for_each(|_| tell.notify_one())

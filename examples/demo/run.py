@@ -202,6 +202,8 @@ def demo(languages, seconds):
     stop = []
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.append(True))
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, lambda *_: stop.append(True))
     WORK.mkdir(parents=True, exist_ok=True)
     for old in WORK.glob("*.address"):
         old.unlink()

@@ -16,7 +16,7 @@ from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 from typing import Any
 
-from cluster_gossip import Change, GossipError, Kind, Node
+from cluster_gossip import Change, GossipError, Kind, Node, leave_on_signals
 
 
 class Server(ThreadingTCPServer):
@@ -65,6 +65,7 @@ def serve(node: Node, port: int) -> None:
 def main() -> None:
     # The first process of a container ignores SIGTERM unless it has a handler.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    leave_on_signals()  # for SIGHUP
     logging.basicConfig(level=logging.INFO, format="%(levelname)s %(name)s: %(message)s")
     # The end of this block leaves the cluster.
     with open_node() as node:

@@ -16,7 +16,7 @@ import database
 import limiter
 import reports
 from cache import Cache
-from cluster_gossip import GossipError, Node
+from cluster_gossip import GossipError, Node, leave_on_signals
 from fastapi import Body, Depends, FastAPI, Header, HTTPException, Path, Request
 from fastapi.responses import JSONResponse
 
@@ -28,6 +28,8 @@ WRITE_TIMEOUT = 5
 RETRY = {"Retry-After": "1"}
 
 logger = logging.getLogger(__name__)
+# The server handles SIGTERM and Ctrl-C, but a closed terminal would kill a worker with SIGHUP.
+leave_on_signals()
 
 
 @dataclass

@@ -15,7 +15,7 @@ import sys
 import time
 
 from apscheduler.schedulers.background import BackgroundScheduler  # type: ignore[import-not-found]
-from cluster_gossip import Lead, Node
+from cluster_gossip import Lead, Node, leave_on_signals
 
 
 def report(node: Node, lead: Lead) -> None:
@@ -43,6 +43,7 @@ def schedule(node: Node, lead: Lead) -> None:
 def main() -> None:
     """Stands as a candidate until the process is stopped."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    leave_on_signals()  # for SIGHUP
     with Node.from_env() as node:
         node.log_to()
         node.run_as_leader("cron", lambda lead: schedule(node, lead))

@@ -8,12 +8,15 @@ import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
-from cluster_gossip import Node
+from cluster_gossip import Node, leave_on_signals
 from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import JSONResponse
 from starlette.routing import Route
+
+# The server handles SIGTERM and Ctrl-C, but a closed terminal would kill a worker with SIGHUP.
+leave_on_signals()
 
 
 @asynccontextmanager

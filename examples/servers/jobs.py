@@ -5,6 +5,7 @@ import signal
 import sys
 
 import cluster
+from cluster_gossip import leave_on_signals
 
 
 def stop(*_: object) -> None:
@@ -15,6 +16,7 @@ def stop(*_: object) -> None:
 def start() -> None:
     # terminate() sends SIGTERM, and so does the end of a pool's `with` block.
     signal.signal(signal.SIGTERM, stop)
+    leave_on_signals()  # for SIGHUP
     cluster.join()
 
 

@@ -65,7 +65,7 @@ def test_quick_start_joins_python_and_leaves_at_ctrl_c(desk):
     bob.prints("alice says hello")
     alice.prints("bob says hello")
     bob.press_ctrl_c()
-    bob.ends()
+    assert bob.process.wait(LIMIT_SECONDS) == -signal.SIGINT
     alice.prints("bob has left")
 
 

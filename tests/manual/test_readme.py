@@ -73,6 +73,8 @@ def rust_program(path):
         # Async programs need the runtime that the crate itself uses.
         features = '["macros", "rt-multi-thread", "time"]'
         manifest += f'dependencies.tokio = {{ version = "1", features = {features} }}\n'
+    if "signal_hook" in path.read_text(encoding="utf-8"):
+        manifest += 'dependencies.signal-hook = "0.3"\ndependencies.libc = "0.2"\n'
     (project / "Cargo.toml").write_text(manifest)
     run(
         f"cargo build --quiet --manifest-path {project}/Cargo.toml --target-dir {BUILD}/rust-target"
@@ -195,11 +197,10 @@ def test_readme_c_program_joins_the_python_one(desk):
     page = desk.open("README.md")
     command = built(page, "c", "load.c")
     python = desk.start(page.transcript("load")[0][0])
-    # The file stands for the Enter key.
-    program = desk.start(f"until [ -e enter ]; do sleep 0.05; done | {command}")
+    program = desk.start(f"exec {command}")
     program.prints("ID has 0.7")
     python.prints("ADDED ID 0.5")
-    (desk.folder / "enter").touch()
+    program.press_ctrl_c()
     program.ends()
     python.prints("REMOVED ID 0.5")
 
@@ -238,6 +239,26 @@ def test_program_of_each_language_joins(desk, language, file, code):
     carol.shows(["alice says hello", "carol says hello"], in_order=False)
     alice.press_ctrl_c()
     carol.prints("alice has left")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("language, file", [program[:2] for program in PROGRAMS])
+def test_program_of_each_language_leaves_at_signals(desk, language, file):
+    alice = desk.begin(desk.open("docs/start.md"), "alice")
+    command = built(desk.open(STARTS[language]), language, file)
+    for name in ("SIGINT", "SIGTERM", "SIGHUP"):
+        other = desk.start(f"exec env --default-signal=HUP {command} {name}")
+        other.prints("alice says hello")
+        other.send(signal.Signals[name])
+        alice.prints(f"{name} has left")
+        other.process.wait(LIMIT_SECONDS)
+
+    nohup = desk.start(f"exec env --ignore-signal=HUP {command} nohup")
+    nohup.prints("alice says hello")
+    nohup.send(signal.SIGHUP)
+    desk.start("venv/bin/python hello.py bob").prints("nohup says hello")
+    nohup.prints("bob says hello")
+    assert b"nohup has left" not in alice.output
 
 
 @pytest.mark.slow
@@ -281,7 +302,7 @@ def test_commands_of_each_language_build_its_program(desk, language, file):
     carol.prints("bob is dead")
     alice.prints("carol says hello")
     carol.press_ctrl_c()
-    alice.prints("carol is dead" if language == "rust" else "carol has left")
+    alice.prints("carol has left")
 
 
 def test_two_hosts_meet_with_the_same_settings(desk):
@@ -355,6 +376,37 @@ def test_election_program_fails_over(desk):
     leader.press_ctrl_c()
     leader.ends()
     until("another candidate takes over", leaders)
+
+
+@pytest.mark.slow
+def test_rollout_of_the_election_program_keeps_a_leader(desk):
+    """On loopback, even a crashed voter is recognized. A deleted pod is not, so each must leave."""
+    desk.open("docs/leader.md")
+    ports = f"127.0.0.1:{desk.port}-{desk.port + 9}"
+    running = {}
+
+    def leaders():
+        return [name for name, it in running.items() if b"is the leader" in it.output]
+
+    def member(name):
+        return next((it for it in witness.members(departed=True) if it.id == name), None)
+
+    def start(name):
+        running[name] = desk.start(f"exec venv/bin/python elect.py {name}")
+        until(f"{name} has joined", lambda: member(name))
+
+    with cluster_gossip.Node(bind=ports, seeds=ports) as witness:
+        for name in "abc":
+            start(name)
+        until("a leader is elected", leaders)
+        for old, new in zip("abc", "def"):
+            start(new)
+            stopped = running.pop(old)
+            stopped.send(signal.SIGTERM)
+            assert stopped.process.wait(LIMIT_SECONDS) == -signal.SIGTERM
+            until(f"{old} is gone", lambda old=old: member(old).status.name in ("LEFT", "DEAD"))
+            assert member(old).status.name == "LEFT"
+            until("a running replica leads", leaders)
 
 
 @pytest.mark.slow

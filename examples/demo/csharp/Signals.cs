@@ -1,10 +1,10 @@
 using System;
 using System.Runtime.InteropServices;
 
-/// <summary>Runs an action when Ctrl-C (SIGINT) or SIGTERM would end the program.</summary>
+/// <summary>Runs an action when Ctrl-C (SIGINT), SIGTERM or SIGHUP would end the program.</summary>
 internal sealed class Signals : IDisposable
 {
-    private readonly PosixSignalRegistration interrupt, terminate;
+    private readonly PosixSignalRegistration interrupt, terminate, hangup;
 
     internal Signals(Action stop)
     {
@@ -16,11 +16,13 @@ internal sealed class Signals : IDisposable
         };
         interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, handler);
         terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, handler);
+        hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, handler);
     }
 
     public void Dispose()
     {
         interrupt.Dispose();
         terminate.Dispose();
+        hangup.Dispose();
     }
 }

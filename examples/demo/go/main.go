@@ -72,7 +72,11 @@ type options struct {
 
 // run counts until the time is over or a signal arrives. It returns the number of whole members.
 func run(options options) (int, error) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // It is ignored under nohup.
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
 	config := cg.Config{"cluster": "demo", "bind": "127.0.0.1:0",
 		"tags": map[string]string{"language": options.language}}

@@ -2,6 +2,7 @@
 // crashes, and continues at the number of the last report, which is a shared value.
 
 using System;
+using System.Runtime.InteropServices;
 using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip;
@@ -41,6 +42,17 @@ namespace Examples
             }
         }
 
-        private static void Main(string[] arguments) => Build(arguments).Run();
+        private static void Main(string[] arguments)
+        {
+            IHost host = Build(arguments);
+            var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+            // The host handles SIGTERM and Ctrl-C, but not a closed terminal.
+            using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+            {
+                signal.Cancel = true;
+                lifetime.StopApplication();
+            });
+            host.Run();
+        }
     }
 }

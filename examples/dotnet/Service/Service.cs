@@ -1,6 +1,7 @@
 // A web service whose instances share their load. On SIGTERM it answers the requests under way,
 // and then its node leaves.
 
+using System.Runtime.InteropServices;
 using ClusterGossip;
 using ClusterGossip.Extensions.Hosting;
 using Microsoft.AspNetCore.Builder;
@@ -25,6 +26,16 @@ namespace Examples
             return app;
         }
 
-        private static void Main(string[] arguments) => Build(arguments).Run();
+        private static void Main(string[] arguments)
+        {
+            WebApplication app = Build(arguments);
+            // The host handles SIGTERM and Ctrl-C, but not a closed terminal.
+            using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+            {
+                signal.Cancel = true;
+                app.Lifetime.StopApplication();
+            });
+            app.Run();
+        }
     }
 }

@@ -3,6 +3,7 @@
 
 using System;
 using System.Linq;
+using System.Runtime.InteropServices;
 using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip;
@@ -56,6 +57,17 @@ namespace Examples
             }
         }
 
-        private static void Main(string[] arguments) => Build(arguments).Run();
+        private static void Main(string[] arguments)
+        {
+            IHost host = Build(arguments);
+            var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+            // The host handles SIGTERM and Ctrl-C, but not a closed terminal.
+            using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+            {
+                signal.Cancel = true;
+                lifetime.StopApplication();
+            });
+            host.Run();
+        }
     }
 }
