@@ -136,6 +136,7 @@ def suites(everything: bool) -> list[Step]:
         python("servers", "tests/deployments/test_servers.py", "setup build"),
         Step("backplanes", "tests/backplanes/run.sh", "setup build build-csharp", pytest),
         python("flags-service", "tests/deployments/test_flags_service.py", "setup build"),
+        python("reloads", "tests/deployments/test_reloads.py", "setup build"),
         python("bench-servers", "tests/repo/bench_servers.py", "setup build build-csharp"),
         python("generic-ffi", "tests/conformance/test_generic_ffi.py"),
         Step("install", "tests/deployments/install.sh", "build-hosts build-rust", closing_line),
