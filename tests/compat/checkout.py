@@ -3,12 +3,13 @@
 import os
 import subprocess
 import sys
-import time
 from pathlib import Path
 from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parent.parent
+# The listers use tests/support, also when a script runs them without the path that pytest sets.
+sys.path.append(str(HERE.parent))
 ORDER = HERE / "releases/order.txt"
 # Oldest first.
 RELEASES = [HERE / "releases" / commit for commit in ORDER.read_text().split()]
@@ -75,14 +76,6 @@ def run(*words, **options):
     if done.returncode:
         raise AssertionError(f"{words[0]} ends with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stdout
-
-
-def until(what, probe, wanted=True):
-    """Waits until `probe` returns `wanted`."""
-    end = time.monotonic() + PATIENCE_SECONDS
-    while (found := probe()) != wanted:
-        assert time.monotonic() < end, f"{what}: wanted {wanted}, found {found}"
-        time.sleep(0.02)
 
 
 def cargo(folder, *words, **variables):

@@ -4,8 +4,9 @@ import contextlib
 import signal
 
 import pytest
+from support.waiting import until, until_equal
 
-from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with, until
+from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with
 from test_upgrade import Cluster
 
 pytestmark = pytest.mark.slow
@@ -143,7 +144,7 @@ def test_shared_values_outlive_all_members_of_their_version(cluster, versions):
     cluster.leave("a")
     cluster.crash("b")
     for key in wanted:
-        until(f"the heir of {key}", lambda key=key: c.holders(f"cluster:={key}"), ["c"])
+        until_equal(f"the heir of {key}", lambda key=key: c.holders(f"cluster:={key}"), ["c"])
     start(cluster, "d", second)
     start(cluster, "e", first)
     check_shared(cluster, wanted)

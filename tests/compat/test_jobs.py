@@ -4,8 +4,9 @@ import contextlib
 import signal
 
 import pytest
+from support.waiting import until, until_equal
 
-from checkout import PATIENCE_SECONDS, RELEASES, TODAY, until
+from checkout import PATIENCE_SECONDS, RELEASES, TODAY
 from test_coordination import COORDINATING
 from test_upgrade import Cluster, Member
 
@@ -73,23 +74,23 @@ def test_shared_value_passes_an_old_member_and_is_inherited(cluster, old):
     between = cluster.start("old", old)
     writer = start_new(cluster, "writer", "old")
     writer.share("flag", "on")
-    until("the carrier", lambda: between.holders("cluster:=flag"), ["writer"])
+    until_equal("the carrier", lambda: between.holders("cluster:=flag"), ["writer"])
 
     # The writer is paused, so the heir can get the value only from the old member.
     writer.process.send_signal(signal.SIGSTOP)
     heir = Member("heir", TODAY, {**cluster.settings, "seeds": between.address()})
     cluster.stack.callback(heir.end)
     heir.wait_synced(PATIENCE_SECONDS)
-    until("the value at the heir", lambda: heir.get_shared("flag"), ["writer", "on"])
+    until_equal("the value at the heir", lambda: heir.get_shared("flag"), ["writer", "on"])
 
     cluster.crashed.add("writer")
     del cluster.members["writer"]
     writer.process.kill()
     cluster.members["heir"], cluster.tags["heir"] = heir, {}
     cluster.status("writer", "DEAD")
-    until("the new carrier", lambda: between.holders("cluster:=flag"), ["heir"])
+    until_equal("the new carrier", lambda: between.holders("cluster:=flag"), ["heir"])
     late = start_new(cluster, "late", "old")
-    until("the value at a newcomer", lambda: late.get_shared("flag"), ["writer", "on"])
+    until_equal("the value at a newcomer", lambda: late.get_shared("flag"), ["writer", "on"])
     assert between.get("flag") == {}
     assert not [key for _, _, key in between.events() if "flag" in key]
     cluster.check_health()

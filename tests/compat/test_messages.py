@@ -3,8 +3,9 @@
 import contextlib
 
 import pytest
+from support.waiting import until_equal
 
-from checkout import PATIENCE_SECONDS, TODAY, Checkout, until
+from checkout import PATIENCE_SECONDS, TODAY, Checkout
 from test_upgrade import Cluster
 
 pytestmark = pytest.mark.slow
@@ -24,7 +25,7 @@ def test_older_member_gets_no_message_frames_or_events(old: Checkout) -> None:
         for number in range(100):
             assert client.send("topic", number) == 1
             assert client.ask("topic", number) == number
-        until("all messages", lambda: server.metrics()["direct_messages_received"], 200)
+        until_equal("all messages", lambda: server.metrics()["direct_messages_received"], 200)
 
         assert older.metrics()["frames_received_other"] == unknown_frames
         assert not [event for event in older.events() if event[0].startswith("ENTRY")]

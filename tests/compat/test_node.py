@@ -1,8 +1,9 @@
 """A Node.js member exchanges values with a member of each release."""
 
 import pytest
+from support.waiting import until_equal
 
-from checkout import PATIENCE_SECONDS, REPOSITORY, TODAY, run, until
+from checkout import PATIENCE_SECONDS, REPOSITORY, TODAY, run
 from test_upgrade import Member
 
 ECHO = """
@@ -23,6 +24,6 @@ def test_node_member_joins_a_release(old):
         command = ["tools/with-node.sh", "node", "-e", ECHO, member.address()]
         run(*command, cwd=REPOSITORY, env=TODAY.environment(), timeout=PATIENCE_SECONDS)
         assert [found for _, found in member.journal("new", 0)] == [value]
-        until("the Node.js member has left", lambda: member.members()["new"], "LEFT")
+        until_equal("the Node.js member has left", lambda: member.members()["new"], "LEFT")
     finally:
         member.end()

@@ -4,8 +4,9 @@ import contextlib
 import signal
 
 import pytest
+from support.waiting import until
 
-from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with, until
+from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with
 from test_coordination import elected, start
 from test_upgrade import Cluster
 

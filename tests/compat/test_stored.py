@@ -4,9 +4,10 @@ import json
 import shutil
 
 import pytest
+from support.waiting import until
 
 import stored
-from checkout import HERE, PATIENCE_SECONDS, until
+from checkout import HERE, PATIENCE_SECONDS
 from listers.reports import in_force
 from wire import Packet, varint
 

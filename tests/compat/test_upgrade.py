@@ -6,8 +6,9 @@ import subprocess
 import sys
 
 import pytest
+from support.waiting import until, until_equal
 
-from checkout import HERE, PATIENCE_SECONDS, TODAY, run, until
+from checkout import HERE, PATIENCE_SECONDS, TODAY, run
 
 pytestmark = pytest.mark.slow
 
@@ -58,7 +59,7 @@ class Cluster:
 
     def everywhere(self, what, probe, wanted=True):
         for member in self:
-            until(f"{what}, at {member.name}", lambda member=member: probe(member), wanted)
+            until_equal(f"{what}, at {member.name}", lambda member=member: probe(member), wanted)
 
     def status(self, name, wanted):
         self.everywhere(f"{name} is {wanted}", lambda at: at.members().get(name), wanted)
@@ -127,7 +128,7 @@ class Cluster:
         self.everywhere("consensus", lambda at: at.agreed(), self.round)
         numbers = {name: {"round": self.round} for name in self.members}
         self.everywhere("heartbeats", lambda at: at.heartbeats(), numbers)
-        until("one topology", lambda: len({member.topology() for member in self}), 1)
+        until_equal("one topology", lambda: len({member.topology() for member in self}), 1)
 
     def check_sizes(self, writers):
         """Reads the large values of all members, of which `writers` write theirs now."""
@@ -188,7 +189,7 @@ def test_rolling_upgrade_loses_nothing(cluster, old):
         cluster.check_sizes([member])
         cluster.check_data()
         if name != "d":
-            until("the stored position", lambda at=member: at.journal("d", position), [last])
+            until_equal("the stored position", lambda at=member: at.journal("d", position), [last])
         if name == "b":
             cluster.check_bans(banner="a", lifter="c", victim="d")
             cluster.check_bans(banner="c", lifter="a", victim="b")
@@ -201,7 +202,7 @@ def test_rolling_upgrade_loses_nothing(cluster, old):
     member = cluster.start("a", old, seed="d")
     cluster.check_sizes([member])
     cluster.check_data()
-    until("the new journal", lambda: member.journal("d", 0), [[position, "new"]])
+    until_equal("the new journal", lambda: member.journal("d", 0), [[position, "new"]])
     cluster.check_health()
 
 

@@ -10,8 +10,12 @@ import tempfile
 import threading
 from pathlib import Path
 
-from checkout import PATIENCE_SECONDS, TODAY, binding, run, until
+from checkout import PATIENCE_SECONDS, TODAY, binding, run
 from listers import shape
+
+# checkout puts tests/ on the path.
+# isort: split
+from support.waiting import until
 
 gossip = binding()
 ENVIRONMENT = {
