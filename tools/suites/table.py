@@ -23,8 +23,8 @@ def unoptimised(everything: bool) -> str:
 
 def protocol(everything: bool) -> str:
     """The gate reuses the optimized library. `make test-all` also checks the assertions."""
-    build = "--profile sim -p gossip-protocol-tests" if everything else "--release --test protocol"
-    return f"cargo test --locked {build}"
+    build = "--profile sim -p gossip-protocol-tests" if everything else "--release"
+    return f"cargo test --locked {build} --test protocol"
 
 
 def builds(everything: bool) -> list[Step]:
