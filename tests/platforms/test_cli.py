@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 from cluster_gossip import Node
-from driver import until
+from support.waiting import until
 
 from target import CLI, IS_WINDOWS, PATIENCE, PYTHON, command, native, run, running
 

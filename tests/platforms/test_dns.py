@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from driver import until
+from support.waiting import until
 
 from target import CLI, IS_WINE, ROOT, command, running
 
