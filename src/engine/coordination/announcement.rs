@@ -4,35 +4,36 @@
 //! Rumors carry the record. This module only queries which incarnation each member has, with a
 //! frame that every release answers.
 
-use std::collections::VecDeque;
-use std::time::Duration;
-
-use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
+use crate::engine::coordination::confirmation::{self, Confirmation, names};
+use crate::engine::link::outbox::Target;
 use crate::engine::membership::inform;
 use crate::engine::timers::Timer;
 use crate::model::LifeId;
+use crate::time::Time;
 use crate::wire::frame::Purpose;
 
-/// Interval between two rounds of queries: more than a round trip in a data center.
-const INTERVAL: Duration = Duration::from_millis(100);
-
-/// Maximum number of queries in a round, so that the answers fit the socket buffer.
-const ROUND_MAX: usize = 128;
-
-/// Maximum number of members that the message of a timeout names.
-const NAMED_MAX: usize = 4;
-
 /// The members that have not confirmed the record yet.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Announcement {
     /// The highest ticket that this confirmation serves.
     ticket: u64,
     /// The incarnation that they must have.
     incarnation: u64,
-    missing: HashSet<LifeId>,
-    /// The order in which they are queried. It may still have members that have confirmed.
-    queue: VecDeque<LifeId>,
+    confirmation: Confirmation,
+}
+
+impl Default for Announcement {
+    fn default() -> Announcement {
+        let confirmation = Confirmation::new(&confirmation::RECORD, Time::NEVER);
+        Announcement { ticket: 0, incarnation: 0, confirmation }
+    }
+}
+
+/// Sends this node's record to a peer, and asks which incarnation the peer has.
+pub(crate) fn query(cx: &mut Context, to: Target) {
+    inform::send_records(cx, to, &[cx.me()]);
+    cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
 }
 
 impl Announcement {
@@ -44,18 +45,22 @@ impl Announcement {
         }
         let incarnation = cx.members.local().claim.incarnation;
         self.ticket = ticket;
-        if std::mem::replace(&mut self.incarnation, incarnation) != incarnation {
-            // Nobody lists an observer, so it has nothing to announce.
-            let peers = cx.members.ring.iter().filter(|_| cx.members.role().is_listed());
-            self.queue = peers.copied().filter(|life| *life != cx.me()).collect();
-            self.missing = self.queue.iter().copied().collect();
+        // Nobody lists an observer, so it has nothing to announce.
+        if std::mem::replace(&mut self.incarnation, incarnation) != incarnation
+            && cx.members.role().is_listed()
+        {
+            let peers = cx.members.ring.iter().copied().filter(|life| *life != cx.me());
+            self.confirmation.add_members(cx, peers);
         }
+        self.confirmation.reschedule(cx.now);
         self.on_timeout(cx);
     }
 
     /// Notes that a peer has stated this incarnation of this node.
     pub(crate) fn on_record_seen(&mut self, cx: &mut Context, peer: LifeId, incarnation: u64) {
-        if incarnation >= self.incarnation && self.missing.remove(&peer) && self.missing.is_empty()
+        if incarnation >= self.incarnation
+            && self.confirmation.remove(peer)
+            && self.confirmation.is_complete()
         {
             self.on_timeout(cx);
         }
@@ -63,33 +68,23 @@ impl Announcement {
 
     /// Queries the next members, or ends the waits if none is left.
     pub(crate) fn on_timeout(&mut self, cx: &mut Context) {
-        self.missing.retain(|life| cx.members.ring.contains(*life) && cx.is_staying());
-        self.queue.retain(|life| self.missing.contains(life));
-        cx.effects.wants_record_seen = !self.missing.is_empty();
-        if self.missing.is_empty() {
+        self.confirmation.retain(|life| cx.members.ring.contains(life) && cx.is_staying());
+        cx.effects.wants_record_seen = !self.confirmation.is_complete();
+        if self.confirmation.is_complete() {
             cx.timers.stop(Timer::Announcement);
             return cx.store.confirm_announcement(self.ticket);
         }
-        let count = self.queue.len().min(ROUND_MAX);
-        for life in self.queue.iter().take(count) {
-            if let Some(to) = cx.members.target(*life) {
-                inform::send_records(cx, to, &[cx.me()]);
-                cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
-            }
+        for to in self.confirmation.poll(cx) {
+            query(cx, to);
         }
-        self.queue.rotate_left(count);
-        cx.timers.set(Timer::Announcement, cx.now + INTERVAL);
+        cx.timers.set(Timer::Announcement, self.confirmation.due());
     }
 
     /// The members that have not confirmed, in words.
     pub(crate) fn describe(&self, cx: &Context) -> String {
-        let missing = self.queue.iter().filter(|life| self.missing.contains(*life));
-        let claims = missing.filter_map(|life| cx.members.claim(*life)).take(NAMED_MAX);
-        let names: Vec<String> = claims.map(|claim| claim.label()).collect();
-        match self.missing.len().saturating_sub(names.len()) {
-            _ if names.is_empty() => "the members are being queried".to_owned(),
-            0 => format!("no confirmation from {}", names.join(", ")),
-            more => format!("no confirmation from {} and {more} more", names.join(", ")),
+        match names(cx, self.confirmation.missing()) {
+            names if names.is_empty() => "the members are being queried".to_owned(),
+            names => format!("no confirmation from {names}"),
         }
     }
 }

@@ -6,6 +6,7 @@
 
 pub(in crate::engine) mod announcement;
 pub(in crate::engine) mod bans;
+pub(in crate::engine) mod confirmation;
 pub(in crate::engine) mod delivery;
 pub(in crate::engine) mod heartbeat;
 pub(in crate::engine) mod latest;

@@ -7,11 +7,11 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use crate::collections::hash::HashSet;
 use crate::engine::Reached;
 use crate::engine::context::Context;
+use crate::engine::coordination::confirmation::{self, Confirmation};
 use crate::engine::discovery::joining::seed::{Admission, DEPARTURE_ACK};
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
@@ -30,39 +30,17 @@ use crate::wire::frame::{Challenge, Frame, Join};
 /// Type of an entry without a value.
 const EMPTY_TYPE_URL: &str = "type.googleapis.com/google.protobuf.Empty";
 
-/// Interval at which the notice is sent again to members that have not acknowledged it. Longer than
-/// most round trips, and short enough for many tries within `leave_timeout`.
-pub(crate) const REPEAT_INTERVAL: Duration = Duration::from_millis(100);
-
-/// Time that a member has to acknowledge after its host has refused a TCP connection. A firewall
-/// may refuse TCP although the member is alive, so the notice is sent once or twice more.
-pub(crate) const REFUSED_TIMEOUT: Duration = Duration::from_millis(150);
-
-/// Maximum number of members that are notified beyond the missing acknowledgements. More of them
-/// get past crashed members sooner, and make each round a larger burst.
-const EXTRA_MAX: usize = 8;
-
-/// A member or seed that was notified.
-#[derive(Debug)]
-struct Notice {
-    to: Target,
-    /// A TCP connection shows whether its process is still there.
-    is_connecting: bool,
-    /// When its host refused the connection.
-    refused: Option<Time>,
-}
-
 /// The notice of a leaving node, and its acknowledgements.
 #[derive(Debug)]
 pub(crate) struct Leaving {
     until: Time,
-    repeat_at: Time,
-    /// Number of times that the notice was sent.
-    rounds: usize,
     /// Seeds that may have admitted this node, but were unknown to it when it left.
     seeds: Vec<Admission>,
-    notices: Vec<Notice>,
+    /// The members and seeds that were notified, and may still acknowledge.
+    notified: Confirmation,
     acknowledged: HashSet<LifeId>,
+    /// Those whose process has exited without an acknowledgement.
+    exited: HashSet<LifeId>,
 }
 
 /// Acknowledgements that a leaving node has and needs.
@@ -110,13 +88,14 @@ impl Leaving {
         });
         update::report(cx, cx.me(), kind::MEMBER_LEFT);
         cx.effects.push(Effect::Announce(cx.me()));
+        let mut notified = Confirmation::new(&confirmation::LEAVING, now);
+        seeds.iter().for_each(|seed| notified.add(now, seed.to));
         let mut leaving = Leaving {
             until: now + cx.settings.leave_timeout,
-            repeat_at: now,
-            rounds: 0,
             seeds,
-            notices: Vec::new(),
+            notified,
             acknowledged: HashSet::default(),
+            exited: HashSet::default(),
         };
         leaving.notify(cx);
         leaving
@@ -124,6 +103,8 @@ impl Leaving {
 
     /// Notes that a member or seed knows that this node has left.
     pub(crate) fn on_acknowledged(&mut self, peer: LifeId) {
+        self.notified.remove(peer);
+        self.exited.remove(&peer);
         self.acknowledged.insert(peer);
     }
 
@@ -148,17 +129,14 @@ impl Leaving {
 
     /// Notes the result of a TCP connection.
     pub(crate) fn on_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
-        if matches!(reached, Reached::Refused | Reached::Other) {
-            for notice in self.notices.iter_mut().filter(|notice| notice.to.address == to) {
-                notice.refused.get_or_insert(now);
-            }
-        }
+        self.notified.on_connected(now, to, reached);
     }
 
     /// Ends leaving if enough members have acknowledged, if nobody is left who could, or if the
     /// time is over, and the flush has ended. Otherwise repeats the notice when it is due. Returns
     /// whether the node has left.
     pub(crate) fn advance(&mut self, cx: &mut Context) -> bool {
+        self.exited.extend(self.notified.take_exited(cx));
         if (self.is_acknowledged(cx) || self.until <= cx.now) && !cx.store.flush.is_running() {
             let (is_known, why) = self.outcome(cx, self.progress(cx));
             cx.set_left(is_known, &why);
@@ -166,12 +144,12 @@ impl Leaving {
             cx.timers.stop(Timer::Leave);
             return true;
         }
-        if self.repeat_at <= cx.now {
+        if self.notified.due() <= cx.now {
             self.notify(cx);
         }
         // The flush of messages can outlast `until`, and calls this again when it ends.
         if cx.now < self.until {
-            cx.timers.hasten(Timer::Leave, self.repeat_at.min(self.until));
+            cx.timers.hasten(Timer::Leave, self.notified.due().min(self.until));
         }
         false
     }
@@ -189,13 +167,11 @@ impl Leaving {
     }
 
     fn progress(&self, cx: &Context) -> Progress {
-        let notified = self.notices.iter().map(|notice| notice.to.nonce);
-        let is_gone = |life: &LifeId| self.is_gone(cx.now, *life);
-        let gone = notified.filter(is_gone).filter(|life| cx.members.ring.contains(*life)).count();
+        let gone = self.exited.iter().filter(|life| cx.members.ring.contains(**life)).count();
         let is_missing = |seed: &&Admission| {
             let life = seed.to.nonce;
             let has_departed = cx.members.claim(life).is_some_and(|c| !c.status.is_present());
-            self.is_open(cx.now, life) && !has_departed
+            self.notified.is_missing(life) && !has_departed
         };
         Progress {
             acknowledged: self.acknowledged.len(),
@@ -204,13 +180,6 @@ impl Leaving {
             needed: cx.settings.leave_acks.min((cx.members.peer_count() - gone).div_ceil(2)),
             seeds_missing: self.seeds.iter().filter(is_missing).count(),
         }
-    }
-
-    /// Whether the process of a member or seed has ended.
-    fn is_gone(&self, now: Time, life: LifeId) -> bool {
-        let notice = self.notices.iter().find(|notice| notice.to.nonce == life);
-        notice.and_then(|n| n.refused).is_some_and(|at| at + REFUSED_TIMEOUT <= now)
-            && !self.acknowledged.contains(&life)
     }
 
     /// Whether the departure is known as far as it has to be, and why, in words.
@@ -237,49 +206,33 @@ impl Leaving {
         }
     }
 
-    /// Sends the notice to as many members as are missing, and to all missing seeds. Each round
-    /// tries one more member, because some may have crashed.
+    /// Repeats the notice, and adds a member for each missing acknowledgement, because those that
+    /// were notified earlier may have crashed.
     fn notify(&mut self, cx: &mut Context) {
-        self.repeat_at = cx.now + REPEAT_INTERVAL;
+        let is_seed = |life| self.seeds.iter().any(|seed| seed.to.nonce == life);
+        self.notified.retain(|life| cx.members.ring.contains(life) || is_seed(life));
         let Progress { acknowledged, needed, .. } = self.progress(cx);
         if acknowledged < needed {
-            let count = needed - acknowledged + self.rounds.min(EXTRA_MAX);
-            let is_open = |m: &Member| self.is_open(cx.now, m.claim.nonce);
-            let mut peers = cx.members.pick_peers(&mut cx.rng, count, is_open);
-            peers.retain(|peer| self.is_open(cx.now, *peer));
-            for peer in peers {
-                let Some(to) = cx.members.target(peer) else { continue };
+            let is_new = |member: &Member| self.is_new(member.claim.nonce);
+            let mut peers = cx.members.pick_peers(&mut cx.rng, needed - acknowledged, is_new);
+            peers.retain(|peer| self.is_new(*peer));
+            self.notified.add_members(cx, peers);
+        }
+        for to in self.notified.poll(cx) {
+            if cx.members.ring.contains(to.nonce) {
                 inform::send_records(cx, to, &[cx.me()]);
-                self.note_notice(cx, to);
             }
-        }
-        for i in 0..self.seeds.len() {
-            let Admission { to, token, .. } = self.seeds[i];
-            if self.is_open(cx.now, to.nonce) {
+            if let Some(seed) = self.seeds.iter().find(|seed| seed.to.nonce == to.nonce) {
                 let record = cx.members.local().claim.to_record(cx.now);
-                cx.prove(to);
-                cx.send(to, &Frame::Join(Join { token, record }));
-                self.note_notice(cx, to);
+                cx.prove(seed.to);
+                cx.send(seed.to, &Frame::Join(Join { token: seed.token, record }));
             }
         }
-        self.rounds += 1;
     }
 
-    /// Whether a member may still acknowledge.
-    fn is_open(&self, now: Time, life: LifeId) -> bool {
-        !self.acknowledged.contains(&life) && !self.is_gone(now, life)
-    }
-
-    /// Notes a notice. The second one to the same member opens a connection too.
-    fn note_notice(&mut self, cx: &mut Context, to: Target) {
-        match self.notices.iter_mut().find(|notice| notice.to.nonce == to.nonce) {
-            None => self.notices.push(Notice { to, is_connecting: false, refused: None }),
-            Some(notice) if !notice.is_connecting => {
-                notice.is_connecting = true;
-                let timeout = self.until.since(cx.now);
-                cx.connect(to, timeout);
-            }
-            Some(_) => {}
-        }
+    fn is_new(&self, life: LifeId) -> bool {
+        !self.notified.is_missing(life)
+            && !self.acknowledged.contains(&life)
+            && !self.exited.contains(&life)
     }
 }

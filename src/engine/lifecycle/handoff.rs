@@ -18,8 +18,9 @@ use std::time::Duration;
 use crate::collections::hash::HashSet;
 use crate::engine::Reached;
 use crate::engine::context::Context;
-use crate::engine::coordination::delivery::{keepers, labels, proof};
-use crate::engine::lifecycle::departure::{REFUSED_TIMEOUT, REPEAT_INTERVAL};
+use crate::engine::coordination::confirmation::{self, Confirmation, names};
+use crate::engine::coordination::delivery::{keepers, proof};
+use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::{inform, local};
 use crate::engine::timers::Timer;
@@ -60,30 +61,8 @@ struct Peer {
     keeps_shared: bool,
     /// A `READABLE` has shown that it can read all the entries.
     reads_all: bool,
-    /// Time of the first query.
-    queried: Time,
     /// It was queried between two rounds.
     is_confirming: bool,
-    /// A TCP connection shows whether its process still runs.
-    is_connecting: bool,
-    refused: Option<Time>,
-}
-
-impl Peer {
-    fn heard(&self, cx: &Context) -> Time {
-        let heard = cx.members.get(self.life).map(|member| member.peer.contact().heard);
-        heard.map_or(self.queried, |heard| heard.max(self.queried))
-    }
-
-    /// Whether it has yet to answer, and probably will.
-    fn is_awaited(&self, cx: &Context) -> bool {
-        let silence = SILENCE + cx.members.rtt(self.life).unwrap_or_default();
-        self.answer == Answer::Pending && cx.now < self.heard(cx) + silence
-    }
-
-    fn is_usable(&self, cx: &Context) -> bool {
-        self.answer == Answer::Holds || self.is_awaited(cx)
-    }
 }
 
 /// What a leaving node knows that others may have published.
@@ -108,7 +87,8 @@ impl Knowledge {
 pub(crate) struct Flush {
     began: Time,
     until: Time,
-    repeat_at: Time,
+    /// The peers whose answer is pending.
+    pending: Confirmation,
     /// Sequence numbers of the entries that must outlive this node, ascending.
     seqs: Vec<u64>,
     knows: Knowledge,
@@ -164,10 +144,15 @@ impl Flush {
         cx.pace.flood.hold(true);
         cx.store.flush.begin();
         cx.log(Level::Debug, || format!("handoff: flushing {} entries", seqs.len()));
-        let (until, peers) = (cx.now + cx.settings.leave_timeout, Vec::new());
-        let has_republished = !knows.shared && !knows.bans;
-        let mut flush =
-            Flush { began: cx.now, until, repeat_at: cx.now, seqs, knows, has_republished, peers };
+        let mut flush = Flush {
+            began: cx.now,
+            until: cx.now + cx.settings.leave_timeout,
+            pending: Confirmation::new(&confirmation::LEAVING, cx.now),
+            seqs,
+            knows,
+            has_republished: !knows.shared && !knows.bans,
+            peers: Vec::new(),
+        };
         flush.add_peers(cx);
         Some(flush)
     }
@@ -185,20 +170,29 @@ impl Flush {
         let mut new: Vec<_> = new.map(|(life, m)| (self.knows.is_known_to(cx, m), life)).collect();
         // Each node has another order, so that nodes that leave together use different peers.
         new.sort_unstable_by_key(|(is_synced, life)| (*is_synced, life.0 ^ cx.me().0));
-        if !new.is_empty() {
-            self.repeat_at = cx.now;
+        for (is_synced, life) in new.into_iter().rev().take(PEERS_MAX) {
+            self.peers.push(Peer {
+                life,
+                answer: Answer::Pending,
+                is_synced,
+                keeps_shared: cx.store.mark_of(life).is_some(),
+                reads_all: false,
+                is_confirming: false,
+            });
+            self.pending.add_members(cx, [life]);
+            self.pending.reschedule(cx.now);
         }
-        self.peers.extend(new.into_iter().rev().take(PEERS_MAX).map(|(is_synced, life)| Peer {
-            life,
-            answer: Answer::Pending,
-            is_synced,
-            keeps_shared: cx.store.mark_of(life).is_some(),
-            reads_all: false,
-            queried: cx.now,
-            is_confirming: false,
-            is_connecting: false,
-            refused: None,
-        }));
+    }
+
+    /// Whether a peer has yet to answer, and probably will.
+    fn is_awaited(&self, cx: &Context, peer: &Peer) -> bool {
+        let silence = SILENCE + cx.members.rtt(peer.life).unwrap_or_default();
+        let heard = self.pending.last_heard(cx, peer.life);
+        peer.answer == Answer::Pending && heard.is_some_and(|heard| cx.now < heard + silence)
+    }
+
+    fn is_usable(&self, cx: &Context, peer: &Peer) -> bool {
+        peer.answer == Answer::Holds || self.is_awaited(cx, peer)
     }
 
     /// Handles the rows of a statement.
@@ -218,8 +212,10 @@ impl Flush {
         let is_proof = own.status == MemberStatus::Left && row_of(sender).is_some();
         if is_proof && (peer.reads_all || !withholds) {
             peer.answer = Answer::Holds;
-        } else if !std::mem::replace(&mut peer.is_confirming, true) {
-            self.query(cx, sender);
+        } else if !std::mem::replace(&mut peer.is_confirming, true)
+            && let Some(to) = cx.members.target(sender)
+        {
+            self.query(cx, to);
         }
     }
 
@@ -239,11 +235,7 @@ impl Flush {
 
     /// Notes the result of a TCP connection.
     pub(crate) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
-        let is_there =
-            |peer: &&mut Peer| cx.members.claim(peer.life).is_some_and(|c| c.address == to);
-        if matches!(reached, Reached::Refused | Reached::Other) {
-            self.peers.iter_mut().filter(is_there).for_each(|peer| peer.refused = Some(cx.now));
-        }
+        self.pending.on_connected(cx.now, to, reached);
     }
 
     /// Whether this node must republish all shared values and bans, also those that other members
@@ -253,10 +245,10 @@ impl Flush {
     /// B can give it the values that A publishes.
     pub(crate) fn must_republish(&mut self, cx: &Context) -> bool {
         self.notice_departures(cx);
-        if !self.peers.iter().any(|peer| peer.is_usable(cx)) {
+        if !self.peers.iter().any(|peer| self.is_usable(cx, peer)) {
             self.add_peers(cx);
         }
-        let mut usable = self.peers.iter().filter(|peer| peer.is_usable(cx)).peekable();
+        let mut usable = self.peers.iter().filter(|peer| self.is_usable(cx, peer)).peekable();
         !self.has_republished && usable.peek().is_some() && usable.all(|peer| !peer.is_synced)
     }
 
@@ -265,24 +257,28 @@ impl Flush {
         let goal = self.goal();
         (self.seqs, self.has_republished) = (collect(cx), true);
         if self.goal() > goal {
-            self.repeat_at = cx.now;
+            self.pending.reschedule(cx.now);
             for peer in &mut self.peers {
                 peer.reads_all = false;
                 if peer.answer == Answer::Holds {
                     peer.answer = Answer::Pending;
+                    self.pending.add_members(cx, [peer.life]);
                 }
             }
         }
     }
 
+    /// Stops querying the peers that have answered or are gone.
     fn notice_departures(&mut self, cx: &Context) {
-        for peer in self.peers.iter_mut().filter(|peer| peer.answer == Answer::Pending) {
-            // A firewall may refuse TCP although the member answers datagrams.
-            let has_ended = |at: Time| at + REFUSED_TIMEOUT <= cx.now && peer.heard(cx) < at;
-            if peer.refused.is_some_and(has_ended)
-                || !cx.members.get(peer.life).is_some_and(|member| may_hold(cx, member))
-            {
+        let exited = self.pending.take_exited(cx);
+        for peer in &mut self.peers {
+            let may_stay = !exited.contains(&peer.life)
+                && cx.members.get(peer.life).is_some_and(|member| may_hold(cx, member));
+            if peer.answer == Answer::Pending && !may_stay {
                 peer.answer = Answer::Gone;
+            }
+            if peer.answer != Answer::Pending {
+                self.pending.remove(peer.life);
             }
         }
     }
@@ -291,7 +287,7 @@ impl Flush {
     /// `is_acknowledged`: the node waits for nothing else.
     pub(crate) fn advance(&mut self, cx: &mut Context, is_acknowledged: bool) -> bool {
         let is_pending = self.peers.iter().any(|peer| peer.answer == Answer::Pending);
-        let is_awaited = self.peers.iter().any(|peer| peer.is_awaited(cx));
+        let is_awaited = self.peers.iter().any(|peer| self.is_awaited(cx, peer));
         let is_needless = self.seqs.is_empty() || self.holders().any(|peer| self.is_safe_at(peer));
         // In a reload all known peers leave too, and the new workers appear a moment later.
         let is_validating = !cx.addresses.unproven.is_empty() && cx.now < self.began + SILENCE;
@@ -300,10 +296,13 @@ impl Flush {
             self.end(cx);
             return true;
         }
-        if self.repeat_at <= cx.now {
-            self.repeat(cx);
+        if self.pending.due() <= cx.now {
+            self.peers.iter_mut().for_each(|peer| peer.is_confirming = false);
         }
-        cx.timers.hasten(Timer::Leave, self.repeat_at.min(self.until));
+        for to in self.pending.poll(cx) {
+            self.query(cx, to);
+        }
+        cx.timers.hasten(Timer::Leave, self.pending.due().min(self.until));
         false
     }
 
@@ -321,28 +320,11 @@ impl Flush {
         holder.keeps_shared || !self.knows.shared
     }
 
-    fn repeat(&mut self, cx: &mut Context) {
-        self.repeat_at = cx.now + REPEAT_INTERVAL;
-        let mut pending = Vec::new();
-        for peer in self.peers.iter_mut().filter(|peer| peer.answer == Answer::Pending) {
-            peer.is_confirming = false;
-            pending.push(peer.life);
-            if peer.heard(cx) + REPEAT_INTERVAL <= cx.now
-                && let Some(to) = cx.members.target(peer.life)
-                && !std::mem::replace(&mut peer.is_connecting, true)
-            {
-                cx.connect(to, self.until.since(cx.now));
-            }
-        }
-        pending.into_iter().for_each(|peer| self.query(cx, peer));
-    }
-
     /// Queries a peer. Its answer also makes sync send the entries that it lacks.
-    fn query(&self, cx: &mut Context, peer: LifeId) {
-        let Some(to) = cx.members.target(peer) else { return };
+    fn query(&self, cx: &mut Context, to: Target) {
         inform::send_records(cx, to, &[cx.me()]);
         cx.send(to, &Frame::ReadableQuery(self.seqs.first().map_or(0, |first| first - 1)));
-        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me(), peer]));
+        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me(), to.nonce]));
     }
 
     fn end(&self, cx: &mut Context) {
@@ -351,7 +333,9 @@ impl Flush {
         if let Some(why) = &failure {
             cx.warn_now("leave", Status::Timeout, why.clone());
         } else if !holders.is_empty() {
-            cx.log(Level::Debug, || format!("handoff: flushed to {}", labels(cx, &holders)));
+            cx.log(Level::Debug, || {
+                format!("handoff: flushed to {}", names(cx, holders.iter().copied()))
+            });
             if !self.holders().any(|peer| self.is_safe_at(peer)) {
                 keepers::warn(cx);
             }
@@ -377,7 +361,7 @@ impl Flush {
         let held = |life: &LifeId| proof::held_by(cx, *life).map_or(0, |held| held.watermark);
         let most = staying.iter().map(held).max().filter(|most| *most < self.goal())?;
         let missing = self.seqs.len() - self.seqs.partition_point(|seq| *seq <= most);
-        let names = labels(cx, &staying);
+        let names = names(cx, staying.iter().copied());
         let cause = if staying.iter().all(|life| answer(*life) == Some(Answer::Refuses)) {
             format!("the limits of {names} refuse them; give all members the same limits")
         } else {

@@ -6,29 +6,18 @@
 //! The wait during the join counts too. For example, C joins through A, and waits 150 ms for the
 //! paused member B to prove its address. C's first round then waits only 100 ms more for B.
 
-use std::collections::BTreeSet;
-use std::time::Duration;
-
-use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
+use crate::engine::coordination::confirmation::{self, Confirmation, is_late};
+use crate::engine::link::outbox::Target;
 use crate::engine::messaging::lanes::is_reachable;
-use crate::engine::messaging::sender::LATE;
-use crate::engine::pace::timeouts::{HOP_MIN, Wait};
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Purpose};
 
-/// Intervals between the queries of a round. Ten queries fit before a peer is late, so that packet
-/// loss alone does not get it skipped.
-const INTERVALS: Backoff = Backoff::new(HOP_MIN).up_to(Duration::from_millis(25));
-
 /// Number of queries that a peer gets even if it is already late, because its silence during the
 /// join may be a single lost packet.
 const TRIES_MIN: u32 = 3;
-
-/// Maximum number of queries at a time, so that the answers fit the socket buffer.
-const QUERIES_MAX: usize = 256;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Peer {
@@ -44,9 +33,7 @@ struct Peer {
 struct Round {
     goal: u64,
     began: Time,
-    missing: BTreeSet<LifeId>,
-    query_at: Time,
-    queries: u32,
+    confirmation: Confirmation,
 }
 
 #[derive(Debug, Default)]
@@ -55,15 +42,13 @@ pub(super) struct Listening {
     round: Option<Round>,
 }
 
-fn query(cx: &mut Context, life: LifeId) {
-    if let Some(to) = cx.members.target(life) {
-        cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
-    }
+fn query(cx: &mut Context, to: Target) {
+    cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
 }
 
 impl Listening {
     pub(super) fn due(&self) -> Time {
-        self.round.as_ref().map_or(Time::NEVER, |round| round.query_at)
+        self.round.as_ref().map_or(Time::NEVER, |round| round.confirmation.due())
     }
 
     /// Handles the rows of a statement, which may also be the acknowledgement of a rumor.
@@ -76,7 +61,7 @@ impl Listening {
             let state = self.peers.entry(peer).or_default();
             (state.holds, state.unanswered) = (row.held.watermark, None);
             if let Some(round) = self.round.as_mut().filter(|r| r.goal <= row.held.watermark) {
-                round.missing.remove(&peer);
+                round.confirmation.remove(peer);
             }
         }
     }
@@ -89,19 +74,19 @@ impl Listening {
 
     pub(super) fn on_absent(&mut self, life: LifeId) {
         self.peers.remove(&life);
-        self.round.iter_mut().for_each(|round| _ = round.missing.remove(&life));
+        self.round.iter_mut().for_each(|round| _ = round.confirmation.remove(life));
     }
 
     /// Starts, continues and ends rounds.
     pub(super) fn advance(&mut self, cx: &mut Context) {
         while let Some(mut round) = self.round.take().or_else(|| self.start(cx)) {
-            if round.query_at <= cx.now {
+            if round.confirmation.due() <= cx.now {
                 self.skip_late_peers(cx, &mut round);
-                round.missing.iter().take(QUERIES_MAX).for_each(|life| query(cx, *life));
-                round.query_at = cx.now + INTERVALS.nth(round.queries);
-                round.queries += 1;
             }
-            if !round.missing.is_empty() {
+            for to in round.confirmation.poll(cx) {
+                query(cx, to);
+            }
+            if !round.confirmation.is_complete() {
                 self.round = Some(round);
                 return;
             }
@@ -114,20 +99,21 @@ impl Listening {
         let state = |life: &LifeId| self.peers.get(life).copied().unwrap_or_default();
         let peers = cx.members.ring.iter().copied().filter(|life| *life != cx.me());
         let is_awaited = |peer: Peer| (peer.missed..goal).contains(&peer.holds);
-        let missing =
-            peers.filter(|life| is_reachable(cx, *life) && is_awaited(state(life))).collect();
-        Some(Round { goal, began: cx.now, missing, query_at: cx.now, queries: 0 })
+        let missing = peers.filter(|life| is_reachable(cx, *life) && is_awaited(state(life)));
+        let mut confirmation = Confirmation::new(&confirmation::ROUTING, cx.now);
+        confirmation.add_members(cx, missing);
+        Some(Round { goal, began: cx.now, confirmation })
     }
 
     fn skip_late_peers(&mut self, cx: &Context, round: &mut Round) {
-        round.missing.retain(|life| {
-            let heard = cx.members.get(*life).map(|member| member.peer.contact().heard);
-            let unanswered = self.peers.get(life).and_then(|peer| peer.unanswered);
-            let since = unanswered.filter(|at| heard < Some(*at) && round.queries >= TRIES_MIN);
-            let waited = cx.now.since(since.unwrap_or(round.began).max(cx.pace.health.woke()));
-            let is_late = waited >= LATE.max(cx.timeout(*life, Wait::Path));
+        let has_tried = round.confirmation.rounds() >= TRIES_MIN;
+        round.confirmation.retain(|life| {
+            let heard = cx.members.get(life).map(|member| member.peer.contact().heard);
+            let unanswered = self.peers.get(&life).and_then(|peer| peer.unanswered);
+            let since = unanswered.filter(|at| heard < Some(*at) && has_tried);
+            let is_late = is_late(cx, life, since.unwrap_or(round.began));
             if is_late {
-                self.peers.entry(*life).or_default().missed = round.goal;
+                self.peers.entry(life).or_default().missed = round.goal;
             }
             !is_late
         });
@@ -136,6 +122,10 @@ impl Listening {
     /// Asks the late peers whether they have caught up. Call it about once a second.
     pub(super) fn query_late_peers(&self, cx: &mut Context) {
         let late = self.peers.iter().filter(|(_, peer)| peer.holds < peer.missed);
-        late.take(QUERIES_MAX).for_each(|(life, _)| query(cx, *life));
+        for (life, _) in late.take(confirmation::ROUTING.queries_max) {
+            if let Some(to) = cx.members.target(*life) {
+                query(cx, to);
+            }
+        }
     }
 }

@@ -9,15 +9,13 @@
 //! A node that closes without leaving only flushes.
 
 use crate::engine::context::Context;
+use crate::engine::coordination::confirmation::names;
 use crate::engine::messaging::lanes::Lanes;
 use crate::engine::messaging::sender::LATE;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::time::Time;
-
-/// Maximum number of members that an error message names.
-const NAMED_MAX: usize = 4;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Shutdown {
@@ -42,12 +40,9 @@ pub(super) enum Shutdown {
 
 /// Names the members that have not acknowledged all messages.
 pub(super) fn describe(cx: &Context, lanes: &Lanes) -> String {
-    let claims = lanes.unacknowledged().filter_map(|(life, _)| cx.members.claim(life));
-    let names: Vec<String> = claims.map(|claim| claim.label()).collect();
-    match names.len() {
-        0 => "their receivers".to_owned(),
-        1..=NAMED_MAX => names.join(", "),
-        all => format!("{} and {} more", names[..NAMED_MAX].join(", "), all - NAMED_MAX),
+    match names(cx, lanes.unacknowledged().map(|(life, _)| life)) {
+        names if names.is_empty() => "their receivers".to_owned(),
+        names => names,
     }
 }
 

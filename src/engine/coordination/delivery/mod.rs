@@ -12,14 +12,13 @@ pub(in crate::engine) mod keepers;
 pub(in crate::engine) mod proof;
 mod standstill;
 
-use std::collections::BTreeSet;
-use std::ops::Bound::{Excluded, Unbounded};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
+use crate::engine::coordination::confirmation::{self, Confirmation, names};
 use crate::engine::members::member::Member;
 use crate::engine::rumor::tree::TREE_FANOUT;
 use crate::engine::timers::Timer;
@@ -40,17 +39,6 @@ const HOP_TIME: Duration = Duration::from_micros(250);
 /// Bytes that a member passes on in a second at least. Large values are queried later.
 const RATE_MIN: f64 = 50e6;
 
-/// Pauses between rounds of queries. The first is about the time of a repeated rumor; the cap
-/// bounds the delay after a member has returned.
-const PAUSES: Backoff = Backoff::new(Duration::from_millis(5)).up_to(Duration::from_secs(1));
-
-/// Maximum number of members queried in one round. All answer at once, and the answers should fit
-/// the buffer of the socket.
-const QUERIES_MAX: usize = 512;
-
-/// Maximum number of members that an explanation names, so that it stays a line of a log.
-const NAMED_MAX: usize = 5;
-
 /// The end of a delivery: `None` if the members hold the entry, otherwise why they never will.
 pub type Outcome = Arc<OnceLock<Option<(Status, String)>>>;
 
@@ -69,9 +57,7 @@ struct Delivery {
     needed: usize,
     /// For a replaced entry: a watermark that would have proven it a moment ago.
     goal: Option<u64>,
-    /// Next round of queries, and the pause after it.
-    next: Time,
-    pause: Duration,
+    queries: Confirmation,
     outcome: Outcome,
 }
 
@@ -79,8 +65,6 @@ struct Delivery {
 #[derive(Debug, Default)]
 pub(crate) struct Deliveries {
     open: Vec<Delivery>,
-    /// The member that was queried last.
-    queried: LifeId,
     standstill: Option<Standstill>,
     /// Runs after a host has begun to wait for a shared value.
     keepers: Option<keepers::Search>,
@@ -114,8 +98,7 @@ impl Deliveries {
             refusing: HashSet::default(),
             needed: 0,
             goal: None,
-            next: cx.now + spread_time(cx, seq),
-            pause: PAUSES.nth(0),
+            queries: Confirmation::new(&confirmation::WRITE, cx.now + spread_time(cx, seq)),
             outcome,
         };
         if !delivery.review(cx) {
@@ -192,7 +175,7 @@ impl Deliveries {
             let delivery = &mut self.open[at];
             let answers = |life: &LifeId| cx.members.get(*life).is_some_and(Member::is_responsive);
             let awaited = delivery.missing(cx).into_iter().filter(answers).chain([peer]).collect();
-            delivery.next = cx.now + spread_time(cx, delivery.seq);
+            delivery.queries.reschedule(cx.now + spread_time(cx, delivery.seq));
             self.standstill = Some(Standstill::begin(cx, delivery.id, awaited));
         }
         self.schedule(cx);
@@ -229,24 +212,22 @@ impl Deliveries {
             self.end_standstill(cx);
         }
         self.keepers.take_if(|search| search.advance(cx));
-        let (mut missing, mut numbers) = (BTreeSet::new(), BTreeSet::new());
-        for delivery in self.open.iter_mut().filter(|delivery| delivery.next <= cx.now) {
-            missing.extend(delivery.missing(cx));
+        // One query serves all deliveries that are due.
+        let mut targets = BTreeMap::new();
+        let mut numbers = BTreeSet::new();
+        let now = cx.now;
+        for delivery in self.open.iter_mut().filter(|delivery| delivery.queries.due() <= now) {
+            let missing: BTreeSet<LifeId> = delivery.missing(cx).into_iter().collect();
+            delivery.queries.retain(|life| missing.contains(&life));
+            delivery.queries.add_members(cx, missing);
+            targets.extend(delivery.queries.poll(cx).into_iter().map(|to| (to.nonce, to)));
             numbers.insert(delivery.seq);
-            delivery.next = cx.now + delivery.pause;
-            delivery.pause = PAUSES.after(delivery.pause);
         }
-        // Behind the last ones, so that members that do not answer keep none from being queried.
-        let last = self.queried;
-        let queried = missing.range((Excluded(last), Unbounded)).chain(missing.range(..=last));
-        for peer in queried.take(QUERIES_MAX).copied() {
-            self.queried = peer;
-            if let Some(to) = cx.members.target(peer) {
-                cx.counters.deliveries_queried += 1;
-                cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
-                if cx.members.get(peer).is_some_and(|member| member.peer.contact().withholds) {
-                    numbers.iter().for_each(|seq| cx.send(to, &Frame::ReadableQuery(seq - 1)));
-                }
+        for (peer, to) in targets {
+            cx.counters.deliveries_queried += 1;
+            cx.send_rows(to, Purpose::Query, cx.members.digest_rows(&[cx.me()]));
+            if cx.members.get(peer).is_some_and(|member| member.peer.contact().withholds) {
+                numbers.iter().for_each(|seq| cx.send(to, &Frame::ReadableQuery(seq - 1)));
             }
         }
         self.schedule(cx);
@@ -268,7 +249,7 @@ impl Deliveries {
         if present < needed {
             return Some(format!("{present} of {needed} members are present"));
         }
-        let labels = labels(cx, &missing);
+        let labels = names(cx, missing);
         Some(format!("{holding} of {needed} members hold the entry; not confirmed by: {labels}"))
     }
 
@@ -280,7 +261,7 @@ impl Deliveries {
     fn next_timeout(&self) -> Time {
         let end = self.standstill.as_ref().map(|standstill| standstill.until);
         let search = self.keepers.as_ref().map(|search| search.next);
-        let rounds = self.open.iter().map(|delivery| delivery.next);
+        let rounds = self.open.iter().map(|delivery| delivery.queries.due());
         rounds.chain(end).chain(search).min().unwrap_or(Time::NEVER)
     }
 
@@ -344,7 +325,7 @@ impl Delivery {
         let text = format!(
             "the entry, or a later entry that replaced it, exceeds the limits of {}; raise those \
              limits, or wait for fewer members",
-            labels(cx, &refusing)
+            names(cx, refusing.iter().copied())
         );
         (present - refusing.len() < self.needed).then_some((Status::Limit, text))
     }
@@ -452,17 +433,6 @@ fn is_shared_value(cx: &Context, seq: u64) -> bool {
     }
 }
 
-/// Names some members, for a host.
-pub(in crate::engine) fn labels(cx: &Context, lives: &[LifeId]) -> String {
-    let labels = lives.iter().filter_map(|life| Some(cx.members.claim(*life)?.label()));
-    let mut labels: Vec<String> = labels.collect();
-    labels.sort();
-    let more = labels.len().saturating_sub(NAMED_MAX);
-    labels.truncate(NAMED_MAX);
-    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    labels.join(", ") + &more
-}
-
 /// Time that a rumor of this entry needs to all members.
 fn spread_time(cx: &Context, seq: u64) -> Duration {
     if !cx.settings.rumors {
@@ -491,7 +461,8 @@ mod tests {
     #[test]
     fn members_that_do_not_answer_keep_none_from_being_queried() {
         let mut engine = engine(Settings::default());
-        let others: BTreeSet<LifeId> = (2..QUERIES_MAX as u64 + 100).map(LifeId).collect();
+        let others: BTreeSet<LifeId> =
+            (2..confirmation::WRITE.queries_max as u64 + 100).map(LifeId).collect();
         for life in &others {
             engine.merge_for_test(START, *life, record(*life, 1, MemberStatus::Alive));
         }
