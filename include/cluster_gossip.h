@@ -1337,6 +1337,16 @@ gossip_status gossip_unsubscribe_nowait(gossip_sub sub);
 
 /* ---- queues: events are kept until a thread of yours takes them ---- */
 
+// The reader of a queue promises nothing, and a message counts as handled once it is taken. This
+// is the default.
+#define GOSSIP_READER_PLAIN 0
+// The reader calls gossip_queue_begin before it handles each message. If the listener ends first,
+// the requests that it has taken but not begun are refused, so that their callers can retry.
+#define GOSSIP_READER_TRACKED 1
+// Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
+// A leaving node waits up to leave_timeout until it has handled all received messages.
+#define GOSSIP_READER_SERVING 2
+
 // Makes a queue for gossip_subscribe_queue. It may outlive its nodes; free it with
 // gossip_queue_free.
 //
@@ -1383,6 +1393,23 @@ gossip_status gossip_queue_take(gossip_queue queue,
                                 size_t max,
                                 int32_t timeout_ms,
                                 gossip_events **out);
+
+// Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+//
+// A reader that is about to block in gossip_leave must stop being GOSSIP_READER_SERVING first, or
+// the node waits for it in vain. Callbacks need none of this.
+gossip_status gossip_queue_set_reader(gossip_queue queue, int32_t reader);
+
+// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is about
+// to handle the next one. `request` is gossip_entry_seq of that event. Never waits.
+//
+// GOSSIP_ERR_TIMEOUT (the request has expired or was refused: skip it), GOSSIP_ERR_CLOSED (the
+// queue was freed: skip the rest of the batch).
+gossip_status gossip_queue_begin(gossip_queue queue, uint64_t request);
+
+// Reports that the reader has handled its whole batch. gossip_queue_take and gossip_queue_notify
+// imply this, so only a reader that next waits on gossip_queue_fd needs it.
+gossip_status gossip_queue_finish(gossip_queue queue);
 
 // Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none
 // waits. If events are waiting, one take returns them first.

@@ -162,6 +162,12 @@ package clustergossip
 // #cgo nocallback shim_queue_notify
 // #cgo noescape shim_queue_take
 // #cgo nocallback shim_queue_take
+// #cgo noescape shim_queue_set_reader
+// #cgo nocallback shim_queue_set_reader
+// #cgo noescape shim_queue_begin
+// #cgo nocallback shim_queue_begin
+// #cgo noescape shim_queue_finish
+// #cgo nocallback shim_queue_finish
 // #cgo noescape shim_queue_wake
 // #cgo nocallback shim_queue_wake
 // #cgo noescape shim_queue_free
@@ -823,6 +829,25 @@ func gossip_queue_notify(queue queueID, other queueID, tag uint64) error {
 func gossip_queue_take(queue queueID, max int, timeoutMS int32) ([]Change, error) {
 	result := C.shim_queue_take(queue.c(), C.int64_t(max), C.int32_t(timeoutMS))
 	return takeEvents(&result)
+}
+
+// Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+func gossip_queue_set_reader(queue queueID, reader int32) error {
+	result := C.shim_queue_set_reader(queue.c(), C.int32_t(reader))
+	return failure(&result)
+}
+
+// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is about
+// to handle the next one.
+func gossip_queue_begin(queue queueID, request uint64) error {
+	result := C.shim_queue_begin(queue.c(), C.uint64_t(request))
+	return failure(&result)
+}
+
+// Reports that the reader has handled its whole batch.
+func gossip_queue_finish(queue queueID) error {
+	result := C.shim_queue_finish(queue.c())
+	return failure(&result)
 }
 
 // Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none

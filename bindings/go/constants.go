@@ -132,6 +132,18 @@ const subView = C.GOSSIP_SUB_VIEW
 // those of the node come.
 const subShared = C.GOSSIP_SUB_SHARED
 
+// The reader of a queue promises nothing, and a message counts as handled once it is taken. This is
+// the default.
+const readerPlain = C.GOSSIP_READER_PLAIN
+
+// The reader calls gossip_queue_begin before it handles each message. If the listener ends first,
+// the requests that it has taken but not begun are refused, so that their callers can retry.
+const readerTracked = C.GOSSIP_READER_TRACKED
+
+// Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
+// A leaving node waits up to leave_timeout until it has handled all received messages.
+const readerServing = C.GOSSIP_READER_SERVING
+
 // The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 const kindHeld = C.GOSSIP_EVENT_HELD
 

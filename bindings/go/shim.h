@@ -987,6 +987,36 @@ static inline shim_result shim_queue_take(gossip_queue queue, int64_t max, int32
     return result;
 }
 
+static inline shim_result shim_queue_set_reader(gossip_queue queue, int32_t reader)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_queue_set_reader(queue, reader);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_queue_begin(gossip_queue queue, uint64_t request)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_queue_begin(queue, request);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_queue_finish(gossip_queue queue)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_queue_finish(queue);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_queue_wake(gossip_queue queue)
 {
     shim_result result = {0};

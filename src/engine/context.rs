@@ -133,16 +133,11 @@ impl Context {
         matches!(self.store.state(), Starting | Joined | Alone | Leaving | Banned)
     }
 
-    /// Whether this node takes part and is not leaving. A banned node takes part in the protocol,
-    /// and rejoins after a partition too.
+    /// Whether this node takes part and has not announced its departure. This is all that modules
+    /// below `lifecycle` know of a shutdown. A banned node takes part in the protocol, and rejoins
+    /// after a partition too.
     pub(super) fn is_staying(&self) -> bool {
-        self.is_active() && self.store.state() != NodeState::Leaving && !self.is_exiting()
-    }
-
-    /// Whether this node has left unnoticed by its host, whose process exits or has dropped the
-    /// node. The engine then runs only what the flush needs, so that the host gets no events.
-    pub(super) fn is_exiting(&self) -> bool {
-        self.store.is_frozen() && self.members.local().claim.status == MemberStatus::Left
+        self.is_active() && self.members.local().claim.status != MemberStatus::Left
     }
 
     /// Sets the state of this node, and logs the change.

@@ -20,6 +20,8 @@ const CAPACITY_KEPT: usize = 16;
 pub(super) enum Effect {
     /// The claim about a member has changed, or the member was removed.
     StatusChanged(LifeId),
+    /// A life that was never a member here is reported to have departed.
+    DepartureReported(LifeId),
     /// The ban of a member has started or ended.
     BanChanged(LifeId),
     /// A member has returned that counted as dead.

@@ -108,8 +108,7 @@ use input::test_cut::{self, TestCut};
 use input::{observer, rejected};
 pub use interface::{Action, Identity, Path, Progress, Reached, Report, SendFailure, Transmit};
 pub use interface::{Nearby, Remembered};
-use lifecycle::departure::Leaving;
-use lifecycle::handoff::Flush;
+use lifecycle::state::Lifecycle;
 use link::outbox::Outbox;
 use link::paths::address_token::AddressTokens;
 use link::sealing::Sealer;
@@ -157,8 +156,7 @@ pub struct Engine {
     hints: Hints,
     beacons: Beacons,
     remembering: Remembering,
-    leaving: Option<Leaving>,
-    flush: Option<Flush>,
+    lifecycle: Lifecycle,
     observing: Observing,
     bans: Bans,
     heartbeat: Heartbeat,
@@ -260,8 +258,7 @@ impl Engine {
             beacons,
             readiness: Readiness::default(),
             announcement: Announcement::default(),
-            leaving: None,
-            flush: None,
+            lifecycle: Lifecycle::Running,
             observing: Observing::default(),
             bans: Bans::default(),
             heartbeat: Heartbeat::new(&mut cx),
@@ -323,7 +320,7 @@ impl Engine {
     /// Ends a call: settles effects, then completes the packets.
     fn finish(&mut self) {
         self.settle();
-        self.advance_messaging();
+        self.advance_lifecycle();
         self.announce_stage();
         self.announcement.start_if_requested(&mut self.cx);
         self.rumors.schedule(&mut self.cx);
@@ -362,6 +359,7 @@ impl Engine {
             }
             match effect {
                 Effect::StatusChanged(life) => self.on_status_changed(life),
+                Effect::DepartureReported(life) => self.messaging.on_departure(cx, life),
                 Effect::BanChanged(life) => self.messaging.on_member_changed(cx, life),
                 Effect::VoterTerminated => {
                     self.joining.seeds.retry_within(cx, std::time::Duration::ZERO)
@@ -484,28 +482,8 @@ impl Engine {
     }
 
     fn on_leave_acknowledged(&mut self, peer: LifeId) {
-        if let Some(leaving) = &mut self.leaving {
-            leaving.on_acknowledged(peer);
-            self.advance_leaving();
-        }
-    }
-
-    fn advance_leaving(&mut self) {
-        if let Some(flush) = &mut self.flush {
-            let cx = &mut self.cx;
-            if flush.must_republish(cx) {
-                self.bans.republish_all(cx);
-                self.carrier.republish_all(cx);
-                flush.on_republished(cx);
-            }
-            let is_acknowledged = self.leaving.as_ref().is_none_or(|one| one.is_acknowledged(cx));
-            if let Some(flush) = self.flush.take_if(|flush| flush.advance(cx, is_acknowledged)) {
-                // This node may be the last one from which they can become synced.
-                flush.unsynced_holders().for_each(|peer| self.sync.confirm_flush(cx, peer));
-            }
-        }
-        if self.leaving.as_mut().is_some_and(|leaving| leaving.advance(&mut self.cx)) {
-            self.leaving = None;
+        if let Some(departure) = self.lifecycle.departure() {
+            departure.on_acknowledged(peer);
         }
     }
 

@@ -42,7 +42,7 @@ timers! {
     Delivery: "Members are queried that may hold an entry for which a host waits.",
     Messages: "Messages are sent, acknowledged or polled for, or a request times out.",
     Announcement: "Members are queried whether they have this node's record.",
-    Leave: "The notice of leaving is repeated, or given up.",
+    Leave: "A stopping node repeats its queries, or reaches a deadline.",
     Exchange: "The gossip interval: changes are compared with a peer.",
     Bootstrap: "A newcomer compares with random peers.",
     Readiness: "An unsynced node turns to a synced peer, or votes on bootstrapping.",

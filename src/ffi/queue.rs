@@ -9,7 +9,7 @@ use crate::ffi::support::handle;
 use crate::ffi::support::input::{invalid, out, timeout};
 use crate::lock::Mutex;
 use crate::runtime::host::clock;
-use crate::store::events::queue::{Queue, TakeError};
+use crate::store::events::queue::{Queue, ReaderMode, TakeError};
 
 /// Maximum number of lines, because each takes memory.
 const LINES_MAX: usize = 1 << 20;
@@ -134,6 +134,57 @@ fn take(
             TakeError::Busy => Status::Busy,
             TakeError::Closed => Status::Closed,
         })
+    })
+}
+
+/// The reader of a queue promises nothing, and a message counts as handled once it is taken. This
+/// is the default.
+pub const GOSSIP_READER_PLAIN: i32 = 0;
+/// The reader calls gossip_queue_begin before it handles each message. If the listener ends first,
+/// the requests that it has taken but not begun are refused, so that their callers can retry.
+pub const GOSSIP_READER_TRACKED: i32 = 1;
+/// Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
+/// A leaving node waits up to leave_timeout until it has handled all received messages.
+pub const GOSSIP_READER_SERVING: i32 = 2;
+
+/// Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+///
+/// A reader that is about to block in gossip_leave must stop being GOSSIP_READER_SERVING first, or
+/// the node waits for it in vain. Callbacks need none of this.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_queue_set_reader(queue: gossip_queue, reader: i32) -> gossip_status {
+    guard(|| {
+        let mode = match reader {
+            GOSSIP_READER_PLAIN => ReaderMode::Plain,
+            GOSSIP_READER_TRACKED => ReaderMode::Tracked,
+            GOSSIP_READER_SERVING => ReaderMode::Serving,
+            _ => return Err(invalid(format!("reader must be a GOSSIP_READER_..., got {reader}"))),
+        };
+        handle::get::<QueueObject>(queue.id)?.queue.set_reader_mode(mode);
+        Ok(())
+    })
+}
+
+/// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is about
+/// to handle the next one. `request` is gossip_entry_seq of that event. Never waits.
+///
+/// GOSSIP_ERR_TIMEOUT (the request has expired or was refused: skip it), GOSSIP_ERR_CLOSED (the
+/// queue was freed: skip the rest of the batch).
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_queue_begin(queue: gossip_queue, request: u64) -> gossip_status {
+    guard(|| {
+        let is_wanted = handle::get::<QueueObject>(queue.id)?.queue.begin(request, &clock::now);
+        if is_wanted { Ok(()) } else { Err(Status::Timeout.into()) }
+    })
+}
+
+/// Reports that the reader has handled its whole batch. gossip_queue_take and gossip_queue_notify
+/// imply this, so only a reader that next waits on gossip_queue_fd needs it.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_queue_finish(queue: gossip_queue) -> gossip_status {
+    guard(|| {
+        handle::get::<QueueObject>(queue.id)?.queue.finish_batch();
+        Ok(())
     })
 }
 

@@ -25,6 +25,15 @@ pub const NAME_MAX: usize = 64;
 /// each value counts one byte for its length.
 pub const TAGS_MAX: usize = 600;
 
+/// The tags with one more, or with a changed value. `None` if they would exceed [`TAGS_MAX`].
+pub(crate) fn with_tag(tags: &Tags, name: &str, value: &str) -> Option<Tags> {
+    let mut tags = tags.clone();
+    tags.insert(name.to_owned(), value.to_owned());
+    // On the wire, each name and each value has a length byte.
+    let size: usize = tags.iter().map(|(name, value)| name.len() + value.len() + 2).sum();
+    (size <= TAGS_MAX).then_some(tags)
+}
+
 /// A member's record of itself. It changes rarely, and all nodes of a process share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contact {

@@ -4,6 +4,9 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use crate::error::Status;
+use crate::lock::Mutex;
+use crate::model::event::Level;
 use crate::store::Store;
 
 /// Messages are flushed for up to this many times `leave_timeout` while receivers make progress.
@@ -17,6 +20,8 @@ pub(crate) struct FlushState {
     has_messages: AtomicBool,
     failure: OnceLock<String>,
     message_failure: OnceLock<String>,
+    /// The warnings about work that the node did not wait for.
+    unfinished: Mutex<Vec<String>>,
 }
 
 impl FlushState {
@@ -44,6 +49,11 @@ impl FlushState {
         self.is_running.load(Ordering::SeqCst)
     }
 
+    /// The warnings about work that the node did not wait for. They do not fail `leave`.
+    pub(crate) fn unfinished(&self) -> Vec<String> {
+        self.unfinished.lock().clone()
+    }
+
     /// What may be lost and why, if the flush has failed.
     pub(crate) fn failure(&self) -> Option<&str> {
         self.failure.get().or(self.message_failure.get()).map(String::as_str)
@@ -55,6 +65,13 @@ impl Store {
     pub(crate) fn flush_time_max(&self) -> Duration {
         let timeouts = if self.flush.has_messages() { MESSAGE_TIMEOUTS_MAX } else { 1 };
         self.settings().leave_timeout * timeouts
+    }
+
+    /// Warns of work that outlasts `leave_timeout`. The text is kept, so that it can be written to
+    /// standard error if the application reads no warnings.
+    pub(crate) fn warn_of_unfinished_work(&self, cause: &str, text: String) {
+        self.warn(cause, Level::Warn, Status::Timeout, "engine", &text);
+        self.flush.unfinished.lock().push(text);
     }
 
     /// Like [`Store::end_flush`], for messages.

@@ -784,6 +784,31 @@ gossip_queue_take(gossip_queue queue, c_number<std::size_t> max, milliseconds ti
     return std::optional(cluster_gossip::events(c_out));
 }
 
+/// Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+inline result<void>
+gossip_queue_set_reader(gossip_queue queue, std::int32_t reader) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_queue_set_reader)(queue, reader);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
+/// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is
+/// about to handle the next one.
+inline result<void>
+gossip_queue_begin(gossip_queue queue, std::uint64_t request) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_queue_begin)(queue, request);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
+/// Reports that the reader has handled its whole batch.
+inline result<void>
+gossip_queue_finish(gossip_queue queue) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_queue_finish)(queue);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 /// Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none
 /// waits.
 inline result<void>

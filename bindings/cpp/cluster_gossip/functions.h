@@ -138,6 +138,9 @@
     X(gossip_queue_fd) \
     X(gossip_queue_notify) \
     X(gossip_queue_take) \
+    X(gossip_queue_set_reader) \
+    X(gossip_queue_begin) \
+    X(gossip_queue_finish) \
     X(gossip_queue_wake) \
     X(gossip_queue_free) \
     X(gossip_events_len) \

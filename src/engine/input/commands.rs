@@ -1,21 +1,19 @@
-//! What a host requests of the engine: new settings, leaving, bans.
+//! What a host requests of the engine: new settings and bans.
 
 use std::sync::Arc;
 
 use crate::config::settings::Settings;
 use crate::engine::Engine;
-use crate::engine::discovery::observer::{observing, serving};
+use crate::engine::discovery::observer::observing;
 use crate::engine::input::seal_following;
 use crate::engine::input::test_cut;
-use crate::engine::lifecycle::departure::{self, Leaving};
-use crate::engine::lifecycle::handoff::Flush;
 use crate::engine::members::claim::shared_tags;
 use crate::engine::membership::expiry;
 use crate::engine::membership::local;
 use crate::engine::membership::removal;
 use crate::error::{Result, Status};
-use crate::model::BanOptions;
 use crate::model::event::Level;
+use crate::model::{BanOptions, Tags, WEIGHT_TAG, with_tag};
 use crate::time::Time;
 
 impl Engine {
@@ -36,9 +34,10 @@ impl Engine {
         // Another key may have the id of a former one. The incarnation shows the change then.
         let has_resealed = (old.seal, &old.keys) != (settings.seal, &settings.keys);
         if published(&old) != published(&settings) || has_resealed {
+            let tags = self.tags_to_publish();
             self.update_contact(|contact| {
                 contact.sealing = settings.sealing();
-                contact.tags = shared_tags(&settings.published_tags());
+                contact.tags = shared_tags(&tags);
                 contact.name = settings.name.as_str().into();
             });
         }
@@ -71,41 +70,15 @@ impl Engine {
         }
     }
 
-    /// Starts to leave. `Store::leave_result` and the node's state show the result. Further calls
-    /// do nothing.
-    pub fn leave(&mut self, now: Time) {
-        self.begin(now);
-        if self.observes() {
-            self.leave_as_observer();
-        } else if self.cx.is_staying() {
-            // Leadership ends with the call, and does not wait for the drain.
-            self.leases.on_leave(&mut self.cx);
-            // Without messages in flight, the drain ends within this call.
-            self.messaging.stop(&self.cx, true);
+    /// The tags of the settings. A leaving node does not take its keys back, and the tags of a
+    /// departure are final.
+    fn tags_to_publish(&self) -> Tags {
+        let tags = self.cx.settings.published_tags();
+        if self.lifecycle.is_running() {
+            return tags;
         }
-        self.finish();
-    }
-
-    /// Leaves the cluster, after messages and requests have drained.
-    pub(in crate::engine) fn announce_departure(&mut self) {
-        if self.cx.is_staying() {
-            expiry::expire(&mut self.cx);
-            self.remembering.write(&mut self.cx);
-            self.bans.on_leave(&mut self.cx);
-            self.carrier.on_leave(&mut self.cx);
-            self.rumors.on_leave(&mut self.cx);
-            departure::publish(&mut self.cx);
-            local::drain_written(&mut self.cx);
-            self.settle();
-            let seeds = self.joining.unknown_admissions(&self.cx);
-            self.leaving = Some(Leaving::start(&mut self.cx, seeds));
-            serving::dismiss(&mut self.cx);
-            self.settle();
-            // The process may end after this call, so the rumor waits for no further claims.
-            self.rumors.flush_claims(&mut self.cx);
-            self.flush = Flush::start(&mut self.cx);
-            self.advance_leaving();
-        }
+        let without_keys = with_tag(&tags, WEIGHT_TAG, "0").filter(|_| self.cx.is_staying());
+        without_keys.unwrap_or_else(|| (*self.cx.members.local().claim.tags).clone())
     }
 
     /// Bans a member id in all of its lives, until a member lifts the ban.

@@ -90,10 +90,10 @@ impl Engine {
     }
 
     fn on_timer(&mut self, timer: Timer) {
-        let (only_flushes, cx) = (self.only_flushes(), &mut self.cx);
+        let (is_exiting, cx) = (self.is_exiting(), &mut self.cx);
         let serves_flush =
             matches!(timer, Timer::Rumor | Timer::Hop | Timer::Leave | Timer::Messages);
-        if !needs_timer(cx.members.role(), timer) || only_flushes && !serves_flush {
+        if !needs_timer(cx.members.role(), timer) || is_exiting && !serves_flush {
             return;
         }
         if matches!(
@@ -138,7 +138,8 @@ impl Engine {
             Timer::Delivery => self.deliveries.on_timeout(cx),
             Timer::Messages => self.messaging.on_timeout(cx),
             Timer::Announcement => self.announcement.on_timeout(cx),
-            Timer::Leave => self.advance_leaving(),
+            // The lifecycle advances at the end of every call.
+            Timer::Leave => {}
             Timer::Exchange => self.sync.on_interval(cx),
             Timer::Readiness => self.readiness.on_timeout(cx, &mut self.joining, &mut self.sync),
             Timer::Bootstrap => self.sync.on_bootstrap(cx),
@@ -253,11 +254,8 @@ impl Engine {
         self.leases.on_connected(cx, to, reached);
         self.joining.seeds.on_connected(cx, to, reached);
         // A proxy may close a connection although the member runs.
-        if let Some(leaving) = &mut self.leaving
-            && !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to))
-        {
-            leaving.on_connected(cx.now, to, reached);
-            self.flush.iter_mut().for_each(|flush| flush.on_connected(cx, to, reached));
+        if !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to)) {
+            self.lifecycle.on_connected(cx.now, to, reached);
         }
     }
 

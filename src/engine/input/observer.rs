@@ -16,8 +16,7 @@ use crate::engine::membership::local;
 use crate::engine::membership::merge::MergeOutcome;
 use crate::engine::sync::Touched;
 use crate::engine::timers::Timer;
-use crate::error::Status;
-use crate::model::{LifeId, MemberStatus};
+use crate::model::LifeId;
 use crate::store::members::MemberView;
 use crate::wire::frame::{Challenge, Frame, Observe, Record};
 
@@ -170,19 +169,5 @@ impl Engine {
         local::drain_for_newcomer(&mut self.cx);
         let from = Target { address: sender.address, nonce: sender.life };
         serving::on_observe(&mut self.cx, &mut self.sync, from, request);
-    }
-
-    /// Ends an observer. Its server gets a notice, so that no step of sealing waits for the end of
-    /// the lease. The notice may be lost.
-    pub(in crate::engine) fn leave_as_observer(&mut self) {
-        let cx = &mut self.cx;
-        if let Some(to) = cx.members.target(follow::server(cx)).filter(|_| cx.is_active()) {
-            let own = cx.members.local().claim.to_record(cx.now);
-            let record = Record { status: MemberStatus::Left, ..own };
-            cx.send(to, &Frame::Observe(Observe { token: 0, is_handed_on: true, record }));
-        }
-        let store = &self.cx.store;
-        store.refuse_writes(Some(Status::Left));
-        self.cx.set_left(true, "an observer does not wait for acknowledgements");
     }
 }

@@ -228,9 +228,9 @@ impl Engine {
         self.cx.counters.frames_received[metrics::frame_slot(kind)] += 1;
         self.cx.trace_received(sender.source(), kind, body);
         self.cx.silence.on_received(kind);
-        if self.only_flushes()
+        if self.is_exiting()
             && !serves_flush(kind)
-            && !(self.messaging.is_stopping() && serves_messages(kind))
+            && !(self.cx.store.flush.has_messages() && serves_messages(kind))
         {
             return Ok(());
         }
@@ -467,9 +467,7 @@ impl Engine {
         sender: (LifeId, Relation),
         statement: Statement,
     ) {
-        if let Some(flush) = &mut self.flush {
-            flush.on_rows(&mut self.cx, sender.0, &statement.rows);
-        }
+        self.lifecycle.on_rows(&mut self.cx, sender.0, &statement.rows);
         self.messaging.on_rows(&self.cx, sender.0, &statement.rows);
         // The answer may be large, so one packet gets one.
         if statement.purpose != Purpose::Request || self.cx.reply.may_compare() {
@@ -483,14 +481,11 @@ impl Engine {
                 &coverage,
             );
         }
-        if self.flush.is_some() {
-            self.advance_leaving();
-        }
     }
 
     fn handle_readable(&mut self, sender: LifeId, readable: &Readable) {
         self.deliveries.on_readable(&mut self.cx, sender, readable);
-        self.flush.iter_mut().for_each(|flush| flush.on_readable(sender, readable));
+        self.lifecycle.on_readable(sender, readable);
     }
 
     fn handle_records(&mut self, sender: LifeId, records: Vec<Record>, touched: &mut Touched) {
@@ -518,12 +513,11 @@ impl Engine {
     }
 
     fn handle_challenge(&mut self, sender: Sender, challenge: Challenge) {
-        match &mut self.leaving {
-            Some(leaving) => leaving.on_challenge(&mut self.cx, sender.life, challenge),
-            None => {
-                let from = sender.source();
-                self.joining.on_challenge(&mut self.cx, from, challenge, sender.is_addressed);
-            }
+        if let Some(departure) = self.lifecycle.departure() {
+            departure.on_challenge(&mut self.cx, sender.life, challenge);
+        } else if self.cx.is_staying() {
+            let from = sender.source();
+            self.joining.on_challenge(&mut self.cx, from, challenge, sender.is_addressed);
         }
     }
 
@@ -532,8 +526,8 @@ impl Engine {
         self.detector.on_wrong_target(&mut self.cx, at, token);
         self.messaging.on_process_gone(&self.cx, sender.address, Some(life));
         comeback::keep_banned_out(&mut self.cx, life);
-        if let Some(leaving) = &mut self.leaving {
-            leaving.on_wrong_target(&self.cx, at, token);
+        if let Some(departure) = self.lifecycle.departure() {
+            departure.on_wrong_target(&self.cx, at, token);
         }
     }
 

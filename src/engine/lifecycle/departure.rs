@@ -1,4 +1,4 @@
-//! Leaving: a node notifies some members until enough of them have acknowledged. Rumors and
+//! The departure: a node notifies some members until enough of them have acknowledged. Rumors and
 //! exchanges notify the others.
 //!
 //! A node that leaves while it joins may know nobody, although a seed has admitted it already. It
@@ -15,10 +15,11 @@ use crate::engine::coordination::confirmation::{self, Confirmation};
 use crate::engine::discovery::joining::seed::{Admission, DEPARTURE_ACK};
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
+use crate::engine::members::claim::shared_tags;
 use crate::engine::members::member::Member;
 use crate::engine::membership::inform;
 use crate::engine::membership::{local, update};
-use crate::engine::timers::Timer;
+use crate::engine::messaging::Messaging;
 use crate::error::Status;
 use crate::model::event::{Level, kind};
 use crate::model::keys::key;
@@ -32,7 +33,7 @@ const EMPTY_TYPE_URL: &str = "type.googleapis.com/google.protobuf.Empty";
 
 /// The notice of a leaving node, and its acknowledgements.
 #[derive(Debug)]
-pub(crate) struct Leaving {
+pub(crate) struct Departure {
     until: Time,
     /// Seeds that may have admitted this node, but were unknown to it when it left.
     seeds: Vec<Admission>,
@@ -41,6 +42,13 @@ pub(crate) struct Leaving {
     acknowledged: HashSet<LifeId>,
     /// Those whose process has exited without an acknowledgement.
     exited: HashSet<LifeId>,
+}
+
+/// Whether the departure is known as widely as it must be, and why.
+#[derive(Debug)]
+pub(crate) struct Verdict {
+    pub is_acknowledged: bool,
+    pub reason: String,
 }
 
 /// Acknowledgements that a leaving node has and needs.
@@ -67,7 +75,7 @@ impl fmt::Display for Progress {
 }
 
 /// Publishes that this node has left, for readers of Proto.Actor's key, and refuses further writes.
-pub(crate) fn publish(cx: &mut Context) {
+pub(super) fn publish(cx: &mut Context) {
     let request = SetRequest::if_changed(EMPTY_TYPE_URL, &[]);
     if let Err(error) = local::publish(cx, key::LEFT, Some(request)) {
         cx.log(Level::Debug, || format!("{} is not published: {error}", key::LEFT));
@@ -75,13 +83,38 @@ pub(crate) fn publish(cx: &mut Context) {
     cx.store.refuse_writes(Some(Status::Left));
 }
 
-impl Leaving {
+fn verdict(cx: &Context, progress: Progress) -> Verdict {
+    let cut_off = || cx.members.others().filter(|(_, member)| member.claim.is_cut_off()).count();
+    let (is_acknowledged, reason) = if cx.settings.leave_acks == 0 {
+        (true, "leave_acks is 0, so this node does not wait for acknowledgements".to_owned())
+    } else if !progress.is_complete() {
+        let within = cx.settings.leave_timeout.as_secs_f64();
+        (false, format!("only {progress} within {within} s (leave_timeout)"))
+    } else if progress.acknowledged > 0 {
+        (true, "enough members have acknowledged the departure".to_owned())
+    } else if cut_off() == 0 {
+        (true, "there is no other member".to_owned())
+    } else {
+        (false, format!("no member can acknowledge the departure: {} do not answer", cut_off()))
+    };
+    Verdict { is_acknowledged, reason }
+}
+
+impl Departure {
     /// Starts to leave, and sends the first notices. `seeds`: those that may have admitted this
     /// node, but are unknown to it.
-    pub(crate) fn start(cx: &mut Context, seeds: Vec<Admission>) -> Leaving {
+    pub(super) fn start(
+        cx: &mut Context,
+        seeds: Vec<Admission>,
+        messaging: &Messaging,
+    ) -> Departure {
         cx.set_state(NodeState::Leaving, "leave was called");
         let now = cx.now;
+        let tags = messaging.tags_of_departure(cx);
         cx.members.edit_claim(cx.me(), |claim| {
+            if let Some(tags) = &tags {
+                claim.contact_mut().tags = shared_tags(tags);
+            }
             claim.status = MemberStatus::Left;
             claim.since = now;
             claim.incarnation += 1;
@@ -90,15 +123,17 @@ impl Leaving {
         cx.effects.push(Effect::Announce(cx.me()));
         let mut notified = Confirmation::new(&confirmation::LEAVING, now);
         seeds.iter().for_each(|seed| notified.add(now, seed.to));
-        let mut leaving = Leaving {
+        // They may have no other way to learn that they have missed messages.
+        notified.add_members(cx, messaging.unacknowledged_receivers());
+        let mut departure = Departure {
             until: now + cx.settings.leave_timeout,
             seeds,
             notified,
             acknowledged: HashSet::default(),
             exited: HashSet::default(),
         };
-        leaving.notify(cx);
-        leaving
+        departure.notify(cx);
+        departure
     }
 
     /// Notes that a member or seed knows that this node has left.
@@ -128,39 +163,30 @@ impl Leaving {
     }
 
     /// Notes the result of a TCP connection.
-    pub(crate) fn on_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
+    pub(super) fn on_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
         self.notified.on_connected(now, to, reached);
     }
 
-    /// Ends leaving if enough members have acknowledged, if nobody is left who could, or if the
-    /// time is over, and the flush has ended. Otherwise repeats the notice when it is due. Returns
-    /// whether the node has left.
-    pub(crate) fn advance(&mut self, cx: &mut Context) -> bool {
+    /// Repeats the notice when it is due. Returns the verdict once enough members have acknowledged,
+    /// nobody is left who could, or the time is over.
+    pub(super) fn advance(&mut self, cx: &mut Context) -> Option<Verdict> {
         self.exited.extend(self.notified.take_exited(cx));
-        if (self.is_acknowledged(cx) || self.until <= cx.now) && !cx.store.flush.is_running() {
-            let (is_known, why) = self.outcome(cx, self.progress(cx));
-            cx.set_left(is_known, &why);
-            cx.timers.stop(Timer::Exchange);
-            cx.timers.stop(Timer::Leave);
-            return true;
+        let progress = self.progress(cx);
+        if cx.settings.leave_acks == 0 || progress.is_complete() || self.until <= cx.now {
+            return Some(verdict(cx, progress));
         }
         if self.notified.due() <= cx.now {
             self.notify(cx);
         }
-        // The flush of messages can outlast `until`, and calls this again when it ends.
-        if cx.now < self.until {
-            cx.timers.hasten(Timer::Leave, self.notified.due().min(self.until));
-        }
-        false
+        None
     }
 
-    /// Whether the departure needs no further acknowledgement.
-    pub(crate) fn is_acknowledged(&self, cx: &Context) -> bool {
-        cx.settings.leave_acks == 0 || self.progress(cx).is_complete()
+    pub(super) fn due(&self) -> Time {
+        self.notified.due().min(self.until)
     }
 
     /// The acknowledgements so far, in words.
-    pub(crate) fn describe(&self, cx: &Context) -> String {
+    pub(super) fn describe(&self, cx: &Context) -> String {
         let is_flushing = cx.store.flush.is_running();
         let flush = if is_flushing { "; its last writes are still being flushed" } else { "" };
         format!("{}{flush}", self.progress(cx))
@@ -179,30 +205,6 @@ impl Leaving {
             // anybody knowing it yet. Other members may leave at the same time.
             needed: cx.settings.leave_acks.min((cx.members.peer_count() - gone).div_ceil(2)),
             seeds_missing: self.seeds.iter().filter(is_missing).count(),
-        }
-    }
-
-    /// Whether the departure is known as far as it has to be, and why, in words.
-    fn outcome(&self, cx: &Context, progress: Progress) -> (bool, String) {
-        if let Some(why) = cx.store.flush.failure() {
-            return (false, why.to_owned());
-        }
-        if cx.settings.leave_acks == 0 {
-            return (
-                true,
-                "leave_acks is 0, so this node does not wait for acknowledgements".to_owned(),
-            );
-        }
-        if !progress.is_complete() {
-            let within = cx.settings.leave_timeout.as_secs_f64();
-            return (false, format!("only {progress} within {within} s (leave_timeout)"));
-        }
-        if progress.acknowledged > 0 {
-            return (true, "enough members have acknowledged the departure".to_owned());
-        }
-        match cx.members.others().filter(|(_, m)| m.claim.is_cut_off()).count() {
-            0 => (true, "there is no other member".to_owned()),
-            n => (false, format!("no member can acknowledge the departure: {n} do not answer")),
         }
     }
 

@@ -1,4 +1,4 @@
-//! The flush of a leaving node: it stays until a member that is not leaving holds its shared
+//! The handoff of a leaving node: it stays until a member that is not leaving holds its shared
 //! values, journals and bans.
 //!
 //! The departure is announced first, so a process that cannot wait is not taken for crashed. The
@@ -8,9 +8,6 @@
 //! All three are needed. Example: A and B leave together, and C stays. If B answers before it
 //! leaves, it knows that the values of A have no publisher, and flushes them with its own. If B
 //! answers afterwards, it does not count, and A waits for C.
-//!
-//! Uses the frames `STATEMENT` with the purpose `QUERY`, `READABLE_QUERY` and `READABLE`, and the
-//! timer `Leave`.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -23,7 +20,6 @@ use crate::engine::coordination::delivery::{keepers, proof};
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::{inform, local};
-use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::event::Level;
 use crate::model::keys::{JOURNAL_PREFIX, SHARED_PREFIX, key};
@@ -82,9 +78,9 @@ impl Knowledge {
     }
 }
 
-/// A flush in progress.
+/// A handoff in progress.
 #[derive(Debug)]
-pub(crate) struct Flush {
+pub(crate) struct Handoff {
     began: Time,
     until: Time,
     /// The peers whose answer is pending.
@@ -110,7 +106,7 @@ fn collect(cx: &mut Context) -> Vec<u64> {
 
 /// Whether this node has written journals or bans before finding its cluster. Its shared values do
 /// not count, because an unsynced node has only defaults and those of its file.
-pub(crate) fn needs_join(cx: &mut Context) -> bool {
+pub(super) fn needs_join(cx: &mut Context) -> bool {
     if cx.store.is_synced() || cx.members.others().next().is_some() {
         return false;
     }
@@ -123,9 +119,9 @@ fn may_hold(cx: &Context, member: &Member) -> bool {
     member.is_present() && !cx.members.banned.contains(member.claim.life.id.as_str())
 }
 
-impl Flush {
+impl Handoff {
     /// Starts to flush, after the departure was announced. `None` if nothing can be lost.
-    pub(crate) fn start(cx: &mut Context) -> Option<Flush> {
+    pub(super) fn start(cx: &mut Context) -> Option<Handoff> {
         debug_assert!(!cx.is_staying(), "a flush follows the announcement of the departure");
         // Members ignore the values and journals of a banned member.
         if cx.members.banned.contains(cx.members.local().claim.life.id.as_str()) {
@@ -141,10 +137,10 @@ impl Flush {
         }
         // At exit other threads may still write. A newer version would leave a gap in place of an
         // entry, and a peer that holds the gap holds neither version.
-        cx.pace.flood.hold(true);
+        cx.pace.flood.hold_forever();
         cx.store.flush.begin();
         cx.log(Level::Debug, || format!("handoff: flushing {} entries", seqs.len()));
-        let mut flush = Flush {
+        let mut handoff = Handoff {
             began: cx.now,
             until: cx.now + cx.settings.leave_timeout,
             pending: Confirmation::new(&confirmation::LEAVING, cx.now),
@@ -153,8 +149,8 @@ impl Flush {
             has_republished: !knows.shared && !knows.bans,
             peers: Vec::new(),
         };
-        flush.add_peers(cx);
-        Some(flush)
+        handoff.add_peers(cx);
+        Some(handoff)
     }
 
     /// The watermark that proves all entries.
@@ -196,7 +192,7 @@ impl Flush {
     }
 
     /// Handles the rows of a statement.
-    pub(crate) fn on_rows(&mut self, cx: &mut Context, sender: LifeId, rows: &[DigestRow]) {
+    pub(super) fn on_rows(&mut self, cx: &mut Context, sender: LifeId, rows: &[DigestRow]) {
         let Some(at) = self.peers.iter().position(|peer| peer.life == sender) else { return };
         let row_of = |life| rows.iter().find(|row| row.nonce == life);
         let (goal, peer) = (self.goal(), &mut self.peers[at]);
@@ -220,7 +216,7 @@ impl Flush {
     }
 
     /// Handles `READABLE`.
-    pub(crate) fn on_readable(&mut self, sender: LifeId, readable: &Readable) {
+    pub(super) fn on_readable(&mut self, sender: LifeId, readable: &Readable) {
         let (first, goal) = (self.seqs.first().copied().unwrap_or(1), self.goal());
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.life == sender) else { return };
         peer.keeps_shared = true;
@@ -234,16 +230,16 @@ impl Flush {
     }
 
     /// Notes the result of a TCP connection.
-    pub(crate) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
-        self.pending.on_connected(cx.now, to, reached);
+    pub(super) fn on_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
+        self.pending.on_connected(now, to, reached);
     }
 
     /// Whether this node must republish all shared values and bans, also those that other members
-    /// publish. True at most once; call [`Flush::on_republished`] afterwards.
+    /// publish. True at most once; call [`Handoff::on_republished`] afterwards.
     ///
     /// Example: C has just joined through B, and A and B leave together. A does not know C, so only
     /// B can give it the values that A publishes.
-    pub(crate) fn must_republish(&mut self, cx: &Context) -> bool {
+    pub(super) fn must_republish(&mut self, cx: &Context) -> bool {
         self.notice_departures(cx);
         if !self.peers.iter().any(|peer| self.is_usable(cx, peer)) {
             self.add_peers(cx);
@@ -253,7 +249,7 @@ impl Flush {
     }
 
     /// Adds the republished entries to the flush.
-    pub(crate) fn on_republished(&mut self, cx: &mut Context) {
+    pub(super) fn on_republished(&mut self, cx: &mut Context) {
         let goal = self.goal();
         (self.seqs, self.has_republished) = (collect(cx), true);
         if self.goal() > goal {
@@ -284,14 +280,14 @@ impl Flush {
     }
 
     /// Repeats the queries when they are due, or ends the flush. Returns whether it has ended.
-    /// `is_acknowledged`: the node waits for nothing else.
-    pub(crate) fn advance(&mut self, cx: &mut Context, is_acknowledged: bool) -> bool {
+    /// `is_announcing`: the node also waits for acknowledgements of its departure.
+    pub(super) fn advance(&mut self, cx: &mut Context, is_announcing: bool) -> bool {
         let is_pending = self.peers.iter().any(|peer| peer.answer == Answer::Pending);
         let is_awaited = self.peers.iter().any(|peer| self.is_awaited(cx, peer));
         let is_needless = self.seqs.is_empty() || self.holders().any(|peer| self.is_safe_at(peer));
         // In a reload all known peers leave too, and the new workers appear a moment later.
         let is_validating = !cx.addresses.unproven.is_empty() && cx.now < self.began + SILENCE;
-        let may_meet_peer = (is_validating || !is_acknowledged) && !cx.is_exiting();
+        let may_meet_peer = (is_validating || is_announcing) && !cx.store.is_frozen();
         if !is_pending && !may_meet_peer || is_needless && !is_awaited || self.until <= cx.now {
             self.end(cx);
             return true;
@@ -302,8 +298,11 @@ impl Flush {
         for to in self.pending.poll(cx) {
             self.query(cx, to);
         }
-        cx.timers.hasten(Timer::Leave, self.pending.due().min(self.until));
         false
+    }
+
+    pub(super) fn due(&self) -> Time {
+        self.pending.due().min(self.until)
     }
 
     fn holders(&self) -> impl Iterator<Item = &Peer> {
@@ -312,7 +311,7 @@ impl Flush {
 
     /// The peers that may not have been synced, and now hold everything that this node knows. There
     /// are none if it has flushed only its own entries because a synced member stayed.
-    pub(crate) fn unsynced_holders(&self) -> impl Iterator<Item = LifeId> {
+    pub(super) fn unsynced_holders(&self) -> impl Iterator<Item = LifeId> {
         self.holders().filter(|peer| self.has_republished && !peer.is_synced).map(|peer| peer.life)
     }
 

@@ -329,6 +329,7 @@ pub(crate) fn merge_new_life(
             removal::end_former_life(cx, former);
         }
         removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
+        cx.effects.push(Effect::DepartureReported(life));
         // Anybody can make up a life that has ended, so it does not end the present one. That one
         // raises its generation when it knows of the other.
         if let Some(to) = runs

@@ -90,6 +90,17 @@ impl Lanes {
         busy.filter(|(_, sender)| sender.oldest().is_some())
     }
 
+    /// The receivers that lack messages or a gap marker, each with the end of its lane.
+    pub(super) fn unacknowledged_ends(&self) -> impl Iterator<Item = (LifeId, u64)> {
+        let behind = self.lanes.iter().filter(|(_, lane)| lane.sender.backlog() > 0);
+        behind.map(|(life, lane)| (*life, lane.sender.end()))
+    }
+
+    /// Notes the offset at which the stream of a member that has left ends.
+    pub(super) fn expect_end(&mut self, now: Time, life: LifeId, end: u64) {
+        self.touch(life).0.receiver.expect_end(now, end);
+    }
+
     /// The lanes on which a frame has arrived lately.
     pub(super) fn recent_senders(&self, now: Time) -> impl Iterator<Item = (LifeId, &Receiver)> {
         let all = self.lanes.iter().map(|(life, lane)| (*life, &lane.receiver));
@@ -211,8 +222,8 @@ impl Lanes {
         self.lanes.retain(|life, lane| {
             lane.sender.shrink();
             let silence = cx.now.since(lane.receiver.heard.max(cx.pace.health.woke()));
-            if lane.receiver.is_incomplete() && silence >= STALLED && !is_reachable(cx, *life) {
-                lane.receiver.abandon(&mut self.memory);
+            let is_over = silence >= STALLED && !is_reachable(cx, *life);
+            if is_over && lane.receiver.give_up(&mut self.memory) {
                 report_gap(cx, *life);
             }
             let is_kept = cx.members.claim(*life).is_some()

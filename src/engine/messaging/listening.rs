@@ -77,6 +77,14 @@ impl Listening {
         self.round.iter_mut().for_each(|round| _ = round.confirmation.remove(life));
     }
 
+    pub(super) fn is_late(&self, life: LifeId) -> bool {
+        self.peers.get(&life).is_some_and(|peer| peer.holds < peer.missed)
+    }
+
+    pub(super) fn stop_awaiting(&mut self, life: LifeId) {
+        self.peers.entry(life).or_default().missed = u64::MAX;
+    }
+
     /// Starts, continues and ends rounds.
     pub(super) fn advance(&mut self, cx: &mut Context) {
         while let Some(mut round) = self.round.take().or_else(|| self.start(cx)) {

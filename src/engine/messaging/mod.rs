@@ -11,6 +11,7 @@ mod receiver;
 mod reunions;
 mod sender;
 mod shutdown;
+mod undelivered;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,18 +19,28 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::timers::Timer;
-use crate::model::LifeId;
+use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame};
 use lanes::{Lanes, is_reachable};
 use listening::Listening;
 use reunions::Reunions;
-use shutdown::Shutdown;
 
 /// An application that sends [`LINGER_MESSAGES`] within this time is streaming. Its next messages
 /// are collected for as long, because a packet for each would cost more time than it saves.
 const LINGER: Duration = Duration::from_millis(1);
 const LINGER_MESSAGES: u64 = 32;
+
+/// How messages are sent, which depends on the node's lifecycle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Sending {
+    Normal,
+    /// The node is stopping, so neither side delays an acknowledgement.
+    Urgent,
+    /// The flush has ended. A late reply is dropped, because it could be cut off, which would look
+    /// like a gap.
+    Ended,
+}
 
 /// The engine's messaging state.
 #[derive(Debug, Default)]
@@ -37,7 +48,6 @@ pub(crate) struct Messaging {
     lanes: Lanes,
     listening: Listening,
     reunions: Reunions,
-    shutdown: Shutdown,
     /// Number of envelopes taken from the send buffer.
     taken: u64,
     /// The start of the current rate measurement, and `taken` at that time.
@@ -77,12 +87,22 @@ impl Messaging {
         self.listening.on_absent(life);
         self.reunions.on_absent(cx, life);
         cx.store.abandon_requests_to(life);
+        self.on_departure(cx, life);
+    }
+
+    /// Notes where the lane of a member that has left ends, if this node may lack a part of it.
+    pub(crate) fn on_departure(&mut self, cx: &Context, life: LifeId) {
+        if let Some(claim) = cx.members.claim(life).filter(|it| it.status == MemberStatus::Left)
+            && let Some(end) = undelivered::end_for(&claim.tags, cx.me())
+        {
+            self.lanes.expect_end(cx.now, life, end);
+        }
     }
 
     /// Handles evidence that the process at an address has ended. `life` names it, if known.
     /// A stopping node cannot wait for the failure detector's verdict.
     pub(crate) fn on_process_gone(&mut self, cx: &Context, at: SocketAddr, life: Option<LifeId>) {
-        if self.is_stopping() {
+        if cx.store.flush.has_messages() {
             let is_gone = |peer: &LifeId| {
                 life.is_none_or(|life| life == *peer)
                     && cx.members.target(*peer).is_some_and(|to| to.address == at)
@@ -111,11 +131,11 @@ impl Messaging {
     }
 
     /// Takes the application's new messages and sends all that is due. Ends each engine call.
-    pub(crate) fn advance(&mut self, cx: &mut Context) {
+    pub(crate) fn advance(&mut self, cx: &mut Context, sending: Sending) {
         cx.store.settle_listeners(cx.now);
         self.reunions.mark_restored_topics(cx, &mut self.lanes);
         if cx.store.messages.buffer.is_due() || self.linger_until.is_some_and(|at| at <= cx.now) {
-            self.take_messages(cx);
+            self.take_messages(cx, sending);
         }
         if let Some(wanted) = cx.store.messages.buffer.take_wanted() {
             self.lanes.make_room(cx, wanted);
@@ -126,17 +146,17 @@ impl Messaging {
             self.flush_ticket = flush.unwrap_or_default().min(self.taken);
             self.lanes.touch_busy();
         }
-        let is_urgent = is_new_flush || self.shutdown != Shutdown::NotStarted;
+        let is_urgent = is_new_flush || sending != Sending::Normal;
         if self.lanes.transmit(cx, is_urgent) || is_new_flush {
             self.wake_waiters(cx);
         }
         self.listening.advance(cx);
         let deadline = cx.store.messages.requests.next_deadline();
-        let due = self.lanes.due().min(self.listening.due()).min(self.shutdown.due()).min(deadline);
+        let due = self.lanes.due().min(self.listening.due()).min(deadline);
         cx.timers.set(Timer::Messages, due.min(self.linger_until.unwrap_or(Time::NEVER)));
     }
 
-    fn take_messages(&mut self, cx: &Context) {
+    fn take_messages(&mut self, cx: &Context, sending: Sending) {
         let chunks = cx.store.messages.buffer.take(|total| {
             let is_over = self.interval.0 + LINGER <= cx.now;
             let since =
@@ -154,8 +174,7 @@ impl Messaging {
             chunk.bytes.shrink_to_fit();
             let chunk = Arc::new(chunk);
             for life in receivers {
-                // After the flush, a late reply could be cut off, which would look like a gap.
-                if self.shutdown != Shutdown::Done && is_reachable(cx, life) {
+                if sending != Sending::Ended && is_reachable(cx, life) {
                     self.lanes.push(cx.now, life, chunk.clone());
                 } else {
                     cx.store.messages.counters.direct_messages_dropped.add(chunk.count);
@@ -179,34 +198,5 @@ impl Messaging {
         if buffer.take_watched() || has_flushed {
             cx.store.check_goals();
         }
-    }
-
-    /// Starts the shutdown. Further calls do nothing.
-    pub(crate) fn stop(&mut self, cx: &Context, is_leaving: bool) {
-        if self.shutdown == Shutdown::NotStarted {
-            self.shutdown = Shutdown::start(cx, is_leaving);
-            self.take_messages(cx);
-            self.lanes.touch_busy();
-        }
-    }
-
-    pub(crate) fn is_stopping(&self) -> bool {
-        self.shutdown.due() != Time::NEVER
-    }
-
-    /// Returns true once, when a leaving node must announce its departure. `is_joining`: it needs
-    /// the time of the drain to find a member for its flush.
-    pub(crate) fn end_drain(&mut self, cx: &mut Context, is_joining: bool) -> bool {
-        (!is_joining || self.shutdown.due() <= cx.now) && self.shutdown.end_drain(cx, &self.lanes)
-    }
-
-    /// Returns true once, when a stopping node need not wait for acknowledgements any more.
-    pub(crate) fn end_flush(&mut self, cx: &Context) -> bool {
-        self.shutdown.end_flush(cx, &self.lanes)
-    }
-
-    /// Names the members that have not acknowledged all messages.
-    pub(crate) fn describe(&self, cx: &Context) -> String {
-        shutdown::describe(cx, &self.lanes)
     }
 }

@@ -52,6 +52,8 @@ pub(super) struct Receiver {
     next: u64,
     /// The sender has sent at least the bytes below this offset.
     announced: u64,
+    /// Where the stream ends, if the sender's departure has stated it; 0 after its gap.
+    end: Option<u64>,
     /// The highest serial number so far; 0 before the first frame.
     serial: u64,
     /// Frames beyond `next`, by offset.
@@ -201,9 +203,27 @@ impl Receiver {
         !self.partial.is_empty() || self.next < self.announced
     }
 
+    /// Notes where the stream ends. The sender may still be flushing, so the wait starts again.
+    pub(super) fn expect_end(&mut self, now: Time, end: u64) {
+        if self.end.is_none() {
+            self.end = Some(end);
+            self.heard = now;
+        }
+    }
+
+    /// Stops waiting for a sender that has departed. Returns whether messages are missing.
+    pub(super) fn give_up(&mut self, memory: &mut Memory) -> bool {
+        let lacks_tail = self.end.as_mut().is_some_and(|end| self.next < std::mem::take(end));
+        let is_incomplete = self.is_incomplete();
+        if is_incomplete {
+            self.abandon(memory);
+        }
+        lacks_tail || is_incomplete
+    }
+
     /// Discards incomplete messages. The next acknowledgement is beyond anything that the sender
     /// can have sent, which makes it restart the lane with a gap.
-    pub(super) fn abandon(&mut self, memory: &mut Memory) {
+    fn abandon(&mut self, memory: &mut Memory) {
         self.skip_to(self.next + Messages::WINDOW + 1, memory);
     }
 

@@ -260,7 +260,10 @@ impl Sender {
         let is_poll_due = self.poll_at.take_if(|at| *at <= cx.now).is_some();
         if is_poll_due || is_urgent && !self.was_urgent {
             self.polls = self.polls.saturating_add(is_poll_due.into());
-            self.send_frame(cx, to, self.sent..self.sent, (Path::Datagram, true));
+            // A departed sender also states the bytes that the window holds back. If it gives up,
+            // the receiver then knows that it lacks messages, even in an older release.
+            let known = if cx.members.local().is_present() { self.sent } else { self.end };
+            self.send_frame(cx, to, known..known, (Path::Datagram, true));
             if !cx.members.local().is_present() {
                 // A receiver that no longer lists this node answers with no more bytes than it got.
                 cx.send(to, &Frame::Padding(MessagesAck::SIZE_MAX));

@@ -1,123 +1,81 @@
-//! What a node that uses messages does before it stops.
-//!
-//! 1. *Drain.* A leaving node withdraws its topics, and delays its departure notice until peers
-//!    know that, its handlers have answered, and responsive receivers have its messages. Otherwise
-//!    each rolling restart would fail the requests in flight.
-//! 2. *Flush.* It then retransmits until each receiver has acknowledged everything, or has made
-//!    no progress for `leave_timeout`.
-//!
-//! A node that closes without leaving only flushes.
+//! What the lifecycle of a stopping node needs to know about its messages.
+
+use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::names;
-use crate::engine::messaging::lanes::Lanes;
+use crate::engine::messaging::lanes::is_reachable;
 use crate::engine::messaging::sender::LATE;
+use crate::engine::messaging::{Messaging, Sending, undelivered};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
-use crate::error::Status;
-use crate::time::Time;
+use crate::model::{LifeId, Tags};
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Shutdown {
-    #[default]
-    NotStarted,
-    /// Peers may not know yet that the topics are withdrawn.
-    Withdrawing {
-        until: Time,
-        flush_until: Time,
-    },
-    Draining {
-        /// Until then, a request that a peer's confirmation has overtaken may still arrive.
-        stragglers: Option<Time>,
-        until: Time,
-        flush_until: Time,
-    },
-    Flushing {
-        until: Time,
-    },
-    Done,
-}
-
-/// Names the members that have not acknowledged all messages.
-pub(super) fn describe(cx: &Context, lanes: &Lanes) -> String {
-    match names(cx, lanes.unacknowledged().map(|(life, _)| life)) {
-        names if names.is_empty() => "their receivers".to_owned(),
-        names => names,
-    }
-}
-
-impl Shutdown {
-    pub(super) fn start(cx: &Context, is_leaving: bool) -> Shutdown {
-        cx.store.flush.begin_messages();
-        let flush_until = cx.now + cx.store.flush_time_max();
-        if !is_leaving {
-            return Shutdown::Flushing { until: flush_until };
-        }
-        cx.store.withdraw_interests(cx.now);
-        Shutdown::Withdrawing { until: cx.now + cx.settings.leave_timeout, flush_until }
+impl Messaging {
+    /// Takes the messages that wait for a batch, and asks for immediate acknowledgements.
+    pub(crate) fn send_now(&mut self, cx: &Context, sending: Sending) {
+        self.take_messages(cx, sending);
+        self.lanes.touch_busy();
     }
 
-    pub(super) fn due(self) -> Time {
-        match self {
-            Shutdown::Draining { stragglers, until, .. } => stragglers.unwrap_or(until),
-            Shutdown::Withdrawing { until, .. } | Shutdown::Flushing { until } => until,
-            Shutdown::NotStarted | Shutdown::Done => Time::NEVER,
-        }
+    /// The peers that are not known to be late with their confirmations.
+    pub(crate) fn responsive_peers(&self, cx: &Context) -> Vec<LifeId> {
+        let peers = cx.members.ring.iter().copied().filter(|life| *life != cx.me());
+        peers.filter(|life| is_reachable(cx, *life) && !self.listening.is_late(*life)).collect()
     }
 
-    /// Returns true once, when the node must announce its departure.
-    pub(super) fn end_drain(&mut self, cx: &mut Context, lanes: &Lanes) -> bool {
-        let messages = &cx.store.messages;
-        if let Shutdown::Withdrawing { until, flush_until } = *self
-            && (messages.interest.unconfirmed().is_none()
-                || !cx.store.is_synced()
-                || until <= cx.now)
-        {
-            let delay =
-                lanes.recent_senders(cx.now).map(|(life, _)| cx.timeout(life, Wait::Path)).max();
-            let stragglers = delay.map(|delay| until.min(cx.now + delay));
-            *self = Shutdown::Draining { stragglers, until, flush_until };
-            cx.timers.hasten(Timer::Messages, self.due());
-        }
-        let Shutdown::Draining { ref mut stragglers, until, flush_until } = *self else {
-            return false;
-        };
-        stragglers.take_if(|end| *end <= cx.now);
-        let is_drained = stragglers.is_none()
-            && !lanes.recent_senders(cx.now).any(|(_, lane)| lane.is_incomplete())
-            && (messages.reception.is_closed() || !messages.requests.has_incoming(cx.now))
-            && !messages.buffer.is_due()
-            && lanes.unacknowledged().all(|(life, lane)| lane.is_stuck(cx, life, LATE));
-        let is_over = is_drained || until <= cx.now;
-        if is_over {
-            *self = Shutdown::Flushing { until: flush_until };
-        }
-        is_over
+    /// Skips a peer in all further confirmations, so that a paused peer delays a shutdown once.
+    pub(crate) fn stop_awaiting(&mut self, life: LifeId) {
+        self.listening.stop_awaiting(life);
     }
 
-    /// Returns true once, when the flush has ended.
-    pub(super) fn end_flush(&mut self, cx: &Context, lanes: &Lanes) -> bool {
-        let Shutdown::Flushing { until } = *self else { return false };
-        let is_flushed = lanes.unacknowledged().next().is_none();
+    /// Starts to confirm a change of the topics that was made during this engine call.
+    pub(crate) fn confirm_topics(&mut self, cx: &mut Context) {
+        self.listening.advance(cx);
+        cx.timers.hasten(Timer::Messages, self.listening.due());
+    }
+
+    /// How long a request may still be in flight after its sender has confirmed something.
+    pub(crate) fn straggler_delay(&self, cx: &Context) -> Duration {
+        let senders = self.lanes.recent_senders(cx.now);
+        senders.map(|(life, _)| cx.timeout(life, Wait::Path)).max().unwrap_or_default()
+    }
+
+    /// Whether no message is half received, and responsive receivers have all that was sent.
+    pub(crate) fn is_settled(&self, cx: &Context) -> bool {
+        !self.lanes.recent_senders(cx.now).any(|(_, lane)| lane.is_incomplete())
+            && !cx.store.messages.buffer.is_due()
+            && self.lanes.unacknowledged().all(|(life, lane)| lane.is_stuck(cx, life, LATE))
+    }
+
+    /// Whether a receiver that lacks messages has made progress within `leave_timeout`.
+    pub(crate) fn has_receiver_to_await(&self, cx: &Context) -> bool {
         let timeout = cx.settings.leave_timeout;
-        if cx.now < until
-            && lanes.unacknowledged().any(|(life, lane)| !lane.is_stuck(cx, life, timeout))
-        {
-            return false;
+        self.lanes.unacknowledged().any(|(life, lane)| !lane.is_stuck(cx, life, timeout))
+    }
+
+    pub(crate) fn unacknowledged_receivers(&self) -> impl Iterator<Item = LifeId> {
+        self.lanes.unacknowledged().map(|(life, _)| life)
+    }
+
+    pub(crate) fn has_unacknowledged(&self) -> bool {
+        self.unacknowledged_receivers().next().is_some()
+    }
+
+    /// Names the members that have not acknowledged all messages.
+    pub(crate) fn describe(&self, cx: &Context) -> String {
+        match names(cx, self.unacknowledged_receivers()) {
+            names if names.is_empty() => "their receivers".to_owned(),
+            names => names,
         }
-        let failure = (!is_flushed).then(|| {
-            format!(
-                "its last messages may be lost: {} did not acknowledge them in time \
-                 (leave_timeout is {} s)",
-                describe(cx, lanes),
-                timeout.as_secs_f64()
-            )
-        });
-        if let Some(why) = &failure {
-            cx.warn_now("stalled_receiver", Status::Timeout, format!("this node stops, and {why}"));
-        }
-        cx.store.end_message_flush(failure);
-        *self = Shutdown::Done;
-        true
+    }
+
+    /// The tags with which this node must depart, if some receivers lack messages.
+    pub(crate) fn tags_of_departure(&self, cx: &Context) -> Option<Tags> {
+        let may_run = |life: LifeId| {
+            cx.members.claim(life).is_some_and(|it| it.status.is_present() || it.is_cut_off())
+        };
+        let ends = self.lanes.unacknowledged_ends().filter(|(life, _)| may_run(*life));
+        undelivered::add_tag(&cx.members.local().claim.tags, ends)
     }
 }

@@ -38,6 +38,8 @@ pub(in crate::engine) struct Flood {
     interval: Duration,
     /// No cut at all is due, so that members catch up for a proof of delivery.
     is_held: bool,
+    /// The same for good, because a leaving node is handing off its entries.
+    is_held_forever: bool,
     /// Bytes that hosts had written in all at the last cut.
     written: u64,
     /// Number of keys of the last cut, and of their writes.
@@ -66,12 +68,17 @@ impl Flood {
 
     /// Whether new writes may be taken from the store.
     pub(in crate::engine) fn is_cut_due(&self, now: Time) -> bool {
-        !self.is_held && self.next_cut.is_none_or(|at| at <= now)
+        !self.is_held && !self.is_held_forever && self.next_cut.is_none_or(|at| at <= now)
     }
 
     /// Keeps all new writes in the store, or lets them go on.
     pub(in crate::engine) fn hold(&mut self, is_held: bool) {
         self.is_held = is_held;
+    }
+
+    /// Keeps all new writes in the store, whatever [`Flood::hold`] says from now on.
+    pub(in crate::engine) fn hold_forever(&mut self) {
+        self.is_held_forever = true;
     }
 
     /// Notes that a cut begins. The flood ends if rumors could have carried all writes of the last

@@ -38,16 +38,14 @@ impl Engine {
         results
     }
 
-    /// Acknowledgements that a leaving node has, in words.
+    /// What a leaving node is waiting for, in words.
     pub fn leave_progress(&self) -> String {
-        if self.messaging.is_stopping() {
-            return format!(
-                "its last messages are on their way to {}",
-                self.messaging.describe(&self.cx)
-            );
-        }
-        let leaving = self.leaving.as_ref();
-        leaving.map_or_else(|| "it has just left".to_owned(), |leaving| leaving.describe(&self.cx))
+        self.lifecycle.describe(&self.cx, &self.messaging)
+    }
+
+    /// Names the members that have not acknowledged all messages.
+    pub fn message_progress(&self) -> String {
+        self.messaging.describe(&self.cx)
     }
 
     fn write_page(&self, page: &mut String, now: Time) -> std::fmt::Result {

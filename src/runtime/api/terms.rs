@@ -114,6 +114,8 @@ impl Node {
     /// Starts to leave once the jobs have stopped. Returns what is left of `timeout`.
     pub(crate) fn leave_after_jobs(&self, timeout: Option<Duration>) -> Result<Option<Duration>> {
         let (began, mut left) = (clock::now(), timeout);
+        self.shared().check()?;
+        self.shared().dispatcher.stop_serving_if_blocked();
         if self.store()?.stop_jobs() {
             self.stop_jobs(timeout);
             left = timeout.map(|timeout| timeout.saturating_sub(clock::now().since(began)));

@@ -417,14 +417,15 @@ impl Shared {
             return;
         }
         if !is_closed {
+            // Before the engine runs, because noting a sleep may cause events.
             self.store.freeze();
         }
         let now = clock::now();
         core.note_sleep(now);
         if is_closed {
-            core.engine.close_messages(now)
+            core.engine.close(now)
         } else {
-            core.engine.leave(now)
+            core.engine.exit(now)
         }
         core.drain(&self.store, now, usize::MAX);
         drop(guard);
@@ -474,13 +475,13 @@ impl Shared {
         self.loss().is_some() && !self.is_loss_reported.load(Ordering::SeqCst)
     }
 
-    /// What a failed flush or save may have lost. A save counts even if the node has peers,
-    /// because all workers on a full disk may be stopping together.
+    /// What unfinished work, a failed flush or a failed save may have lost. A save counts even if
+    /// the node has peers, because all workers on a full disk may be stopping together.
     fn loss(&self) -> Option<String> {
-        match (self.store.flush.failure(), self.store.unsaved_warning()) {
-            (Some(flush), Some(save)) => Some(format!("{flush}. Also, {save}")),
-            (flush, save) => flush.map(str::to_owned).or(save),
-        }
+        let mut losses = self.store.flush.unfinished();
+        losses.extend(self.store.flush.failure().map(str::to_owned));
+        losses.extend(self.store.unsaved_warning());
+        (!losses.is_empty()).then(|| losses.join(". Also, "))
     }
 
     /// Writes the warning of a failed flush or save to standard error, once. An application that

@@ -43,6 +43,27 @@ impl Hub {
         topics
     }
 
+    /// Whether a listener's handler has messages to work on.
+    pub(in crate::store) fn has_busy_listener(&self) -> bool {
+        let table = self.registry.table.read();
+        table.iter().any(|sub| sub.filter.listen.is_some() && sub.queue.is_busy_with(sub.ticket))
+    }
+
+    /// Number of messages that wait for a handler, without requests.
+    pub(in crate::store) fn count_waiting_messages(&self) -> usize {
+        let table = self.registry.table.read();
+        let listeners = table.iter().filter(|sub| sub.filter.listen.is_some());
+        listeners.map(|sub| sub.queue.count_waiting(sub.ticket)).sum()
+    }
+
+    /// Makes all listeners refuse the requests whose handlers have not started.
+    pub(in crate::store) fn refuse_requests(&self) {
+        let table = self.registry.table.read();
+        for sub in table.iter().filter(|sub| sub.filter.listen.is_some()) {
+            sub.queue.refuse_requests(sub.ticket);
+        }
+    }
+
     /// Gives messages of one topic to all its listeners. Returns whether there was a listener.
     pub(in crate::store) fn offer_to_all(&self, messages: &[Unread], audience: Audience) -> bool {
         let Some((first, _)) = messages.first() else { return true };

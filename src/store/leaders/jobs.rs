@@ -88,6 +88,19 @@ impl Store {
         jobs.iter().any(|seat| seat.state.lock().work.is_job_running())
     }
 
+    /// Warns of each job whose work has used up its time to stop.
+    pub(crate) fn warn_of_running_jobs(&self) {
+        let timeout = self.settings().leave_timeout.as_secs_f64();
+        for seat in self.all_seats().iter().filter(|it| it.state.lock().work.is_job_running()) {
+            let text = format!(
+                "the work for {} did not stop within leave_timeout ({timeout} s), so it may \
+                 overlap with the next leader; make it stop sooner, or raise leave_timeout",
+                shown(&seat.name)
+            );
+            self.warn_of_unfinished_work("leader_overrun", text);
+        }
+    }
+
     /// Makes the departure of this node keep the leases of plain candidates. A job needs no such
     /// mark, because it knows whether its work runs.
     pub(crate) fn abandon_leases(&self) {

@@ -66,6 +66,8 @@ struct Table {
     rows: Roster<ClaimRef>,
     /// This node's life.
     own: LifeId,
+    /// This node's row from before it gave up its keys in order to leave.
+    own_with_keys: Option<ClaimRef>,
     /// Measured round-trip times in µs. In a large cluster most members have none.
     rtts_us: HashMap<LifeId, u32>,
     banned: HashSet<LifeId>,

@@ -16,9 +16,13 @@ impl Members {
         read: impl FnOnce(&Table, &Ranking) -> R,
     ) -> Result<R> {
         let is_it = |ranking: &&Ranking| ranking.tag() == choice.tag;
-        let checked = |table: &Table, ranking: &Ranking| match ranking.len() {
-            count if count < min => Err(too_few(count, min, choice.tag)),
-            _ => Ok(read(table, ranking)),
+        let checked = |table: &Table, ranking: &Ranking| {
+            if ranking.len() >= min {
+                return Ok(read(table, ranking));
+            }
+            let last_resort = table.ranking_with_own_keys(choice.tag).filter(|it| it.len() >= min);
+            let error = || too_few(ranking.len(), min, choice.tag);
+            last_resort.map(|ranking| read(table, &ranking)).ok_or_else(error)
         };
         {
             let table = self.table.read();
@@ -33,6 +37,13 @@ impl Members {
         table.rankings.truncate(RANKINGS_MAX - 1);
         table.rankings.push(ranking);
         result
+    }
+
+    /// Lets this node's own lookups keep choosing it if too few other members are eligible. Call
+    /// it before a leaving node gives up its keys, because its handlers are still running.
+    pub(crate) fn keep_own_keys_as_last_resort(&self) {
+        let mut table = self.table.write();
+        table.own_with_keys = table.rows.get(table.own).cloned();
     }
 
     /// The owners of a key, the first one first.
@@ -53,6 +64,16 @@ impl Members {
     /// Those of [`Members::owners`].
     pub fn owns(&self, key: &[u8], choice: &Choice<'_>, min: usize) -> Result<Option<usize>> {
         self.with_ranking(choice, min, |_, ranking| ranking.place(key, choice))
+    }
+}
+
+impl Table {
+    /// The ranking as if this node had kept its keys; `None` unless it is draining.
+    fn ranking_with_own_keys(&self, tag: Option<&str>) -> Option<Ranking> {
+        let is_present = self.rows.get(self.own).is_some_and(|row| row.status.is_present());
+        let own = self.own_with_keys.as_ref().filter(|_| is_present)?;
+        let others = self.rows.values().filter(|row| row.nonce != self.own);
+        Some(Ranking::new(others.chain([own]), self.own, tag))
     }
 }
 

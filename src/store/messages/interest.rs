@@ -29,8 +29,9 @@ pub(super) fn replies(interest: &Entry) -> bool {
 pub(crate) struct Interest {
     /// Topics whose entry could not be updated during a ban. Locked during each update.
     outdated: Mutex<BTreeSet<Box<str>>>,
-    /// The node is leaving, so it publishes no topic and accepts no new message to send.
-    is_withdrawn: AtomicBool,
+    /// The topics that a leaving node has withdrawn. Its handlers may still listen on new topics,
+    /// for example for an answer.
+    withdrawn: Mutex<BTreeSet<String>>,
     /// Sequence numbers of this node's entries: the last one that added a topic, the last one that
     /// added or removed a topic, the highest that a caller awaits, and the highest that peers hold.
     added: AtomicU64,
@@ -43,10 +44,6 @@ pub(crate) struct Interest {
 }
 
 impl Interest {
-    pub(super) fn is_withdrawn(&self) -> bool {
-        self.is_withdrawn.load(SeqCst)
-    }
-
     /// Whether this node has ever listened.
     pub(crate) fn is_used(&self) -> bool {
         self.changed.load(SeqCst) > 0
@@ -84,7 +81,7 @@ impl Store {
     ) -> Result<()> {
         let topic = filter.key.clone().unwrap_or_default();
         check_topic(&topic)?;
-        self.check_messaging()?;
+        self.check_messaging(now)?;
         // Topics without a listener must not count against the key limit.
         self.settle_listeners(now);
         self.hub.set_mailboxes(&self.messages.mailboxes);
@@ -101,7 +98,7 @@ impl Store {
         let mut outdated = interest.outdated.lock();
         let has =
             |is_request| self.hub.has_listener(topic, Audience { is_local: false, is_request });
-        let listens = has(false) && !interest.is_withdrawn();
+        let listens = has(false) && !interest.withdrawn.lock().contains(topic);
         let value: &[u8] = if has(true) { &[REPLIES] } else { &[] };
         let write =
             if listens { Write::Set(SetRequest::if_changed("", value)) } else { Write::Delete };
@@ -143,11 +140,12 @@ impl Store {
     }
 
     /// Withdraws all topics of a leaving node, and requests the peers' confirmation.
-    pub(crate) fn withdraw_interests(&self, now: Time) {
+    pub(crate) fn withdraw_topics(&self, now: Time) {
         let interest = &self.messages.interest;
-        interest.is_withdrawn.store(true, SeqCst);
+        let topics = self.hub.topics();
+        interest.withdrawn.lock().extend(topics.iter().cloned());
         self.settle_listeners(now);
-        self.update_interests(now, self.hub.topics());
+        self.update_interests(now, topics);
         interest.requested.fetch_max(interest.changed.load(SeqCst), SeqCst);
     }
 

@@ -7,6 +7,7 @@
 //! | `buffer` | holds outgoing messages for the engine, and bounds their memory |
 //! | `receiving` | passes incoming envelopes to listeners and requests |
 //! | `requests` | tracks open requests in both directions |
+//! | `drain` | tells a leaving node which work is unfinished |
 //! | `counters` | metrics |
 //!
 //! Locks: the interest lock and the routing lock come before all other locks of the store. The send
@@ -14,12 +15,14 @@
 
 pub(crate) mod buffer;
 mod counters;
+mod drain;
 mod interest;
 pub(crate) mod receiving;
 pub mod requests;
 pub mod sending;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use crate::lock::Mutex;
 use crate::store::events::queue::Mailboxes;
@@ -33,6 +36,8 @@ pub(crate) struct Messages {
     pub(crate) counters: counters::Counters,
     routing: Mutex<sending::Routing>,
     mailboxes: Arc<Mailboxes>,
+    /// The node is draining, so it accepts new messages only while a handler is busy.
+    is_limited_to_handlers: AtomicBool,
 }
 
 impl Messages {
@@ -40,6 +45,16 @@ impl Messages {
         let (interest, requests, reception, counters, routing) = Default::default();
         let buffer = buffer::SendBuffer::new(limit);
         let mailboxes = Arc::new(Mailboxes::new(wake_engine));
-        Messages { buffer, interest, requests, reception, counters, routing, mailboxes }
+        let is_limited_to_handlers = AtomicBool::new(false);
+        Messages {
+            buffer,
+            interest,
+            requests,
+            reception,
+            counters,
+            routing,
+            mailboxes,
+            is_limited_to_handlers,
+        }
     }
 }

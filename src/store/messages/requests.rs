@@ -11,6 +11,7 @@ use crate::lock::Mutex;
 use crate::model::{LifeId, LifeRef, ReplyStatus};
 use crate::store::Store;
 use crate::store::entries::entry::{Entry, EntryView};
+use crate::store::events::queue::{Mailboxes, OpenRequest};
 use crate::time::Time;
 
 /// Maximum timeout of a request. It bounds how long a receiver remembers the request.
@@ -46,9 +47,16 @@ pub struct Request {
     deadline: Time,
     answers: Mutex<Answers>,
     has_ended: AtomicBool,
+    /// Held until the application has read the outcome, because it cannot once the node is closed.
+    open: Mutex<Option<OpenRequest>>,
 }
 
 impl Request {
+    /// Makes a leaving node wait until this request's outcome was read, or the request is dropped.
+    pub(super) fn delay_leaving(&self, mailboxes: &Arc<Mailboxes>) {
+        *self.open.lock() = Some(OpenRequest::new(mailboxes));
+    }
+
     /// Whether all receivers have answered or departed, or the deadline has passed.
     pub fn has_ended(&self) -> bool {
         self.has_ended.load(SeqCst)
@@ -103,8 +111,8 @@ impl Requests {
         watch: u64,
     ) -> Arc<Request> {
         let (id, topic, deadline) = (self.next_id(), topic.into(), now + timeout);
-        let (answers, has_ended) = Default::default();
-        Arc::new(Request { id, watch, topic, timeout, deadline, answers, has_ended })
+        let (answers, has_ended, open) = Default::default();
+        Arc::new(Request { id, watch, topic, timeout, deadline, answers, has_ended, open })
     }
 
     pub(super) fn remove(&self, request: &Request) {
@@ -154,6 +162,10 @@ impl Requests {
     /// Whether a requester still waits for one of this node's handlers.
     pub(crate) fn has_incoming(&self, now: Time) -> bool {
         self.incoming.lock().values().any(|request| now < request.deadline)
+    }
+
+    pub(super) fn count_incoming(&self, now: Time) -> usize {
+        self.incoming.lock().values().filter(|request| now < request.deadline).count()
     }
 
     pub(crate) fn prune_incoming(&self, now: Time) {
@@ -234,7 +246,10 @@ impl Store {
             };
             Outcome { status, view, reason }
         };
-        answers.into_iter().map(outcome).collect()
+        let outcomes = answers.into_iter().map(outcome).collect();
+        let open = request.open.lock().take_if(|_| request.has_ended());
+        drop(open);
+        outcomes
     }
 
     /// The reply to a request with one receiver, or the error that stands for its outcome.

@@ -103,6 +103,7 @@ impl Store {
             return Err(Error::new(Status::InvalidArgument, text));
         }
         let request = self.messages.requests.create(now, message.topic, timeout, watch);
+        request.delay_leaving(&self.messages.mailboxes);
         let sent = self.dispatch(now, message, true, |receivers| {
             self.open_request(&request, receivers);
             Kind::Request(request.id, timeout.as_micros().div_ceil(1000) as u64)
@@ -171,22 +172,10 @@ impl Store {
         };
         // Only after the push, so that a leaving node always sees the request or its reply.
         requests.release_incoming(request, result.is_ok());
-        if result? || self.messages.interest.is_withdrawn() {
+        if result? || self.is_leaving() {
             self.wake_engine();
         }
         Ok(())
-    }
-
-    /// Fails if this node can neither send nor listen.
-    pub(super) fn check_messaging(&self) -> Result<()> {
-        self.check_writable()?;
-        self.check_not_draining()
-    }
-
-    /// Fails once the application has begun to leave, even if the departure is not announced yet.
-    pub(crate) fn check_not_draining(&self) -> Result<()> {
-        let is_leaving = self.messages.interest.is_withdrawn() && !self.is_frozen();
-        if is_leaving { Err(Status::Left.into()) } else { Ok(()) }
     }
 
     /// Passes a message to its receivers. `prepare` sees them before any of them can answer.
@@ -199,7 +188,7 @@ impl Store {
     ) -> Result<usize> {
         check_topic(message.topic)?;
         check_value(message.topic, message.type_url, message.value)?;
-        self.check_messaging()?;
+        self.check_messaging(now)?;
         if !self.is_synced() {
             let text = "this node is not synced yet, so it may not know the topic's listeners; \
                         wait until it is synced";
@@ -254,6 +243,14 @@ impl Store {
         self.members.with_status(|status| {
             receivers.retain(|life| status(*life).is_some_and(MemberStatus::is_present));
         });
+        // A leaving node has withdrawn its topics, but its handlers may still need each other.
+        if self.is_leaving() && !receivers.contains(&self.own) && includes_self() {
+            let is_addressed = match message.to {
+                To::Member(id) => id == self.own_life().id.as_str(),
+                _ => !message.is_for_one() || receivers.is_empty(),
+            };
+            receivers.extend(is_addressed.then_some(self.own));
+        }
         if message.is_for_one() && receivers.len() > 1 {
             self.choose_one(routing, message.topic);
         }

@@ -697,6 +697,32 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
+        /// Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+        /// </summary>
+        internal static void gossip_queue_set_reader(ulong queue, int reader)
+        {
+            int status = TryCalls.gossip_queue_set_reader(queue, reader);
+            Errors.Check(status);
+        }
+
+        /// <summary>
+        /// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and
+        /// is about to handle the next one.
+        /// </summary>
+        internal static void gossip_queue_begin(ulong queue, ulong request)
+        {
+            int status = TryCalls.gossip_queue_begin(queue, request);
+            Errors.Check(status);
+        }
+
+        /// <summary>Reports that the reader has handled its whole batch.</summary>
+        internal static void gossip_queue_finish(ulong queue)
+        {
+            int status = TryCalls.gossip_queue_finish(queue);
+            Errors.Check(status);
+        }
+
+        /// <summary>
         /// Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if
         /// none waits.
         /// </summary>
@@ -2172,6 +2198,30 @@ namespace ClusterGossip.Interop
             status = Native.gossip_queue_take(queue, Arguments.Size(max, nameof(max)), timeoutMs,
                 &resultRaw);
             result = status == 0 ? TakeEvents(resultRaw, node.Codecs) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_queue_set_reader(ulong queue, int reader)
+        {
+            int status;
+            status = Native.gossip_queue_set_reader(queue, reader);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_queue_begin(ulong queue, ulong request)
+        {
+            int status;
+            status = Native.gossip_queue_begin(queue, request);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_queue_finish(ulong queue)
+        {
+            int status;
+            status = Native.gossip_queue_finish(queue);
             return status;
         }
 

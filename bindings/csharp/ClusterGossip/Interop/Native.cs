@@ -160,6 +160,26 @@ namespace ClusterGossip.Interop
         internal const uint SubShared = 0x10;
 
         /// <summary>
+        /// The reader of a queue promises nothing, and a message counts as handled once it is
+        /// taken. This is the default.
+        /// </summary>
+        internal const int ReaderPlain = 0;
+
+        /// <summary>
+        /// The reader calls gossip_queue_begin before it handles each message. If the listener ends
+        /// first, the requests that it has taken but not begun are refused, so that their callers
+        /// can retry.
+        /// </summary>
+        internal const int ReaderTracked = 1;
+
+        /// <summary>
+        /// Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after
+        /// each batch. A leaving node waits up to leave_timeout until it has handled all received
+        /// messages.
+        /// </summary>
+        internal const int ReaderServing = 2;
+
+        /// <summary>
         /// The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
         /// </summary>
         internal const uint EventHeld = 0x1000000;
@@ -1017,6 +1037,23 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_queue_take(
             ulong queue, UIntPtr max, int timeoutMs, IntPtr* @out);
+
+        /// <summary>
+        /// Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_queue_set_reader(ulong queue, int reader);
+
+        /// <summary>
+        /// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and
+        /// is about to handle the next one.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_queue_begin(ulong queue, ulong request);
+
+        /// <summary>Reports that the reader has handled its whole batch.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_queue_finish(ulong queue);
 
         /// <summary>
         /// Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if

@@ -178,6 +178,9 @@ const queue_new_ = declare("gossip_queue_new", "int32", ["size_t", "void *"]);
 const queue_fd_ = declare("gossip_queue_fd", "int32", ["uint64", "void *"]);
 const queue_notify_ = declare("gossip_queue_notify", "int32", ["uint64", "uint64", "uint64"]);
 const queue_take_ = declare("gossip_queue_take", "int32", ["uint64", "size_t", "int32", "void *"]);
+const queue_set_reader_ = declare("gossip_queue_set_reader", "int32", ["uint64", "int32"]);
+const queue_begin_ = declare("gossip_queue_begin", "int32", ["uint64", "uint64"]);
+const queue_finish_ = declare("gossip_queue_finish", "int32", ["uint64"]);
 const queue_wake_ = declare("gossip_queue_wake", "int32", ["uint64"]);
 const queue_free_ = declare("gossip_queue_free", "int32", ["uint64"]);
 const events_packed_ = declare("gossip_events_packed", "void *", ["void *", "void *"]);
@@ -984,6 +987,22 @@ gossip_queue_take.async = async (queue: number,
   if (status !== 0) throw failure(status);
   return takeEvents(out0[0]!);
 };
+
+export function gossip_queue_set_reader(queue: number, reader: number | bigint): void {
+  const status: number = queue_set_reader_(queue,
+    integer(reader, -(2 ** 31), 2 ** 31, "the reader"));
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+
+export function gossip_queue_begin(queue: number, request: number | bigint): void {
+  const status: number = queue_begin_(queue, integer(request, 0, 2 ** 64, "the request"));
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+
+export function gossip_queue_finish(queue: number): void {
+  const status: number = queue_finish_(queue);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
 
 export function gossip_queue_wake(queue: number): void {
   const status: number = queue_wake_(queue);

@@ -1202,6 +1202,35 @@ def gossip_queue_take(queue: Id, max: int, timeout_ms: int) -> list[Change]:
     return _packed.changes(data)
 
 
+# Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+def gossip_queue_set_reader(queue: Id, reader: int) -> None:
+    library = load()
+    if type(reader) is not int or not 0 <= reader < 1 << 30:
+        reader = _marshal.integer("reader", reader, ctypes.c_int32)
+    status = library.gossip_queue_set_reader(queue, reader)
+    if status:
+        raise _marshal.error(status)
+
+
+# Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is about
+# to handle the next one.
+def gossip_queue_begin(queue: Id, request: int) -> None:
+    library = load()
+    if type(request) is not int or not 0 <= request < 1 << 30:
+        request = _marshal.integer("request", request, ctypes.c_uint64)
+    status = library.gossip_queue_begin(queue, request)
+    if status:
+        raise _marshal.error(status)
+
+
+# Reports that the reader has handled its whole batch.
+def gossip_queue_finish(queue: Id) -> None:
+    library = load()
+    status = library.gossip_queue_finish(queue)
+    if status:
+        raise _marshal.error(status)
+
+
 # Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none
 # waits.
 def gossip_queue_wake(queue: Id) -> None:

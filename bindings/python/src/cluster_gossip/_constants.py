@@ -160,6 +160,15 @@ SUB_VIEW = 0x8
 #: whoever writes it. Takes no member and no GOSSIP_SUB_NO_SELF. Of the other kinds of event, only
 #: those of the node come.
 SUB_SHARED = 0x10
+#: The reader of a queue promises nothing, and a message counts as handled once it is taken. This is
+#: the default.
+READER_PLAIN = 0
+#: The reader calls gossip_queue_begin before it handles each message. If the listener ends first,
+#: the requests that it has taken but not begun are refused, so that their callers can retry.
+READER_TRACKED = 1
+#: Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
+#: A leaving node waits up to leave_timeout until it has handled all received messages.
+READER_SERVING = 2
 #: The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.

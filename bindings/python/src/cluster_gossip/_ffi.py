@@ -450,6 +450,13 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_queue_notify": (c_int32, (c_uint64, c_uint64, c_uint64)),
     # Takes 1 to `max` events; waits up to timeout_ms for the first.
     "gossip_queue_take": (c_int32, (c_uint64, c_size_t, c_int32, POINTER(c_void_p))),
+    # Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
+    "gossip_queue_set_reader": (c_int32, (c_uint64, c_int32)),
+    # Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is
+    # about to handle the next one.
+    "gossip_queue_begin": (c_int32, (c_uint64, c_uint64)),
+    # Reports that the reader has handled its whole batch.
+    "gossip_queue_finish": (c_int32, (c_uint64,)),
     # Makes the waiting gossip_queue_take fail with GOSSIP_ERR_INTERRUPTED, or the next one if none
     # waits.
     "gossip_queue_wake": (c_int32, (c_uint64,)),

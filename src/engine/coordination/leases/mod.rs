@@ -116,7 +116,7 @@ impl Leases {
         if !(seat.outlasts_bans() && cx.store.state() == NodeState::Banned) {
             cx.store.check_writable()?;
         }
-        cx.store.check_not_draining()?;
+        cx.store.check_not_leaving()?;
         if self.offices().any(|office| office.seat.name == name) {
             let text =
                 format!("this node is already a candidate in {}; resign first", shown(&name));

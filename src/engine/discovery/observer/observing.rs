@@ -24,7 +24,7 @@ use crate::error::Status;
 use crate::model::event::Level;
 use crate::model::{LifeId, MemberStatus, NodeState};
 use crate::time::Time;
-use crate::wire::frame::Record;
+use crate::wire::frame::{Frame, Observe, Record};
 
 /// Time for which a member may accept this node after the answer to its challenge. More than a
 /// round trip; a later answer is for a former try.
@@ -256,5 +256,15 @@ impl Observing {
         self.pause = Backoff::new(INTERVAL_MIN).up_to(cx.settings.join_retry_max).after(self.pause);
         let next = cx.now + self.pause;
         cx.timers.set(Timer::Observe, if outdated > cx.now { next.min(outdated) } else { next });
+    }
+}
+
+/// Tells the server that this observer ends, so that no step of an encryption rollout waits for the
+/// end of its lease. The notice may be lost.
+pub(in crate::engine) fn sign_off(cx: &mut Context) {
+    if let Some(to) = cx.members.target(follow::server(cx)).filter(|_| cx.is_active()) {
+        let own = cx.members.local().claim.to_record(cx.now);
+        let record = Record { status: MemberStatus::Left, ..own };
+        cx.send(to, &Frame::Observe(Observe { token: 0, is_handed_on: true, record }));
     }
 }

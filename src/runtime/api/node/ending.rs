@@ -7,7 +7,7 @@ use super::Node;
 use crate::error::{Error, Result, Status};
 use crate::runtime::api::turn::in_turn;
 use crate::runtime::host::blocking::Job;
-use crate::runtime::host::worker;
+use crate::runtime::host::{clock, worker};
 use crate::store::goal::Goal;
 
 /// Leaving and closing.
@@ -50,6 +50,10 @@ impl Node {
     pub fn leave_nowait(&self) -> Result<()> {
         let shared = self.open_shared()?;
         shared.store.thaw();
+        let are_jobs_overdue = shared.jobs_deadline.get().is_some_and(|end| *end <= clock::now());
+        if are_jobs_overdue && !shared.store.is_leaving() {
+            shared.store.warn_of_running_jobs();
+        }
         shared.with_engine(|engine, now| engine.leave(now))
     }
 

@@ -20,7 +20,7 @@ use crate::store::Store;
 use crate::store::consensus::Check;
 use crate::store::events::Event;
 use crate::store::events::hub::Filter;
-use crate::store::events::queue::{Queue, TakeError};
+use crate::store::events::queue::{Queue, ReaderMode, TakeError};
 
 /// Number of events taken from the queue at a time.
 const BATCH: usize = 64;
@@ -212,6 +212,7 @@ impl Dispatcher {
             ending: AtomicBool::new(false),
             end: Mutex::default(),
         };
+        inner.queue.set_reader_mode(ReaderMode::Serving);
         Dispatcher { inner: Arc::new(inner), thread: Mutex::default() }
     }
 
@@ -233,6 +234,13 @@ impl Dispatcher {
         let edges: Vec<_> = here.into_iter().map(|waiting| (waiting, me)).collect();
         waits.extend_from_slice(&edges);
         Some(Waiting(edges))
+    }
+
+    /// Keeps a leaving node from waiting for callbacks that are blocked by the calling thread.
+    pub(crate) fn stop_serving_if_blocked(&self) {
+        if self.wait_for().is_none() {
+            self.inner.queue.set_reader_mode(ReaderMode::Tracked);
+        }
     }
 
     /// Whether a callback computes parts of values for a consensus check.
@@ -406,7 +414,9 @@ impl Inner {
     fn deliver(&self, event: &Event) {
         let Some(slot) = self.slot(event.sub) else { return };
         let Some(mut callback) = slot.begin() else { return };
-        let result = caught(|| callback(event));
+        let request = event.entry.as_ref().map_or(0, |view| view.entry.seq());
+        let is_wanted = event.kind != kind::MESSAGE || self.queue.begin(request, &clock::now);
+        let result = if is_wanted { caught(|| callback(event)) } else { Ok(()) };
         if let Some(ended) = slot.finish(callback) {
             self.drop_callback(event.sub, &slot, ended);
         }

@@ -39,7 +39,8 @@ impl Batch {
     /// several events, and stays in the queue if the batch would exceed `max`.
     pub(super) fn pop(&mut self, state: &mut State, max: usize, now: Time) {
         let at = state.ready.head;
-        let State { slab, ready, subs, ready_tags, .. } = state;
+        let State { slab, ready, subs, ready_tags, reader, .. } = state;
+        let first = self.events.len();
         let mark = slab.get(at);
         let (slot, hash) = (mark.owner, mark.hash);
         let Some(pending) = subs.get_mut(slot as usize).and_then(Option::as_mut) else {
@@ -95,6 +96,7 @@ impl Batch {
         }
         let last = event.kind == kind::CLOSED;
         self.events.push(event);
+        reader.on_taken(pending, &self.events[first..]);
         match self.runs.last_mut() {
             Some((end, members)) if Arc::ptr_eq(members, &pending.subscriber.members) => {
                 *end = self.events.len()
@@ -211,6 +213,7 @@ fn event_of(pending: &mut Pending, what: MarkKind, hash: u32, count: u64, now: T
         }
         // Nobody waits for the reply to an expired request.
         MarkKind::Message(entry, _) if entry.head().expires <= now => {}
+        MarkKind::Message(entry, _) if entry.seq() != 0 && pending.refuses_requests() => {}
         MarkKind::Message(entry, mut cursor) => {
             event = message_event(&pending.subscriber, cursor.read(&entry), now)
         }

@@ -2,6 +2,7 @@
 //! their memory is counted and bounded.
 
 use std::collections::VecDeque;
+use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
@@ -13,6 +14,10 @@ use crate::model::LifeId;
 pub(in crate::store) struct Mailboxes {
     /// Memory in bytes of all unread messages.
     pub unread: AtomicUsize,
+    /// The node is leaving, so its engine waits for handlers and for `open_requests`.
+    pub is_leaving: AtomicBool,
+    /// Number of [`OpenRequest`] values.
+    pub open_requests: AtomicUsize,
     has_leftovers: AtomicBool,
     /// No other lock is taken under this one.
     leftovers: Mutex<Leftovers>,
@@ -30,8 +35,15 @@ pub(in crate::store) struct Leftovers {
 
 impl Mailboxes {
     pub(in crate::store) fn new(wake_engine: Box<dyn Fn() + Send + Sync>) -> Mailboxes {
-        let (unread, has_leftovers, leftovers) = Default::default();
-        Mailboxes { unread, has_leftovers, leftovers, wake_engine }
+        let (unread, is_leaving, open_requests, has_leftovers, leftovers) = Default::default();
+        Mailboxes { unread, is_leaving, open_requests, has_leftovers, leftovers, wake_engine }
+    }
+
+    /// Lets a leaving node check whether its drain is finished.
+    pub(super) fn on_work_finished(&self) {
+        if self.is_leaving.load(Ordering::SeqCst) {
+            (self.wake_engine)();
+        }
     }
 
     pub(super) fn leave(&self, add: impl FnOnce(&mut Leftovers)) {
@@ -48,6 +60,29 @@ impl Mailboxes {
     }
 }
 
+/// Guard: a request of this node whose outcome the application has not read.
+pub(in crate::store) struct OpenRequest(Arc<Mailboxes>);
+
+impl OpenRequest {
+    pub(in crate::store) fn new(mailboxes: &Arc<Mailboxes>) -> OpenRequest {
+        mailboxes.open_requests.fetch_add(1, Ordering::SeqCst);
+        OpenRequest(mailboxes.clone())
+    }
+}
+
+impl Drop for OpenRequest {
+    fn drop(&mut self) {
+        self.0.open_requests.fetch_sub(1, Ordering::SeqCst);
+        self.0.on_work_finished();
+    }
+}
+
+impl fmt::Debug for OpenRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("OpenRequest")
+    }
+}
+
 /// The unread messages of one listener.
 pub(super) struct Mailbox {
     pub all: Arc<Mailboxes>,
@@ -60,12 +95,22 @@ pub(super) struct Mailbox {
     pub leading_gaps: HashMap<LifeId, u32>,
     /// The gap marks that no message of their sender follows yet.
     pub trailing_gaps: HashMap<LifeId, u32>,
+    /// The node is stopping. The requests among `marks` were refused, and new ones are too.
+    pub refuses_requests: bool,
 }
 
 impl Mailbox {
     pub(super) fn new(all: Arc<Mailboxes>, topic: Box<str>) -> Mailbox {
         let (marks, leading_gaps, trailing_gaps) = Default::default();
-        Mailbox { all, topic, marks, bytes: 0, leading_gaps, trailing_gaps }
+        Mailbox {
+            all,
+            topic,
+            marks,
+            bytes: 0,
+            leading_gaps,
+            trailing_gaps,
+            refuses_requests: false,
+        }
     }
 }
 

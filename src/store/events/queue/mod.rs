@@ -13,6 +13,7 @@ mod batch;
 pub(in crate::store) mod bundle;
 mod delivered;
 mod followed;
+mod handlers;
 mod kept;
 mod mailbox;
 mod mark;
@@ -20,6 +21,7 @@ mod member_mark;
 mod merged;
 pub(in crate::store) mod merging;
 mod notify;
+mod reader;
 mod rows;
 mod state;
 mod subscription;
@@ -34,10 +36,11 @@ use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Appended;
 use crate::store::events::Event;
 use crate::store::events::queue::batch::Batch;
-pub(in crate::store) use crate::store::events::queue::mailbox::Mailboxes;
+pub(in crate::store) use crate::store::events::queue::mailbox::{Mailboxes, OpenRequest};
 use crate::store::events::queue::mark::MarkList;
 pub(in crate::store) use crate::store::events::queue::mark::Note;
 use crate::store::events::queue::notify::{Notified, Request};
+pub use crate::store::events::queue::reader::ReaderMode;
 pub use crate::store::events::queue::state::Signal;
 use crate::store::events::queue::state::{State, Wake};
 pub(super) use crate::store::events::queue::subscription::{
@@ -107,6 +110,7 @@ impl Queue {
         let other = Arc::<Queue>::downgrade(other);
         let mut state = self.state.lock();
         state.request = Some(Request { other, tag });
+        state.reader.finish_batch();
         notify::deliver(self.unlock(state));
     }
 
@@ -134,6 +138,7 @@ impl Queue {
             if std::mem::replace(&mut state.taking, true) {
                 return Err(TakeError::Busy);
             }
+            state.reader.finish_batch();
         }
         let _turn = Turn(self);
         let mut now = clock();
@@ -242,6 +247,7 @@ impl Queue {
             return;
         }
         let subs = std::mem::take(&mut state.subs);
+        subs.iter().flatten().for_each(|pending| state.reader.forget(pending.ticket));
         let slab = std::mem::take(&mut state.slab);
         state.ready = MarkList::default();
         state.free = Vec::new();
@@ -332,6 +338,7 @@ impl Queue {
         let mut state = self.state.lock();
         let Some((pending, _)) = state.find(ticket) else { return false };
         pending.dead = true;
+        state.reader.forget(ticket);
         let mut page = 0;
         // A page at a time, because the whole state may wait.
         while state.pending(ticket).is_some_and(|p| p.live > 0) && page < state.slab.pages() {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::collections::hash::HashMap;
 use crate::store::events::queue::mark::{MarkKind, MarkList, NIL, Slab};
 use crate::store::events::queue::notify::Request;
+use crate::store::events::queue::reader::Reader;
 use crate::store::events::queue::subscription::{Lists, Pending, Ticket};
 
 #[derive(Default)]
@@ -17,6 +18,7 @@ pub(super) struct State {
     pub(super) serial: u64,
     pub(super) wake: Wake,
     pub(super) taking: bool,
+    pub(super) reader: Reader,
     /// A take waits, and was not notified yet.
     pub(super) is_waiting: bool,
     /// Events were offered quietly, and [`super::Queue::announce`] will follow.

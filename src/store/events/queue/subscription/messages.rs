@@ -8,19 +8,21 @@ use std::sync::atomic::Ordering;
 use super::{GONE_LIVES, Lists, Pending};
 use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
 use crate::store::events::queue::bundle::{Cursor, Unread};
-use crate::store::events::queue::mark::MarkKind;
+use crate::store::events::queue::mark::{MarkKind, Slab};
 
 /// Number of marks for which an empty mailbox keeps memory.
 const CAPACITY_KEPT: usize = 1024;
 
 impl Pending {
-    /// Appends messages and gaps. Returns false if the listener has ended.
+    /// Appends messages and gaps. Returns false if the listener has ended, or refuses them.
     pub(in crate::store::events::queue) fn messages(
         &mut self,
         lists: &mut Lists<'_>,
         messages: &[Unread],
     ) -> bool {
-        let Some(mut mailbox) = self.mailbox.take_if(|_| self.ended.is_none()) else {
+        let is_refused = self.refuses_requests() && messages.iter().any(|(it, _)| it.seq() != 0);
+        let Some(mut mailbox) = self.mailbox.take_if(|_| self.ended.is_none() && !is_refused)
+        else {
             return false;
         };
         let before = mailbox.bytes;
@@ -62,7 +64,33 @@ impl Pending {
         }
         if mailbox.marks.is_empty() {
             mailbox.marks.shrink_to(CAPACITY_KEPT);
+            mailbox.all.on_work_finished();
         }
+    }
+
+    /// Refuses the unread requests and all later ones. Their marks stay, but yield no event.
+    pub(in crate::store::events::queue) fn refuse_requests(&mut self) {
+        let Some(mailbox) = self.mailbox.as_mut() else { return };
+        mailbox.refuses_requests = true;
+        let ids = mailbox.marks.iter_mut().map(|(_, request)| std::mem::take(request));
+        let requests: Vec<u64> = ids.filter(|id| *id != 0).collect();
+        if !requests.is_empty() {
+            mailbox.all.leave(|leftovers| leftovers.requests.extend(requests));
+        }
+    }
+
+    pub(in crate::store::events::queue) fn refuses_requests(&self) -> bool {
+        self.mailbox.as_ref().is_some_and(|mailbox| mailbox.refuses_requests)
+    }
+
+    /// Number of unread messages, without requests and gaps.
+    pub(in crate::store::events::queue) fn count_unread(&self, slab: &Slab) -> usize {
+        let marks = self.mailbox.iter().flat_map(|mailbox| &mailbox.marks);
+        let count = |(at, _): &(u32, u64)| match &slab.get(*at).what {
+            MarkKind::Message(it, cursor) if it.seq() == 0 && !it.head().deleted => cursor.count(),
+            _ => 0,
+        };
+        marks.map(count).sum()
     }
 
     /// Memory in bytes of the unread messages.

@@ -1,0 +1,38 @@
+//! The three ways in which an application stops its node. All are inputs of the lifecycle.
+
+use crate::engine::Engine;
+use crate::engine::lifecycle::transitions::Trigger;
+use crate::time::Time;
+
+impl Engine {
+    /// Starts to leave. `Store::leave_result` and the node's state show the result. Further calls
+    /// do nothing.
+    pub fn leave(&mut self, now: Time) {
+        self.begin(now);
+        self.transition(Trigger::Leave);
+        self.finish();
+    }
+
+    /// Leaves because the process exits or has dropped the node. The application notices nothing,
+    /// and its handlers are not waited for.
+    pub fn exit(&mut self, now: Time) {
+        self.cx.store.freeze();
+        self.cx.store.refuse_waiting_requests(now);
+        self.leave(now);
+    }
+
+    /// Stops waiting for the application's handlers. A node that has not started to leave only
+    /// flushes its messages. Further calls do nothing.
+    pub fn close(&mut self, now: Time) {
+        self.begin(now);
+        self.cx.store.messages.reception.close();
+        self.cx.store.refuse_waiting_requests(now);
+        self.transition(Trigger::Close);
+        self.finish();
+    }
+
+    /// Whether the process exits, so that the engine runs only what the shutdown needs.
+    pub(in crate::engine) fn is_exiting(&self) -> bool {
+        !self.lifecycle.is_running() && self.cx.store.is_frozen()
+    }
+}

@@ -1,0 +1,74 @@
+//! Lets a leaving node finish the work that it has accepted.
+//!
+//! The drain comes before the announcement, because a departure ends all requests to this node, and
+//! because handlers cannot write or send afterwards.
+
+use crate::engine::context::Context;
+use crate::engine::lifecycle::handoff;
+use crate::engine::messaging::Messaging;
+use crate::time::Time;
+
+/// The deadlines of a shutdown. Both count from the call of `leave`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Drain {
+    /// The end of the withdrawal and the drain together.
+    until: Time,
+    /// The end of the message flush that follows.
+    messages_until: Time,
+}
+
+impl Drain {
+    pub(super) fn start(cx: &Context) -> Drain {
+        cx.store.begin_leaving();
+        let messages_until = cx.now + cx.store.flush_time_max();
+        Drain { until: cx.now + cx.settings.leave_timeout, messages_until }
+    }
+
+    pub(super) fn due(self) -> Time {
+        self.until
+    }
+
+    pub(super) fn has_timed_out(self, now: Time) -> bool {
+        self.until <= now
+    }
+
+    pub(super) fn messages_until(self) -> Time {
+        self.messages_until
+    }
+
+    pub(super) fn is_finished(cx: &mut Context, messaging: &Messaging) -> bool {
+        // Nobody waits for an application that has closed the node or is exiting. Its journals and
+        // bans cannot wait for a cluster either, so the flush reports their loss instead.
+        let waits_for_application = !cx.store.messages.reception.is_closed()
+            && (cx.store.has_busy_handlers(cx.now)
+                || cx.store.has_open_requests()
+                || handoff::needs_join(cx));
+        // In this order, because a handler queues its last message before it stops being busy.
+        !waits_for_application && messaging.is_settled(cx)
+    }
+
+    /// Refuses the requests that no handler has started, and reports what remains unhandled.
+    pub(super) fn give_up(self, cx: &Context) {
+        debug_assert!(self.has_timed_out(cx.now), "handlers get all of leave_timeout");
+        let unhandled = cx.store.unhandled_messages(cx.now);
+        if unhandled > 0 && !cx.store.messages.reception.is_closed() {
+            let timeout = cx.settings.leave_timeout.as_secs_f64();
+            let text = format!(
+                "{unhandled} received messages and requests were not handled within \
+                 leave_timeout ({timeout} s); raise leave_timeout, or make the handlers faster"
+            );
+            cx.store.warn_of_unfinished_work("leave", text);
+        }
+        cx.store.refuse_waiting_requests(cx.now);
+    }
+
+    pub(super) fn describe(cx: &Context, messaging: &Messaging) -> String {
+        if cx.store.has_busy_handlers(cx.now) {
+            "its handlers have not finished the messages that it has received".to_owned()
+        } else if cx.store.has_open_requests() {
+            "its own requests are still open".to_owned()
+        } else {
+            format!("its last messages are on their way to {}", messaging.describe(cx))
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! The calls with which a queue's reader reports its progress, and a leaving node asks for it.
+
+use crate::store::events::queue::Queue;
+use crate::store::events::queue::reader::ReaderMode;
+use crate::store::events::queue::subscription::Ticket;
+use crate::time::Time;
+
+impl Queue {
+    /// Sets what the reader promises from now on.
+    pub fn set_reader_mode(&self, mode: ReaderMode) {
+        let mut state = self.state.lock();
+        if state.reader.set_mode(mode) == ReaderMode::Serving && mode != ReaderMode::Serving {
+            let listeners = state.subs.iter().flatten();
+            let nodes = listeners.filter_map(|pending| pending.subscriber.mailboxes.as_ref());
+            nodes.for_each(|node| node.on_work_finished());
+        }
+    }
+
+    /// Notes that the reader is about to handle the next message of its batch, and has finished the
+    /// previous one. `request` is the message's request ID, or 0. Returns false for a request that
+    /// has expired or was refused; its handler must not run.
+    pub fn begin(&self, request: u64, clock: &dyn Fn() -> Time) -> bool {
+        let mut state = self.state.lock();
+        !state.closed && state.reader.begin(request, clock)
+    }
+
+    /// Notes that the reader has handled its whole batch. A take and [`Queue::notify`] imply this.
+    pub fn finish_batch(&self) {
+        self.state.lock().reader.finish_batch();
+    }
+
+    /// Whether a serving reader has unread or unfinished messages of a listener.
+    pub(in crate::store::events) fn is_busy_with(&self, listener: Ticket) -> bool {
+        let state = self.state.lock();
+        let has_unread = state.pending(listener).is_some_and(|it| it.unread_bytes() > 0);
+        state.reader.is_serving() && (has_unread || state.reader.is_busy_with(listener))
+    }
+
+    /// Number of a listener's messages that wait for a serving reader, without requests.
+    pub(in crate::store::events) fn count_waiting(&self, listener: Ticket) -> usize {
+        let state = self.state.lock();
+        let pending = state.pending(listener).filter(|_| state.reader.is_serving());
+        pending.map_or(0, |it| it.count_unread(&state.slab) + state.reader.count_waiting(listener))
+    }
+
+    /// Refuses the requests of a listener whose handlers have not started, now and later.
+    pub(in crate::store::events) fn refuse_requests(&self, listener: Ticket) {
+        let mut state = self.state.lock();
+        state.reader.refuse_requests(listener);
+        if let Some((pending, _)) = state.find(listener) {
+            pending.refuse_requests();
+        }
+    }
+}
