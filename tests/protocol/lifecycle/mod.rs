@@ -1,3 +1,4 @@
 //! Leaving the cluster.
 
+mod draining;
 mod leaving;
