@@ -13,7 +13,8 @@ from adapters import ADAPTERS, NODE, ROOT, Adapter
 from clients import TIMEOUT, Client, SocketIOClient
 from cluster_gossip import MemberStatus, Node, backplanes
 from cluster_gossip.channels import GossipChannelLayer
-from harness import Service, until
+from harness import Service
+from support.waiting import until
 
 GUIDE = (ROOT / "docs/backplanes.md").read_text("utf-8")
 RECIPES = dict(re.findall(r"^```\w+ name=(\S+)\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL))
