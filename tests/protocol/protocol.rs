@@ -18,6 +18,7 @@ mod link;
 mod log;
 mod membership;
 mod messaging;
+mod progress;
 mod report;
 mod rumor;
 mod store;

@@ -14,7 +14,7 @@ const TARGET: &str = "engine";
 
 impl Store {
     /// Starts the work of the current term. `Ok(None)`: the job is over. `None`: keep waiting.
-    pub(crate) fn take_term(&self, now: Time, seat: &Seat) -> Option<Result<Option<u64>>> {
+    pub fn take_term(&self, now: Time, seat: &Seat) -> Option<Result<Option<u64>>> {
         let (why_over, is_beaten) = (self.why_over(), self.is_beaten(now, seat));
         let mut state = seat.state.lock();
         if state.work.is_over() {
@@ -44,7 +44,7 @@ impl Store {
     }
 
     /// Notes that the work of `term`, or of any term, has returned.
-    pub(crate) fn finish_work(&self, now: Time, seat: &Seat, term: Option<u64>) {
+    pub fn finish_work(&self, now: Time, seat: &Seat, term: Option<u64>) {
         self.report_overrun(now, seat);
         let has_changed = {
             let work = &mut seat.state.lock().work;

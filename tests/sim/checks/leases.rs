@@ -14,6 +14,9 @@ pub const ELECTIONS: [&str; 3] = ["cron", "cache", AUTO];
 /// The one with an automatic quorum.
 pub const AUTO: &str = "auto";
 
+/// The election of the job that members run with `run_if_elected` during a drill.
+pub const JOB: &str = "job";
+
 /// What a host was told: it leads in a term until a time of the world.
 #[derive(Clone, Copy, Debug)]
 pub struct Promise {

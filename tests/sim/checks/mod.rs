@@ -18,6 +18,7 @@ pub mod messages;
 pub mod observers;
 pub mod observing;
 mod oracle;
+pub mod progress;
 pub mod proofs;
 pub mod roster;
 mod seals;
@@ -280,7 +281,7 @@ pub fn sizes(world: &World) -> Result<(), String> {
             let candidacy = |name| node.store.entry(&lead_key(name), nonce);
             let interest = |topic| node.store.entry(&topic_key(topic), nonce);
             entries
-                .chain(leases::ELECTIONS.into_iter().filter_map(candidacy))
+                .chain(leases::ELECTIONS.into_iter().chain([leases::JOB]).filter_map(candidacy))
                 .chain([messages::ORDERED, messages::WORK].into_iter().filter_map(interest))
                 .chain((0..journals::KEEP).filter_map(slot))
                 .chain((journals::KEEP..).map_while(slot))
@@ -294,8 +295,9 @@ pub fn sizes(world: &World) -> Result<(), String> {
         let is_listed = |life: LifeId| listed.iter().any(|member| member.life.nonce == life);
         let copies = keys.iter().flat_map(|key| node.store.shared_copies(key));
         let copies = copies.filter(|copy| is_listed(copy.head().life.nonce));
-        let voter = |life| node.store.entry(&voter_key(leases::AUTO), life);
-        let voters = listed.iter().filter_map(|member| voter(member.life.nonce));
+        let voter_keys = [leases::AUTO, leases::JOB].map(voter_key);
+        let voter = |life| voter_keys.iter().filter_map(move |key| node.store.entry(key, life));
+        let voters = listed.iter().flat_map(|member| voter(member.life.nonce));
         let copies = copies.chain(voters.filter(|entry| !entry.head().deleted));
         let shared = copies.fold((0, 0), |(keys, bytes), copy| (keys + 1, bytes + copy.size()));
         let all = listed.iter().fold(shared, |sum: (usize, usize), m| {

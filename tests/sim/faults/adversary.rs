@@ -13,10 +13,13 @@ use rand::seq::SliceRandom;
 
 use super::inject::Undo;
 use super::workloads::Workloads;
-use super::{Fault, MASS_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS, Workload, small};
+use super::{
+    Drill, Fault, MASS_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS, Workload, small,
+};
 use crate::checks::coverage::Coverage;
 use crate::checks::membership::{self, Bounds, Flaps};
 use crate::checks::observing::{self, Observing};
+use crate::checks::progress::Tally;
 use crate::checks::{self, bans};
 use crate::run::{MS, SECOND};
 use crate::world::{Latency, Network, Regions, World};
@@ -159,11 +162,23 @@ pub struct Report {
     /// Terms with an automatic quorum that were checked, and those that a stated exception excused.
     pub auto_terms: [u64; 2],
     pub coverage: Coverage,
+    /// The verdicts of the progress checks.
+    pub progress: Tally,
 }
 
 /// Runs the scenario. An error begins with the name of the check that failed.
 pub fn run(seed: u64, adversary: &Adversary) -> Result<Report, String> {
     Run::new(seed, adversary).whole()
+}
+
+/// Runs one drill on a new cluster, without any other fault.
+pub fn run_drill(seed: u64, adversary: &Adversary, drill: Drill) -> Result<Tally, String> {
+    let mut run = Run::new(seed, adversary);
+    run.world.net = Network::default();
+    run.workloads.is_recovering = true;
+    run.start_cluster();
+    run.drill(drill)?;
+    Ok(run.report.progress)
 }
 
 pub(super) struct Run<'a> {
@@ -182,7 +197,7 @@ pub(super) struct Run<'a> {
     /// All members were replaced at once.
     pub(super) is_replaced: bool,
     pub(super) workloads: Workloads,
-    report: Report,
+    pub(super) report: Report,
     flaps: Flaps,
     observing: Observing,
 }
@@ -220,13 +235,17 @@ impl Run<'_> {
         }
     }
 
-    fn whole(mut self) -> Result<Report, String> {
-        let step = self.how.time.div_f64(self.how.faults as f64);
+    fn start_cluster(&mut self) {
         for _ in 0..self.how.members {
             self.join();
         }
         self.name();
         self.advance(2 * SECOND);
+    }
+
+    fn whole(mut self) -> Result<Report, String> {
+        let step = self.how.time.div_f64(self.how.faults as f64);
+        self.start_cluster();
         let until = self.world.now + self.how.time;
         // Faults that remove members stop at half of the members. A run of only such faults never
         // reaches its count, so it ends after twice its time.
@@ -248,20 +267,32 @@ impl Run<'_> {
         self.rest()
     }
 
-    /// Ends all faults. Members must agree about bans, and about everything after the bans are
-    /// lifted.
-    fn recover(&mut self) -> Result<(), String> {
+    /// Ends all faults, and checks that the survivors make progress. Lost members are replaced only
+    /// after that, because newcomers could hide that the survivors are stuck.
+    fn end_all_faults(&mut self) -> Result<(), String> {
         self.workloads.is_recovering = true;
-        for (_, undo) in std::mem::take(&mut self.undo) {
-            self.undo(undo);
-        }
+        self.lose_minority();
+        let mut open = std::mem::take(&mut self.undo);
+        let replacement = open.extract_if(.., |(_, undo)| matches!(undo, Undo::Replenish)).last();
+        open.into_iter().for_each(|(_, undo)| self.undo(undo));
         self.world.end_waits(Duration::ZERO);
         self.world.heal();
         self.world.net = Network::default();
         self.name();
-        while self.how.kinds().contains(&Fault::LongPause) && self.has_paused() {
+        let awaits_pauses =
+            self.how.kinds().contains(&Fault::LongPause) || !self.how.workloads.is_empty();
+        while awaits_pauses && self.has_paused() {
             self.advance(500 * MS);
         }
+        self.check_progress()?;
+        replacement.into_iter().for_each(|(_, undo)| self.undo(undo));
+        Ok(())
+    }
+
+    /// Ends all faults. Members must agree about bans, and about everything after the bans are
+    /// lifted.
+    fn recover(&mut self) -> Result<(), String> {
+        self.end_all_faults()?;
         self.finish_bans()?;
         let start = self.world.now;
         let (mut lifted, mut agreed) = (false, false);

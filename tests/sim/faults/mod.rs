@@ -7,6 +7,7 @@ pub mod forge;
 pub mod forged_messages;
 mod inject;
 pub mod lies;
+mod liveness;
 mod masses;
 pub mod minimize;
 mod operations;
@@ -20,4 +21,5 @@ mod workloads;
 pub use fault::{
     FAULTS, Fault, MASS_FAULTS, NAMED_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS,
 };
+pub use liveness::{Disturbance, Drill, HostDrill, Role, StreamDrill};
 pub use workloads::Workload;

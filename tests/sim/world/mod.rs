@@ -3,6 +3,7 @@
 mod agenda;
 mod balancer;
 mod candidates;
+mod jobs;
 mod log;
 mod multicast;
 mod network;
@@ -222,6 +223,7 @@ impl World {
     pub(crate) fn after(&mut self, number: usize) {
         self.check_leases(number);
         let node = &mut self.nodes[number];
+        node.note_clocks(self.now);
         let Some(engine) = node.engine.get_mut() else { return };
         if node.flags.take_dirty() {
             engine.handle_dirty(self.now);
@@ -292,6 +294,7 @@ impl World {
                 self.call(number, |engine, now| engine.handle_own_address(now, address));
             }
         }
+        self.poll_job(number);
     }
 
     /// Drives the engine after a write of the host, unless its process is stopped or busy.

@@ -1,7 +1,7 @@
 //! Simulated processes, and the faults that act on one process.
 
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -163,6 +163,12 @@ pub struct SimNode {
     pub clock_rate: f64,
     /// The names under which it stands.
     pub seats: Vec<(Arc<Seat>, LeaderOptions)>,
+    /// The seat of its open call of `run_if_elected`.
+    pub(super) job: Option<Arc<Seat>>,
+    /// The times at which it has run that job.
+    pub job_runs: Vec<Time>,
+    /// It has changed its address.
+    pub has_moved: bool,
 }
 
 impl SimNode {
@@ -376,6 +382,9 @@ impl World {
             back_ms: start.back_ms,
             clock_rate: 1.0,
             seats: Vec::new(),
+            job: None,
+            job_runs: Vec::new(),
+            has_moved: false,
         });
         self.by_address.insert(address, number);
         self.after(number);
@@ -458,6 +467,15 @@ impl World {
         self.nodes[node].host_lost = true;
     }
 
+    /// Loses a host together with all processes that have its IP address.
+    pub fn lose_all_workers(&mut self, host: IpAddr) {
+        for node in 0..self.nodes.len() {
+            if self.nodes[node].address.ip() == host {
+                self.lose_host(node);
+            }
+        }
+    }
+
     /// Calls the engine of a node, then sends the engine's output.
     pub fn call<R>(&mut self, node: usize, call: impl FnOnce(&mut Engine, Time) -> R) -> R {
         let now = self.now;
@@ -527,6 +545,7 @@ impl World {
             self.by_address.remove(&self.nodes[node].address);
         }
         self.nodes[node].address = address;
+        self.nodes[node].has_moved = true;
         self.by_address.insert(address, node);
         if let Some(engine) = self.nodes[node].engine.get_mut() {
             engine.handle_address(now, address);

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use gossip_sim::checks::coverage::Coverage;
+use gossip_sim::checks::progress::Tally;
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::minimize::{Failing, minimize};
 use gossip_sim::faults::small;
@@ -69,6 +70,7 @@ pub fn runs(options: &Options) -> ExitCode {
     if checked + excused > 0 {
         println!("automatic quorum: {checked} terms checked, {excused} under a stated exception");
     }
+    println!("{}", Tally::sum(outcome.done.iter().map(|(_, report)| &report.progress)));
     let missing = Coverage::sum(outcome.done.iter().map(|(_, report)| &report.coverage)).missing();
     if options.small && !missing.is_empty() {
         println!("never reached: {}", missing.join(", "));

@@ -93,7 +93,8 @@ pub struct Options {
     /// Draws all kinds of fault but these
     #[arg(long, value_delimiter = ',', value_parser = Fault::parse, conflicts_with = "only")]
     not: Vec<Fault>,
-    /// Workloads of an adversarial run: all, or some of leases,shared,roster,bans
+    /// Workloads of an adversarial run: all, or some of
+    /// leases,shared,roster,bans,messages,requests,latency
     // The full path keeps clap from parsing each item on its own.
     #[arg(long, value_parser = Workload::parse_list)]
     pub workloads: Option<std::vec::Vec<Workload>>,

@@ -24,6 +24,8 @@ pub struct Ledger {
     separated: BTreeSet<Pair>,
     /// The first node has seen the second one leave.
     left: BTreeSet<Pair>,
+    /// The senders that have filled their send buffer.
+    overflowed: BTreeSet<usize>,
     /// Messages for any one listener that have arrived.
     taken: BTreeSet<u64>,
     /// Requests with the nodes that have handled them, and that have refused them.
@@ -48,7 +50,15 @@ impl Ledger {
         self.left.insert(pair);
     }
 
-    fn were_separated(&self, (a, b): Pair) -> bool {
+    pub fn on_overflow(&mut self, sender: usize) {
+        self.overflowed.insert(sender);
+    }
+
+    pub fn has_overflowed(&self, sender: usize) -> bool {
+        self.overflowed.contains(&sender)
+    }
+
+    pub fn were_separated(&self, (a, b): Pair) -> bool {
         self.separated.contains(&(a, b)) || self.separated.contains(&(b, a))
     }
 
@@ -104,7 +114,7 @@ impl Ledger {
         ensure(is_true, || format!("request {number} has the false outcome {status:?} on {pair:?}"))
     }
 
-    /// Checks that running receivers got everything or a gap, and a gap only after a separation.
+    /// Checks that running receivers got everything or a gap, and a gap only with a cause.
     pub fn at_rest(
         &self,
         runs: impl Fn(usize) -> bool,
@@ -119,7 +129,8 @@ impl Ledger {
                 })?;
             }
             let has_failed = !runs(pair.0) && !has_flushed(pair.0);
-            ensure(stream.gaps == 0 || has_failed || self.were_separated(*pair), || {
+            let has_cause = has_failed || self.were_separated(*pair) || self.has_overflowed(pair.0);
+            ensure(stream.gaps == 0 || has_cause, || {
                 format!("a gap on {pair:?}, although both were always present")
             })?;
         }

@@ -1,5 +1,6 @@
 //! Applications that send messages and requests, and report all that they see to a [`Ledger`].
 
+pub mod history;
 pub mod ledger;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::store::Store;
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::hub::Filter;
@@ -15,12 +17,13 @@ use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::store::messages::requests::Request;
 use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::time::Time;
-use cluster_gossip::{Error, ListenOptions, MemberStatus, ReplyStatus, To};
+use cluster_gossip::{Error, ListenOptions, MemberStatus, ReplyStatus, Status, To};
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 
 use crate::world::World;
-use ledger::Ledger;
+use history::History;
+use ledger::{Ledger, Pair};
 
 /// The topic of messages whose receivers the sender knows.
 pub const ORDERED: &str = "ordered";
@@ -67,6 +70,7 @@ pub struct Messengers {
     apps: BTreeMap<usize, App>,
     last_number: u64,
     pub ledger: Ledger,
+    pub history: History,
     /// Number of messages that listeners have read.
     pub received: usize,
     /// Number of request outcomes, by the name of their status.
@@ -101,6 +105,42 @@ impl Messengers {
         }
     }
 
+    pub fn listens(&self, node: usize) -> bool {
+        self.apps.get(&node).is_some_and(|app| app.is_listening)
+    }
+
+    /// The number of the last message or request.
+    pub fn last_number(&self) -> u64 {
+        self.last_number
+    }
+
+    /// Calls `send` as the runtime does: if the send buffer is full, the engine may drop the
+    /// backlogs of stalled receivers before a second attempt.
+    fn with_send_room<R>(
+        &mut self,
+        world: &mut World,
+        node: usize,
+        send: impl Fn(&Store, Time) -> Result<R, Error>,
+    ) -> Result<R, Error> {
+        match send(&world.nodes[node].store, world.now) {
+            Err(error) if error.status() == Status::Limit => {
+                self.ledger.on_overflow(node);
+                world.call(node, |engine, now| engine.handle_dirty(now));
+                send(&world.nodes[node].store, world.now)
+            }
+            result => result,
+        }
+    }
+
+    /// Notes whether two members are still separated when one sends to the other.
+    fn note_separation(&mut self, world: &World, pair: Pair, is_addressed: bool) {
+        let listener = &world.nodes[pair.1].store.members;
+        let is_heard = listener.status(world.nodes[pair.0].nonce).is_present();
+        if !(is_addressed && is_heard) && self.ledger.were_separated(pair) {
+            self.history.on_separated(pair, self.last_number);
+        }
+    }
+
     /// Sends a message of `size` bytes, and returns the number of receivers.
     pub fn send(
         &mut self,
@@ -110,14 +150,19 @@ impl Messengers {
         size: usize,
     ) -> Result<usize, Error> {
         self.last_number += 1;
-        let (number, store) = (self.last_number, &world.nodes[node].store);
+        let number = self.last_number;
         let topic = if matches!(to, To::Any | To::AnyOther) { WORK } else { ORDERED };
         let message = Outgoing { to, topic, type_url: "", value: &payload(number, size) };
-        let count = store.send(world.now, message)?;
+        let count = self.with_send_room(world, node, |store, now| store.send(now, message))?;
+        let store = &world.nodes[node].store;
         let find = |id: &str| node_of(world, store.members.find(id)?.0);
+        let listeners = |topic| -> Vec<usize> {
+            let known = store.listeners(world.now, Some(topic));
+            known.iter().filter_map(|listener| find(&listener.member)).collect()
+        };
+        let addressed = listeners(topic);
         let audience = &mut self.app(world, node).audience;
-        let known = store.listeners(world.now, Some(ORDERED));
-        audience.extend(known.iter().filter_map(|listener| find(&listener.member)));
+        audience.extend(listeners(ORDERED));
         // A listener that the sender skips, because it seems dead, is owed at least a gap.
         let receivers: Vec<usize> = match to {
             To::All => audience.iter().copied().collect(),
@@ -125,7 +170,15 @@ impl Messengers {
             To::Member(id) => find(id).into_iter().collect(),
             _ => Vec::new(),
         };
-        receivers.into_iter().for_each(|receiver| self.ledger.owe((node, receiver), number));
+        for receiver in receivers {
+            self.ledger.owe((node, receiver), number);
+            self.history.on_accepted((number, Some(receiver)), node, vec![receiver]);
+            self.note_separation(world, (node, receiver), addressed.contains(&receiver));
+        }
+        if topic == WORK && count > 0 {
+            addressed.iter().for_each(|other| self.note_separation(world, (node, *other), true));
+            self.history.on_accepted((number, None), node, addressed);
+        }
         world.after_set(node);
         Ok(count)
     }
@@ -141,7 +194,8 @@ impl Messengers {
         self.last_number += 1;
         let number = self.last_number;
         let message = Outgoing { to, topic: WORK, type_url: "", value: &payload(number, size) };
-        let request = world.nodes[node].store.request(world.now, message, timeout, 0)?;
+        let send = |store: &Store, now| store.request(now, message, timeout, 0);
+        let request = self.with_send_room(world, node, send)?;
         self.app(world, node).requests.push((number, world.now + timeout, request));
         world.after_set(node);
         Ok(())
@@ -169,13 +223,20 @@ impl Messengers {
         {
             let instances = (0..world.nodes.len()).filter(|n| world.nodes[*n].id == member.id());
             let has_left = member.status == MemberStatus::Left && event.conflated == 1;
-            let note = if has_left { Ledger::on_left } else { Ledger::separate };
-            instances.for_each(|other| note(&mut self.ledger, (node, other)));
+            for other in instances {
+                if has_left {
+                    self.ledger.on_left((node, other));
+                } else {
+                    self.ledger.separate((node, other));
+                    self.history.on_separated((node, other), self.last_number);
+                }
+            }
         }
         let Some(view) = &event.entry else { return Ok(()) };
         let sender =
             node_of(world, view.entry.head().life.nonce).ok_or("messages: no such sender")?;
         if view.gap {
+            self.history.on_gap((sender, node), self.last_number, view.key() == WORK);
             if view.key() == ORDERED {
                 self.ledger.on_gap((sender, node));
             }
@@ -184,6 +245,7 @@ impl Messengers {
         let number = number_of(view)?;
         if view.seq() == 0 {
             self.received += 1;
+            self.history.on_message((sender, node), number, view.key() == WORK);
             return match view.key() {
                 ORDERED => self.ledger.on_message((sender, node), number),
                 _ => self.ledger.on_message_for_one(number),
@@ -221,11 +283,9 @@ impl Messengers {
                 let receiver =
                     node_of(world, outcome.view.entry.head().life.nonce).filter(|_| is_right);
                 let wrong = || format!("messages: request {number} got {outcome:?}");
-                self.ledger.on_outcome(
-                    (node, receiver.ok_or_else(wrong)?),
-                    number,
-                    outcome.status,
-                )?;
+                let receiver = receiver.ok_or_else(wrong)?;
+                self.ledger.on_outcome((node, receiver), number, outcome.status)?;
+                self.history.outcomes.insert((number, receiver), outcome.status);
                 *self.outcomes.entry(outcome.status.name()).or_default() += 1;
             }
         }

@@ -8,7 +8,7 @@ use rand::Rng;
 use rand::seq::IndexedRandom;
 
 use crate::checks::auto_quorum::{self, LEASE_MAX};
-use crate::checks::leases::{AUTO, ELECTIONS};
+use crate::checks::leases::{AUTO, ELECTIONS, JOB};
 use crate::faults::adversary::Run;
 use crate::faults::inject::Undo;
 use crate::run::MS;
@@ -19,6 +19,9 @@ const WITH_QUORUM: &str = ELECTIONS[0];
 
 /// The election without a quorum. All members campaign in it.
 const WITHOUT_QUORUM: &str = ELECTIONS[1];
+
+/// Interval at which members call `run_if_elected`.
+const JOB_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) fn draw_options(world: &mut World, members: usize) -> LeaderOptions {
     let quorum = [2, 2, 3, 1, 2, 3, 4][world.rng.random_range(0..7)].min(members.div_ceil(2));
@@ -64,6 +67,19 @@ impl Run<'_> {
                 && !campaigns(&world.nodes[node], WITH_QUORUM)
             {
                 count += usize::from(world.stand(node, WITH_QUORUM, options).is_ok());
+            }
+        }
+    }
+
+    /// Lets the callers of the job try to run it, all at the same time, like a cron schedule.
+    pub(super) fn call_job(&mut self) {
+        let is_due = self.workloads.next_job <= self.world.now;
+        let Some(options) = self.workloads.election.filter(|_| is_due) else { return };
+        self.workloads.next_job = self.world.now + JOB_INTERVAL;
+        for node in self.workloads.job_callers.iter().copied() {
+            if self.world.nodes[node].takes_part() {
+                let started = self.world.try_job(node, JOB, options.auto_quorum());
+                started.expect("a member of a healthy cluster can campaign");
             }
         }
     }

@@ -9,7 +9,7 @@ use crate::run::MS;
 
 impl Run<'_> {
     /// Lets new members listen, all applications read, and one of them send.
-    pub(super) fn poll_messages(&mut self) {
+    pub(in crate::faults) fn poll_messages(&mut self) {
         let Some(apps) = &mut self.workloads.messengers else { return };
         let mut members = self.world.members();
         members.retain(|node| !self.world.is_paused(*node));

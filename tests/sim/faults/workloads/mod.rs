@@ -22,7 +22,7 @@ use crate::run::{MS, SECOND};
 use crate::world::{Start, World};
 
 /// Interval at which applications read the roster and fill vacant candidacies.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What the applications of a run do, besides writing their own entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,16 +39,19 @@ pub enum Workload {
     Messages,
     /// Members send requests in the same ways, and answer them.
     Requests,
+    /// After the faults, a member streams values to another, which measures their delay.
+    Latency,
 }
 
 impl Workload {
-    pub const ALL: [Workload; 6] = [
+    pub const ALL: [Workload; 7] = [
         Workload::Leases,
         Workload::Shared,
         Workload::Roster,
         Workload::Bans,
         Workload::Messages,
         Workload::Requests,
+        Workload::Latency,
     ];
 
     /// Parses `all`, or a comma-separated list of names in any case.
@@ -68,7 +71,10 @@ impl Workload {
 /// The state of the running workloads. A workload that is off or has finished is `None`.
 #[derive(Default)]
 pub(super) struct Workloads {
-    election: Option<LeaderOptions>,
+    pub(super) election: Option<LeaderOptions>,
+    /// The members that call `run_if_elected` regularly, and the time of their next call.
+    pub(super) job_callers: Vec<usize>,
+    next_job: Time,
     sharers: Option<Sharers>,
     /// Share of the new ids that get a `shared_file`.
     file_share: f64,
@@ -76,7 +82,7 @@ pub(super) struct Workloads {
     pub(super) sibling: Option<usize>,
     roster: Option<(Hosts, RosterRule)>,
     bans: Option<PermanentBans>,
-    messengers: Option<Messengers>,
+    pub(super) messengers: Option<Messengers>,
     /// The faults have ended, and applications send no further messages.
     pub(super) is_recovering: bool,
     /// Number of members that the roster has excluded.
@@ -101,6 +107,8 @@ impl Workloads {
         let rule = if is_strict { RosterRule::Strict } else { RosterRule::Majority };
         Workloads {
             election: has(Workload::Leases).then(|| elections::draw_options(world, how.members)),
+            job_callers: Vec::new(),
+            next_job: world.now,
             sharers: has(Workload::Shared).then(Sharers::default),
             file_share: [0.0, 0.5, 1.0][world.rng.random_range(0..3)],
             sibling: None,
@@ -123,6 +131,7 @@ impl Run<'_> {
             self.workloads.next_poll = Some(self.world.now + POLL_INTERVAL);
             self.poll_roster();
             self.campaign();
+            self.call_job();
             self.poll_messages();
         }
         self.world.run(end.since(self.world.now));
@@ -194,12 +203,26 @@ impl Run<'_> {
         self.workloads.roster.as_ref().map_or(Ok(()), |(hosts, _)| hosts.check_drops())
     }
 
-    /// Waits until the workloads have recovered from the last fault, and then ends them.
+    /// Waits until the workloads have recovered from the last fault, runs a drill, and ends them.
     pub(super) fn finish_workloads(&mut self) -> Result<(), String> {
         if self.workloads.next_poll.is_none() {
             return Ok(());
         }
         self.add_candidates();
+        self.await_recovered()?;
+        if let Some(drill) = self.draw_drill() {
+            // Exclusions would add their own exits to the drill's single incident.
+            self.workloads.roster = None;
+            self.drill(drill)?;
+            self.add_candidates();
+            self.await_recovered()?;
+        }
+        self.resign_all();
+        self.workloads = Workloads { exclusions: self.workloads.exclusions, ..Default::default() };
+        Ok(())
+    }
+
+    fn await_recovered(&mut self) -> Result<(), String> {
         let deadline = self.world.now + AGREE_WITHIN;
         loop {
             self.advance(500 * MS);
@@ -207,7 +230,7 @@ impl Run<'_> {
             checks::order(&mut self.world)?;
             self.check_workloads()?;
             match self.check_recovered() {
-                Ok(()) => break,
+                Ok(()) => return Ok(()),
                 Err(why) if self.world.now >= deadline => {
                     self.world.describe();
                     return Err(format!("{why} ({AGREE_WITHIN:.0?} after the members agreed)"));
@@ -215,9 +238,6 @@ impl Run<'_> {
                 Err(_) => {}
             }
         }
-        self.resign_all();
-        self.workloads = Workloads { exclusions: self.workloads.exclusions, ..Default::default() };
-        Ok(())
     }
 
     fn check_recovered(&mut self) -> Result<(), String> {

@@ -1,0 +1,146 @@
+//! The progress checks: the failures that they are known to find, and their share of excuses.
+
+use gossip_sim::checks::progress::latency::Carrier;
+use gossip_sim::checks::progress::{Check, Excuse, KnownFailure, Tally};
+use gossip_sim::faults::adversary::{self, Adversary};
+use gossip_sim::faults::{Disturbance, Drill, HostDrill, Role, StreamDrill, Workload};
+use gossip_sim::run::{MS, SECOND, must, seeds, seeds_in};
+use gossip_sim::world::pool;
+
+/// A drill, the workload whose check judges it, and the cluster's size.
+#[derive(Clone, Copy, Debug)]
+struct Scenario {
+    workload: Workload,
+    members: usize,
+    drill: Drill,
+}
+
+impl Scenario {
+    /// Returns the known failures that the scenario meets. Panics on any other violation.
+    fn run(self, seed: u64) -> Vec<KnownFailure> {
+        println!("seed {seed}: {self:?}");
+        let workloads = vec![self.workload];
+        let how = Adversary { members: self.members, workloads, ..Adversary::default() };
+        let tally = must(seed, adversary::run_drill(seed, &how, self.drill));
+        assert!(tally.excused.is_empty(), "the manual promises progress: {tally}");
+        tally.known.into_keys().collect()
+    }
+}
+
+const LEADER_LOST: HostDrill =
+    HostDrill { victim: Role::Leader, workers: 1, leaver: None, has_job: false };
+const FOLLOWER_LOST: HostDrill = HostDrill { victim: Role::Follower, ..LEADER_LOST };
+
+fn three_hosts(drill: HostDrill) -> Scenario {
+    Scenario { workload: Workload::Leases, members: 3, drill: Drill::LoseHost(drill) }
+}
+
+fn leave_during_pause(pause_ms: u32, delay_ms: u32) -> Scenario {
+    let drill = Drill::LeaveDuringPause { pause: pause_ms * MS, delay: delay_ms * MS };
+    Scenario { workload: Workload::Messages, members: 3, drill }
+}
+
+fn uplink(members: usize, bytes_per_second: u32) -> Scenario {
+    let drill = Drill::SaturateUplink { bytes_per_second };
+    Scenario { workload: Workload::Messages, members, drill }
+}
+
+fn burst_of_writes(rate: u32) -> Scenario {
+    let drill = StreamDrill { carrier: Carrier::Writes, rate, disturbance: Disturbance::Burst };
+    Scenario { workload: Workload::Latency, members: 3, drill: Drill::DisturbStream(drill) }
+}
+
+/// The table of known failures, each with the scenario that shows it.
+fn scenario_of(failure: KnownFailure) -> Scenario {
+    match failure {
+        KnownFailure::NoLeaderAfterLossAndCleanExit => {
+            three_hosts(HostDrill { leaver: Some(Role::Leader), ..FOLLOWER_LOST })
+        }
+        KnownFailure::NoLeaderAfterLossOfCrowdedHost => {
+            three_hosts(HostDrill { workers: 4, ..FOLLOWER_LOST })
+        }
+        KnownFailure::ShortJobStopsWithFirstWinner => {
+            three_hosts(HostDrill { has_job: true, ..LEADER_LOST })
+        }
+        KnownFailure::NoGapAfterFailedFlush => leave_during_pause(4000, 0),
+        KnownFailure::NoGapIfSenderLeavesWhileSeparated => leave_during_pause(30_000, 25_000),
+        KnownFailure::SlowLinkDropsMessages => uplink(20, 250_000),
+        KnownFailure::WriteBacklogNeverEnds => burst_of_writes(900),
+    }
+}
+
+#[test]
+fn known_failures_still_fail() {
+    for seed in seeds(1) {
+        for failure in KnownFailure::ALL.iter().copied() {
+            assert_eq!(
+                scenario_of(failure).run(seed),
+                [failure],
+                "if you have fixed {failure:?}, remove it from `KnownFailure`, and move its \
+                 scenario to `incidents_leave_the_cluster_working`"
+            );
+        }
+    }
+}
+
+/// Most of these differ from a known failure in only one respect.
+#[test]
+fn incidents_leave_the_cluster_working() {
+    let scenarios = [
+        three_hosts(LEADER_LOST),
+        three_hosts(HostDrill { has_job: true, ..FOLLOWER_LOST }),
+        Scenario { members: 5, ..three_hosts(HostDrill { workers: 2, ..LEADER_LOST }) },
+        Scenario { workload: Workload::Requests, ..three_hosts(LEADER_LOST) },
+        leave_during_pause(950, 0),
+        uplink(3, 1_000_000),
+        burst_of_writes(200),
+    ];
+    for seed in seeds(1) {
+        for scenario in scenarios {
+            assert_eq!(scenario.run(seed), []);
+        }
+    }
+}
+
+/// Sums the verdicts of runs like those of `make sim-workloads`.
+fn soak(count: u64) -> Tally {
+    let workloads = Workload::ALL.to_vec();
+    let how =
+        Adversary { members: 8, time: 40 * SECOND, faults: 20, workloads, ..Adversary::default() };
+    let seeds = seeds_in(0..count);
+    let outcome = pool::seeds(seeds.start, seeds.end - seeds.start, 1, None, |seed| {
+        let how = how.swarm(seed);
+        adversary::run(seed, &how).map_err(|why| format!("{why}\n{}", how.command(seed)))
+    });
+    assert!(outcome.failures.is_empty(), "{:#?}", outcome.failures);
+    let tally = Tally::sum(outcome.done.iter().map(|(_, report)| &report.progress));
+    println!("seeds {seeds:?}: {tally}");
+    tally
+}
+
+/// The largest share of a check's cases that an excuse may cover. A check that excuses most of its
+/// cases proves nothing.
+fn share_max(excuse: Excuse) -> f64 {
+    match excuse {
+        Excuse::TooFewCandidates => 0.1,
+        Excuse::MostVotersVanished => 0.1,
+        Excuse::VotersVanishedAndCrashed => 0.03,
+        Excuse::SenderCrashed => 0.05,
+        Excuse::NoSyncedContact => 0.05,
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn random_runs_need_few_excuses_and_find_the_known_failures() {
+    let tally = soak(300);
+    for check in
+        [Check::Elections, Check::Messages, Check::Requests, Check::Joining, Check::Latency]
+    {
+        assert!(tally.cases.get(&check) > Some(&20), "{check:?} has too few cases");
+    }
+    for excuse in tally.excused.keys().copied() {
+        assert!(tally.share(excuse) <= share_max(excuse), "{excuse:?} covers too many cases");
+    }
+    assert_eq!(Vec::from_iter(tally.known.into_keys()), KnownFailure::ALL);
+}

@@ -1,0 +1,147 @@
+//! Follows each accepted message until it arrives, for the progress checks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cluster_gossip::ReplyStatus;
+use cluster_gossip::time::Time;
+
+use super::ledger::{Ledger, Pair};
+use crate::checks::progress::messages::{Limit, Missing, Sender};
+use crate::world::World;
+
+/// A message's number and its listener. The listener is `None` if any one may take the message.
+pub type Delivery = (u64, Option<usize>);
+
+struct Pending {
+    sender: usize,
+    /// The listeners that may receive it.
+    listeners: Vec<usize>,
+}
+
+/// Message numbers rise across all senders, so they also serve as a clock.
+#[derive(Default)]
+pub struct History {
+    pending: BTreeMap<Delivery, Pending>,
+    /// The last message that a gap covers, by sender and listener, and by whether the topic is that
+    /// of messages for any one listener.
+    gaps: BTreeMap<(Pair, bool), u64>,
+    /// The last message before or during a separation, by the two members in either order.
+    separations: BTreeMap<Pair, u64>,
+    /// Number of deliveries since the last [`History::close`].
+    delivered: u64,
+    /// The outcome of each request, by its number and handler.
+    pub outcomes: BTreeMap<(u64, usize), ReplyStatus>,
+    /// When the cluster was last known to be healthy, with no message under way.
+    pub healthy_at: Time,
+}
+
+impl History {
+    pub(super) fn on_accepted(&mut self, delivery: Delivery, sender: usize, listeners: Vec<usize>) {
+        self.pending.insert(delivery, Pending { sender, listeners });
+    }
+
+    pub(super) fn on_message(&mut self, pair: Pair, number: u64, is_for_one: bool) {
+        let listener = Some(pair.1).filter(|_| !is_for_one);
+        self.delivered += u64::from(self.pending.remove(&(number, listener)).is_some());
+        // A gap keeps its position among a sender's messages, so it covers no later loss.
+        self.gaps.entry((pair, is_for_one)).and_modify(|last| *last = number.min(*last));
+    }
+
+    pub(super) fn on_gap(&mut self, pair: Pair, last_number: u64, is_for_one: bool) {
+        self.gaps.insert((pair, is_for_one), last_number);
+    }
+
+    pub(super) fn on_separated(&mut self, pair: Pair, last_number: u64) {
+        self.separations.insert(pair, last_number);
+        self.separations.insert((pair.1, pair.0), last_number);
+    }
+
+    pub fn is_pending(&self, delivery: Delivery) -> bool {
+        self.pending.contains_key(&delivery)
+    }
+
+    /// The messages that have not arrived, although all their listeners are among the `survivors`.
+    pub fn missing(
+        &self,
+        world: &World,
+        ledger: &Ledger,
+        survivors: &BTreeSet<usize>,
+    ) -> Vec<Missing> {
+        let is_due = |pending: &Pending| {
+            let sender = &world.nodes[pending.sender];
+            // A banned sender owes its messages only once the ban is lifted.
+            let is_banned = sender.takes_part() && !survivors.contains(&pending.sender);
+            !is_banned && pending.listeners.iter().all(|listener| survivors.contains(listener))
+        };
+        let due = self.pending.iter().filter(|(_, pending)| is_due(pending));
+        due.map(|(delivery, pending)| self.describe(world, ledger, *delivery, pending)).collect()
+    }
+
+    fn describe(
+        &self,
+        world: &World,
+        ledger: &Ledger,
+        delivery: Delivery,
+        pending: &Pending,
+    ) -> Missing {
+        let number = delivery.0;
+        let from = pending.sender;
+        let any = |is: &dyn Fn(usize) -> bool| pending.listeners.iter().any(|node| is(*node));
+        let covers = |last: Option<&u64>| last.is_some_and(|last| number <= *last);
+        let has_gap = |pair: Pair| covers(self.gaps.get(&(pair, delivery.1.is_none())));
+        let is_disturbed = |node: usize| world.nodes[node].disturbed >= self.healthy_at;
+        let leave_result = world.nodes[from].store.leave_result();
+        let sender = match leave_result {
+            _ if world.nodes[from].running() => Sender::Running,
+            Some(_) => Sender::Left,
+            None => Sender::Crashed,
+        };
+        let limit = if leave_result == Some(false) {
+            Some(Limit::LeaveTimeout)
+        } else if ledger.has_overflowed(from) {
+            Some(Limit::SendBuffer)
+        } else {
+            any(&|to| ledger.were_separated((from, to))).then_some(Limit::Separation)
+        };
+        Missing {
+            number,
+            from,
+            to: delivery.1,
+            sender,
+            // A node that cannot name the sender may report a gap in its own name.
+            has_gap: any(&|to| has_gap((from, to)) || has_gap((to, to))),
+            limit,
+            was_disturbed: is_disturbed(from) || any(&is_disturbed),
+            was_cut_off: any(&|to| covers(self.separations.get(&(from, to)))),
+        }
+    }
+
+    /// Forgets the messages that were judged. Returns the number of deliveries since the last call.
+    pub fn close(&mut self, judged: &[Missing]) -> u64 {
+        for missing in judged {
+            self.pending.remove(&(missing.number, missing.to));
+        }
+        std::mem::take(&mut self.delivered)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::cluster;
+    use crate::world::Network;
+
+    #[test]
+    fn gap_covers_only_the_losses_before_the_next_message() {
+        let mut world = World::new(0, Network::default());
+        cluster(&mut world, 2);
+        let mut history = History::default();
+        (1..=3).for_each(|number| history.on_accepted((number, Some(1)), 0, vec![1]));
+        history.on_gap((0, 1), 3, false);
+        history.on_message((0, 1), 2, false);
+        let missing = history.missing(&world, &Ledger::default(), &[0, 1].into());
+        let gaps: Vec<_> = missing.iter().map(|one| (one.number, one.has_gap)).collect();
+        assert_eq!(gaps, [(1, true), (3, false)]);
+        assert!(history.missing(&world, &Ledger::default(), &[0].into()).is_empty());
+    }
+}

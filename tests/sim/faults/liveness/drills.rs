@@ -1,0 +1,253 @@
+//! Drills: single incidents on a healthy cluster.
+//!
+//! After arbitrary faults, the manual promises little. It promises more for one incident, such as
+//! the loss of any one of three hosts. Each run with workloads therefore ends with a random drill,
+//! and tests run chosen drills as scenarios.
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster_gossip::To;
+use cluster_gossip::config::settings::Settings;
+use rand::Rng;
+use rand::seq::{IndexedRandom, SliceRandom};
+
+use super::elections::{ElectionWatch, candidates};
+use super::{StreamDrill, recovery_time};
+use crate::checks::auto_quorum::LEASE_MAX;
+use crate::checks::leases::{AUTO, JOB};
+use crate::checks::membership::Bounds;
+use crate::checks::progress::elections::{HOSTS_MIN, HostLoss};
+use crate::faults::Workload;
+use crate::faults::adversary::{AGREE_WITHIN, Run};
+use crate::run::{MS, SECOND};
+use crate::world::{Start, Uplink, World};
+
+/// Time in which a healthy election starts and makes all its candidates voters.
+const ELECTION_SETTLE_TIME: Duration = LEASE_MAX.saturating_mul(4);
+
+/// The port of the first additional worker on a host.
+const WORKER_PORT: u16 = 4100;
+
+/// The send buffer of a broadcast over a slow link. It is small, so that it fills within seconds.
+const SMALL_BUFFER: usize = 1 << 20;
+
+/// A candidate's role in the election with the automatic quorum, or in that of the job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    Leader,
+    Follower,
+}
+
+/// A host is lost with all its workers, and a new member starts elsewhere.
+#[derive(Clone, Copy, Debug)]
+pub struct HostDrill {
+    /// Whose host is lost.
+    pub victim: Role,
+    /// Number of workers on that host. The other hosts have one each.
+    pub workers: u16,
+    /// A member on another host that leaves cleanly at the same moment.
+    pub leaver: Option<Role>,
+    /// The candidates also call `run_if_elected` regularly, with a job that returns at once.
+    pub has_job: bool,
+}
+
+/// An incident that strikes a healthy cluster.
+#[derive(Clone, Copy, Debug)]
+pub enum Drill {
+    LoseHost(HostDrill),
+    /// A listener is paused. After `delay`, a publisher sends for a second, and then leaves.
+    LeaveDuringPause {
+        pause: Duration,
+        delay: Duration,
+    },
+    /// A member that obeys backpressure broadcasts more than its uplink can carry.
+    SaturateUplink {
+        bytes_per_second: u32,
+    },
+    DisturbStream(StreamDrill),
+}
+
+/// Whether all members agree, are synced, and list exactly the running members.
+fn is_healthy(world: &World) -> bool {
+    let members = world.members();
+    let is_ready = |node: &usize| {
+        let store = &world.nodes[*node].store;
+        store.is_synced() && store.members.present() == members.len() && !world.is_paused(*node)
+    };
+    members.iter().all(is_ready) && world.converged()
+}
+
+impl Run<'_> {
+    /// Draws a drill for one of the run's workloads, if any has drills.
+    pub(in crate::faults) fn draw_drill(&mut self) -> Option<Drill> {
+        let rng = &mut self.world.rng;
+        let roles = [Role::Leader, Role::Follower];
+        let mut drills = Vec::new();
+        for workload in &self.how.workloads {
+            match workload {
+                Workload::Leases | Workload::Requests => drills.push(Drill::LoseHost(HostDrill {
+                    victim: *roles.choose(rng)?,
+                    workers: *[1, 1, 2, 4].choose(rng)?,
+                    leaver: roles.choose(rng).copied().filter(|_| rng.random_bool(0.5)),
+                    has_job: rng.random_bool(0.3),
+                })),
+                Workload::Messages => {
+                    let pause = MS * rng.random_range(100..30_000);
+                    let delay = pause.mul_f64(rng.random());
+                    drills.push(Drill::LeaveDuringPause { pause, delay });
+                    let bytes_per_second = *[60_000, 125_000, 250_000, 1_250_000].choose(rng)?;
+                    drills.push(Drill::SaturateUplink { bytes_per_second });
+                }
+                Workload::Latency => {
+                    let has_messages = self.workloads.messengers.is_some();
+                    drills.push(Drill::DisturbStream(StreamDrill::draw(rng, has_messages)));
+                }
+                Workload::Shared | Workload::Roster | Workload::Bans => {}
+            }
+        }
+        drills.choose(rng).copied()
+    }
+
+    /// Restores the cluster's size and health, runs a drill, and requires progress after it.
+    pub(in crate::faults) fn drill(&mut self, drill: Drill) -> Result<(), String> {
+        for _ in self.world.members().len()..self.how.members.max(HOSTS_MIN) {
+            self.join();
+        }
+        self.await_health()?;
+        self.world.log(format_args!("liveness: {drill:?}"));
+        match drill {
+            Drill::LoseHost(drill) => self.lose_one_host(drill)?,
+            Drill::LeaveDuringPause { pause, delay } => self.leave_during_pause(pause, delay)?,
+            Drill::SaturateUplink { bytes_per_second } => self.saturate_uplink(bytes_per_second)?,
+            Drill::DisturbStream(drill) => self.disturb_stream(drill)?,
+        }
+        self.await_health()
+    }
+
+    fn await_health(&mut self) -> Result<(), String> {
+        let deadline = self.world.now + recovery_time(&self.world);
+        self.require_joining(deadline)?;
+        let end = self.world.now + AGREE_WITHIN;
+        self.idle(SECOND)?;
+        while !is_healthy(&self.world) {
+            if self.world.now >= end {
+                self.world.describe();
+                return Err(format!("drill: the cluster is not healthy after {AGREE_WITHIN:?}"));
+            }
+            self.idle(SECOND)?;
+        }
+        self.require_messages(self.world.now + recovery_time(&self.world))?;
+        if let Some(apps) = &mut self.workloads.messengers {
+            apps.history.healthy_at = self.world.now;
+        }
+        Ok(())
+    }
+
+    /// Draws a listener and another member. Without listeners, draws any two members.
+    pub(super) fn draw_listener_and_sender(&mut self) -> [usize; 2] {
+        let mut members = self.world.members();
+        members.shuffle(&mut self.world.rng);
+        let apps = self.workloads.messengers.as_ref();
+        let listener = members.iter().position(|node| apps.is_some_and(|apps| apps.listens(*node)));
+        members.swap(0, listener.unwrap_or(0));
+        [members[0], members[1]]
+    }
+
+    /// Returns a member with this role, or any member if none has it. Skips the host `spared`.
+    fn draw_role(&mut self, role: Role, spared: Option<IpAddr>) -> usize {
+        let world = &mut self.world;
+        let mut members = world.members();
+        members.retain(|node| Some(world.nodes[*node].address.ip()) != spared);
+        members.shuffle(&mut world.rng);
+        let winners = members.iter().filter_map(|n| Some((world.nodes[*n].job_runs.first()?, *n)));
+        let leader = winners.min().map(|(_, node)| node).or(world.leaders(AUTO).pop());
+        let has_role = |node: &&usize| (Some(**node) == leader) == (role == Role::Leader);
+        *members.iter().find(has_role).unwrap_or(&members[0])
+    }
+
+    /// Lets the elections adapt to the current members.
+    fn settle_elections(&mut self, has_job: bool) -> Result<(), String> {
+        self.await_health()?;
+        if has_job {
+            self.workloads.job_callers = candidates(&self.world, AUTO);
+        }
+        self.idle(ELECTION_SETTLE_TIME)
+    }
+
+    fn lose_one_host(&mut self, drill: HostDrill) -> Result<(), String> {
+        self.settle_elections(drill.has_job)?;
+        let victim = self.draw_role(drill.victim, None);
+        let host = self.world.nodes[victim].address.ip();
+        if drill.workers > 1 {
+            for port in WORKER_PORT..WORKER_PORT + drill.workers - 1 {
+                let address = Some(SocketAddr::new(host, port));
+                self.join_from(Start { address, ..Start::default() });
+            }
+            self.settle_elections(drill.has_job)?;
+        }
+        let mut watch = ElectionWatch::new(&self.world);
+        let loss = describe_loss(&self.world, host);
+        watch.host_losses.insert(JOB, loss);
+        // The earlier faults may have left this election without a leader, with a valid excuse.
+        if !self.world.leaders(AUTO).is_empty() {
+            watch.host_losses.insert(AUTO, loss);
+        }
+        let leaver = drill.leaver.map(|role| self.draw_role(role, Some(host)));
+        self.world.lose_all_workers(host);
+        leaver.into_iter().for_each(|node| self.world.leave(node));
+        self.join();
+        // A candidate notices the loss when it detects the death, and warns two leases later.
+        let deadline = self.world.now + Bounds::of(&self.world).gone + 2 * LEASE_MAX;
+        self.require_progress(deadline, watch)?;
+        for node in std::mem::take(&mut self.workloads.job_callers) {
+            self.world.cancel_job(node);
+        }
+        Ok(())
+    }
+
+    /// Broadcasts `count` messages at an interval. Skips a turn while the send buffer is full.
+    fn broadcast(&mut self, sender: usize, count: u32, size: usize, interval: Duration) {
+        for _ in 0..count {
+            if let Some(apps) = &mut self.workloads.messengers {
+                let _ = apps.send(&mut self.world, sender, To::Others, size);
+            }
+            self.advance(interval);
+        }
+    }
+
+    fn leave_during_pause(&mut self, pause: Duration, delay: Duration) -> Result<(), String> {
+        let [listener, publisher] = self.draw_listener_and_sender();
+        self.broadcast(publisher, 1, 8, SECOND);
+        let deadline = self.world.now + pause + Bounds::of(&self.world).gone;
+        self.world.pause(listener, pause);
+        self.idle(delay)?;
+        self.broadcast(publisher, 300, 8, 3 * MS);
+        self.world.leave(publisher);
+        self.require_messages(deadline)
+    }
+
+    fn saturate_uplink(&mut self, bytes_per_second: u32) -> Result<(), String> {
+        let [_, sender] = self.draw_listener_and_sender();
+        let usual = self.world.nodes[sender].store.settings();
+        let small = Arc::new(Settings { max_message_buffer: SMALL_BUFFER, ..(*usual).clone() });
+        self.world.call(sender, |engine, now| engine.reconfigure(now, small));
+        self.world.net.uplink = Some(Uplink { rate: bytes_per_second.into(), queue: 100 * MS });
+        self.broadcast(sender, 200, 50_000, 50 * MS);
+        self.world.net.uplink = None;
+        self.world.call(sender, |engine, now| engine.reconfigure(now, usual));
+        self.require_messages(self.world.now + Bounds::of(&self.world).gone)
+    }
+}
+
+fn describe_loss(world: &World, lost: IpAddr) -> HostLoss {
+    let host_of = |node: usize| world.nodes[node].address.ip();
+    let hosts: Vec<IpAddr> = candidates(world, AUTO).into_iter().map(host_of).collect();
+    HostLoss {
+        hosts: hosts.iter().collect::<BTreeSet<_>>().len(),
+        candidates: hosts.len(),
+        candidates_lost: hosts.iter().filter(|host| **host == lost).count(),
+    }
+}

@@ -1,0 +1,148 @@
+//! Describes the elections of a run for their progress check.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster_gossip::model::LifeId;
+use cluster_gossip::model::event::kind;
+use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::time::Time;
+
+use super::survivors;
+use crate::checks::auto_quorum::LEASE_MAX;
+use crate::checks::leases::{ELECTIONS, JOB};
+use crate::checks::progress::elections::{Election, HostLoss, Quorum, Voter};
+use crate::faults::adversary::Run;
+use crate::world::{SimNode, World};
+
+/// An ID that no other subscription has.
+const SUBSCRIPTION: u64 = 1 << 32;
+
+/// What the applications have seen of their elections since the last fault.
+pub(super) struct ElectionWatch {
+    /// Until then, a leader may still hold a lease from before the last fault.
+    leases_end: Time,
+    warnings: BTreeMap<usize, Arc<Queue>>,
+    /// The nodes that have logged the `no_leader` warning.
+    warned: BTreeSet<usize>,
+    /// The elections that were healthy until they lost one host.
+    pub host_losses: BTreeMap<&'static str, HostLoss>,
+}
+
+impl ElectionWatch {
+    pub(super) fn new(world: &World) -> ElectionWatch {
+        let mut watch = ElectionWatch {
+            leases_end: world.now + LEASE_MAX,
+            warnings: BTreeMap::new(),
+            warned: BTreeSet::new(),
+            host_losses: BTreeMap::new(),
+        };
+        watch.read_warnings(world);
+        watch
+    }
+
+    fn read_warnings(&mut self, world: &World) {
+        for node in world.members() {
+            let queue = self.warnings.entry(node).or_insert_with(|| {
+                let store = &world.nodes[node].store;
+                let queue = Queue::new(0);
+                let filter = Filter { kinds: kind::WARNING, ..Filter::default() };
+                store.hub.unsubscribe(SUBSCRIPTION);
+                store.subscribe(world.now, filter, &queue, SUBSCRIPTION, 0).expect("it is open");
+                queue
+            });
+            while let Ok(events) = queue.take(0, Some(Duration::ZERO), &|| world.now) {
+                let mut texts = events.iter().filter_map(|event| event.text.as_deref());
+                if texts.any(|text| text.ends_with("#no_leader")) {
+                    self.warned.insert(node);
+                }
+            }
+        }
+    }
+
+    /// `None` if no survivor is a candidate.
+    fn describe(&self, world: &World, name: &'static str, job: &[usize]) -> Option<Election> {
+        let survivors = survivors(world);
+        let is_short_job = name == JOB;
+        let mut candidates = if is_short_job { job.to_vec() } else { candidates(world, name) };
+        candidates.retain(|node| survivors.contains(node));
+        let first = &world.nodes[*candidates.first()?];
+        let quorum = match first.seats.iter().find(|(seat, _)| seat.name == name) {
+            Some((_, options)) if !options.is_auto_quorum() => Quorum::Fixed(options.quorum),
+            _ => Quorum::Auto(voter_sets(world, name, &survivors)),
+        };
+        let has_run = |node: &SimNode| node.job_runs.last().is_some_and(|at| *at > self.leases_end);
+        let has_leader = match is_short_job {
+            true => world.nodes.iter().any(has_run),
+            false => !world.leaders(name).is_empty(),
+        };
+        let has_reported = |node: &usize| {
+            self.warned.contains(node) && world.nodes[*node].metric("elections_without_leader") > 0
+        };
+        Some(Election {
+            name,
+            quorum,
+            is_short_job,
+            has_leader,
+            candidates: candidates.len(),
+            silent_candidates: candidates.into_iter().filter(|n| !has_reported(n)).collect(),
+            host_loss: self.host_losses.get(name).copied(),
+        })
+    }
+}
+
+/// The members that campaign in an election.
+pub(super) fn candidates(world: &World, name: &str) -> Vec<usize> {
+    let mut members = world.members();
+    members.retain(|node| world.nodes[*node].seats.iter().any(|(seat, _)| seat.name == name));
+    members
+}
+
+fn voter_sets(world: &World, name: &str, survivors: &BTreeSet<usize>) -> Vec<Vec<Voter>> {
+    let known = survivors.iter().filter_map(|node| world.nodes[*node].engine.voters(name));
+    let Some(newest) = known.max_by_key(|voters| voters.version) else { return Vec::new() };
+    let describe = |life: &LifeId| describe_voter(world, *life, survivors);
+    newest.sets().map(|set| set.iter().map(describe).collect()).collect()
+}
+
+fn describe_voter(world: &World, life: LifeId, survivors: &BTreeSet<usize>) -> Voter {
+    let number = world.oracle.node(life).expect("each voter is a simulated process");
+    let node = &world.nodes[number];
+    let is_replaced = survivors.iter().any(|other| world.nodes[*other].id == node.id);
+    // The others may know only a former address of a node that has moved, where nothing answers.
+    let is_silent =
+        node.has_moved || world.at(node.address).is_none_or(|at| world.nodes[at].host_lost);
+    if survivors.contains(&number) {
+        Voter::Running
+    } else if node.running() || is_replaced {
+        Voter::Crashed
+    } else if is_silent {
+        Voter::Vanished
+    } else if node.store.leave_result() == Some(true) {
+        Voter::Left
+    } else {
+        Voter::Crashed
+    }
+}
+
+impl Run<'_> {
+    pub(super) fn require_leaders(
+        &mut self,
+        deadline: Time,
+        watch: &mut ElectionWatch,
+    ) -> Result<(), String> {
+        if self.workloads.election.is_none() {
+            return Ok(());
+        }
+        self.idle(watch.leases_end.since(self.world.now))?;
+        let observe = |run: &mut Self| {
+            watch.read_warnings(&run.world);
+            let names = ELECTIONS.into_iter().chain([JOB]);
+            let callers = &run.workloads.job_callers;
+            names.filter_map(|name| watch.describe(&run.world, name, callers)).collect()
+        };
+        self.require(deadline, observe).map(drop)
+    }
+}
