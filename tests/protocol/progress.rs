@@ -22,6 +22,13 @@ impl Scenario {
         let workloads = vec![self.workload];
         let how = Adversary { members: self.members, workloads, ..Adversary::default() };
         let tally = must(seed, adversary::run_drill(seed, &how, self.drill));
+        let check = match self.workload {
+            Workload::Leases => Check::Elections,
+            Workload::Messages => Check::Messages,
+            Workload::Requests => Check::Requests,
+            _ => Check::Latency,
+        };
+        assert!(tally.cases.get(&check) > Some(&0), "{check:?} has judged nothing");
         assert!(tally.excused.is_empty(), "the manual promises progress: {tally}");
         tally.known.into_keys().collect()
     }
@@ -62,7 +69,6 @@ fn scenario_of(failure: KnownFailure) -> Scenario {
         KnownFailure::ShortJobStopsWithFirstWinner => {
             three_hosts(HostDrill { has_job: true, ..LEADER_LOST })
         }
-        KnownFailure::NoGapAfterFailedFlush => leave_during_pause(4000, 0),
         KnownFailure::NoGapIfSenderLeavesWhileSeparated => leave_during_pause(30_000, 25_000),
         KnownFailure::SlowLinkDropsMessages => uplink(20, 250_000),
         KnownFailure::WriteBacklogNeverEnds => burst_of_writes(900),
@@ -80,6 +86,13 @@ fn known_failures_still_fail() {
                  scenario to `incidents_leave_the_cluster_working`"
             );
         }
+    }
+}
+
+#[test]
+fn paused_listener_gets_a_gap_when_a_leaving_publisher_gives_up() {
+    for seed in seeds(2) {
+        assert_eq!(leave_during_pause(4000, 0).run(seed), []);
     }
 }
 

@@ -23,8 +23,6 @@ pub enum KnownFailure {
     NoLeaderAfterLossOfCrowdedHost,
     /// A job that returns at once never adds voters, so it stops with its first winner's host.
     ShortJobStopsWithFirstWinner,
-    /// A sender that leaves gives up on a silent listener, which gets no gap.
-    NoGapAfterFailedFlush,
     /// A listener gets no gap if it was separated from a sender that leaves before they meet again.
     NoGapIfSenderLeavesWhileSeparated,
     /// A full send buffer drops the backlogs of healthy listeners that share a slow link.
@@ -38,7 +36,6 @@ impl KnownFailure {
         KnownFailure::NoLeaderAfterLossAndCleanExit,
         KnownFailure::NoLeaderAfterLossOfCrowdedHost,
         KnownFailure::ShortJobStopsWithFirstWinner,
-        KnownFailure::NoGapAfterFailedFlush,
         KnownFailure::NoGapIfSenderLeavesWhileSeparated,
         KnownFailure::SlowLinkDropsMessages,
         KnownFailure::WriteBacklogNeverEnds,
@@ -82,15 +79,8 @@ impl Classify for Missing {
             let is_overflow = !self.was_disturbed && self.limit == Some(Limit::SendBuffer);
             return is_overflow.then_some(KnownFailure::SlowLinkDropsMessages);
         }
-        match self.sender {
-            Sender::Left if self.was_cut_off => {
-                Some(KnownFailure::NoGapIfSenderLeavesWhileSeparated)
-            }
-            Sender::Left if self.limit == Some(Limit::LeaveTimeout) => {
-                Some(KnownFailure::NoGapAfterFailedFlush)
-            }
-            _ => None,
-        }
+        let has_left_apart = self.sender == Sender::Left && self.was_cut_off;
+        has_left_apart.then_some(KnownFailure::NoGapIfSenderLeavesWhileSeparated)
     }
 }
 
@@ -117,8 +107,8 @@ mod tests {
             assert!(election.is_violated() && election.known_failure().is_none(), "{voters:?}");
         }
         let silent = Missing { has_gap: false, ..FLAGGED };
-        let flushed = Missing { sender: Sender::Left, limit: None, was_cut_off: false, ..silent };
-        for missing in [silent, flushed, Missing { was_disturbed: false, ..FLAGGED }] {
+        let left = Missing { sender: Sender::Left, was_cut_off: false, ..silent };
+        for missing in [silent, left, Missing { was_disturbed: false, ..FLAGGED }] {
             assert!(missing.is_violated() && missing.known_failure().is_none(), "{missing:?}");
         }
     }
