@@ -9,7 +9,7 @@ impl Engine {
     /// do nothing.
     pub fn leave(&mut self, now: Time) {
         self.begin(now);
-        self.transition(Trigger::Leave);
+        self.transition(if self.observes() { Trigger::StopObserving } else { Trigger::Leave });
         self.finish();
     }
 

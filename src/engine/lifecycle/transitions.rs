@@ -15,11 +15,13 @@ use crate::engine::timers::Timer;
 use crate::error::Status;
 use crate::model::event::Level;
 
-/// What causes a transition. The first two come from the application.
+/// What causes a transition. The first three come from the application.
 #[derive(Debug)]
 pub(crate) enum Trigger {
     /// The application leaves, or its process exits.
     Leave,
+    /// The same for an observer, which has no departure to announce.
+    StopObserving,
     /// The application closes the node. If it has not left first, peers will see a crash.
     Close,
     /// Peers send no new work.
@@ -38,7 +40,7 @@ impl Trigger {
     /// The reason in the log.
     fn reason(&self) -> &str {
         match self {
-            Trigger::Leave => "leave was called",
+            Trigger::Leave | Trigger::StopObserving => "leave was called",
             Trigger::Close => "the node was closed without leaving",
             Trigger::Withdrawn => "no member sends it new work",
             Trigger::Drained => "all accepted work is finished",
@@ -53,12 +55,14 @@ impl Engine {
     /// Moves to the next state, and does what entering it requires.
     pub(in crate::engine) fn transition(&mut self, trigger: Trigger) {
         use Lifecycle::{Announcing, Draining, Flushing, Running, Withdrawing};
-        use Trigger::{Announced, Close, DrainTimedOut, Drained, Flushed, Leave, Withdrawn};
+        use Trigger::{
+            Announced, Close, DrainTimedOut, Drained, Flushed, Leave, StopObserving, Withdrawn,
+        };
 
         let state = std::mem::take(&mut self.lifecycle);
         let (former, reason) = (state.name(), trigger.reason().to_owned());
         self.lifecycle = match (state, trigger) {
-            (Running, Leave) if self.observes() => self.stop_observing(),
+            (Running, StopObserving) => self.stop_observing(),
             (Running, Leave) if self.cx.is_active() => self.start_withdrawing(),
             (Running, Close) => Flushing { flush: Flush::at_close(&self.cx), verdict: None },
             (Withdrawing { drain, .. }, Withdrawn | DrainTimedOut) => self.start_draining(drain),
@@ -74,7 +78,8 @@ impl Engine {
             (Flushing { verdict, .. }, Flushed) => self.finish_leaving(verdict),
             (state, trigger) => {
                 // The application may repeat its calls, or leave after the node has failed.
-                debug_assert!(matches!(trigger, Leave | Close), "{trigger:?} while {former}");
+                let is_call = matches!(trigger, Leave | StopObserving | Close);
+                debug_assert!(is_call, "{trigger:?} cannot happen while {former}");
                 self.lifecycle = state;
                 return;
             }
