@@ -1,13 +1,14 @@
 """Each guard fails if a copy of the tree has a break, and passes if it has an addition."""
 
 import contextlib
+import re
 import shutil
 import subprocess
 import sys
 
 import pytest
 
-from checkout import HERE, ROOT, TODAY, Checkout
+from checkout import HERE, RELEASES, ROOT, TODAY, Checkout, missing_history
 
 pytestmark = pytest.mark.slow
 
@@ -159,6 +160,16 @@ BREAKS = {
     "apidiff": ("apidiff", "old is comparable", GO_SLICE),
     "ApiCompat": ("apicompat", "CP0002", CSHARP_OPTIONAL),
 }
+# part of run_released_tests.py -> a test of the latest release, and a change that it must notice
+BEHAVIOR_BREAKS = {
+    "python": ("a_duration_as_a_number", BREAKS["Python unit"][2]),
+    "node": ("the common edge cases", BREAKS["Node.js unit"][2]),
+    "go": (
+        "TestMessagesReachTheSelectedListeners",
+        ("bindings/go/messages.go", "t.flags | sendNoSelf", "t.flags"),
+    ),
+    "cli": ("golden_file_is_restored", ("command", "gossip-backup", "gossip-export")),
+}
 ADDITIONS = {
     "C": ("hold c]", (HEADER, "} gossip_node;", "} gossip_node;\nint gossip_more(void);")),
     "C++": ("hold cpp]", (TWINS_HPP, "void kill() {", "void kill(int = 0) {")),
@@ -233,6 +244,21 @@ def test_other_exit_status_fails(copy, tmp_path):
     wrapper.chmod(0o755)
     done = check(copy._replace(command=wrapper), "hold command]")
     assert "was: `get nothing` ends with 1" in done.stdout
+
+
+@pytest.mark.parametrize("part", BEHAVIOR_BREAKS)
+def test_released_tests_fail_on_changed_behavior(copy, part):
+    test, change = BEHAVIOR_BREAKS[part]
+    if reason := missing_history(RELEASES[-1].name):
+        pytest.skip(reason)
+    # The CLI's tests compile the crate, which the copy would have to do again.
+    env = copy._replace(root=ROOT if part == "cli" else copy.root).environment()
+    words = [sys.executable, HERE / "run_released_tests.py", part, "-k", test]
+    with changed(copy, *change):
+        done = subprocess.run(words, env=env, capture_output=True, text=True, check=False)
+    print(done.stdout, done.stderr)
+    assert done.returncode == 1
+    assert re.search(f"^FAILED {part}: .*{test}", done.stdout, re.MULTILINE)
 
 
 @pytest.mark.parametrize("name", ADDITIONS)

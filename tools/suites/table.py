@@ -122,6 +122,12 @@ def suites(everything: bool) -> list[Step]:
         ),
     ]
     rest = [
+        Step(
+            "released-tests",
+            f"{PYTHON} tests/compat/run_released_tests.py",
+            "setup build build-go build-rust build-releases",
+            closing_line,
+        ),
         Step("c-valgrind", "tests/c/run.sh valgrind", "build-valgrind", closing_line),
         Step("c-asan", "tests/c/run.sh asan", "build-asan", closing_line),
         python("netns", "-rfEsP tests/deployments/test_netns.py", "build-hosts build-rust", "labs"),
@@ -134,7 +140,12 @@ def suites(everything: bool) -> list[Step]:
         python("recipes", "tests/deployments/test_recipe_schemas.py", "setup"),
         python("lead", "cli/tests/test_lead.py", "setup build-cli"),
         python("servers", "tests/deployments/test_servers.py", "setup build"),
-        Step("backplanes", "tests/backplanes/run.sh", "setup build build-csharp", pytest),
+        Step(
+            "backplanes",
+            "tests/backplanes/run.sh",
+            "setup build build-csharp build-releases",
+            pytest,
+        ),
         python("flags-service", "tests/deployments/test_flags_service.py", "setup build"),
         python("reloads", "tests/deployments/test_reloads.py", "setup build"),
         python("bench-servers", "tests/repo/bench_servers.py", "setup build build-csharp"),
