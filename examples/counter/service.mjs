@@ -10,7 +10,7 @@ const TAG = "service=counter";
 const ATTEMPTS = 3;
 
 // With a weight of 0, this worker owns no keys until the others know its handler.
-const node = new Node({ tags: TAG, weight: 0 }, { env: true });
+const node = new Node({ tags: TAG, weight: 0, leaveTimeout: "10s" }, { env: true });
 node.logTo(console);
 
 const counts = new Map();

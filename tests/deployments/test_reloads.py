@@ -153,7 +153,7 @@ def gunicorn(folder, env, log):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         command = [
             ROOT / "build" / "venv-servers" / "bin" / "gunicorn",
-            *("--workers=2", "--worker-class=uvicorn.workers.UvicornWorker", "--timeout=600"),
+            *("--workers=2", "--worker-class=asgi", "--timeout=600"),
             *(f"--bind=fd://{listener.fileno()}", f"--pythonpath={example}", "app:app"),
         ]
         process = subprocess.Popen(
