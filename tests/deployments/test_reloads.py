@@ -201,7 +201,8 @@ def test_reference_service_in_gunicorn(witness, tmp_path):
         def reload(number: int) -> None:
             turn = number % 2
             replicas[turn][0].send_signal(signal.SIGHUP)
-            workers[turn] = witness.until_workers("rate-limit", 4, workers[turn]) - workers[1 - turn]
+            found = witness.until_workers("rate-limit", 4, workers[turn])
+            workers[turn] = found - workers[1 - turn]
 
         load = Load(send)
         load.during_reloads(reload)
