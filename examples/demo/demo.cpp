@@ -85,7 +85,8 @@ private:
     std::map<std::string, member> members_;
 };
 
-// Blocks SIGINT, SIGTERM and SIGHUP and polls for them, so that the demo can leave the cluster first.
+// Blocks SIGINT, SIGTERM and SIGHUP and polls for them, so that the demo can leave the cluster
+// first.
 class ending {
 public:
     ending() {

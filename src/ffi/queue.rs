@@ -165,8 +165,8 @@ pub extern "C" fn gossip_queue_set_reader(queue: gossip_queue, reader: i32) -> g
     })
 }
 
-/// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is about
-/// to handle the next one. `request` is gossip_entry_seq of that event. Never waits.
+/// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is
+/// about to handle the next one. `request` is gossip_entry_seq of that event. Never waits.
 ///
 /// GOSSIP_ERR_TIMEOUT (the request has expired or was refused: skip it), GOSSIP_ERR_CLOSED (the
 /// queue was freed: skip the rest of the batch).

@@ -167,8 +167,8 @@ impl Departure {
         self.notified.on_connected(now, to, reached);
     }
 
-    /// Repeats the notice when it is due. Returns the verdict once enough members have acknowledged,
-    /// nobody is left who could, or the time is over.
+    /// Repeats the notice when it is due. Returns the verdict once enough members have
+    /// acknowledged, nobody is left who could, or the time is over.
     pub(super) fn advance(&mut self, cx: &mut Context) -> Option<Verdict> {
         self.exited.extend(self.notified.take_exited(cx));
         let progress = self.progress(cx);

@@ -8,8 +8,8 @@
 
 use crate::model::{LifeId, Tags, with_tag};
 
-/// Its value lists `RECEIVER:END` in hexadecimal, separated by spaces. `RECEIVER` is the low half of
-/// an instance ID, and `END` is the offset at which the lane ends.
+/// Its value lists `RECEIVER:END` in hexadecimal, separated by spaces. `RECEIVER` is the low half
+/// of an instance ID, and `END` is the offset at which the lane ends.
 const TAG: &str = "cluster.undelivered";
 
 /// The value if the list does not fit into a record. Every listener then gets a gap.
