@@ -7,6 +7,7 @@ use cluster_gossip::{Config, ErrorKind, Member, Node, NodeState, cluster_name};
 
 use crate::failure::{Failure, Outcome};
 use crate::guest::{self, COMMAND_TAG, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
+use crate::interrupt::leave_on_signal;
 use crate::no_access::explain;
 use crate::options::Access;
 use crate::output::{note, time};
@@ -61,7 +62,8 @@ fn open(access: &Access, mut config: Config, spare: Option<&str>) -> Outcome<Nod
     if let Some(name) = missing_name(&config, access, spare)? {
         config.set("cluster", &name)?;
     }
-    let node = guest::open(&config, access)?;
+    let open = || Ok(guest::open(&config, access)?);
+    let node = if config.get("observer")? == "on" { open() } else { leave_on_signal(open) }?;
     match catch_up(&node, start, access.timeout, spare, Some(Progress::start())) {
         Ok(()) => Ok(node),
         Err(why) => Err(Failure::NoAccess(format!("cannot connect to the cluster {why}"))),

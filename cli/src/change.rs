@@ -57,7 +57,6 @@ pub struct NewBan {
 pub fn set(options: &Options, out: &mut Output, entry: &NewEntry) -> Outcome {
     let value = entry.input.read()?;
     let node = member(&options.access, "set")?;
-    // Before this, a signal ends the command at once.
     let interrupt = Interrupt::catch()?;
     node.set(&entry.key, value)?;
     let key = escape(&entry.key);

@@ -55,7 +55,9 @@ use output::Output;
 
 fn main() -> ExitCode {
     let cli = || parse().unwrap_or_else(|error| output::refuse(&error));
-    let status = match lead::run_helper().unwrap_or_else(|| run(&cli())) {
+    let outcome = lead::run_helper().unwrap_or_else(|| run(&cli()));
+    interrupt::finish();
+    let status = match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if let Some(text) = failure.text() {

@@ -1,5 +1,6 @@
 //! The controlling terminal, and how to tell its hangup from a SIGHUP that requests a reload.
 
+use std::ffi::c_int;
 use std::fs::File;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -24,12 +25,19 @@ pub fn without_sigttou(operation: impl FnOnce()) {
 
 /// Whether SIGHUP is ignored, as under `nohup`. Call this before installing a handler.
 pub fn is_sighup_ignored() -> bool {
+    is_ignored(Signal::SIGHUP as c_int)
+}
+
+/// Whether the parent process has left a signal ignored. Call this before installing a handler.
+pub fn is_ignored(signal: c_int) -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     match status.lines().find_map(|line| line.strip_prefix("SigIgn:")) {
-        Some(mask) => u128::from_str_radix(mask.trim(), 16).is_ok_and(|mask| mask & 1 == 1),
+        Some(mask) => {
+            u128::from_str_radix(mask.trim(), 16).is_ok_and(|mask| (mask >> (signal - 1)) & 1 == 1)
+        }
         // A child inherits the disposition. Calling `sigaction` would need unsafe code.
         None => Command::new("/bin/sh")
-            .args(["-c", "kill -HUP $$"])
+            .args(["-c", &format!("kill -{signal} $$")])
             .status()
             .is_ok_and(|status| status.success()),
     }

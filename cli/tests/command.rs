@@ -25,6 +25,9 @@ mod owners;
 mod scripts;
 #[path = "command/shared.rs"]
 mod shared;
+#[cfg(unix)]
+#[path = "command/signals.rs"]
+mod signals;
 #[path = "command/versions.rs"]
 mod versions;
 
