@@ -100,11 +100,16 @@ pub fn transient_member(access: &Access) -> Outcome<Node> {
 
 /// Leaves, and allows `timeout` for handing off more writes than `leave_timeout` is meant for.
 pub fn flush_and_leave(node: &Node, timeout: Duration) -> cluster_gossip::Result<()> {
+    set_leave_timeout(node, timeout)?;
+    node.leave(None)
+}
+
+/// Sets `leave_timeout`, within its bounds.
+pub fn set_leave_timeout(node: &Node, timeout: Duration) -> cluster_gossip::Result<()> {
     /// The upper bound of `leave_timeout`.
     const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
-    node.reconfigure("leave_timeout", &format!("{}ms", timeout.min(TIMEOUT_MAX).as_millis()))?;
-    node.leave(None)
+    node.reconfigure("leave_timeout", &format!("{}ms", timeout.min(TIMEOUT_MAX).as_millis()))
 }
 
 /// Opens a member that uses the service's `shared_file`, as one more worker of the service would.

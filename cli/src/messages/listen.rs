@@ -5,26 +5,27 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use cluster_gossip::{Changes, ErrorKind, Event, ListenOptions, Message, Node, Value};
+use cluster_gossip::{Changes, Config, ErrorKind, Event, ListenOptions, Message, Node, Value};
 use serde_json::json;
 
 use super::exec;
-use crate::access::member;
+use crate::access::{member, set_leave_timeout};
 use crate::directory::Directory;
 use crate::events::now;
 use crate::failure::{Failure, Outcome};
 use crate::input::ValueType;
 use crate::interrupt::{Interrupt, POLL_INTERVAL};
 use crate::options::{Options, duration};
-use crate::output::{Output, note, show_typed, type_word, value_json};
+use crate::output::{Output, count_of, note, show_typed, type_word, value_json};
+use crate::stderr;
 use crate::text::escape;
 
-/// Time for a running `--exec` command to finish after a signal, as for the agent's handler.
+/// Minimum time for handling the accepted messages after a signal, as for the agent's handler.
 const STOP_GRACE: Duration = Duration::from_secs(2);
 
-/// Time after a signal at which `listen` leaves even if its output is blocked. It covers the grace
-/// period, and terminating the command.
-const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time after the grace period for terminating the `--exec` command and failing the remaining
+/// requests. After that, `listen` exits even if its output is blocked.
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The arguments of `listen`.
 #[derive(Args, Clone, Debug)]
@@ -54,21 +55,28 @@ pub struct Listen {
     raw: bool,
 }
 
-/// Listens until a signal arrives, the output closes, or `--count` is reached.
+/// Listens until the output closes or `--count` is reached, or until a signal has arrived and the
+/// accepted messages are handled.
 pub fn listen(options: &Options, out: Output, args: &Listen) -> Outcome {
     out.check_raw(args.raw)?;
     let reply = args.reply.clone().map(|text| args.reply_type.parse(text.into_bytes()));
     let reply = reply.transpose().map_err(|why| Failure::Usage(format!("--reply: {why}")))?;
     let node = member(&options.access, "listen")?;
+    let interrupt = Interrupt::catch()?;
+    let mut kinds = ListenOptions::new();
+    if reply.is_some() || args.exec.is_some() {
+        kinds = kinds.replies();
+    }
+    let messages = node.listen(&args.topic, kinds)?;
     let listener = Listener {
         node: node.clone(),
         args: args.clone(),
         reply,
         out,
         directory: Directory::read(&node)?,
-        stopped: Arc::default(),
+        deadline: Arc::default(),
     };
-    let outcome = supervise(listener, options.access.timeout);
+    let outcome = supervise(listener, messages, &interrupt, options.access.timeout);
     // Leaving flushes the last replies.
     if let Err(error) = node.leave(None) {
         note(&format!("warning: {}", error.message()));
@@ -77,17 +85,38 @@ pub fn listen(options: &Options, out: Output, args: &Listen) -> Outcome {
 }
 
 /// Runs the listener on its own thread, because writing the output can block indefinitely.
-fn supervise(listener: Listener, timeout: Duration) -> Outcome {
-    let (interrupt, stopped) = (Interrupt::catch()?, listener.stopped.clone());
+fn supervise(
+    listener: Listener,
+    messages: Changes,
+    interrupt: &Interrupt,
+    timeout: Duration,
+) -> Outcome {
+    let node = listener.node.clone();
+    let deadline = listener.deadline.clone();
+    let runs_commands = listener.args.exec.is_some();
     let (sender, finished) = channel();
-    std::thread::spawn(move || sender.send(listener.run(timeout)));
-    while !interrupt.is_received() || stopped.get_or_init(Instant::now).elapsed() < STOP_TIMEOUT {
+    std::thread::spawn(move || sender.send(listener.run(messages, timeout)));
+    while !interrupt.is_received() {
         match finished.recv_timeout(POLL_INTERVAL) {
             Err(RecvTimeoutError::Timeout) => {}
             outcome => return outcome.expect("the listener sends its outcome"),
         }
     }
-    Ok(())
+    // Standard error may be the same blocked pipe as the output.
+    stderr::write_in_background();
+    let leave_timeout = Config::parse_duration(&node.setting("leave_timeout")?);
+    let grace = leave_timeout.unwrap_or_default().max(STOP_GRACE);
+    deadline.get_or_init(|| Instant::now() + grace);
+    if runs_commands {
+        // The node must stay for as long as a command may still reply.
+        set_leave_timeout(&node, grace + CLEANUP_TIMEOUT)?;
+    }
+    // Senders now turn to other listeners. The subscription ends after its last message.
+    node.leave_nowait()?;
+    finished.recv_timeout(grace + CLEANUP_TIMEOUT).unwrap_or_else(|_| {
+        note("warning: `listen` did not finish in time, so some messages may not be printed");
+        Ok(())
+    })
 }
 
 struct Listener {
@@ -96,37 +125,57 @@ struct Listener {
     reply: Option<Value>,
     out: Output,
     directory: Directory,
-    /// When the signal to stop arrived.
-    stopped: Arc<OnceLock<Instant>>,
+    /// The end of the grace period, once a signal has arrived.
+    deadline: Arc<OnceLock<Instant>>,
 }
 
 impl Listener {
-    fn subscribe(&self, timeout: Duration) -> Outcome<Changes> {
-        let mut options = ListenOptions::new();
-        if self.reply.is_some() || self.args.exec.is_some() {
-            options = options.replies();
-        }
-        let messages = self.node.listen(&self.args.topic, options)?;
-        self.node.wait_listening(Some(timeout))?;
-        let me = self.directory.label(self.node.id());
-        note(&format!("listening on {:?} as {me}", self.args.topic));
-        Ok(messages)
+    fn is_stopping(&self) -> bool {
+        self.deadline.get().is_some()
     }
 
-    fn run(mut self, timeout: Duration) -> Outcome {
-        let (mut messages, mut count) = (self.subscribe(timeout)?, 0);
-        while self.stopped.get().is_none() && self.args.count != Some(count) {
+    fn is_overdue(&self) -> bool {
+        self.deadline.get().is_some_and(|deadline| *deadline <= Instant::now())
+    }
+
+    fn run(mut self, mut messages: Changes, timeout: Duration) -> Outcome {
+        match self.node.wait_listening(Some(timeout)) {
+            Ok(()) => {
+                let me = self.directory.label(self.node.id());
+                note(&format!("listening on {:?} as {me}", self.args.topic));
+            }
+            // Some senders may already know this listener.
+            Err(_) if self.is_stopping() => {}
+            Err(error) => return Err(error.into()),
+        }
+        let mut count = 0;
+        let mut skipped = 0;
+        while self.args.count != Some(count) {
             match messages.next_timeout(POLL_INTERVAL) {
+                Some(Event::Message(message)) if message.is_gap() => self.print(&message)?,
                 Some(Event::Message(message)) => {
                     self.print(&message)?;
-                    if !message.is_gap() {
+                    count += 1;
+                    if self.args.exec.is_some() && self.is_overdue() {
+                        skipped += 1;
+                        // This fails if nobody is waiting for an answer.
+                        let _ = self.node.reply_error(&message, "`listen` is stopping");
+                    } else {
                         self.handle(&message);
-                        count += 1;
                     }
                 }
+                Some(Event::Closed(_)) if self.is_stopping() => break,
                 Some(Event::Closed(error)) => return Err(error.into()),
+                None if self.is_overdue() => break,
                 _ => {}
             }
+        }
+        if skipped > 0 {
+            note(&format!(
+                "warning: the command was not run for {}, because `listen` is stopping; allow \
+                 more time with -o leave_timeout=TIME",
+                count_of(skipped, "message")
+            ));
         }
         Ok(())
     }
@@ -172,8 +221,7 @@ impl Listener {
     }
 
     fn answer(&self, message: &Message) -> Result<(), String> {
-        let is_stopping = || self.stopped.get().is_some_and(|at| at.elapsed() >= STOP_GRACE);
-        let run = |line| exec::run(line, message, self.args.exec_timeout, is_stopping);
+        let run = |line| exec::run(line, message, self.args.exec_timeout, || self.is_overdue());
         let output = self.args.exec.as_deref().map(run).transpose();
         let output = output.map_err(|why| format!("the command {why}"))?;
         let value = match &self.reply {

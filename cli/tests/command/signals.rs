@@ -3,7 +3,7 @@
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
-use cluster_gossip::ListenOptions;
+use cluster_gossip::{ListenOptions, To};
 
 use super::scripts::Shop;
 use super::*;
@@ -125,4 +125,56 @@ fn ignored_signal_stays_ignored() {
     kill(&set, SIGHUP);
     kill(&set, SIGTERM);
     assert!(wait(&mut set).success());
+}
+
+/// Starts `listen` with a command that waits for the file `go`, and sends it ten messages.
+fn listen_with_backlog(shop: &Shop, folder: &Folder, option: &str) -> Running {
+    let exec = format!("until [ -e '{}' ]; do sleep 0.02; done; echo done", folder.path("go"));
+    let listen = start(&shop.seed, "listen", "- HUP", &["listen", "jobs", "--exec", &exec, option]);
+    until("it listens", || !shop.node.listeners(None).unwrap().is_empty());
+    for index in 0..10 {
+        shop.node.send(To::All, "jobs", index).unwrap();
+    }
+    shop.node.wait_sent(Some(LONG)).unwrap();
+    listen
+}
+
+fn errors(process: &mut Running) -> String {
+    std::io::read_to_string(process.0.stderr.take().unwrap()).unwrap()
+}
+
+#[test]
+fn listen_finishes_what_it_has_accepted() {
+    let shop = Shop::open();
+    let folder = Folder::new("drain");
+    let mut listen = listen_with_backlog(&shop, &folder, "-oleave_timeout=60s");
+    let sent = || shop.node.metrics().unwrap().get("requests_sent").unwrap();
+    std::thread::scope(|scope| {
+        let request = scope.spawn(|| shop.node.request(To::Any, "jobs", "last", LONG));
+        until("the request is sent", || sent() > 0);
+        shop.node.wait_sent(Some(LONG)).unwrap();
+        kill(&listen, SIGTERM);
+        until("it attracts no more work", || shop.node.listeners(None).unwrap().is_empty());
+        folder.write("go", "");
+        request.join().unwrap().unwrap();
+    });
+    assert!(wait(&mut listen).success());
+    let errors = errors(&mut listen);
+    assert_eq!(errors.matches("done\n").count(), 10, "{errors}");
+    assert_left(&shop.node, "listen");
+}
+
+#[test]
+fn listen_counts_the_messages_that_it_cannot_finish() {
+    let shop = Shop::open();
+    let folder = Folder::new("overdue");
+    let mut listen = listen_with_backlog(&shop, &folder, "--raw");
+    until_output(listen.0.stdout.as_mut());
+    kill(&listen, SIGTERM);
+    assert!(wait(&mut listen).success());
+    let errors = errors(&mut listen);
+    assert!(
+        errors.contains("not run for 9 messages") && errors.contains("leave_timeout"),
+        "{errors}"
+    );
 }
