@@ -10,8 +10,8 @@ use crate::guest::{self, COMMAND_TAG, Guest, TRANSIENT_TAG, given_seeds, with_an
 use crate::interrupt::leave_on_signal;
 use crate::no_access::explain;
 use crate::options::Access;
+use crate::output::progress::Progress;
 use crate::output::{note, time};
-use crate::progress::Progress;
 use crate::sources::{self, is_option, lacks_name};
 
 /// Interval at which the progress is looked at.

@@ -7,13 +7,13 @@ use cluster_gossip::{BanOptions, EventKinds, Node};
 use serde_json::json;
 
 use crate::access::{member, transient_member, witness};
-use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
 use crate::input::Input;
 use crate::interrupt::Interrupt;
 use crate::options::{Options, duration, positive_duration};
+use crate::output::directory::Directory;
+use crate::output::text::escape;
 use crate::output::{Output, ban_text};
-use crate::text::escape;
 
 /// Interval at which `set` looks for a signal.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);

@@ -12,8 +12,8 @@ use serde::de::IgnoredAny;
 
 use crate::failure::{Failure, Outcome};
 use crate::interrupt::{Interrupt, POLL_INTERVAL};
+use crate::output::text::clip;
 use crate::output::{apparent_type, note};
-use crate::text::clip;
 
 /// Maximum size in bytes of a file or a line, so that an endless input cannot exhaust memory.
 const SIZE_MAX: u64 = 1 << 30;

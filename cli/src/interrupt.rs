@@ -76,7 +76,7 @@ fn is_init() -> bool {
 /// `nohup`, or let Ctrl-C reach a background job of a script.
 #[cfg(unix)]
 fn record_fatal_signals() -> Outcome {
-    use crate::terminal::is_ignored;
+    use crate::output::terminal::is_ignored;
     use signal_hook::consts::SIGHUP;
 
     for signal in [SIGINT, SIGTERM].into_iter().filter(|signal| !is_ignored(*signal)) {

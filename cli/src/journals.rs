@@ -8,13 +8,13 @@ use cluster_gossip::{Changes, Entry, Event, EventKinds, Filter, Holders, Node};
 use serde_json::json;
 
 use crate::access::{flush_and_leave, observer, transient_member};
-use crate::directory::Directory;
-use crate::events;
 use crate::failure::{Failure, Outcome};
 use crate::input::MessageInput;
 use crate::options::Options;
+use crate::output::directory::Directory;
+use crate::output::events;
+use crate::output::text::escape;
 use crate::output::{Output, age, count_of, note, time};
-use crate::text::escape;
 
 /// Interval at which the transfer of journals is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

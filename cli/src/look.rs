@@ -8,17 +8,17 @@ use cluster_gossip::{Entry, Event, EventKinds, Filter, Node, Query, Value};
 use serde_json::json;
 
 use crate::access::observer;
-use crate::directory::{Directory, nobody};
-use crate::events;
 use crate::failure::{Failure, Outcome};
 use crate::members::order;
 use crate::options::Options;
+use crate::output::directory::{Directory, nobody};
+use crate::output::events;
+use crate::output::text::{escape_metrics, json_text};
+use crate::output::versions::Versions;
 use crate::output::{
     Output, accusation_json, age, ban_json, ban_text, entry_json, member_json, note, show,
     show_typed, time, type_word,
 };
-use crate::text::{escape_metrics, json_text};
-use crate::versions::Versions;
 
 /// Which entries.
 #[derive(Args, Clone, Debug)]

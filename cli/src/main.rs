@@ -11,9 +11,6 @@ mod backup;
 mod change;
 mod check;
 mod commands;
-mod directory;
-mod elections;
-mod events;
 mod failure;
 mod guest;
 mod handoff;
@@ -22,6 +19,7 @@ mod interrupt;
 mod journals;
 mod json_value;
 mod lead;
+mod leader;
 mod look;
 mod man;
 mod members;
@@ -30,17 +28,11 @@ mod no_access;
 mod options;
 mod output;
 mod owners;
-mod progress;
 mod serve;
 mod share;
 mod shell;
 mod sources;
-mod stderr;
-#[cfg(unix)]
-mod terminal;
-mod text;
 mod top;
-mod versions;
 
 use std::process::ExitCode;
 
@@ -51,7 +43,7 @@ use serde_json::json;
 
 use commands::{Cli, Command};
 use failure::{Failure, Outcome};
-use output::Output;
+use output::{Output, stderr};
 
 fn main() -> ExitCode {
     let cli = || parse().unwrap_or_else(|error| output::refuse(&error));
@@ -93,7 +85,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Get(args) => look::get(options, &mut out, args),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
         Command::Owners(question) => owners::owners(options, &mut out, question),
-        Command::Leader { name } => elections::leader(options, &mut out, name),
+        Command::Leader { name } => leader::leader(options, &mut out, name),
         Command::Check => check::check(options, &mut out),
         Command::Top => top::top(options),
         Command::Serve { listen, retry } => serve::serve(options, &mut out, *listen, *retry),

@@ -12,7 +12,7 @@ use crate::handoff::{Handoff, confirm};
 use crate::input::Input;
 use crate::options::{Access, Options, positive_duration};
 use crate::output::Output;
-use crate::text::escape;
+use crate::output::text::escape;
 
 /// The options of `share`.
 #[derive(Args, Debug)]

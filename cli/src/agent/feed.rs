@@ -12,9 +12,9 @@ use cluster_gossip::{Changes, Event, EventKinds, Filter, Node};
 use serde_json::Value;
 
 use super::options::Agent;
-use crate::directory::Directory;
-use crate::events;
 use crate::failure::Outcome;
+use crate::output::directory::Directory;
+use crate::output::events;
 
 /// An event, with the key space that it belongs to.
 pub struct Update {

@@ -13,11 +13,11 @@ use serde_json::{Value, json};
 
 use super::feed::{Feed, Update};
 use super::signals::LOOK_INTERVAL;
-use crate::directory::Directory;
-use crate::events::{self, now};
 use crate::failure::{Failure, Outcome};
+use crate::output::directory::Directory;
+use crate::output::events::{self, now};
+use crate::output::text::{clip, escape, json_text};
 use crate::output::{Output, member_json, note};
-use crate::text::{clip, escape, json_text};
 
 /// Maximum number of notes that wait for a slow reader, as the library keeps warnings.
 const NOTES_MAX: usize = 1024;

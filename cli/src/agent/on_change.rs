@@ -17,13 +17,13 @@ use super::log::Notes;
 use super::options::Agent;
 use super::signals::LOOK_INTERVAL;
 use super::snapshot;
-use crate::directory::Directory;
-use crate::events;
 use crate::failure::{Failure, Outcome};
 use crate::guest::is_transient;
 use crate::output::count_of;
+use crate::output::directory::Directory;
+use crate::output::events;
+use crate::output::text::json_text;
 use crate::shell::{self, Shell};
-use crate::text::json_text;
 
 /// Time in which a run may finish after the agent has begun to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);

@@ -21,7 +21,7 @@ pub struct Signals {
     /// SIGTERM and SIGINT end the process at once, because it has no cluster to leave.
     pub ends_at_once: Arc<AtomicBool>,
     #[cfg(unix)]
-    pub hangup: crate::terminal::Hangup,
+    pub hangup: crate::output::terminal::Hangup,
 }
 
 impl Signals {
@@ -32,7 +32,7 @@ impl Signals {
             reload,
             ends_at_once,
             #[cfg(unix)]
-            hangup: crate::terminal::Hangup::watch(),
+            hangup: crate::output::terminal::Hangup::watch(),
         };
         signals
             .register()

@@ -4,9 +4,9 @@ use cluster_gossip::{Entry, Member, Node, Query};
 use serde_json::{Value, json};
 
 use super::options::Agent;
-use crate::directory::Directory;
 use crate::failure::Outcome;
 use crate::guest::is_transient;
+use crate::output::directory::Directory;
 use crate::output::{entry_json, member_json};
 
 /// Reads the state. The document is the same whenever the state is: its lists are sorted, and it

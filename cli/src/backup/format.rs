@@ -13,8 +13,8 @@ use serde_json::value::RawValue;
 
 use crate::input::decode;
 use crate::json_value;
+use crate::output::text::{clip, json_text};
 use crate::output::{type_word, value_json};
-use crate::text::{clip, json_text};
 
 const FORMAT: &str = "cluster-gossip-backup";
 const VERSION: u64 = 1;

@@ -17,9 +17,9 @@ use crate::handoff::{Handoff, confirm};
 use crate::input::{invalid, read_all};
 use crate::interrupt::Interrupt;
 use crate::options::Options;
+use crate::output::text::escape;
 use crate::output::{Output, count_of, note};
 use crate::share::Saving;
-use crate::text::escape;
 
 /// The arguments of `restore`.
 #[derive(Args, Debug)]

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Election, ErrorKind, LeaderOptions, Member, Node};
 
 use super::finding::{Finding, NAMES_MAX, names};
-use crate::elections::{common_options, lease_range, options_text, rules_text};
 use crate::failure::Outcome;
 use crate::output::count_of;
+use crate::output::elections::{common_options, lease_range, options_text, rules_text};
 
 /// Time that a healthy election may take beyond one lease.
 const VOTING_TIME: Duration = Duration::from_secs(1);

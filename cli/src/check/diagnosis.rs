@@ -6,10 +6,10 @@ use super::finding::{Finding, names};
 use super::probes::Probes;
 use super::warnings::{self, Published};
 use super::{candidates, paths};
-use crate::directory::Directory;
 use crate::failure::Outcome;
 use crate::guest::is_transient;
 use crate::output::ban_text;
+use crate::output::directory::Directory;
 
 /// All findings. Does not block.
 pub(super) fn diagnose(

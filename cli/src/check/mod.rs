@@ -19,12 +19,12 @@ use cluster_gossip::{Entry, MemberStatus};
 use serde_json::json;
 
 use crate::access::{Visitor, observer_and_spare};
-use crate::directory::Directory;
-use crate::elections;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
-use crate::text::escape;
+use crate::output::directory::Directory;
+use crate::output::elections;
+use crate::output::text::escape;
 use finding::first_of;
 pub use finding::{Finding, Severity};
 pub use monitor::{Monitor, unreachable_cluster};

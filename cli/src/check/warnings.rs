@@ -6,8 +6,8 @@ use std::time::Duration;
 use cluster_gossip::{Entry, Member, MemberStatus, Node, Value};
 
 use super::finding::{Finding, Severity, first_of, label};
-use crate::directory::Directory;
 use crate::failure::Outcome;
+use crate::output::directory::Directory;
 use crate::output::{age, time};
 
 /// The key under which members publish their warnings.

@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, getpid, kill_current_process_group};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr, tcsetpgrp};
 
 use super::guard::POLL_INTERVAL;
-use crate::terminal::{self, without_sigttou};
+use crate::output::terminal::{self, without_sigttou};
 
 /// Lends the terminal to the program, and takes it back when dropped. Terminal errors are ignored,
 /// because they mean that the terminal has been closed.

@@ -7,9 +7,10 @@ use cluster_gossip::{Changes, Event, EventKinds, Node};
 use serde_json::json;
 
 use crate::failure::Outcome;
+use crate::output::events;
 use crate::output::note;
-use crate::text::{escape, hide_keys, json_text};
-use crate::{events, stderr};
+use crate::output::stderr;
+use crate::output::text::{escape, hide_keys, json_text};
 
 /// Number of recent reasons for waiting that are not repeated. Some alternate with each vote.
 const REASONS_MAX: usize = 4;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 use signal_hook::iterator;
 
-use crate::terminal::{self, Hangup};
+use crate::output::terminal::{self, Hangup};
 
 /// These stop the program, and then `lead`.
 pub const STOPPING: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::QUIT];

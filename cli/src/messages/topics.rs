@@ -4,10 +4,10 @@ use cluster_gossip::Listener;
 use serde_json::json;
 
 use crate::access::observer;
-use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
+use crate::output::directory::Directory;
 
 /// Lists the listeners of the topics that start with `prefix`.
 pub fn topics(options: &Options, out: &mut Output, prefix: Option<&str>) -> Outcome {

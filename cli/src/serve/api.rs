@@ -16,12 +16,13 @@ use super::connection::Connection;
 use super::response::{Answer, Json};
 use super::site::Site;
 use crate::check::{Finding, Severity};
-use crate::directory::Directory;
 use crate::failure::Failure;
 use crate::members::{Listed, MemberFilter, STATUSES, list};
+use crate::output::directory::Directory;
+use crate::output::elections;
+use crate::output::events;
+use crate::output::text::{clip, escape_metrics};
 use crate::output::{accusation_json, ban_json, entry_json, show};
-use crate::text::{clip, escape_metrics};
-use crate::{elections, events};
 
 /// Maximum number of entries in one answer, unless the request has a limit.
 const ENTRIES_MAX: usize = 1000;

@@ -7,8 +7,8 @@ use cluster_gossip::{Election, Event};
 use serde_json::{Value, json};
 
 use crate::check::{Finding, Severity};
-use crate::directory::Directory;
-use crate::events;
+use crate::output::directory::Directory;
+use crate::output::events;
 
 /// Enough for a rollout of a large cluster, in a few megabytes.
 const EVENTS_MAX: usize = 5000;

@@ -6,7 +6,7 @@ use cluster_gossip::Error;
 use serde_json::Value;
 
 use crate::failure::Failure;
-use crate::text::{escape_lines, json_text};
+use crate::output::text::{escape_lines, json_text};
 
 /// Why a request gets no answer.
 pub struct Refusal(pub StatusCode, pub String);

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use super::paging::{Params, Rank};
 use super::response::Answer;
 use super::site::Site;
-use crate::directory::Directory;
+use crate::output::directory::Directory;
+use crate::output::text::clip;
 use crate::output::{age, show, type_word};
-use crate::text::clip;
 
 /// Maximum number of characters of a value in a table, in a search, and on its own page.
 const PREVIEW_MAX: usize = 160;

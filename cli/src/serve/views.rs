@@ -17,9 +17,9 @@ use super::response::{Answer, Json, Refusal};
 use super::site::Site;
 use super::values;
 use crate::check::{Finding, Severity};
-use crate::directory::Directory;
-use crate::elections::{options_text, rules_text};
 use crate::members::{Listed, list};
+use crate::output::directory::Directory;
+use crate::output::elections::{options_text, rules_text};
 
 /// Number of events on the overview.
 const RECENT_EVENTS: usize = 6;

@@ -8,9 +8,9 @@ use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use super::panes::Panes;
 use crate::activity::Activity;
 use crate::check::{Finding, Monitor};
-use crate::directory::Directory;
 use crate::failure::Outcome;
 use crate::members::{Listed, list};
+use crate::output::directory::Directory;
 
 /// Interval at which the screen is drawn anew, unless a key is pressed.
 pub const INTERVAL: Duration = Duration::from_secs(1);

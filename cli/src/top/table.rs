@@ -5,7 +5,7 @@ use ratatui::text::Span;
 use ratatui::widgets::{Row, Table};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use crate::text::{clip, escape};
+use crate::output::text::{clip, escape};
 
 /// Columns between two cells.
 const GAP: u16 = 2;

@@ -14,11 +14,11 @@ use super::panes::{PANES, Pane, Panes};
 use super::screen::Screen;
 use super::table::fitted;
 use crate::check::Severity;
-use crate::elections::rules_text;
-use crate::events;
 use crate::members::Listed;
+use crate::output::elections::rules_text;
+use crate::output::events;
+use crate::output::text::escape;
 use crate::output::{age, show_typed, time, wrap};
-use crate::text::escape;
 
 /// Draws everything, and adapts the scroll positions to the terminal's size.
 pub fn draw(frame: &mut Frame, screen: &mut Screen) {

@@ -53,7 +53,7 @@ pub fn run(args: &[OsString]) -> Option<Outcome> {
         return Some(Err(Failure::Other("`lead` exited before its program started".into())));
     }
     let error = Command::new(program).args(args).exec();
-    crate::stderr::write_in_background();
+    crate::output::stderr::write_in_background();
     note(&format!("cannot start the program {program:?}: {error}"));
     // As in a shell.
     Some(Err(Failure::Program(if error.kind() == ErrorKind::NotFound { 127 } else { 126 })))

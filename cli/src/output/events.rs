@@ -6,9 +6,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use cluster_gossip::{Entry, Event, MemberStatus};
 use serde_json::{Value, json};
 
-use crate::directory::Directory;
+use crate::output::directory::Directory;
+use crate::output::text::{escape, json_text};
 use crate::output::{age, entry_json, member_json, show, show_typed};
-use crate::text::{escape, json_text};
 
 /// `None` for events that say nothing to people.
 fn word(event: &Event) -> Option<&'static str> {

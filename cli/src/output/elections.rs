@@ -1,35 +1,13 @@
-//! `leader`, and elections as the other commands show them.
+//! Elections as text and as JSON.
 
 use std::time::Duration;
 
 use cluster_gossip::{Election, LeaderOptions, Member};
 use serde_json::{Value, json};
 
-use crate::access::observer;
-use crate::directory::Directory;
-use crate::failure::{Failure, Outcome};
-use crate::options::Options;
-use crate::output::{Output, member_json};
-use crate::text::escape;
-
-/// Prints the leader under a name.
-pub fn leader(options: &Options, out: &mut Output, name: &str) -> Outcome {
-    let node = observer(&options.access)?;
-    // Refuses an impossible name. Only the elections have the term.
-    node.leader(name)?;
-    let election = node.elections()?.into_iter().find(|election| election.name == name);
-    let why = match &election {
-        Some(election @ Election { leader: Some(leader), .. }) => {
-            return out.result(&text(&Directory::read(&node)?, election), &leader_json(leader));
-        }
-        Some(election) => candidates_text(election),
-        None => "there are no candidates".to_owned(),
-    };
-    if out.is_json() {
-        out.json(&Value::Null)?;
-    }
-    Err(Failure::NotFound(format!("no leader for {name:?}: {why}")))
-}
+use crate::output::directory::Directory;
+use crate::output::member_json;
+use crate::output::text::escape;
 
 /// An election for people: `web-1 (5f3a9c01) leads "cron" in term 7; candidates: 3, ...`.
 pub fn text(directory: &Directory, election: &Election) -> String {
@@ -43,7 +21,7 @@ pub fn text(directory: &Directory, election: &Election) -> String {
     }
 }
 
-fn candidates_text(election: &Election) -> String {
+pub fn candidates_text(election: &Election) -> String {
     format!("candidates: {}, {}", election.candidates.len(), rules_text(election))
 }
 
@@ -81,7 +59,7 @@ pub fn options_text(options: LeaderOptions) -> String {
     }
 }
 
-fn leader_json((member, term): &(Member, u64)) -> Value {
+pub fn leader_json((member, term): &(Member, u64)) -> Value {
     let mut object = member_json(member);
     object["term"] = (*term).into();
     object

@@ -7,7 +7,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use cluster_gossip::{Event, Member, MemberStatus, Node};
 
 use crate::failure::{Failure, Outcome};
-use crate::text::{escape, fits};
+use crate::output::text::{escape, fits};
 
 /// Number of digits of a short id, as in log lines, unless more are needed to make it unique.
 const SHORT_DIGITS: usize = 8;

@@ -1,4 +1,16 @@
-//! Output as text for people, or as JSON.
+//! What the CLI prints, as text for people or as JSON. This module has [`Output`] and the common
+//! formats. The submodules name members, format events and elections, escape untrusted text, and
+//! handle standard error, the progress bar and the terminal. Nothing here opens a node.
+
+pub mod directory;
+pub mod elections;
+pub mod events;
+pub mod progress;
+pub mod stderr;
+#[cfg(unix)]
+pub mod terminal;
+pub mod text;
+pub mod versions;
 
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
@@ -9,13 +21,16 @@ use cluster_gossip::{Accusation, Ban, Entry, Member, Value};
 use serde_json::json;
 use unicode_width::UnicodeWidthStr;
 
-use crate::directory::Directory;
 use crate::failure::{Failure, Outcome};
-use crate::text::{escape, escape_lines, hide_keys, json_text};
+use crate::output::directory::Directory;
+use crate::output::text::{escape, escape_lines, hide_keys, json_text};
 
 /// Writes a message to the standard error. Unlike `eprintln!`, it survives a closed pipe.
 pub fn note(text: &str) {
-    crate::stderr::write_line(&format!("cluster-gossip: {}", escape_lines(&hide_keys(text))));
+    crate::output::stderr::write_line(&format!(
+        "cluster-gossip: {}",
+        escape_lines(&hide_keys(text))
+    ));
 }
 
 /// Prints the help, or what is wrong with the arguments, and ends the process.

@@ -22,7 +22,7 @@ pub fn write_in_background() {
         std::thread::spawn(move || {
             for line in lines {
                 #[cfg(unix)]
-                crate::terminal::without_sigttou(|| write_now(&line));
+                crate::output::terminal::without_sigttou(|| write_now(&line));
                 #[cfg(windows)]
                 write_now(&line);
                 UNWRITTEN.fetch_sub(1, Ordering::SeqCst);
