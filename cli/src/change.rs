@@ -6,14 +6,14 @@ use clap::Args;
 use cluster_gossip::{BanOptions, EventKinds, Node};
 use serde_json::json;
 
-use crate::access::{member, transient_member, witness};
 use crate::failure::{Failure, Outcome};
 use crate::input::Input;
-use crate::interrupt::Interrupt;
 use crate::options::{Options, duration, positive_duration};
 use crate::output::directory::Directory;
 use crate::output::text::escape;
 use crate::output::{Output, ban_text};
+use crate::session::access::{member, transient_member, witness};
+use crate::session::interrupt::Interrupt;
 
 /// Interval at which `set` looks for a signal.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);

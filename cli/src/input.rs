@@ -11,9 +11,9 @@ use cluster_gossip::Value;
 use serde::de::IgnoredAny;
 
 use crate::failure::{Failure, Outcome};
-use crate::interrupt::{Interrupt, POLL_INTERVAL};
 use crate::output::text::clip;
 use crate::output::{apparent_type, note};
+use crate::session::interrupt::{Interrupt, POLL_INTERVAL};
 
 /// Maximum size in bytes of a file or a line, so that an endless input cannot exhaust memory.
 const SIZE_MAX: u64 = 1 << 30;

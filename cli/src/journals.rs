@@ -7,7 +7,6 @@ use clap::Args;
 use cluster_gossip::{Changes, Entry, Event, EventKinds, Filter, Holders, Node};
 use serde_json::json;
 
-use crate::access::{flush_and_leave, observer, transient_member};
 use crate::failure::{Failure, Outcome};
 use crate::input::MessageInput;
 use crate::options::Options;
@@ -15,6 +14,7 @@ use crate::output::directory::Directory;
 use crate::output::events;
 use crate::output::text::escape;
 use crate::output::{Output, age, count_of, note, time};
+use crate::session::access::{flush_and_leave, observer, transient_member};
 
 /// Interval at which the transfer of journals is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

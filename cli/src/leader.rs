@@ -3,12 +3,12 @@
 use cluster_gossip::Election;
 use serde_json::Value;
 
-use crate::access::observer;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
 use crate::output::directory::Directory;
 use crate::output::elections::{candidates_text, leader_json, text};
+use crate::session::access::observer;
 
 /// Prints the leader under a name.
 pub fn leader(options: &Options, out: &mut Output, name: &str) -> Outcome {

@@ -7,7 +7,6 @@ use clap::Args;
 use cluster_gossip::{Entry, Event, EventKinds, Filter, Node, Query, Value};
 use serde_json::json;
 
-use crate::access::observer;
 use crate::failure::{Failure, Outcome};
 use crate::members::order;
 use crate::options::Options;
@@ -19,6 +18,7 @@ use crate::output::{
     Output, accusation_json, age, ban_json, ban_text, entry_json, member_json, note, show,
     show_typed, time, type_word,
 };
+use crate::session::access::observer;
 
 /// Which entries.
 #[derive(Args, Clone, Debug)]

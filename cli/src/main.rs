@@ -4,7 +4,6 @@
 //! it, reads the state, and prints it. `set`, `share` and `ban` change the state, so they join as a
 //! member. `agent` and `lead` are members that stay.
 
-mod access;
 mod activity;
 mod agent;
 mod backup;
@@ -12,10 +11,7 @@ mod change;
 mod check;
 mod commands;
 mod failure;
-mod guest;
-mod handoff;
 mod input;
-mod interrupt;
 mod journals;
 mod json_value;
 mod lead;
@@ -24,14 +20,13 @@ mod look;
 mod man;
 mod members;
 mod messages;
-mod no_access;
 mod options;
 mod output;
 mod owners;
 mod serve;
+mod session;
 mod share;
 mod shell;
-mod sources;
 mod top;
 
 use std::process::ExitCode;
@@ -44,6 +39,7 @@ use serde_json::json;
 use commands::{Cli, Command};
 use failure::{Failure, Outcome};
 use output::{Output, stderr};
+use session::interrupt;
 
 fn main() -> ExitCode {
     let cli = || parse().unwrap_or_else(|error| output::refuse(&error));

@@ -8,13 +8,13 @@ use clap::builder::PossibleValuesParser;
 use cluster_gossip::{Accusation, Member, MemberStatus, Node};
 use serde_json::json;
 
-use crate::access::observer;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::directory::{Directory, nobody};
 use crate::output::text::fits;
 use crate::output::versions::{self, Versions};
 use crate::output::{Output, accusation_json, member_json, time};
+use crate::session::access::observer;
 
 /// The statuses that a member can have.
 pub const STATUSES: [&str; 5] = ["alive", "suspect", "dead", "left", "banned"];

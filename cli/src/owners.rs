@@ -4,10 +4,10 @@ use clap::Args;
 use cluster_gossip::{ErrorKind, Member, OwnerOptions};
 use serde_json::json;
 
-use crate::access::observer;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::{Output, member_json};
+use crate::session::access::observer;
 
 /// The options of `owners`.
 #[derive(Args, Debug)]

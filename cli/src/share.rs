@@ -6,13 +6,13 @@ use clap::Args;
 use cluster_gossip::{ErrorKind, Node, SetOptions};
 use serde_json::json;
 
-use crate::access::{saving_member, transient_member, witness};
 use crate::failure::{Failure, Outcome};
-use crate::handoff::{Handoff, confirm};
 use crate::input::Input;
 use crate::options::{Access, Options, positive_duration};
 use crate::output::Output;
 use crate::output::text::escape;
+use crate::session::access::{saving_member, transient_member, witness};
+use crate::session::handoff::{Handoff, confirm};
 
 /// The options of `share`.
 #[derive(Args, Debug)]

@@ -5,7 +5,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::interrupt::POLL_INTERVAL;
+use crate::session::interrupt::POLL_INTERVAL;
 
 /// Time between SIGTERM and SIGKILL.
 #[cfg(unix)]

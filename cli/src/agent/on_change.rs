@@ -18,11 +18,11 @@ use super::options::Agent;
 use super::signals::LOOK_INTERVAL;
 use super::snapshot;
 use crate::failure::{Failure, Outcome};
-use crate::guest::is_transient;
 use crate::output::count_of;
 use crate::output::directory::Directory;
 use crate::output::events;
 use crate::output::text::json_text;
+use crate::session::guest::is_transient;
 use crate::shell::{self, Shell};
 
 /// Time in which a run may finish after the agent has begun to stop.

@@ -4,11 +4,11 @@ use cluster_gossip::{Config, ErrorKind, Node, Reloaded};
 use serde_json::json;
 
 use super::log::Notes;
-use crate::access::missing_name;
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
 use crate::output::note;
-use crate::sources::{self, has_keys, is_option};
+use crate::session::access::missing_name;
+use crate::session::sources::{self, has_keys, is_option};
 
 /// Every address, and the port that a seed without a port means.
 const BIND: &str = ":4711";

@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 
 use super::options::Agent;
 use crate::failure::Outcome;
-use crate::guest::is_transient;
 use crate::output::directory::Directory;
 use crate::output::{entry_json, member_json};
+use crate::session::guest::is_transient;
 
 /// Reads the state. The document is the same whenever the state is: its lists are sorted, and it
 /// has no times or sequence numbers. Refreshing a TTL therefore does not reload a server.

@@ -11,14 +11,14 @@ use serde_json::json;
 use super::format::{Backup, Record};
 use super::plan::{Change, plan};
 use super::save::synced_observer;
-use crate::access::flush_and_leave;
 use crate::failure::{Failure, Outcome};
-use crate::handoff::{Handoff, confirm};
 use crate::input::{invalid, read_all};
-use crate::interrupt::Interrupt;
 use crate::options::Options;
 use crate::output::text::escape;
 use crate::output::{Output, count_of, note};
+use crate::session::access::flush_and_leave;
+use crate::session::handoff::{Handoff, confirm};
+use crate::session::interrupt::Interrupt;
 use crate::share::Saving;
 
 /// The arguments of `restore`.

@@ -11,11 +11,11 @@ use cluster_gossip::{Entry, Node};
 use serde_json::json;
 
 use super::format::{Backup, Record};
-use crate::access::{transient_member, witness};
 use crate::failure::{Failure, Outcome};
 use crate::input::is_standard_stream;
 use crate::options::{Access, Options};
 use crate::output::{Output, count_of};
+use crate::session::access::{transient_member, witness};
 
 /// The arguments of `backup`.
 #[derive(Args, Debug)]

@@ -7,9 +7,9 @@ use super::probes::Probes;
 use super::warnings::{self, Published};
 use super::{candidates, paths};
 use crate::failure::Outcome;
-use crate::guest::is_transient;
 use crate::output::ban_text;
 use crate::output::directory::Directory;
+use crate::session::guest::is_transient;
 
 /// All findings. Does not block.
 pub(super) fn diagnose(

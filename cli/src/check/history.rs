@@ -11,8 +11,8 @@ use cluster_gossip::{Accusation, MemberStatus, Node, Query};
 
 use super::workload::Workload;
 use crate::failure::Outcome;
-use crate::guest::is_transient;
 use crate::output::age;
+use crate::session::guest::is_transient;
 
 /// A duration, or a time since the history began. Earlier times are negative.
 pub(super) type Seconds = f64;

@@ -18,13 +18,13 @@ mod workload;
 use cluster_gossip::{Entry, MemberStatus};
 use serde_json::json;
 
-use crate::access::{Visitor, observer_and_spare};
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
 use crate::output::directory::Directory;
 use crate::output::elections;
 use crate::output::text::escape;
+use crate::session::access::{Visitor, observer_and_spare};
 use finding::first_of;
 pub use finding::{Finding, Severity};
 pub use monitor::{Monitor, unreachable_cluster};

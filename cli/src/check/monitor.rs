@@ -19,9 +19,9 @@ use super::probes::{self, Probes};
 use super::replacements::Replacements;
 use super::replicas::ROLLOUT_TIME;
 use super::restarts::Restarts;
-use crate::access::Visitor;
 use crate::failure::Outcome;
 use crate::options::Access;
+use crate::session::access::Visitor;
 
 /// Time without progress after which a visit fails, unless `--timeout` is given. It is long enough
 /// to learn why an address is silent.

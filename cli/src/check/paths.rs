@@ -11,8 +11,8 @@ use std::time::Duration;
 use cluster_gossip::{Member, MemberStatus, Node, Value};
 
 use super::finding::{Finding, VISITS_MAX, label, names};
-use crate::access::Visitor;
 use crate::failure::Outcome;
+use crate::session::access::Visitor;
 
 /// The key under which members publish the faults of their paths.
 const KEY: &str = "cluster:paths";

@@ -10,8 +10,8 @@ use cluster_gossip::{Cause, Member, MemberStatus, Node};
 
 use super::finding::{Finding, VISITS_MAX, names};
 use super::paths;
-use crate::access::Visitor;
 use crate::failure::Outcome;
+use crate::session::access::Visitor;
 
 /// Where an accused member runs, and the names of the members that it can reach.
 pub(super) struct Side {

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::guest::COMMAND_TAG;
 use crate::output::directory::is_random;
+use crate::session::guest::COMMAND_TAG;
 
 /// The characters of the hashes and suffixes that Kubernetes generates.
 const POD_ALPHABET: &str = "bcdfghjklmnpqrstvwxz2456789";

@@ -10,11 +10,11 @@ use super::log::Log;
 use super::program;
 use super::schedule::{self, Cause, POLL_INTERVAL};
 use super::signals::Signals;
-use crate::access::resident;
 use crate::failure::{Failure, Outcome};
-use crate::guest;
 use crate::options::Options;
 use crate::output::directory::Directory;
+use crate::session::access::resident;
+use crate::session::guest;
 
 /// Longest time for which a waiting candidate does not check for signals.
 const WAIT_INTERVAL: Duration = Duration::from_millis(200);

@@ -9,16 +9,16 @@ use cluster_gossip::{Changes, Config, ErrorKind, Event, ListenOptions, Message, 
 use serde_json::json;
 
 use super::exec;
-use crate::access::{member, set_leave_timeout};
 use crate::failure::{Failure, Outcome};
 use crate::input::ValueType;
-use crate::interrupt::{Interrupt, POLL_INTERVAL};
 use crate::options::{Options, duration};
 use crate::output::directory::Directory;
 use crate::output::events::now;
 use crate::output::stderr;
 use crate::output::text::escape;
 use crate::output::{Output, count_of, note, show_typed, type_word, value_json};
+use crate::session::access::{member, set_leave_timeout};
+use crate::session::interrupt::{Interrupt, POLL_INTERVAL};
 
 /// Minimum time for handling the accepted messages after a signal, as for the agent's handler.
 const STOP_GRACE: Duration = Duration::from_secs(2);

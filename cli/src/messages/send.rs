@@ -6,13 +6,13 @@ use clap::Args;
 use cluster_gossip::{Error, ErrorKind, Node, Reply, ReplyStatus, To, Value};
 use serde_json::json;
 
-use crate::access::transient_member;
 use crate::failure::{Failure, Outcome};
 use crate::input::{Input, MessageInput};
 use crate::members::order;
 use crate::options::{Options, positive_duration};
 use crate::output::directory::Directory;
 use crate::output::{Output, count_of, note, raw_bytes, show_typed, type_word, value_json};
+use crate::session::access::transient_member;
 
 /// The options that select one receiver.
 #[derive(Args, Debug)]

@@ -3,11 +3,11 @@
 use cluster_gossip::Listener;
 use serde_json::json;
 
-use crate::access::observer;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
 use crate::output::directory::Directory;
+use crate::session::access::observer;
 
 /// Lists the listeners of the topics that start with `prefix`.
 pub fn topics(options: &Options, out: &mut Output, prefix: Option<&str>) -> Outcome {

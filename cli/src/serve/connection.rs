@@ -12,9 +12,9 @@ use super::response::Refusal;
 use super::site::Site;
 use crate::check::{Finding, unreachable_cluster};
 use crate::failure::{Failure, Outcome};
-use crate::guest;
 use crate::options::Access;
 use crate::output::note;
+use crate::session::guest;
 
 /// Avoids a busy loop when attempts fail immediately.
 const RETRY_DELAY: Duration = Duration::from_secs(1);

@@ -7,11 +7,11 @@ use cluster_gossip::{Changes, Event, Node};
 
 use super::history::History;
 use super::spread::Spread;
-use crate::access::observer_and_spare;
 use crate::activity::Activity;
 use crate::check::{Finding, Monitor};
 use crate::failure::Outcome;
 use crate::options::Access;
+use crate::session::access::observer_and_spare;
 
 const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(1);
 

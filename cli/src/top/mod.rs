@@ -15,11 +15,11 @@ use ratatui::crossterm::event::{self, Event as Input};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 
-use crate::access::observer_and_spare;
 use crate::activity::Activity;
 use crate::check::Monitor;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
+use crate::session::access::observer_and_spare;
 use screen::{INTERVAL, Screen};
 
 /// Shows the cluster until `q` or an interruption.

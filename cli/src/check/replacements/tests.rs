@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use super::*;
-use crate::guest::COMMAND_TAG;
+use crate::session::guest::COMMAND_TAG;
 
 /// The usual time from a crash to its detection.
 const DETECTED_AFTER: Seconds = 1.0;

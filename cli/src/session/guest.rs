@@ -9,7 +9,7 @@ use cluster_gossip::{Config, ErrorKind, Member, Node};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
-use crate::sources::{self, has_keys, is_option};
+use crate::session::sources::{self, has_keys, is_option};
 
 /// The settings that make a service what it is, besides the port of `bind`.
 const IDENTITY: [&str; 8] =

@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Config, ErrorKind, Member, Node, NodeState, cluster_name};
 
 use crate::failure::{Failure, Outcome};
-use crate::guest::{self, COMMAND_TAG, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
-use crate::interrupt::leave_on_signal;
-use crate::no_access::explain;
 use crate::options::Access;
 use crate::output::progress::Progress;
 use crate::output::{note, time};
-use crate::sources::{self, is_option, lacks_name};
+use crate::session::guest::{self, COMMAND_TAG, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
+use crate::session::interrupt::leave_on_signal;
+use crate::session::no_access::explain;
+use crate::session::sources::{self, is_option, lacks_name};
 
 /// Interval at which the progress is looked at.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
