@@ -4,13 +4,13 @@
 //! it, reads the state, and prints it. `set`, `share` and `ban` change the state, so they join as a
 //! member. `agent` and `lead` are members that stay.
 
-mod activity;
 mod agent;
 mod backup;
 mod change;
 mod check;
 mod commands;
 mod failure;
+mod health;
 mod input;
 mod journals;
 mod json_value;

@@ -10,8 +10,8 @@ use axum::response::{IntoResponse, Response};
 
 use super::response::Refusal;
 use super::site::Site;
-use crate::check::{Finding, unreachable_cluster};
 use crate::failure::{Failure, Outcome};
+use crate::health::{Finding, unreachable_cluster};
 use crate::options::Access;
 use crate::output::note;
 use crate::session::guest;

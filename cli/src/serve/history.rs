@@ -6,7 +6,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use cluster_gossip::{Election, Event};
 use serde_json::{Value, json};
 
-use crate::check::{Finding, Severity};
+use crate::health::{Finding, Severity};
 use crate::output::directory::Directory;
 use crate::output::events;
 

@@ -7,9 +7,9 @@ use cluster_gossip::{Changes, Event, Node};
 
 use super::history::History;
 use super::spread::Spread;
-use crate::activity::Activity;
-use crate::check::{Finding, Monitor};
 use crate::failure::Outcome;
+use crate::health::activity::Activity;
+use crate::health::{Finding, Monitor};
 use crate::options::Access;
 use crate::session::access::observer_and_spare;
 

@@ -16,7 +16,7 @@ use super::paging::{Params, Rank};
 use super::response::{Answer, Json, Refusal};
 use super::site::Site;
 use super::values;
-use crate::check::{Finding, Severity};
+use crate::health::{Finding, Severity};
 use crate::members::{Listed, list};
 use crate::output::directory::Directory;
 use crate::output::elections::{options_text, rules_text};

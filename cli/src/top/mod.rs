@@ -15,9 +15,9 @@ use ratatui::crossterm::event::{self, Event as Input};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 
-use crate::activity::Activity;
-use crate::check::Monitor;
 use crate::failure::{Failure, Outcome};
+use crate::health::Monitor;
+use crate::health::activity::Activity;
 use crate::options::Options;
 use crate::session::access::observer_and_spare;
 use screen::{INTERVAL, Screen};

@@ -6,9 +6,9 @@ use cluster_gossip::{Election, Entry, Metrics, Node, NodeState, Query};
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::panes::Panes;
-use crate::activity::Activity;
-use crate::check::{Finding, Monitor};
 use crate::failure::Outcome;
+use crate::health::activity::Activity;
+use crate::health::{Finding, Monitor};
 use crate::members::{Listed, list};
 use crate::output::directory::Directory;
 

@@ -13,7 +13,7 @@ use ratatui::widgets::Table;
 use super::panes::{PANES, Pane, Panes};
 use super::screen::Screen;
 use super::table::fitted;
-use crate::check::Severity;
+use crate::health::Severity;
 use crate::members::Listed;
 use crate::output::elections::rules_text;
 use crate::output::events;

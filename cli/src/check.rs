@@ -1,34 +1,18 @@
 //! `check`: diagnoses the cluster, and names the remedy for each finding.
 
-mod abandoned;
-mod candidates;
-mod diagnosis;
-mod finding;
-mod history;
-mod identity;
-mod monitor;
-mod paths;
-mod probes;
-mod replacements;
-mod replicas;
-mod restarts;
-mod warnings;
-mod workload;
-
 use cluster_gossip::{Entry, MemberStatus};
 use serde_json::json;
 
 use crate::failure::{Failure, Outcome};
+use crate::health::finding::first_of;
+use crate::health::probes::{self, Probes};
+use crate::health::{Finding, Severity, candidates, diagnosis};
 use crate::options::Options;
 use crate::output::Output;
 use crate::output::directory::Directory;
 use crate::output::elections;
 use crate::output::text::escape;
 use crate::session::access::{Visitor, observer_and_spare};
-use finding::first_of;
-pub use finding::{Finding, Severity};
-pub use monitor::{Monitor, unreachable_cluster};
-use probes::Probes;
 
 /// Prints all findings. Fails if one of them is a problem.
 pub fn check(options: &Options, out: &mut Output) -> Outcome {

@@ -12,11 +12,7 @@ use crate::output::directory::Directory;
 use crate::session::guest::is_transient;
 
 /// All findings. Does not block.
-pub(super) fn diagnose(
-    node: &Node,
-    probes: &Probes,
-    elections: &[Election],
-) -> Outcome<Vec<Finding>> {
+pub fn diagnose(node: &Node, probes: &Probes, elections: &[Election]) -> Outcome<Vec<Finding>> {
     let (members, directory) = (node.members()?, Directory::read(node)?);
     let published = Published::read(node)?;
     let accused = |each: &Accusation| {

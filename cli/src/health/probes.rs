@@ -14,14 +14,14 @@ use crate::failure::Outcome;
 use crate::session::access::Visitor;
 
 /// Where an accused member runs, and the names of the members that it can reach.
-pub(super) struct Side {
+pub struct Side {
     pub address: SocketAddr,
     pub names: String,
 }
 
 /// What this host has found out by contacting members directly.
 #[derive(Default)]
-pub(super) struct Probes {
+pub struct Probes {
     /// The accused members that are running, by ID.
     pub sides: BTreeMap<String, Side>,
     /// Seeds that do not respond, or belong to a separate cluster.
@@ -33,7 +33,7 @@ pub(super) struct Probes {
 }
 
 impl Probes {
-    pub(super) fn run(visitor: &Visitor, node: &Node, seeds: &[String]) -> Outcome<Probes> {
+    pub fn run(visitor: &Visitor, node: &Node, seeds: &[String]) -> Outcome<Probes> {
         let mut accusations = node.accusations()?;
         // These need a visit most. A firewall that rejects packets can also fake an ended process.
         accusations.sort_by_key(|accusation| (accusation.cause != Cause::Silent, accusation.age));
@@ -62,7 +62,7 @@ impl Probes {
 }
 
 /// The seeds that the user has given.
-pub(super) fn seeds(node: &Node, spare: Option<&str>) -> Outcome<Vec<String>> {
+pub fn seeds(node: &Node, spare: Option<&str>) -> Outcome<Vec<String>> {
     let all = node.setting("seeds")?;
     Ok(all.split(',').map(str::trim).filter(|seed| Some(*seed) != spare).map(Into::into).collect())
 }

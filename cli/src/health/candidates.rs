@@ -17,7 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Reads the elections. Waits up to `timeout` for those in progress, so that a normal failover is
 /// not reported as a problem.
-pub(super) fn settled(node: &Node, timeout: Duration) -> Outcome<Vec<Election>> {
+pub fn settled(node: &Node, timeout: Duration) -> Outcome<Vec<Election>> {
     let start = Instant::now();
     let is_in_progress = |election: &Election| {
         let (waited, needed) = (start.elapsed(), election_time(election));
@@ -37,14 +37,14 @@ pub(super) fn settled(node: &Node, timeout: Duration) -> Outcome<Vec<Election>> 
 }
 
 /// A cluster in which no member is synced has no elections or shared values, but needs a diagnosis.
-pub(super) fn or_empty<T>(result: cluster_gossip::Result<Vec<T>>) -> Outcome<Vec<T>> {
+pub fn or_empty<T>(result: cluster_gossip::Result<Vec<T>>) -> Outcome<Vec<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotReady => Ok(Vec::new()),
         result => Ok(result?),
     }
 }
 
-pub(super) fn election_time(election: &Election) -> Duration {
+pub fn election_time(election: &Election) -> Duration {
     lease_range(election).1 + VOTING_TIME
 }
 
@@ -54,7 +54,7 @@ fn uptime(election: &Election) -> Duration {
 }
 
 /// The problem of an election, if it has one. `why` is a candidate's reason for not leading.
-pub(super) fn examine(election: &Election, why: Option<String>) -> Option<Finding> {
+pub fn examine(election: &Election, why: Option<String>) -> Option<Finding> {
     misconfiguration(election).or_else(|| missing_leader(election, why))
 }
 

@@ -1,0 +1,22 @@
+//! Diagnoses a cluster from an observer's state. `check` runs [`diagnosis`] once. `top` and the
+//! dashboard run it continuously through [`Monitor`], which also remembers what the cluster
+//! forgets, such as restarts and replaced members. Each problem is a [`Finding`] with a remedy.
+
+mod abandoned;
+pub mod activity;
+pub mod candidates;
+pub mod diagnosis;
+pub mod finding;
+mod history;
+mod identity;
+mod monitor;
+mod paths;
+pub mod probes;
+mod replacements;
+mod replicas;
+mod restarts;
+mod warnings;
+mod workload;
+
+pub use finding::{Finding, Severity};
+pub use monitor::{Monitor, unreachable_cluster};
