@@ -4,30 +4,12 @@
 //! it, reads the state, and prints it. `set`, `share` and `ban` change the state, so they join as a
 //! member. `agent` and `lead` are members that stay.
 
-mod agent;
-mod backup;
-mod change;
-mod check;
 mod commands;
 mod failure;
 mod health;
-mod input;
-mod journals;
-mod json_value;
-mod lead;
-mod leader;
-mod look;
-mod man;
-mod members;
-mod messages;
 mod options;
 mod output;
-mod owners;
-mod serve;
 mod session;
-mod share;
-mod shell;
-mod top;
 
 use std::process::ExitCode;
 
@@ -36,7 +18,10 @@ use clap::{CommandFactory, FromArgMatches};
 use cluster_gossip::{Config, new_key};
 use serde_json::json;
 
-use commands::{Cli, Command};
+use commands::{
+    Cli, Command, agent, backup, change, check, journals, lead, leader, look, man, members,
+    messages, owners, serve, share, top,
+};
 use failure::{Failure, Outcome};
 use output::{Output, stderr};
 use session::interrupt;

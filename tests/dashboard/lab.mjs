@@ -120,7 +120,7 @@ export class Lab {
     if (process.env.UI_FROM_SOURCE) {
       await page.route(/\.(m?js|css)$/, (route) => {
         const file = route.request().url().split("/").pop().replace("page.js", "main.mjs");
-        return route.fulfill({ path: inRepository(`cli/src/serve/ui/${file}`) });
+        return route.fulfill({ path: inRepository(`cli/src/commands/serve/ui/${file}`) });
       });
     }
     await page.goto(this.url);

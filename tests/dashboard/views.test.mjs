@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import axeCore from "axe-core";
-import { formatJson } from "../../cli/src/serve/ui/format.mjs";
+import { formatJson } from "../../cli/src/commands/serve/ui/format.mjs";
 import { Lab, PODS, campaign, launch, shop } from "./lab.mjs";
 
 const VIEWS = ["members", "shared", "entries", "journals", "elections", "topics", "events"];

@@ -170,7 +170,7 @@ def prettier(files: list[Path]) -> bool:
 
 def dashboard_types(files: list[Path]) -> bool:
     """Checks the JSDoc types of the dashboard, which has no build step that would."""
-    project = Path("cli/src/serve/ui")
+    project = Path("cli/src/commands/serve/ui")
     is_affected = any(file.parent == project for file in files)
     return not is_affected or run("tools/with-node.sh", "tsc", "--project", project)
 

@@ -1,0 +1,155 @@
+//! `restore`: writes the values of a backup to the cluster.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use cluster_gossip::Node;
+use serde_json::json;
+
+use super::format::{Backup, Record};
+use super::plan::{Change, plan};
+use super::save::synced_observer;
+use crate::commands::common::input::{invalid, read_all};
+use crate::commands::share::Saving;
+use crate::failure::{Failure, Outcome};
+use crate::options::Options;
+use crate::output::text::escape;
+use crate::output::{Output, count_of, note};
+use crate::session::access::flush_and_leave;
+use crate::session::handoff::{Handoff, confirm};
+use crate::session::interrupt::Interrupt;
+
+/// The arguments of `restore`.
+#[derive(Args, Debug)]
+pub struct Restore {
+    /// File written by `backup`, or `-` for standard input.
+    file: PathBuf,
+    /// Restore only the keys that start with PREFIX.
+    #[arg(long)]
+    prefix: Option<String>,
+    /// Also delete the keys that are not in the backup, within its prefix and --prefix.
+    #[arg(long)]
+    prune: bool,
+    /// Give values the TTL that they had left in the backup, instead of their original expiry time.
+    #[arg(long)]
+    resume_ttl: bool,
+    /// Validate the file and list the changes, without making them.
+    #[arg(long, conflicts_with = "wait_saved")]
+    dry_run: bool,
+    #[command(flatten)]
+    saving: Saving,
+}
+
+/// The part of a backup that is to be restored.
+struct Selection {
+    values: BTreeMap<String, Record>,
+    expired: Vec<String>,
+}
+
+impl Selection {
+    fn new(backup: Backup, prefix: &str, resume_ttl: bool) -> Selection {
+        let elapsed = backup.created.elapsed().ok().filter(|_| !resume_ttl).unwrap_or_default();
+        let mut selection = Selection { values: BTreeMap::new(), expired: Vec::new() };
+        for (key, record) in backup.values.into_iter().filter(|(key, _)| key.starts_with(prefix)) {
+            match record.ttl.map(|ttl| ttl.saturating_sub(elapsed)) {
+                Some(Duration::ZERO) => selection.expired.push(key),
+                ttl => drop(selection.values.insert(key, Record { ttl, ..record })),
+            }
+        }
+        selection
+    }
+}
+
+/// Restores a backup.
+pub fn restore(options: &Options, out: &mut Output, args: &Restore) -> Outcome {
+    let backup = Backup::parse(&read_all(&args.file)?)
+        .map_err(|why| invalid(&args.file, format!("{why}; nothing was changed")))?;
+    let prefix = common_scope(&backup.prefix, args.prefix.as_deref().unwrap_or_default())?;
+    let witness = synced_observer(&options.access)?;
+    let cluster = witness.setting("cluster")?;
+    if cluster != backup.cluster {
+        note(&format!("note: the backup is of cluster {:?}, not {cluster:?}", backup.cluster));
+    }
+    let node = if args.dry_run { witness.clone() } else { args.saving.join(&options.access)? };
+    let selection = Selection::new(backup, &prefix, args.resume_ttl);
+    let changes = plan(&node, &selection.values, args.prune.then_some(&prefix))
+        .inspect_err(|_| drop(node.leave(None)))?;
+    if !args.dry_run {
+        apply(&node, &witness, &changes, args.saving, options.access.timeout)?;
+    }
+    report(out, &selection, &changes, args.dry_run)
+}
+
+/// The prefix of the keys that both the backup and the option select.
+fn common_scope(saved: &str, chosen: &str) -> Outcome<String> {
+    match (saved.starts_with(chosen), chosen.starts_with(saved)) {
+        (true, _) => Ok(saved.to_owned()),
+        (_, true) => Ok(chosen.to_owned()),
+        _ => Err(Failure::Usage(format!(
+            "--prefix {chosen:?} selects nothing, because the backup covers only {saved:?}"
+        ))),
+    }
+}
+
+/// Makes the changes, and leaves once other members have taken all of them over.
+fn apply(
+    node: &Node,
+    witness: &Node,
+    changes: &[Change],
+    saving: Saving,
+    timeout: Duration,
+) -> Outcome {
+    // Ctrl-C must not leave half a restore behind. Every wait below has a timeout.
+    Interrupt::catch()?;
+    let mut handoff = Handoff::new(witness, node);
+    let mut write_all = || {
+        let mut last = None;
+        for change in changes {
+            let ttl = change.record.as_ref().and_then(|record| record.ttl);
+            last = handoff.track(&change.key, ttl, || change.apply(node))?.or(last);
+        }
+        last.map_or(Ok(()), |seq| confirm(node, seq, timeout))?;
+        saving.wait(node, timeout)
+    };
+    let written = write_all();
+    // The handoff below is the stronger proof, so an unacknowledged departure is no failure.
+    let _ = flush_and_leave(node, timeout);
+    let why = match written.and_then(|()| handoff.wait(timeout)).as_deref() {
+        Ok([]) => return Ok(()),
+        Ok(keys @ [first, ..]) => format!(
+            "no member has taken over {}, such as {first:?}",
+            count_of(keys.len() as u64, "key")
+        ),
+        Err(failure) => failure.text().unwrap_or_default().to_owned(),
+    };
+    Err(Failure::Other(format!(
+        "the restore may be incomplete: {why}\nCheck the members' health and limits, and repeat it."
+    )))
+}
+
+fn report(out: &mut Output, selection: &Selection, changes: &[Change], dry_run: bool) -> Outcome {
+    let [mut created, mut updated, mut deleted] = [const { Vec::new() }; 3];
+    for change in changes {
+        match (&change.record, change.exists) {
+            (None, _) => deleted.push(&change.key),
+            (Some(_), true) => updated.push(&change.key),
+            (Some(_), false) => created.push(&change.key),
+        }
+    }
+    updated.sort();
+    let unchanged = selection.values.len() - created.len() - updated.len();
+    let expired = selection.expired.iter().collect();
+    let groups =
+        [("created", created), ("updated", updated), ("deleted", deleted), ("expired", expired)];
+    let mut json = json!({ "dry_run": dry_run, "unchanged": unchanged });
+    let (mut list, mut counts) = (String::new(), String::new());
+    for (word, keys) in groups {
+        list.extend(keys.iter().map(|key| format!("{word}  {}\n", escape(key))));
+        counts += &format!("{} {word}, ", keys.len());
+        json[word] = json!(keys);
+    }
+    let heading = if dry_run { list + "dry run, nothing was changed" } else { "restored".into() };
+    out.result(&format!("{heading}: {counts}{unchanged} unchanged"), &json)
+}

@@ -1,0 +1,121 @@
+//! `backup`: writes the cluster's shared values to a file.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use clap::Args;
+use cluster_gossip::{Entry, Node};
+use serde_json::json;
+
+use super::format::{Backup, Record};
+use crate::commands::common::input::is_standard_stream;
+use crate::failure::{Failure, Outcome};
+use crate::options::{Access, Options};
+use crate::output::{Output, count_of};
+use crate::session::access::{transient_member, witness};
+
+/// The arguments of `backup`.
+#[derive(Args, Debug)]
+pub struct Save {
+    /// Output file, which is replaced atomically. Defaults to standard output.
+    file: Option<PathBuf>,
+    /// Save only the keys that start with PREFIX.
+    #[arg(long)]
+    prefix: Option<String>,
+    /// Read as an observer instead of joining. This can miss values just after a member stops.
+    #[arg(long)]
+    stale: bool,
+}
+
+/// Saves the shared values.
+pub fn save(options: &Options, out: &mut Output, args: &Save) -> Outcome {
+    let observer = synced_observer(&options.access)?;
+    let cluster = observer.setting("cluster")?;
+    // Only a member waits for the values that are being handed off before it counts as synced.
+    let node = if args.stale { observer } else { transient_member(&options.access)? };
+    let prefix = args.prefix.clone().unwrap_or_default();
+    let (created, values) = (SystemTime::now().max(UNIX_EPOCH), read_values(&node, &prefix));
+    // The backup is valid even if the departure is not acknowledged.
+    let _ = node.leave(None);
+    let backup = Backup { cluster, created, prefix, values: values? };
+    let Some(path) = args.file.as_deref().filter(|path| !is_standard_stream(path)) else {
+        return out.bytes(backup.render().as_bytes());
+    };
+    let (name, count) = (path.display().to_string(), backup.values.len() as u64);
+    if !has_written_values(&backup)
+        && read_previous(path).is_some_and(|old| has_written_values(&old))
+    {
+        return Err(Failure::Other(format!(
+            "{name} was not replaced, because it has shared values and the cluster has none except \
+             defaults\nIf the cluster has lost them, restore this file. Otherwise delete it, or \
+             choose another name."
+        )));
+    }
+    replace(path, backup.render().as_bytes())
+        .map_err(|e| Failure::Other(format!("cannot write {name}: {e}")))?;
+    let text = format!("saved {} to {name}", count_of(count, "shared value"));
+    out.result(&text, &json!({ "file": name, "values": count }))
+}
+
+/// Whether a restore would write a value other than a default.
+///
+/// Defaults do not count, because applications write them again after the cluster has lost its
+/// values. A scheduled backup must not then overwrite the only remaining copy.
+fn has_written_values(backup: &Backup) -> bool {
+    let elapsed = backup.created.elapsed().unwrap_or_default();
+    let is_current = |record: &&Record| record.ttl.is_none_or(|ttl| ttl > elapsed);
+    backup.values.values().filter(is_current).any(|record| !record.is_default)
+}
+
+/// The backup at `path`, if there is one. Reading a pipe or a device could block.
+fn read_previous(path: &Path) -> Option<Backup> {
+    Backup::parse(&fs::read(Some(path).filter(|path| path.is_file())?).ok()?).ok()
+}
+
+/// Connects without joining, because a join could let unsynced members bootstrap an empty cluster.
+pub fn synced_observer(access: &Access) -> Outcome<Node> {
+    let node = witness(access)?;
+    node.wait_synced(Some(Duration::ZERO))?;
+    Ok(node)
+}
+
+/// Reads the values under a prefix. Fails if this node's limits may have hidden some.
+pub fn read_values(node: &Node, prefix: &str) -> Outcome<BTreeMap<String, Record>> {
+    let (entries, metrics) = (node.get_shared_prefix(prefix)?, node.metrics()?);
+    if ["entries_refused", "shared_dropped"].iter().any(|name| metrics.get(name) > Some(0)) {
+        let text = "the cluster's state exceeds this command's limits, so values may be missing\n\
+                    Pass the members' settings with --config, or their max_* limits with --setting.";
+        return Err(Failure::Other(text.into()));
+    }
+    let pair = |entry: &Entry| Some((entry.key().to_owned(), Record::of(entry)?));
+    Ok(entries.iter().filter_map(pair).collect())
+}
+
+/// Writes a file so that a failure or a crash leaves the previous backup intact.
+fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    let existing = path.metadata().ok();
+    if existing.as_ref().is_some_and(|file| !file.is_file()) {
+        // A device or a pipe must not be replaced.
+        return fs::write(path, content);
+    }
+    let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
+    let mut temporary = path.clone().into_os_string();
+    // Process IDs repeat in containers, where a crashed run's file would block the next run.
+    temporary.push(format!(".{}.tmp", UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos()));
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let mut file = options.write(true).create_new(true).open(&temporary)?;
+    existing
+        .map_or(Ok(()), |existing| file.set_permissions(existing.permissions()))
+        .and_then(|()| file.write_all(content))
+        .and_then(|()| file.sync_all())
+        .and_then(|()| fs::rename(&temporary, &path))
+        .inspect_err(|_| drop(fs::remove_file(&temporary)))?;
+    // Not every platform or file system can sync a directory.
+    let _ = path.parent().map(|directory| File::open(directory)?.sync_all());
+    Ok(())
+}

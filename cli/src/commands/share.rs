@@ -1,0 +1,103 @@
+//! `share` and `unshare`: change a value that stays when the command has left.
+
+use std::time::Duration;
+
+use clap::Args;
+use cluster_gossip::{ErrorKind, Node, SetOptions};
+use serde_json::json;
+
+use crate::commands::common::input::Input;
+use crate::failure::{Failure, Outcome};
+use crate::options::{Access, Options, positive_duration};
+use crate::output::Output;
+use crate::output::text::escape;
+use crate::session::access::{saving_member, transient_member, witness};
+use crate::session::handoff::{Handoff, confirm};
+
+/// The options of `share`.
+#[derive(Args, Debug)]
+pub struct NewValue {
+    /// Key of the shared value. Shared values and entries have separate key spaces.
+    key: String,
+    #[command(flatten)]
+    input: Input,
+    /// Time to live (TTL) of the value, such as 90s or 1h.
+    #[arg(long = "for", visible_alias = "ttl", value_name = "TIME")]
+    #[arg(value_parser = positive_duration)]
+    time: Option<Duration>,
+    /// Write a default, which changes nothing if the key has a value or was deleted.
+    #[arg(long, conflicts_with = "time")]
+    default: bool,
+    #[command(flatten)]
+    saving: Saving,
+}
+
+/// The option that makes a change durable.
+#[derive(Args, Clone, Copy, Debug)]
+pub struct Saving {
+    /// Also save the change to the shared_file of the settings, and wait until it is on disk.
+    #[arg(long)]
+    wait_saved: bool,
+}
+
+impl Saving {
+    /// Opens the member that makes the change.
+    pub fn join(self, access: &Access) -> Outcome<Node> {
+        if self.wait_saved { saving_member(access) } else { transient_member(access) }
+    }
+
+    /// Waits until the change is on disk, if that was requested.
+    pub fn wait(self, node: &Node, timeout: Duration) -> Outcome {
+        let saved = if self.wait_saved { node.wait_saved(Some(timeout)) } else { Ok(()) };
+        saved.map_err(|e| Failure::Other(format!("the change is shared, but not saved: {e}")))
+    }
+}
+
+/// Writes a shared value.
+pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
+    let value = new.input.read()?;
+    let how = new.time.map_or_else(SetOptions::new, |time| SetOptions::new().ttl(time));
+    let is_written =
+        publish(options, &new.key, (new.time, new.saving), |node| match new.default {
+            true => node.share_default(&new.key, value),
+            false => node.share_with(&new.key, value, how).map(Some),
+        })?;
+    let outcome = if is_written { "is shared" } else { "has a value or was deleted; unchanged" };
+    let text = format!("{} {outcome}", escape(&new.key));
+    out.result(&text, &json!({ "key": new.key, "shared": is_written }))
+}
+
+/// Deletes a shared value.
+pub fn unshare(options: &Options, out: &mut Output, key: &str, saving: Saving) -> Outcome {
+    publish(options, key, (None, saving), |node| node.unshare(key).map(Some))?;
+    let text = format!("{} is no longer shared", escape(key));
+    out.result(&text, &json!({ "key": key, "shared": false }))
+}
+
+/// Makes a change as a member, and leaves when the others will keep it. Returns whether
+/// `write` has changed something.
+fn publish(
+    options: &Options,
+    key: &str,
+    (ttl, saving): (Option<Duration>, Saving),
+    write: impl FnOnce(&Node) -> cluster_gossip::Result<Option<u64>>,
+) -> Outcome<bool> {
+    let (witness, timeout) = (witness(&options.access)?, options.access.timeout);
+    let node = saving.join(&options.access)?;
+    let mut handoff = Handoff::new(&witness, &node);
+    let outcome = match handoff.track(key, ttl, || write(&node)) {
+        Ok(Some(seq)) => confirm(&node, seq, timeout).map(|()| true),
+        Ok(None) => Ok(false),
+        Err(e) if e.kind() == ErrorKind::NotFound => Err(Failure::NotFound(e.message().into())),
+        Err(error) => Err(error.into()),
+    };
+    let saved = saving.wait(&node, timeout);
+    let left = node.leave(None);
+    let is_written = outcome?;
+    saved?;
+    left?;
+    // A newcomer gets the change only from a member that carries it, and the next command of a
+    // script is one. The change is safe already, so a late heir is no failure.
+    handoff.wait(timeout)?;
+    Ok(is_written)
+}
