@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::runtime::host::blocking::Job;
 use crate::runtime::host::clock;
@@ -22,6 +22,9 @@ use crate::runtime::task::node_core::{Core, DRAIN, Shared};
 use crate::runtime::task::state_file;
 use crate::time::Time;
 
+/// Time for a subscription to deliver a warning about unfinished work, before standard error gets it.
+const WARNING_WAIT: Duration = Duration::from_millis(250);
+const WARNING_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum number of datagrams, and of other inputs, in one turn, so that the other nodes of the
 /// process get theirs.
 const DATAGRAMS: usize = 64;
@@ -82,6 +85,12 @@ async fn end_node(shared: Arc<Shared>, tasks: Arc<Tasks>) {
         file.supervise(&shared.store, &file.save_last(&shared.store)).await;
     }
     let _ = caught(|| shared.store.warn_if_last_holder());
+    let readers_caught_up = async {
+        while shared.awaits_warning_readers() {
+            sleep(WARNING_POLL_INTERVAL).await;
+        }
+    };
+    let _ = timeout(WARNING_WAIT, readers_caught_up).await;
     if shared.has_unreported_loss() {
         let node = shared.clone();
         let report = Job::start(move || {

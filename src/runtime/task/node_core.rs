@@ -226,6 +226,8 @@ pub(crate) struct Shared {
     is_end_awaited: AtomicBool,
     /// The host has been told that the flush has failed.
     is_loss_reported: AtomicBool,
+    /// The host has been told of the work that outlasted `leave_timeout`.
+    is_unfinished_work_reported: AtomicBool,
     /// The log has the line about closing.
     is_close_logged: AtomicBool,
     /// Set when the task has died.
@@ -264,6 +266,7 @@ impl Shared {
             is_dropped: AtomicBool::new(false),
             is_end_awaited: AtomicBool::new(false),
             is_loss_reported: AtomicBool::new(false),
+            is_unfinished_work_reported: AtomicBool::new(false),
             is_close_logged: AtomicBool::new(false),
             failed: AtomicBool::new(false),
             task_ended: AtomicBool::new(false),
@@ -473,20 +476,45 @@ impl Shared {
     /// Whether [`Shared::report_loss`] has something to write.
     pub(crate) fn has_unreported_loss(&self) -> bool {
         self.loss().is_some() && !self.is_loss_reported.load(Ordering::SeqCst)
+            || self.has_unreported_work()
     }
 
-    /// What unfinished work, a failed flush or a failed save may have lost. A save counts even if
-    /// the node has peers, because all workers on a full disk may be stopping together.
+    /// Whether a subscription may still deliver the warnings about unfinished work.
+    pub(crate) fn awaits_warning_readers(&self) -> bool {
+        self.has_unreported_work() && self.store.hub.has_warning_readers()
+    }
+
+    /// Whether work has outlasted `leave_timeout`, and the host has not seen the warning.
+    ///
+    /// A subscription alone proves nothing: its callback may be queued behind the very backlog that
+    /// the warning counts, and ends with the node.
+    fn has_unreported_work(&self) -> bool {
+        if self.store.flush.unfinished().is_empty() {
+            return false;
+        }
+        if tracer::subscriber().is_some() || self.store.hub.are_warnings_handled() {
+            self.is_unfinished_work_reported.store(true, Ordering::SeqCst);
+        }
+        !self.is_unfinished_work_reported.load(Ordering::SeqCst)
+    }
+
+    /// What a failed flush or save may have lost. A save counts even if the node has peers,
+    /// because all workers on a full disk may be stopping together.
     fn loss(&self) -> Option<String> {
-        let mut losses = self.store.flush.unfinished();
-        losses.extend(self.store.flush.failure().map(str::to_owned));
-        losses.extend(self.store.unsaved_warning());
-        (!losses.is_empty()).then(|| losses.join(". Also, "))
+        match (self.store.flush.failure(), self.store.unsaved_warning()) {
+            (Some(flush), Some(save)) => Some(format!("{flush}. Also, {save}")),
+            (flush, save) => flush.map(str::to_owned).or(save),
+        }
     }
 
-    /// Writes the warning of a failed flush or save to standard error, once. An application that
-    /// exits, or reads no warnings, would otherwise lose data in silence.
+    /// Writes the warnings of unfinished work and of a failed flush or save to standard error, once.
+    /// An application that exits, or reads no warnings, would otherwise lose data in silence.
     pub(crate) fn report_loss(&self) {
+        if self.has_unreported_work()
+            && !self.is_unfinished_work_reported.swap(true, Ordering::SeqCst)
+        {
+            self.store.flush.unfinished().iter().for_each(|why| self.print_loss(why));
+        }
         if let Some(why) = self.loss()
             && !self.is_loss_reported.swap(true, Ordering::SeqCst)
         {

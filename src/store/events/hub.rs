@@ -349,6 +349,14 @@ impl Hub {
         self.registry.wants(kind::WARNING | kind::LOG)
     }
 
+    /// Whether the reader of a subscription has handled all warnings so far.
+    pub(crate) fn are_warnings_handled(&self) -> bool {
+        let table = self.registry.table.read();
+        let mut readers =
+            table.iter().filter(|sub| sub.filter.kinds & (kind::WARNING | kind::LOG) != 0);
+        readers.any(|sub| sub.queue.has_handled_lines(sub.ticket))
+    }
+
     /// Whether lines of this level are logged.
     pub(in crate::store) fn logs(&self, level: Level) -> bool {
         self.registry.logs(level)

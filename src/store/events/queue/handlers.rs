@@ -36,6 +36,13 @@ impl Queue {
         state.reader.is_serving() && (has_unread || state.reader.is_busy_with(listener))
     }
 
+    /// Whether the reader has taken all events of a subscription, and finished its warnings.
+    pub(in crate::store::events) fn has_handled_lines(&self, subscription: Ticket) -> bool {
+        let state = self.state.lock();
+        !state.reader.has_unfinished_lines()
+            && state.pending(subscription).is_some_and(|pending| pending.live == 0)
+    }
+
     /// Number of a listener's messages that wait for a serving reader, without requests.
     pub(in crate::store::events) fn count_waiting(&self, listener: Ticket) -> usize {
         let state = self.state.lock();

@@ -44,6 +44,8 @@ pub(super) struct Reader {
     waiting: VecDeque<Taken>,
     /// The listener whose handler is running.
     running: Option<(Ticket, Arc<Mailboxes>)>,
+    /// The batch contains a warning or a log line.
+    has_lines: bool,
 }
 
 impl Reader {
@@ -59,8 +61,13 @@ impl Reader {
         self.mode == ReaderMode::Serving
     }
 
+    pub(super) fn has_unfinished_lines(&self) -> bool {
+        self.has_lines
+    }
+
     /// Notes events that are being taken from a subscription.
     pub(super) fn on_taken(&mut self, pending: &Pending, events: &[Event]) {
+        self.has_lines |= events.iter().any(|event| event.kind & (kind::WARNING | kind::LOG) != 0);
         let Some(node) = pending.subscriber.mailboxes.as_ref() else { return };
         let is_tracked = self.mode != ReaderMode::Plain;
         let messages = events.iter().filter(|event| is_tracked && event.kind == kind::MESSAGE);
@@ -100,6 +107,7 @@ impl Reader {
 
     /// Notes that the reader has returned to the queue.
     pub(super) fn finish_batch(&mut self) {
+        self.has_lines = false;
         self.finish_running();
         self.waiting.drain(..).for_each(|taken| taken.node.on_work_finished());
     }
