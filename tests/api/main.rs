@@ -2,6 +2,7 @@
 
 mod agreement;
 mod alone;
+mod drain;
 mod edge_cases;
 mod ffi;
 mod flush;

@@ -7,7 +7,7 @@ use std::future::poll_fn;
 use std::iter::FusedIterator;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::{Duration, Instant};
 
 use futures_core::{FusedStream, Stream};
@@ -15,6 +15,7 @@ use futures_core::{FusedStream, Stream};
 use crate::lock::Mutex;
 use crate::runtime::api::event::Event;
 use crate::runtime::api::handles::Handles;
+use crate::runtime::api::loops::{Caller, Loop};
 use crate::runtime::api::turn::Turn;
 use crate::runtime::host::clock;
 use crate::runtime::host::waker::guarded;
@@ -52,6 +53,8 @@ pub struct Changes {
     taken: VecDeque<Event>,
     ended: bool,
     turn: Turn,
+    /// Only a listener has one.
+    message_loop: Option<Arc<Loop>>,
 }
 
 /// The waker of the task that waits for an event, if one does.
@@ -79,7 +82,21 @@ impl Changes {
         let task = Arc::<Task>::default();
         queue.add_signal(Box::new(task.clone()));
         let (taken, turn) = Default::default();
-        Changes { handles, queue, task, subscription, taken, ended: false, turn }
+        Changes {
+            handles,
+            queue,
+            task,
+            subscription,
+            taken,
+            ended: false,
+            turn,
+            message_loop: None,
+        }
+    }
+
+    /// Makes this a listener, whose messages count as unread until they are handed out.
+    pub(super) fn track_messages(&mut self) {
+        self.message_loop = Some(self.handles.loops.add(self.queue.clone()));
     }
 
     /// Waits at most `timeout` for the next event. `None` if none came, and after the last event;
@@ -106,9 +123,28 @@ impl Changes {
         self.ended && self.taken.is_empty()
     }
 
-    fn wait(&mut self, deadline: Option<Instant>) -> Option<Event> {
+    /// A listener's loop. None in a forked child, where a thread of the parent may hold its locks.
+    fn own_loop(&self) -> Option<&Loop> {
+        self.message_loop.as_deref().filter(|_| self.handles.shared.is_own_process())
+    }
+
+    /// Hands out the next event of the batch. Skips requests that have expired or were refused.
+    fn pop(&mut self) -> Option<Event> {
         loop {
-            if let Some(event) = self.taken.pop_front() {
+            let event = self.taken.pop_front()?;
+            let Event::Message(message) = &event else { return Some(event) };
+            if self.own_loop().is_none() || self.queue.begin(message.0.seq(), &clock::now) {
+                return Some(event);
+            }
+        }
+    }
+
+    fn wait(&mut self, deadline: Option<Instant>) -> Option<Event> {
+        if let Some(message_loop) = self.own_loop() {
+            message_loop.note_reader(Caller::thread());
+        }
+        loop {
+            if let Some(event) = self.pop() {
                 return Some(event);
             }
             if self.ended {
@@ -122,9 +158,16 @@ impl Changes {
     }
 
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<Option<Event>> {
+        if let Some(message_loop) = self.own_loop() {
+            message_loop.note_reader(Caller::task(context.waker()));
+        }
         loop {
             if self.ended || !self.taken.is_empty() {
-                return self.turn.poll(context).map(|()| self.taken.pop_front());
+                ready!(self.turn.poll(context));
+                let event = self.pop();
+                if event.is_some() || self.ended {
+                    return Poll::Ready(event);
+                }
             }
             if !self.handles.shared.is_own_process() {
                 // A thread of the parent may hold the waker's lock. This does not wait.

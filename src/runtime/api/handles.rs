@@ -2,11 +2,19 @@
 
 use std::sync::Arc;
 
+use crate::runtime::api::loops::Loops;
 use crate::runtime::task::node_core::Shared;
 
 /// The state that all handles of a node share. Dropping the last handle ends the node.
 pub(in crate::runtime) struct Handles {
     pub(in crate::runtime) shared: Arc<Shared>,
+    pub(super) loops: Loops,
+}
+
+impl Handles {
+    pub(super) fn new(shared: Arc<Shared>) -> Handles {
+        Handles { shared, loops: Loops::default() }
+    }
 }
 
 impl Drop for Handles {

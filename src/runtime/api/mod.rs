@@ -22,6 +22,7 @@ mod heartbeat;
 pub(in crate::runtime) mod key;
 mod leader;
 mod leader_job;
+mod loops;
 pub(in crate::runtime) mod member;
 #[cfg(feature = "messages")]
 mod message;

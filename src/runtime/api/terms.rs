@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::error::{Error, Result, Status};
 use crate::model::JobOptions;
+use crate::runtime::api::loops::Caller;
 use crate::runtime::api::node::Node;
 use crate::runtime::api::watch::Watch;
 use crate::runtime::host::{clock, worker};
@@ -116,6 +117,7 @@ impl Node {
         let (began, mut left) = (clock::now(), timeout);
         self.shared().check()?;
         self.shared().dispatcher.stop_serving_if_blocked();
+        self.release_loops(&Caller::thread());
         if self.store()?.stop_jobs() {
             self.stop_jobs(timeout);
             left = timeout.map(|timeout| timeout.saturating_sub(clock::now().since(began)));

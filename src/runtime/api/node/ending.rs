@@ -1,10 +1,12 @@
 //! Leaving the cluster, and closing a node.
 
-use std::future::ready;
+use std::future::{poll_fn, ready};
+use std::task::Poll;
 use std::time::Duration;
 
 use super::Node;
 use crate::error::{Error, Result, Status};
+use crate::runtime::api::loops::Caller;
 use crate::runtime::api::turn::in_turn;
 use crate::runtime::host::blocking::Job;
 use crate::runtime::host::{clock, worker};
@@ -19,6 +21,11 @@ impl Node {
     /// Leader jobs are stopped first. Their work gets up to `leave_timeout` to return; after that
     /// its lease runs out instead of being released.
     ///
+    /// Callbacks, loops over [listeners](Node::listen) and this node's open requests then get up to
+    /// `leave_timeout` to finish, and can use the whole API meanwhile. A warning counts the messages
+    /// that remain. The node does not wait for a loop whose latest reader is the calling thread or
+    /// task. To handle that loop's backlog, call [`Node::leave_nowait`] and read until it ends.
+    ///
     /// # Errors
     /// `Timeout`: this node has left, but too few members have acknowledged the departure in time,
     /// or its last writes may be lost.
@@ -32,6 +39,11 @@ impl Node {
     /// # Errors
     /// Those of [`Node::leave`].
     pub async fn leave_async(&self) -> Result<()> {
+        if self.shared().check().is_ok() {
+            self.shared().dispatcher.stop_serving_if_blocked();
+            let caller = poll_fn(|context| Poll::Ready(Caller::task(context.waker()))).await;
+            self.release_loops(&caller);
+        }
         if self.store().is_ok_and(|store| store.stop_jobs()) {
             let node = self.clone();
             // If the thread cannot start, the node leaves below and its leases run out.
@@ -39,6 +51,11 @@ impl Node {
         }
         in_turn(ready(self.leave_nowait())).await?;
         self.wait_async(Goal::Left).await
+    }
+
+    /// Keeps the drain from waiting for the listeners that `leaver` would have to read.
+    pub(in crate::runtime::api) fn release_loops(&self, leaver: &Caller) {
+        self.handles.loops.release_blocked_by(leaver);
     }
 
     /// Starts to leave the cluster. The notice is sent before this returns, unless the node must

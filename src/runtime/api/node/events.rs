@@ -26,7 +26,10 @@ impl Node {
         let queue = Queue::new(0);
         let subscription = next_subscription();
         // Made first, so that events during the subscription raise its signal.
-        let changes = Changes::new(self.handles.clone(), queue.clone(), subscription);
+        let mut changes = Changes::new(self.handles.clone(), queue.clone(), subscription);
+        if filter.listen.is_some() {
+            changes.track_messages();
+        }
         self.subscribe_queue(filter, &queue, subscription, 0)?;
         Ok(changes)
     }

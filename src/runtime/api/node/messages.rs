@@ -59,6 +59,10 @@ impl Node {
     /// [`Event::Closed`]. Other members learn of the listener shortly afterwards; see
     /// [`Node::wait_listening`].
     ///
+    /// From the first read on, [`Node::leave`] on another thread or task waits until the listener's
+    /// messages are handled, so drop a listener that you no longer read. That refuses its waiting
+    /// requests, and their callers can retry elsewhere.
+    ///
     /// # Errors
     /// `InvalidKey`: the topic is not 1 to 246 bytes long. `Limit`: each topic counts against
     /// `max_keys_per_member`. `Observer`, `Left`, `Banned`, `Closed`.

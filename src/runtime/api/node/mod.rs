@@ -98,7 +98,7 @@ impl Node {
     /// Like [`Node::open`]. Raw events carry `id` as their node: the handle of the C ABI.
     #[doc(hidden)]
     pub fn open_with_id(config: &Config, id: u64) -> Result<Node> {
-        Ok(Node { handles: Arc::new(Handles { shared: open::open(config, id)? }) })
+        Ok(Node { handles: Arc::new(Handles::new(open::open(config, id)?)) })
     }
 
     pub(in crate::runtime) fn shared(&self) -> &Arc<Shared> {
