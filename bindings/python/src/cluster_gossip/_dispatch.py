@@ -21,6 +21,7 @@ from typing import Callable, Deque, Dict, Optional
 
 from . import _constants, _green, _signals, errors
 from ._constants import Kind
+from ._loops import Reader
 from ._native import Queue, Subscribe, Unique, survivors
 from ._records import Change
 
@@ -30,6 +31,7 @@ logger = logging.getLogger("cluster_gossip")
 _PAUSE = 0.1
 #: Longest time in seconds that the exit waits for a callback, which may never return.
 _EXIT_WAIT = 1.0
+_MESSAGE = Kind.MESSAGE
 
 Callback = Callable[[Change], object]
 
@@ -92,6 +94,8 @@ class Subscription(Unique):
 
         With ``wait=False``, or inside a callback, it does not wait: the callback may still run, but
         is not called again. Do not wait while you hold a lock that the callback needs.
+
+        Requests that wait for the callback are refused, so that their callers can retry.
         """
         if self._native_id.value:
             # Ignore the status: the subscription may have ended with its node or an earlier call.
@@ -113,6 +117,12 @@ class Subscription(Unique):
             callback = self._callback
             if callback is None:
                 return
+            # Only now, because a request that has begun can no longer be refused.
+            if change.kind is _MESSAGE:
+                if not change.seq:
+                    self._dispatcher.queue.begin_message()
+                elif not self._dispatcher.queue.begin_request(change.seq):
+                    return
             try:
                 # Each call has a context of its own, as asyncio gives one to each task.
                 result = self._context.copy().run(callback, change)
@@ -131,6 +141,7 @@ class Dispatcher:
         # Before the queue, because the exit runs the latest finalizer first.
         weakref.finalize(self, Dispatcher._join, weakref.ref(self))
         self.queue = Queue()
+        self.reader = Reader(self.queue, is_serving=True)
         # Marks the thread. Its identity would not do, because a later patch of gevent changes it.
         self._local = threading.local()
         self._subscriptions: Dict[int, Subscription] = {}
@@ -269,6 +280,12 @@ def end_callbacks(node: int) -> None:
     current = _started.get(CALLBACKS)
     if current is not None:
         current.end_node(node)
+
+
+def callback_reader() -> Optional[Reader]:
+    """Returns the reader of the callbacks' queue, if the process has one."""
+    current = _started.get(CALLBACKS)
+    return None if current is None else current.reader
 
 
 def dispatcher_thread() -> bool:

@@ -8,6 +8,7 @@ do not survive that another greenlet closes it.
 from __future__ import annotations
 
 import sys
+import threading
 from typing import Any, Callable
 
 from . import _constants
@@ -34,6 +35,12 @@ def _package() -> Any:
 def is_patched() -> bool:
     """True if new threads may be greenlets."""
     return _package() is not None
+
+
+def current_runner() -> Any:
+    """Returns the current greenlet in a patched process, and otherwise the current thread."""
+    green = _package()
+    return threading.current_thread() if green is None else green.getcurrent()
 
 
 def is_in_loop() -> bool:

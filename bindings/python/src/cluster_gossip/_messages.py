@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import closing, contextmanager, suppress
-from typing import Awaitable, Callable, Iterator, NamedTuple
+from typing import Awaitable, Callable, Iterator, NamedTuple, TypeVar
 
 from . import _calls, _constants, _encoding, errors
 from ._constants import SEND_ANY, SEND_NO_SELF, SUB_NO_SELF, SUB_REPLIES, ReplyStatus
 from ._dispatch import Callback, Subscription, check_callback, dispatcher, logger
 from ._feeds import AsyncChanges, Changes
+from ._listeners import AsyncListener, Listener
 from ._marshal import c_bytes
 from ._native import Subscribe
 from ._open_node import OpenNode
 from ._records import Change, Entry, ReadValue, Value
+from ._requests import Request
 from ._times import Seconds, milliseconds
-from ._watch import Watch, goal
+from ._watch import goal
+
+T = TypeVar("T")
 
 
 class Reply(NamedTuple):
@@ -36,8 +40,12 @@ def _flags(any_one: bool, no_self: bool) -> int:
     return (SEND_ANY if any_one else 0) | (SEND_NO_SELF if no_self else 0)
 
 
-def _replies(watch: Watch) -> list[Reply]:
-    outcomes = _calls.gossip_watch_replies(watch.id)
+def _reply(watch: int) -> Entry:
+    return _calls.gossip_watch_reply(watch)[0]
+
+
+def _replies(watch: int) -> list[Reply]:
+    outcomes = _calls.gossip_watch_replies(watch)
     return [Reply(each.member, ReplyStatus(each.code), each.value, each.text) for each in outcomes]
 
 
@@ -48,14 +56,18 @@ class Messaging(OpenNode):
         """Iterates over a topic's messages. ``member`` is the sender, and ``gap`` reports a loss.
 
         With ``replies``, the listener also receives requests, and must :meth:`reply` to them.
+        Closing the listener refuses the requests that it has not handed out.
+
+        A leaving node waits up to ``leave_timeout`` for a ``for`` loop to handle its backlog.
+        Python does not report a ``break``, so close a listener that you no longer read.
         """
-        return Changes(self, self._listener(topic, no_self, replies))
+        return Listener(self, self._listener(topic, no_self, replies))
 
     def listen_async(
         self, topic: str, *, no_self: bool = False, replies: bool = False
     ) -> AsyncChanges:
         """Like :meth:`listen`, for asyncio."""
-        return AsyncChanges(self, self._listener(topic, no_self, replies))
+        return AsyncListener(self, self._listener(topic, no_self, replies))
 
     def on_message(self, topic: str, callback: Callback, *, no_self: bool = False) -> Subscription:
         """Like :meth:`listen`, with a callback that runs as in :meth:`on_change`."""
@@ -130,9 +142,9 @@ class Messaging(OpenNode):
         Raises :class:`NotFoundError` if no handler received the request,
         :class:`RequestFailedError` if the handler failed, or :class:`TimeoutError`.
         """
-        with self._request(topic, value, to, _flags(to is None, no_self), timeout) as watch:
+        with self._request(topic, value, to, _flags(to is None, no_self), timeout, _reply) as watch:
             watch.wait(0, None)
-            return _calls.gossip_watch_reply(watch.id)[0]
+            return watch.result()
 
     async def request_async(
         self,
@@ -144,25 +156,25 @@ class Messaging(OpenNode):
         timeout: Seconds = 5,
     ) -> Entry:
         """Like :meth:`request`, for asyncio."""
-        with self._request(topic, value, to, _flags(to is None, no_self), timeout) as watch:
+        with self._request(topic, value, to, _flags(to is None, no_self), timeout, _reply) as watch:
             await watch.wait_async(0, None)
-            return _calls.gossip_watch_reply(watch.id)[0]
+            return watch.result()
 
     def request_all(
         self, topic: str, value: Value, *, no_self: bool = False, timeout: Seconds = 5
     ) -> list[Reply]:
         """Sends a request to all listeners. Returns each one's outcome, also after the timeout."""
-        with self._request(topic, value, None, _flags(False, no_self), timeout) as watch:
+        with self._request(topic, value, None, _flags(False, no_self), timeout, _replies) as watch:
             watch.wait(0, None)
-            return _replies(watch)
+            return watch.result()
 
     async def request_all_async(
         self, topic: str, value: Value, *, no_self: bool = False, timeout: Seconds = 5
     ) -> list[Reply]:
         """Like :meth:`request_all`, for asyncio."""
-        with self._request(topic, value, None, _flags(False, no_self), timeout) as watch:
+        with self._request(topic, value, None, _flags(False, no_self), timeout, _replies) as watch:
             await watch.wait_async(0, None)
-            return _replies(watch)
+            return watch.result()
 
     def reply(self, request: Change, value: Value | None = None) -> bool:
         """Replies to a request. Returns False if it has expired or was already answered."""
@@ -207,12 +219,18 @@ class Messaging(OpenNode):
         return lambda to, *sink: _calls.gossip_listen_queue(self._id, topic, flags, to.id, *sink)
 
     def _request(
-        self, topic: str, value: Value, to: str | None, flags: int, timeout: Seconds
-    ) -> closing[Watch]:
+        self,
+        topic: str,
+        value: Value,
+        to: str | None,
+        flags: int,
+        timeout: Seconds,
+        read: Callable[[int], T],
+    ) -> closing[Request[T]]:
         if timeout is None:
             raise TypeError("a request needs a timeout of up to 60 seconds, not None")
         arguments = (to, topic, *_encode(value), flags, milliseconds("timeout", timeout))
-        return closing(Watch(self, _calls.gossip_watch_request, *arguments))
+        return closing(Request(self, read, *arguments))
 
     @contextmanager
     def _answering(self, request: Change) -> Iterator[Callable[[Value | None], object]]:

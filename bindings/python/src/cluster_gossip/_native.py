@@ -56,6 +56,19 @@ class _Batch:
         self._free = functools.partial(library.gossip_events_free, self.pointer)
 
 
+_NO_REQUEST = c_uint64(0)
+
+
+@functools.lru_cache(maxsize=None)
+def _begin_function(library: ctypes.CDLL) -> Callable[[c_uint64, c_uint64], int]:
+    """Returns gossip_queue_begin in its cheapest form, because it is called for each message.
+
+    It never waits, so it can keep the GIL. Releasing the GIL would let every busy thread delay each
+    message by a switch interval.
+    """
+    return ctypes.PyDLL(library._name, handle=library._handle).gossip_queue_begin
+
+
 def _free_queue(library: ctypes.CDLL, queue: c_uint64, batches: Dict[_Batch, None]) -> None:
     library.gossip_queue_free(queue)
     batches.clear()
@@ -73,7 +86,23 @@ class Queue(Unique):
         self._finalizer = weakref.finalize(self, _free_queue, *self._resources)
         _calls.gossip_queue_new(0, out)
         self.id: int = out.value
+        self._native_id = out
+        #: Reports that the next message is being handled. Requests need :meth:`begin_request`.
+        self.begin_message = functools.partial(_begin_function(self.library), out, _NO_REQUEST)
+        # The status of each request of the batch that was begun.
+        self._begun: Dict[int, int] = {}
         survivors.add(self)
+
+    def begin_request(self, request: int) -> bool:
+        """Reports that a request is being handled. False if it has expired or was refused.
+
+        It can be repeated after an exception, although the library answers only once.
+        """
+        if request not in self._begun:
+            status = map(_begin_function(self.library), [self._native_id], [c_uint64(request)])
+            # One step, because no Python code runs in it.
+            self._begun.update(zip([request], status))
+        return not self._begun[request]
 
     def take(self, buffer: Deque[_records.Change], timeout_ms: int, most: int = BATCH) -> bool:
         """Moves up to ``most`` changes to a buffer. Waits up to ``timeout_ms`` for the first.
@@ -82,6 +111,7 @@ class Queue(Unique):
         meanwhile, the changes are in the buffer already, or the next call moves them.
         """
         library, batches = self.library, self._batches
+        self._begun.clear()
         for batch in list(batches):
             if batch.pointer:
                 break

@@ -10,17 +10,16 @@ import ctypes
 import json
 import os
 import sys
-import time
 import weakref
 from ctypes import c_uint64
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple, Type, Union
+from typing import TYPE_CHECKING, Callable, Dict, Iterator, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _calls, _constants, _exit, _green, _loader, errors
+from . import _calls, _constants, _exit, _green, _loader, _loops, _requests, errors
 from ._constants import NodeState
-from ._dispatch import dispatcher_thread, end_callbacks
+from ._dispatch import callback_reader, dispatcher_thread, end_callbacks
 from ._marshal import c_text
 from ._members import Members
 from ._messages import Messaging
@@ -46,6 +45,11 @@ def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> 
     """
     try:
         in_background = owner() is None and sys.platform != "win32"
+        if owner() is not None:
+            # An exit waits for no handler.
+            _loops.exit_all_loops(node.value)
+            if reader := callback_reader():
+                reader.pause()
         (library.gossip_leave_nowait if in_background else library.gossip_leave_flush)(node)
     finally:
         library.gossip_close_nowait(node)
@@ -302,21 +306,47 @@ class Node(Members, Messaging):
         not written.
 
         Leader jobs are stopped first, and their work gets up to ``leave_timeout`` to return.
-        Pending direct messages and requests can extend the wait beyond ``leave_timeout``.
+        Callbacks, loops over listeners and this node's open requests then get ``leave_timeout`` to
+        finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
+        node does not wait for a callback or loop that this call blocks.
         """
+        with self._pausing_blocked_readers(is_blocking=True):
+            return self._leave(timeout)
+
+    def _leave(self, timeout: Optional[Seconds]) -> bool:
         end, stop_jobs = deadline(timeout), partial(self._library.gossip_stop_jobs, self._id)
         while stop_jobs(0) == _constants.ERR_TIMEOUT and (slice_ms := wait_slice(end)):
             _green.wait(stop_jobs, slice_ms)
         _calls.gossip_leave_nowait(self._id)
-        try:
-            goal(self, _constants.WAIT_LEFT).wait_once(end and end - time.monotonic())
-        except (errors.TimeoutError, errors.LeftError):
-            return False
-        return True
+        with contextlib.closing(goal(self, _constants.WAIT_LEFT)) as left:
+            while True:
+                _loops.exit_abandoned_loops(self._id)
+                _requests.collect_results(self._id)
+                slice_ms = wait_slice(end)
+                try:
+                    left.look(_constants.WATCH_BRIEF, slice_ms)
+                    return True
+                except errors.LeftError:
+                    return False
+                except errors.TimeoutError:
+                    if not slice_ms:
+                        return False
+
+    @contextlib.contextmanager
+    def _pausing_blocked_readers(self, is_blocking: bool) -> Iterator[None]:
+        """Keeps the node from waiting for the callbacks and loops that wait for the caller."""
+        readers = _loops.blocked_readers(self._id, is_blocking)
+        if (dispatcher_thread() or _green.is_in_loop()) and (reader := callback_reader()):
+            readers.append(reader)
+        with contextlib.ExitStack() as pauses:
+            for reader in readers:
+                pauses.callback(reader.pause())
+            yield
 
     async def leave_async(self, timeout: Optional[Seconds] = None) -> bool:
         """Like :meth:`leave`, for asyncio. The node leaves also if the task is cancelled."""
-        return await on_own_thread(lambda: self.leave(timeout))
+        with self._pausing_blocked_readers(is_blocking=False):
+            return await on_own_thread(lambda: self.leave(timeout))
 
     def close(self) -> None:
         """Leaves the cluster, then closes the node. Waits as long as :meth:`leave`.
@@ -351,13 +381,17 @@ class Node(Members, Messaging):
         self._finalizer.detach()
 
     async def aclose(self) -> None:
-        """Like :meth:`close`, for asyncio. The node is closed also if the task is cancelled."""
+        """Like :meth:`close`, for asyncio. The node is closed also if the task is cancelled.
+
+        Unlike :meth:`close`, it lets the other tasks of the event loop finish their messages.
+        """
         if dispatcher_thread():
             # Another thread would wait for this callback.
             self.close()
             return
         try:
-            await on_own_thread(self.close)
+            with self._pausing_blocked_readers(is_blocking=False):
+                await on_own_thread(self.close)
         except RuntimeError:
             # No thread can be started, for lack of memory or at exit.
             self.close()
