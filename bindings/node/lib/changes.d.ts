@@ -7,17 +7,15 @@ export declare const warn: (error: unknown) => void;
 /** A subscription. It ends with `close`, `break`, its signal, or its node. */
 export declare class Changes<T = Change> implements AsyncIterableIterator<T> {
     private readonly select;
-    private readonly queue;
     private readonly abort?;
     private batch;
     private filling?;
-    private end?;
     /** Waits for the next change. Rejects with `FAILED` if the node has failed. */
     next(): Promise<IteratorResult<T, undefined>>;
     private fill;
     /** Calls `callback` for each change and awaits its result. Errors do not end the subscription. */
     on(callback: (change: T) => unknown, onError?: (error: unknown) => unknown): this;
-    /** Ends the subscription and discards its unread changes. */
+    /** Ends the subscription and discards its unread changes. Unread requests are refused. */
     close(): void;
     return(): Promise<IteratorResult<T, undefined>>;
     [Symbol.asyncIterator]: () => this;

@@ -52,10 +52,12 @@ exports.warn = warn;
 /** A subscription. It ends with `close`, `break`, its signal, or its node. */
 class Changes {
     select;
+    /** @internal */
     queue = c.gossip_queue_new(0);
     abort;
     batch = [];
     filling;
+    /** @internal */
     end;
     /** @internal */
     constructor(subscribe, options = {}, select = (batch) => batch) {
@@ -67,10 +69,15 @@ class Changes {
     }
     /** Waits for the next change. Rejects with `FAILED` if the node has failed. */
     async next() {
-        while (!this.batch.length && !this.end)
-            await (this.filling ??= this.fill());
-        if (this.batch.length)
-            return { done: false, value: this.batch.shift() };
+        while (this.batch.length || !this.end) {
+            if (!this.batch.length) {
+                await (this.filling ??= this.fill());
+                continue;
+            }
+            const value = this.batch.shift();
+            if (this.begin?.(value) ?? true)
+                return { done: false, value };
+        }
         const end = this.end;
         this.close();
         if (end?.code === constants_1.ErrorCode.FAILED)
@@ -94,10 +101,11 @@ class Changes {
     /** Calls `callback` for each change and awaits its result. Errors do not end the subscription. */
     on(callback, onError = exports.warn) {
         (0, convert_1.callable)(callback, "the callback");
-        void (async () => {
+        const loop = async () => {
+            const changes = this[Symbol.asyncIterator]();
             for (let next; !next?.done;) {
                 try {
-                    next = await this.next();
+                    next = await changes.next();
                     if (!next.done)
                         await callback(next.value);
                 }
@@ -105,10 +113,13 @@ class Changes {
                     onError(error);
                 }
             }
-        })();
+        };
+        // The name tells this loop from all others in a stack trace; see listener.ts.
+        Object.defineProperty(loop, "name", { value: `subscription${this.queue}` });
+        void loop();
         return this;
     }
-    /** Ends the subscription and discards its unread changes. */
+    /** Ends the subscription and discards its unread changes. Unread requests are refused. */
     close() {
         [this.batch, this.end] = [[], { code: 0, text: "" }];
         this.abort?.[Symbol.dispose]();

@@ -35,11 +35,11 @@ var __importStar = (this && this.__importStar) || (function () {
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Messaging = void 0;
-const changes_1 = require("./changes");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
+const listener_1 = require("./listener");
 const state_1 = require("./state");
 const values_1 = require("./values");
 const wait_1 = require("./wait");
@@ -52,10 +52,14 @@ function payload(value) {
 const inTime = (reply) => (0, errors_1.attempt)(() => (reply(), true), "TIMEOUT") ?? false;
 /** Direct messages and requests. */
 class Messaging extends state_1.State {
-    /** Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss. */
+    /**
+     * Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss.
+     * A leaving node waits up to `leaveTimeout` for `on` or `for await` to handle the backlog.
+     */
     listen(topic, options = {}) {
         const flags = k.subFlags(options);
-        return new changes_1.Changes((to) => c.gossip_listen_queue(this.handle, topic, flags, to, 0), options);
+        const subscribe = (queue) => c.gossip_listen_queue(this.handle, topic, flags, queue, 0);
+        return new listener_1.Listener(this.handle, subscribe, options);
     }
     /** Replies to each request with the handler's result. An exception fails the request. */
     onRequest(topic, handler, options = {}) {

@@ -23,9 +23,15 @@ export declare class Node extends AttachedNode {
     runIfElected(name: string, options: LeaderOptions, work: Work): Promise<boolean>;
     /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
     leading<T>(name: string, options: LeaderOptions, work: Work<T>): Promise<T>;
-    /** Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure. */
+    /**
+     * Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure.
+     *
+     * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
+     * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
+     * node does not wait for a loop or handler that awaits this call.
+     */
     leave(options?: WaitOptions): Promise<boolean>;
-    /** Leaves the cluster and closes the node, even if it has failed. Safe to call repeatedly. */
+    /** Leaves as `leave` does and closes the node, even if it has failed. Safe to call repeatedly. */
     close(): Promise<void>;
     /** Closes the node without leaving, so that other members see a crash. For tests. */
     kill(): void;

@@ -43,12 +43,14 @@ const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const leader_1 = require("./leader");
+const listener_1 = require("./listener");
 const wait_1 = require("./wait");
 /** @internal By handle. */
 exports.openNodes = new Map();
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
     const leave = (node) => (0, errors_1.attempt)(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
+    process.on("exit", listener_1.releaseAllLoops);
     process.on("exit", () => [...exports.openNodes.keys()].forEach(leave));
 }
 /** One member of a cluster. It stays open until `close` or process exit. */
@@ -98,18 +100,27 @@ class Node extends cluster_1.AttachedNode {
         options.signal?.throwIfAborted();
         throw c.failure(this.closed ? k.ErrorCode.CLOSED : k.ErrorCode.LEFT);
     }
-    /** Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure. */
+    /**
+     * Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure.
+     *
+     * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
+     * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
+     * node does not wait for a loop or handler that awaits this call.
+     */
     async leave(options) {
         if (!c.gossip_stop_jobs.poll(this.handle, 0))
             await c.gossip_stop_jobs.async(this.handle, -1);
         c.gossip_leave_nowait(this.handle);
+        await (0, listener_1.releaseAwaitingLoops)(this.handle);
         const left = (0, wait_1.waitFor)(this.handle, k.WAIT_LEFT, 0, options).then(() => true);
         return left.catch((error) => (0, errors_1.tolerate)(error, "TIMEOUT", "LEFT") ?? false);
     }
-    /** Leaves the cluster and closes the node, even if it has failed. Safe to call repeatedly. */
-    close() {
+    /** Leaves as `leave` does and closes the node, even if it has failed. Safe to call repeatedly. */
+    async close() {
         const kill = () => this.kill();
-        return (this.closing ??= this.leave().then(kill, kill));
+        this.closing ??= this.leave().then(kill, kill);
+        await (0, listener_1.releaseAwaitingLoops)(this.handle);
+        await this.closing;
     }
     /** Closes the node without leaving, so that other members see a crash. For tests. */
     kill() {

@@ -21,11 +21,13 @@ export const warn = (error: unknown): void => process.emitWarning(inspect(error)
 
 /** A subscription. It ends with `close`, `break`, its signal, or its node. */
 export class Changes<T = Change> implements AsyncIterableIterator<T> {
-  private readonly queue = c.gossip_queue_new(0);
+  /** @internal */
+  protected readonly queue = c.gossip_queue_new(0);
   private readonly abort?: Disposable;
   private batch: T[] = [];
   private filling?: Promise<void>;
-  private end?: Pick<Change, "code" | "text">;
+  /** @internal */
+  protected end?: Pick<Change, "code" | "text">;
 
   /** @internal */
   constructor(
@@ -41,13 +43,22 @@ export class Changes<T = Change> implements AsyncIterableIterator<T> {
 
   /** Waits for the next change. Rejects with `FAILED` if the node has failed. */
   async next(): Promise<IteratorResult<T, undefined>> {
-    while (!this.batch.length && !this.end) await (this.filling ??= this.fill());
-    if (this.batch.length) return { done: false, value: this.batch.shift() as T };
+    while (this.batch.length || !this.end) {
+      if (!this.batch.length) {
+        await (this.filling ??= this.fill());
+        continue;
+      }
+      const value = this.batch.shift() as T;
+      if (this.begin?.(value) ?? true) return { done: false, value };
+    }
     const end = this.end;
     this.close();
     if (end?.code === ErrorCode.FAILED) throw new GossipError("FAILED", end.text);
     return { done: true, value: undefined };
   }
+
+  /** @internal Called before a change is handed out. Returns false to skip it. */
+  protected begin?(change: T): boolean;
 
   /** @internal Takes the next changes without waiting. Do not combine it with `next`. */
   poll(): T[] {
@@ -66,20 +77,24 @@ export class Changes<T = Change> implements AsyncIterableIterator<T> {
   /** Calls `callback` for each change and awaits its result. Errors do not end the subscription. */
   on(callback: (change: T) => unknown, onError: (error: unknown) => unknown = warn): this {
     callable(callback, "the callback");
-    void (async () => {
+    const loop = async () => {
+      const changes = this[Symbol.asyncIterator]();
       for (let next; !next?.done;) {
         try {
-          next = await this.next();
+          next = await changes.next();
           if (!next.done) await callback(next.value);
         } catch (error) {
           onError(error);
         }
       }
-    })();
+    };
+    // The name tells this loop from all others in a stack trace; see listener.ts.
+    Object.defineProperty(loop, "name", { value: `subscription${this.queue}` });
+    void loop();
     return this;
   }
 
-  /** Ends the subscription and discards its unread changes. */
+  /** Ends the subscription and discards its unread changes. Unread requests are refused. */
   close(): void {
     [this.batch, this.end] = [[], { code: 0, text: "" }];
     this.abort?.[Symbol.dispose]();

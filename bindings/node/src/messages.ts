@@ -1,9 +1,10 @@
-import { type Abortable, Changes } from "./changes";
+import type { Abortable, Changes } from "./changes";
 import { callable, integer, millis, named, utf8 } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Change, Entry } from "./generated/records";
+import { Listener } from "./listener";
 import { State } from "./state";
 import { Any, encode, type Value } from "./values";
 import { wait } from "./wait";
@@ -27,10 +28,14 @@ const inTime = (reply: () => void) => attempt(() => (reply(), true), "TIMEOUT") 
 
 /** Direct messages and requests. */
 export class Messaging extends State {
-  /** Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss. */
+  /**
+   * Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss.
+   * A leaving node waits up to `leaveTimeout` for `on` or `for await` to handle the backlog.
+   */
   listen(topic: string, options: ListenOptions = {}): Changes {
     const flags = k.subFlags(options);
-    return new Changes((to) => c.gossip_listen_queue(this.handle, topic, flags, to, 0), options);
+    const subscribe = (queue: number) => c.gossip_listen_queue(this.handle, topic, flags, queue, 0);
+    return new Listener(this.handle, subscribe, options);
   }
 
   /** Replies to each request with the handler's result. An exception fails the request. */

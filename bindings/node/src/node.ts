@@ -7,6 +7,7 @@ import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { LiveSettings, Settings } from "./generated/settings";
 import { campaign, type LeaderOptions, type Work } from "./leader";
+import { releaseAllLoops, releaseAwaitingLoops } from "./listener";
 import { waitFor, type WaitOptions } from "./wait";
 
 /** @internal By handle. */
@@ -14,6 +15,7 @@ export const openNodes = new Map<number, Node>();
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
   const leave = (node: number) => attempt(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
+  process.on("exit", releaseAllLoops);
   process.on("exit", () => [...openNodes.keys()].forEach(leave));
 }
 
@@ -70,18 +72,27 @@ export class Node extends AttachedNode {
     throw c.failure(this.closed ? k.ErrorCode.CLOSED : k.ErrorCode.LEFT);
   }
 
-  /** Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure. */
+  /**
+   * Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure.
+   *
+   * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
+   * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
+   * node does not wait for a loop or handler that awaits this call.
+   */
   async leave(options?: WaitOptions): Promise<boolean> {
     if (!c.gossip_stop_jobs.poll(this.handle, 0)) await c.gossip_stop_jobs.async(this.handle, -1);
     c.gossip_leave_nowait(this.handle);
+    await releaseAwaitingLoops(this.handle);
     const left = waitFor(this.handle, k.WAIT_LEFT, 0, options).then(() => true);
     return left.catch((error: unknown) => tolerate(error, "TIMEOUT", "LEFT") ?? false);
   }
 
-  /** Leaves the cluster and closes the node, even if it has failed. Safe to call repeatedly. */
-  close(): Promise<void> {
+  /** Leaves as `leave` does and closes the node, even if it has failed. Safe to call repeatedly. */
+  async close(): Promise<void> {
     const kill = () => this.kill();
-    return (this.closing ??= this.leave().then(kill, kill));
+    this.closing ??= this.leave().then(kill, kill);
+    await releaseAwaitingLoops(this.handle);
+    await this.closing;
   }
 
   /** Closes the node without leaving, so that other members see a crash. For tests. */

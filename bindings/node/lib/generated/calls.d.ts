@@ -123,6 +123,9 @@ export declare namespace gossip_queue_take {
     var poll: (queue: number, max: number | bigint, timeoutMs: number) => records.Change[] | undefined;
     var async: (queue: number, max: number | bigint, timeoutMs: number) => Promise<records.Change[] | undefined>;
 }
+export declare function gossip_queue_set_reader(queue: number, reader: number | bigint): void;
+export declare function gossip_queue_begin(queue: number, request: number | bigint): void;
+export declare function gossip_queue_finish(queue: number): void;
 export declare function gossip_queue_wake(queue: number): void;
 export declare function gossip_queue_free(queue: number): void;
 export declare function gossip_watch_node(node: number, wait: number | bigint, number: number | bigint, name: string | undefined): number;

@@ -114,6 +114,9 @@ exports.gossip_queue_new = gossip_queue_new;
 exports.gossip_queue_fd = gossip_queue_fd;
 exports.gossip_queue_notify = gossip_queue_notify;
 exports.gossip_queue_take = gossip_queue_take;
+exports.gossip_queue_set_reader = gossip_queue_set_reader;
+exports.gossip_queue_begin = gossip_queue_begin;
+exports.gossip_queue_finish = gossip_queue_finish;
 exports.gossip_queue_wake = gossip_queue_wake;
 exports.gossip_queue_free = gossip_queue_free;
 exports.gossip_watch_node = gossip_watch_node;
@@ -327,6 +330,9 @@ const queue_new_ = declare("gossip_queue_new", "int32", ["size_t", "void *"]);
 const queue_fd_ = declare("gossip_queue_fd", "int32", ["uint64", "void *"]);
 const queue_notify_ = declare("gossip_queue_notify", "int32", ["uint64", "uint64", "uint64"]);
 const queue_take_ = declare("gossip_queue_take", "int32", ["uint64", "size_t", "int32", "void *"]);
+const queue_set_reader_ = declare("gossip_queue_set_reader", "int32", ["uint64", "int32"]);
+const queue_begin_ = declare("gossip_queue_begin", "int32", ["uint64", "uint64"]);
+const queue_finish_ = declare("gossip_queue_finish", "int32", ["uint64"]);
 const queue_wake_ = declare("gossip_queue_wake", "int32", ["uint64"]);
 const queue_free_ = declare("gossip_queue_free", "int32", ["uint64"]);
 const events_packed_ = declare("gossip_events_packed", "void *", ["void *", "void *"]);
@@ -1101,6 +1107,21 @@ gossip_queue_take.async = async (queue, max, timeoutMs) => {
         throw failure(status);
     return takeEvents(out0[0]);
 };
+function gossip_queue_set_reader(queue, reader) {
+    const status = queue_set_reader_(queue, (0, convert_1.integer)(reader, -(2 ** 31), 2 ** 31, "the reader"));
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
+function gossip_queue_begin(queue, request) {
+    const status = queue_begin_(queue, (0, convert_1.integer)(request, 0, 2 ** 64, "the request"));
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
+function gossip_queue_finish(queue) {
+    const status = queue_finish_(queue);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
 function gossip_queue_wake(queue) {
     const status = queue_wake_(queue);
     if (status !== 0)
