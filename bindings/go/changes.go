@@ -62,6 +62,8 @@ type Subscription struct {
 	// Keeps a Consensus reachable whose changes these are, for the same reason.
 	consensus *Consensus
 	reader    changeReader
+	// Whether it delivers messages, which the library tracks until they are handed out.
+	isListener bool
 	// Whether a goroutine takes. Guards reader, awaited and over.
 	busy atomic.Bool
 	// Done of the last context that Take got before its end, until Take has reported that end.
@@ -196,8 +198,13 @@ func (s *Subscription) Take(ctx context.Context) ([]Change, error) {
 // The last pair has an error of [Subscription.Take] that says why no more changes come. No change
 // comes after the end of the context; the error then also wraps the context's cause. If you leave
 // the loop, the subscription stays open and continues with the next change.
+//
+// A leaving node waits up to leave_timeout for a loop over a listener to handle its backlog.
 func (s *Subscription) All(ctx context.Context) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
+		if s.isListener {
+			defer s.node.loops.enter(s.queue)()
+		}
 		err := contextError(ctx)
 		var changes []Change
 		for err == nil {
@@ -241,6 +248,9 @@ func (s *Subscription) take(ctx context.Context, max int, spare []Change) ([]Cha
 		case err != nil:
 			return nil, err
 		case status == statusOK:
+			if s.isListener {
+				changes = s.queue.begin(changes)
+			}
 			// The queue has one subscription, so nothing follows the end of that.
 			if last := len(changes) - 1; last >= 0 && changes[last].Kind == kindClosed {
 				s.over = s.node.withReason(newError(Status(changes[last].Code), changes[last].Text))
@@ -269,7 +279,8 @@ func (s *Subscription) take(ctx context.Context, max int, spare []Change) ([]Cha
 }
 
 // Close ends the subscription and drops the changes that were not taken. A waiting Take fails with
-// ErrClosed. Close always returns nil; a second call does nothing.
+// ErrClosed. Requests that were not taken are refused, so that their callers can retry. Close always
+// returns nil; a second call does nothing.
 func (s *Subscription) Close() error {
 	s.once.Do(func() {
 		s.cleanup.Stop()

@@ -4,10 +4,12 @@ package clustergossip
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"runtime/debug"
+	"time"
 )
 
 // LevelTrace is the slog level of the library's level trace. slog has no name for it.
@@ -32,7 +34,10 @@ func (n *Node) LogTo(ctx context.Context, logger *slog.Logger) error {
 	if logger == nil {
 		logger = slog.Default()
 	}
-	lines, err := n.Changes(ctx, Filter{Kinds: KindLog | KindWarning})
+	if ctx == nil {
+		return nilArgument("context")
+	}
+	lines, err := n.Subscribe(Filter{Kinds: KindLog | KindWarning})
 	if err != nil {
 		return err
 	}
@@ -41,7 +46,7 @@ func (n *Node) LogTo(ctx context.Context, logger *slog.Logger) error {
 	return nil
 }
 
-func logAll(ctx context.Context, logger *slog.Logger, lines <-chan Change, attrs ...slog.Attr) {
+func logAll(ctx context.Context, logger *slog.Logger, lines *Subscription, attrs ...slog.Attr) {
 	ended := false
 	defer func() {
 		// A logger may end this goroutine, as FailNow of a test does. Another one goes on then.
@@ -49,10 +54,19 @@ func logAll(ctx context.Context, logger *slog.Logger, lines <-chan Change, attrs
 			go logAll(ctx, logger, lines, attrs...)
 		}
 	}()
-	for line := range lines {
-		logLine(ctx, logger, line, attrs...)
+	// Without a channel in between, so that a closing node knows whether its warnings were logged.
+	for !ended {
+		for line, err := range lines.All(ctx) {
+			if err == nil {
+				logLine(ctx, logger, line, attrs...)
+			} else if errors.Is(err, ErrNoResources) {
+				time.Sleep(memoryPause)
+			} else {
+				ended = true
+			}
+		}
 	}
-	ended = true
+	lines.Close()
 }
 
 func logLine(ctx context.Context, logger *slog.Logger, line Change, attrs ...slog.Attr) {

@@ -51,14 +51,19 @@ func (n *Node) Listen(topic string, options ListenOptions) (*Subscription, error
 	if options.Replies {
 		flags |= subReplies
 	}
-	return n.subscribe(func(queue queueID) error {
+	listener, err := n.subscribe(func(queue queueID) error {
 		_, err := gossip_listen_queue(n.id, topic, flags, queue, 0)
-		return err
+		return cmp.Or(err, gossip_queue_set_reader(queue, readerTracked))
 	})
+	if err == nil {
+		listener.isListener = true
+	}
+	return listener, err
 }
 
 // OnRequest starts a goroutine that replies to each request with the handler's result. An error
-// fails the request. The goroutine ends with the context or the node.
+// fails the request. The goroutine ends with the context or the node. When the context ends, the
+// waiting requests are refused, so that their callers can retry.
 func (n *Node) OnRequest(ctx context.Context, topic string,
 	handler func(Change) (Value, error)) error {
 	if ctx == nil || handler == nil {
@@ -70,6 +75,8 @@ func (n *Node) OnRequest(ctx context.Context, topic string,
 	}
 	go func() {
 		defer requests.Close()
+		// Does not wait for a running handler.
+		defer context.AfterFunc(ctx, func() { requests.Close() })()
 		for request, err := range requests.All(ctx) {
 			if err != nil || request.Gap {
 				continue

@@ -41,7 +41,12 @@ func (n *Node) WaitAnnounced(ctx context.Context) error {
 // an error that wraps the context's if the context ends first. The node leaves in both cases.
 //
 // The work of [Node.RunAsLeader] is canceled first, and gets up to leave_timeout to return.
+//
+// Loops over listeners, the handlers of [Node.OnRequest] and this node's open requests then get
+// leave_timeout to finish, and can use the whole API meanwhile. A warning counts the messages that
+// remain. The node does not wait for a loop or handler on the calling goroutine.
 func (n *Node) Leave(ctx context.Context) error {
+	defer n.loops.blockOwn()()
 	n.stopLeads()
 	n.awaitJobs(ctx)
 	if err := gossip_leave_nowait(n.id); err != nil {
@@ -141,7 +146,7 @@ func (n *Node) Err() error {
 // calls that wait for the node fail with ErrClosed. Because the node leaves first, that error may
 // match ErrLeft too. A second call only waits for the first one.
 //
-// Pending direct messages and requests can extend the wait.
+// Leader jobs, handlers and open requests finish first, as described at [Node.Leave].
 func (n *Node) Close() error {
 	return n.end(true)
 }
@@ -152,6 +157,8 @@ func (n *Node) Kill() error {
 }
 
 func (n *Node) end(leave bool) (err error) {
+	// Also for a second call, which waits for the first one.
+	defer n.loops.blockOwn()()
 	n.once.Do(func() {
 		n.cleanup.Stop()
 		n.closing.Store(true)
