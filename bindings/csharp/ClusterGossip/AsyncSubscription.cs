@@ -18,6 +18,7 @@ namespace ClusterGossip
         private readonly Changes changes;
         private readonly Func<Change, CancellationToken, Task> handler;
         private readonly CancellationTokenSource stop = new CancellationTokenSource();
+        private readonly ServingLoop? serving;
         private readonly Task loop;
 
         internal AsyncSubscription(Node node, ChangeFilter filter,
@@ -28,6 +29,7 @@ namespace ClusterGossip
             // Here the caller gets the error. The loop has nobody to throw it to.
             QueueWaiter.Prepare();
             changes = node.Changes(filter);
+            serving = changes.StartLoop();
             node.Remember(this);
             // The handlers must not see the context of the caller, nor keep its objects alive.
             bool suppress = !ExecutionContext.IsFlowSuppressed();
@@ -74,12 +76,14 @@ namespace ClusterGossip
         private async Task RunAsync()
         {
             Current.Value = this;
+            serving?.OccupyFlow(null);
             try
             {
                 while (true)
                 {
-                    foreach (Change change in
-                        await changes.TakeAsync(stop.Token).ConfigureAwait(false))
+                    await changes.WaitToPollAsync(stop.Token).ConfigureAwait(false);
+                    // One at a time, because a request that is handed out can no longer be refused.
+                    while (!stop.IsCancellationRequested && changes.Poll() is Change change)
                     {
                         await CallAsync(change).ConfigureAwait(false);
                     }
@@ -113,10 +117,6 @@ namespace ClusterGossip
 
         private async Task CallAsync(Change change)
         {
-            if (stop.IsCancellationRequested)
-            {
-                return;
-            }
             try
             {
                 await handler(change, stop.Token).ConfigureAwait(false);

@@ -19,8 +19,11 @@ namespace ClusterGossip
         /// </param>
         /// <returns>The enumerator. The subscription ends when it is disposed of.</returns>
         public IAsyncEnumerator<Change> GetAsyncEnumerator(
-            CancellationToken cancellationToken = default) =>
-            new AsyncEnumerator(this, cancellationToken);
+            CancellationToken cancellationToken = default)
+        {
+            StartLoop()?.OccupyFlow(SynchronizationContext.Current);
+            return new AsyncEnumerator(this, cancellationToken);
+        }
 
         /// <summary>Like <see cref="Dispose"/>, for <c>await using</c>.</summary>
         /// <returns>A completed task.</returns>
@@ -46,19 +49,24 @@ namespace ClusterGossip
             public ValueTask<bool> MoveNextAsync()
             {
                 changes.Enter();
-                if (changes.IsEmpty || cancellationToken.IsCancellationRequested
-                    || changes.token.IsCancellationRequested)
-                {
-                    return new ValueTask<bool>(MoveNextLaterAsync());
-                }
+                bool isHandedOver = false;
                 try
                 {
-                    Current = changes.Next();
-                    return new ValueTask<bool>(true);
+                    if (!changes.IsEmpty && !cancellationToken.IsCancellationRequested
+                        && !changes.token.IsCancellationRequested && changes.Next() is Change next)
+                    {
+                        Current = next;
+                        return new ValueTask<bool>(true);
+                    }
+                    isHandedOver = true;
+                    return new ValueTask<bool>(MoveNextLaterAsync());
                 }
                 finally
                 {
-                    changes.Leave();
+                    if (!isHandedOver)
+                    {
+                        changes.Leave();
+                    }
                 }
             }
 
@@ -68,13 +76,19 @@ namespace ClusterGossip
             {
                 try
                 {
-                    await changes.WaitAsync(cancellationToken).ConfigureAwait(false);
-                    if (changes.IsEmpty)
+                    while (true)
                     {
-                        return false;
+                        await changes.WaitAsync(cancellationToken).ConfigureAwait(false);
+                        if (changes.IsEmpty)
+                        {
+                            return false;
+                        }
+                        if (changes.Next() is Change next)
+                        {
+                            Current = next;
+                            return true;
+                        }
                     }
-                    Current = changes.Next();
-                    return true;
                 }
                 finally
                 {

@@ -19,6 +19,10 @@ namespace ClusterGossip
     /// <see cref="GossipException"/>. The subscription ends with the loop, also if you leave it.
     /// </para>
     /// <para>
+    /// A leaving node waits up to <c>leave_timeout</c> for a loop over a listener to handle its
+    /// backlog. Disposing of a listener refuses the requests that it has not handed out.
+    /// </para>
+    /// <para>
     /// No latest value is lost while nobody reads: changes of one key become one change with a
     /// count (<see cref="Change.Conflated"/>), so the waiting changes never outgrow the state. Only
     /// one thread may read at a time. Another one gets a <see cref="GossipException"/> with
@@ -37,6 +41,10 @@ namespace ClusterGossip
         // Keeps the watch from being collected, which would end its changes.
         private readonly object? watchOwner;
 
+        // The library tracks a listener's messages until they are handed out.
+        private readonly bool isListener;
+        private volatile ServingLoop? loop;
+
         // Who uses the inbox.
         private const int Nobody = 0, Reader = 1, Disposer = 2;
         private int reading;
@@ -50,8 +58,13 @@ namespace ClusterGossip
             this.token = token;
             watchOwner = filter.WatchOwner;
             queue = Calls.gossip_queue_new(0);
+            isListener = filter.Listen != null;
             try
             {
+                if (isListener)
+                {
+                    Calls.gossip_queue_set_reader(queue.Id, Constants.ReaderTracked);
+                }
                 ended = filter.Subscribe(node, queue.Id, 0) == 0;
             }
             catch
@@ -93,8 +106,14 @@ namespace ClusterGossip
             Enter();
             try
             {
-                Wait(timeout);
-                return Drain();
+                Deadline deadline = new Deadline(timeout);
+                IReadOnlyList<Change> all;
+                do
+                {
+                    Wait(deadline);
+                }
+                while (!TryDrain(out all));
+                return all;
             }
             finally
             {
@@ -114,8 +133,13 @@ namespace ClusterGossip
             Enter();
             try
             {
-                await WaitAsync(cancellationToken).ConfigureAwait(false);
-                return Drain();
+                IReadOnlyList<Change> all;
+                do
+                {
+                    await WaitAsync(cancellationToken).ConfigureAwait(false);
+                }
+                while (!TryDrain(out all));
+                return all;
             }
             finally
             {
@@ -151,13 +175,17 @@ namespace ClusterGossip
         /// </returns>
         public IEnumerable<Change> ToBlockingEnumerable()
         {
+            using ServingLoop? serving = StartLoop();
+            // The loop's body may await, and then continue on another thread.
+            serving?.OccupyFlow(null);
             while (true)
             {
-                Change next;
+                serving?.OccupyThread();
+                Change? next;
                 Enter();
                 try
                 {
-                    Wait(Timeout.InfiniteTimeSpan);
+                    Wait(new Deadline(Timeout.InfiniteTimeSpan));
                     if (IsEmpty)
                     {
                         yield break;
@@ -168,7 +196,10 @@ namespace ClusterGossip
                 {
                     Leave();
                 }
-                yield return next;
+                if (next != null)
+                {
+                    yield return next;
+                }
             }
         }
 
@@ -181,6 +212,7 @@ namespace ClusterGossip
             disposed = true;
             ended = true;
             queue.Dispose();
+            loop?.Dispose();
             if (Interlocked.CompareExchange(ref reading, Disposer, Nobody) == Nobody)
             {
                 Leave();
@@ -188,6 +220,46 @@ namespace ClusterGossip
         }
 
         private bool IsEmpty => inbox.IsEmpty;
+
+        /// <summary>Makes a leaving node wait for the reader. Null unless this is a listener.</summary>
+        internal ServingLoop? StartLoop()
+        {
+            loop?.Dispose();
+            return loop = isListener && !disposed ? new ServingLoop(queue) : null;
+        }
+
+        /// <summary>Hands out the next change if one has arrived, and otherwise returns null.</summary>
+        internal Change? Poll()
+        {
+            Enter();
+            try
+            {
+                Change? next = null;
+                while (next == null && !IsEmpty)
+                {
+                    next = Next();
+                }
+                return next;
+            }
+            finally
+            {
+                Leave();
+            }
+        }
+
+        /// <summary>Like <see cref="WaitAsync"/>, for a caller that has not entered.</summary>
+        internal async Task WaitToPollAsync(CancellationToken cancellationToken)
+        {
+            Enter();
+            try
+            {
+                await WaitAsync(cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                Leave();
+            }
+        }
 
         /// <summary>
         /// Waits until a change can be read without waiting, or no more will come.
@@ -214,9 +286,8 @@ namespace ClusterGossip
         internal void Drop() => inbox.Clear();
 
         /// <summary>Like <see cref="WaitAsync"/>, but blocks, and has a time limit.</summary>
-        private void Wait(TimeSpan timeout)
+        private void Wait(Deadline deadline)
         {
-            Deadline deadline = new Deadline(timeout);
             while (IsEmpty && !ended)
             {
                 token.ThrowIfCancellationRequested();
@@ -269,12 +340,22 @@ namespace ClusterGossip
             return true;
         }
 
-        /// <summary>Hands out the next change.</summary>
-        private Change Next()
+        /// <summary>
+        /// Hands out the next change. Null for a request that has expired or was refused.
+        /// </summary>
+        private Change? Next()
         {
             Change next = inbox.Read(Node.Codecs);
             NoteEnd();
-            return next;
+            return !isListener || ServingLoop.Begin(queue, next) ? next : null;
+        }
+
+        /// <summary>Like <see cref="Drain"/>. False if it has skipped the whole batch.</summary>
+        private bool TryDrain(out IReadOnlyList<Change> all)
+        {
+            bool wasEmpty = IsEmpty;
+            all = Drain();
+            return wasEmpty || all.Count > 0;
         }
 
         /// <summary>
@@ -309,8 +390,14 @@ namespace ClusterGossip
                 {
                     // Make the place first, because a change that was read does not stay.
                     all.Add(null!);
-                    all[read] = Next();
-                    read++;
+                    if (Next() is Change next)
+                    {
+                        all[read++] = next;
+                    }
+                    else
+                    {
+                        all.RemoveAt(read);
+                    }
                 }
             }
             catch (OutOfMemoryException) when (read != 0)

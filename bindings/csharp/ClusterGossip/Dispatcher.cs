@@ -41,6 +41,8 @@ namespace ClusterGossip
             new ConcurrentDictionary<ulong, HandlerSubscription>(1, 1);
         private readonly object? group;
         private volatile int count;
+        // Made for the first listener.
+        private ServingLoop? serving;
         private volatile HandlerSubscription? calling;
 
         private Dispatcher(object? group)
@@ -80,6 +82,10 @@ namespace ClusterGossip
             try
             {
                 node.Remember(subscription);
+                if (filter.Listen != null)
+                {
+                    subscription.Dispatcher.Serve();
+                }
                 id = filter.Subscribe(node, subscription.Dispatcher.Queue.Id, subscription.Tag);
             }
             catch
@@ -89,6 +95,17 @@ namespace ClusterGossip
             }
             subscription.Started(id);
             return subscription;
+        }
+
+        /// <inheritdoc cref="ServingLoop.Begin"/>
+        internal bool Begin(Change change) => ServingLoop.Begin(Queue, change);
+
+        private void Serve()
+        {
+            lock (Lock)
+            {
+                serving ??= new ServingLoop(Queue, OwnThread);
+            }
         }
 
         internal void Forget(HandlerSubscription subscription)
@@ -124,6 +141,7 @@ namespace ClusterGossip
         protected override void Remove()
         {
             base.Remove();
+            serving?.Dispose();
             ByGroup.TryRemove(group ?? this, out _);
         }
 

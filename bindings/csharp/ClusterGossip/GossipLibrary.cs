@@ -207,7 +207,7 @@ namespace ClusterGossip
         {
             ProcessEnd.Begin();
             foreach (Action step in new Action[]
-                { NodeHandle.AbandonAll, QueueThread.EndAll, QueueWaiter.End })
+                { ServingLoop.EndAll, NodeHandle.AbandonAll, QueueThread.EndAll, QueueWaiter.End })
             {
                 try
                 {

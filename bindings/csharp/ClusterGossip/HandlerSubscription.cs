@@ -99,7 +99,8 @@ namespace ClusterGossip
         private void CallHandler()
         {
             Action<Change>? current = handler;
-            if (current == null || change == null)
+            // Begun last, because a request that has begun can no longer be refused.
+            if (current == null || change == null || !Dispatcher.Begin(change))
             {
                 return;
             }

@@ -101,6 +101,7 @@ namespace ClusterGossip
         {
             cancellationToken.ThrowIfCancellationRequested();
             Deadline deadline = new Deadline(timeout);
+            using IDisposable pause = ServingLoop.PauseCallers(false);
             resigning.Cancel();
             await StopJobsAsync(deadline, cancellationToken).ConfigureAwait(false);
             Calls.gossip_leave_nowait(this);

@@ -244,6 +244,11 @@ namespace ClusterGossip
         /// Leaves the cluster and waits for acknowledgements. The node can still be read
         /// afterwards, but not written.
         /// </summary>
+        /// <remarks>
+        /// Message handlers, loops over listeners and this node's open requests first get
+        /// <c>leave_timeout</c> to finish, and can use the whole API meanwhile. A warning counts
+        /// the messages that remain. The node does not wait for the handler or loop that calls it.
+        /// </remarks>
         /// <param name="timeout">
         /// Maximum wait; null waits for the setting <c>leave_timeout</c>, which also limits longer
         /// timeouts.
@@ -254,6 +259,7 @@ namespace ClusterGossip
         /// </returns>
         public bool Leave(TimeSpan? timeout = null)
         {
+            using IDisposable pause = ServingLoop.PauseCallers(true);
             resigning.Cancel();
             // One call, because nothing cancels it and leave_timeout bounds it.
             int status = TryCalls.gossip_leave(this, new Deadline(timeout).LeftMs);
@@ -263,13 +269,17 @@ namespace ClusterGossip
 
         /// <summary>
         /// Leaves the cluster, waiting at most for the setting <c>leave_timeout</c>, and closes the
-        /// node. Pending direct messages and requests can extend the wait.
+        /// node. Leader jobs, handlers and open requests finish first, as in <see cref="Leave"/>.
         /// </summary>
         /// <remarks>
         /// When it returns, no synchronous handler of the node runs any more. Inside such a handler
         /// it waits for none. A second call only waits for the first one.
         /// </remarks>
-        public void Dispose() => End(true, Dispatcher.InHandler);
+        public void Dispose()
+        {
+            using IDisposable pause = ServingLoop.PauseCallers(true);
+            End(true, Dispatcher.InHandler);
+        }
 
         /// <summary>Like <see cref="Dispose"/>, without blocking the caller's thread.</summary>
         /// <returns>A task that ends when the node is closed.</returns>
@@ -277,7 +287,14 @@ namespace ClusterGossip
         {
             // A handler may wait for the task, so the task must not wait for that handler.
             bool inHandler = Dispatcher.InHandler;
-            return Task.Run(() => End(true, inHandler));
+            IDisposable pause = ServingLoop.PauseCallers(false);
+            return Task.Run(() =>
+            {
+                using (pause)
+                {
+                    End(true, inHandler);
+                }
+            });
         }
 
         /// <summary>Like <see cref="CloseAsync"/>, with a wait that can be given up.</summary>

@@ -42,7 +42,8 @@ namespace ClusterGossip
         /// When it returns, the handler does not run any more. Inside a handler that is not sure,
         /// because two handlers that end each other cannot both wait.
         /// Do not hold a lock that the handler needs: call <see cref="Unsubscribe(bool)"/> with
-        /// false then.
+        /// false then. Requests that wait for the handler are refused, so that their callers can
+        /// retry.
         /// </remarks>
         public void Dispose()
         {

@@ -25,6 +25,12 @@ namespace ClusterGossip.Tests
             {
                 case "exit":
                     return Exit(arguments[0], arguments[1], arguments[2], arguments[3]);
+                case "unfinished":
+                    Stalled.CloseWithUnfinishedWork(arguments[0] == "log");
+                    return 0;
+                case "exitWithBacklog":
+                    Stalled.StallHandler(new Node(Stalled.Lone("10m")));
+                    return 0;
                 case "victim":
                     Busy(arguments[0], arguments[1], arguments[2]);
                     Console.WriteLine("up");
@@ -468,6 +474,47 @@ namespace ClusterGossip.Tests
                 default:
                     return 3;
             }
+        }
+    }
+
+    /// <summary>Nodes whose handlers and leader work never return.</summary>
+    internal static class Stalled
+    {
+        internal static NodeSettings Lone(string leaveTimeout) =>
+            new NodeSettings { ["bind"] = "127.0.0.1:0", ["leave_timeout"] = leaveTimeout };
+
+        internal static void StallHandler(Node node)
+        {
+            ManualResetEvent started = new ManualResetEvent(false);
+            node.WaitSynced(Fixture.Patience);
+            node.OnMessage("jobs", _ => Stall(started));
+            for (int number = 0; number < 100; number++)
+            {
+                node.Send("jobs", number);
+            }
+            Fixture.Wait(started, "the handler");
+        }
+
+        internal static void CloseWithUnfinishedWork(bool logs)
+        {
+            NodeSettings settings = Lone("100ms");
+            if (logs)
+            {
+                settings.Log = line => Console.Error.WriteLine(line.Text);
+            }
+            Node node = new Node(settings);
+            ManualResetEvent leads = new ManualResetEvent(false);
+            _ = node.RunAsLeaderAsync("cron", (lead, token) => Stall(leads),
+                new LeaderJobOptions { Quorum = 0 });
+            Fixture.Wait(leads, "the term");
+            StallHandler(node);
+            node.Dispose();
+        }
+
+        private static Task Stall(ManualResetEvent started)
+        {
+            started.Set();
+            return new TaskCompletionSource<bool>().Task;
         }
     }
 }

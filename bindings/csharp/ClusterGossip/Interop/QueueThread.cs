@@ -32,6 +32,9 @@ namespace ClusterGossip.Interop
 
         protected QueueHandle Queue { get; } = Calls.gossip_queue_new(0);
 
+        /// <summary>Null before the start and after the removal.</summary>
+        protected Thread? OwnThread => All.TryGetValue(this, out Thread? thread) ? thread : null;
+
         /// <summary>Whether the exit waits a moment for the thread to end.</summary>
         protected virtual bool DelaysExit => true;
 
