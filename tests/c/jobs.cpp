@@ -425,6 +425,21 @@ TEST(messages_and_requests_reach_the_selected_listeners) {
 #endif
 }
 
+TEST(callback_finishes_its_backlog_while_the_node_closes) {
+    auto a = open("a");
+    auto b = join(a, "b");
+    int sent = 0;
+    const auto forward = b.try_on_message("t", {}, [&](const cg::entry &) noexcept {
+        CHECK_SOON(a.try_listeners("t")->empty());
+        sent += b.try_send(cg::send_to::all(), "done", true) ? 1 : 0;
+    });
+    CHECK(b.try_reconfigure("leave_timeout", "10m"));
+    CHECK_SOON(a.try_listeners("t")->size() == 1);
+    for (int number = 0; number < 100; number++) CHECK(a.try_send(cg::send_to::all(), "t", number));
+    CHECK(*a.try_wait_sent(patience) && b.try_close());
+    CHECK_EQ(sent, 100);
+}
+
 }  // namespace
 
 int main() {
@@ -447,6 +462,7 @@ int main() {
     RUN(roster_lists_admitted_members);
     RUN(errors_name_the_argument);
     RUN(messages_and_requests_reach_the_selected_listeners);
+    RUN(callback_finishes_its_backlog_while_the_node_closes);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(throwing_forms_work_and_an_exception_resigns);
 #endif

@@ -101,8 +101,90 @@ TEST(requests_report_replies_failures_and_departures) {
     CHECK_OK(gossip_close(a));
 }
 
+static void await_sent(gossip_node node) {
+    gossip_watch watch;
+    CHECK_OK(gossip_watch_node(node, GOSSIP_WAIT_SENT, 0, NULL, &watch, ERRBUF));
+    CHECK_OK(gossip_watch_wait(watch, 0, PATIENCE_MS, NULL, ERRBUF));
+    CHECK_OK(gossip_watch_free(watch));
+}
+
+struct worker {
+    gossip_node node, client;
+    int sent;
+};
+
+/* Starts to work only once the node is leaving. */
+static void forward(void *user, const gossip_event *event) {
+    struct worker *worker = user;
+    if (gossip_event_kind(event) != GOSSIP_EVENT_MESSAGE) return;
+    CHECK_SOON(listeners(worker->client) == 0);
+    const gossip_status status =
+        gossip_send(worker->node, NULL, "done", GOSSIP_NUL, WORD("done"), 0, NULL, NULL, 0);
+    worker->sent += status == GOSSIP_OK;
+}
+
+TEST(callback_finishes_its_backlog_while_the_node_leaves) {
+    const gossip_node a = open_with("a", "");
+    struct worker b = {join_with(a, "b", "leave_timeout=10m"), a, 0};
+    gossip_sub sub;
+    CHECK_OK(gossip_listen(b.node, TOPIC, 0, forward, &b, NULL, &sub, ERRBUF));
+    CHECK_SOON(listeners(a) == 1);
+    for (int count = 0; count < 100; count++) {
+        CHECK_OK(gossip_send(a, "b", TOPIC, WORD("job"), 0, NULL, ERRBUF));
+    }
+    await_sent(a);
+    CHECK_OK(gossip_leave(b.node, PATIENCE_MS));
+    CHECK_OK(gossip_close(b.node));
+    CHECK_EQ(b.sent, 100);
+    CHECK_OK(gossip_close(a));
+}
+
+TEST(tracked_queue_refuses_the_requests_that_it_has_not_begun) {
+    enum { COUNT = 48 };
+    const gossip_node a = open_with("a", "");
+    const gossip_node b = join_with(a, "b", "");
+    gossip_queue queue;
+    gossip_sub sub;
+    gossip_watch watches[COUNT];
+    gossip_events *batch = NULL;
+    CHECK_OK(gossip_queue_new(0, &queue));
+    CHECK_STATUS(gossip_queue_set_reader(queue, 99), GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_OK(gossip_queue_set_reader(queue, GOSSIP_READER_TRACKED));
+    CHECK_OK(gossip_listen_queue(b, TOPIC, GOSSIP_SUB_REPLIES, queue, 0, &sub, ERRBUF));
+    CHECK_SOON(listeners(a) == 1);
+    for (size_t at = 0; at < COUNT; at++) {
+        CHECK_OK(
+            gossip_watch_request(a, "b", TOPIC, WORD("job"), 0, PATIENCE_MS, &watches[at], ERRBUF));
+    }
+    await_sent(a);
+    CHECK_OK(gossip_queue_take(queue, COUNT, PATIENCE_MS, &batch));
+    CHECK_EQ(gossip_events_len(batch), COUNT);
+    const uint64_t first = gossip_entry_seq(gossip_event_entry(gossip_events_at(batch, 0)));
+    const uint64_t second = gossip_entry_seq(gossip_event_entry(gossip_events_at(batch, 1)));
+    CHECK_OK(gossip_queue_begin(queue, first));
+    CHECK_OK(gossip_unsubscribe(sub));
+    CHECK_STATUS(gossip_queue_begin(queue, second), GOSSIP_ERR_TIMEOUT);
+    CHECK_OK(gossip_reply(b, first, WORD("done"), ERRBUF));
+    CHECK_OK(gossip_queue_finish(queue));
+    gossip_events_free(batch);
+    for (size_t at = 0; at < COUNT; at++) {
+        gossip_events *outcomes = NULL;
+        CHECK_OK(gossip_watch_wait(watches[at], 0, -1, NULL, ERRBUF));
+        CHECK_OK(gossip_watch_replies(watches[at], &outcomes));
+        CHECK_EQ(gossip_event_code(gossip_events_at(outcomes, 0)),
+                 at == 0 ? GOSSIP_REPLY_OK : GOSSIP_REPLY_REFUSED);
+        gossip_events_free(outcomes);
+        CHECK_OK(gossip_watch_free(watches[at]));
+    }
+    CHECK_OK(gossip_queue_free(queue));
+    CHECK_OK(gossip_close(a));
+    CHECK_OK(gossip_close(b));
+}
+
 int main(void) {
     RUN(only_valid_messages_arrive);
     RUN(requests_report_replies_failures_and_departures);
+    RUN(callback_finishes_its_backlog_while_the_node_leaves);
+    RUN(tracked_queue_refuses_the_requests_that_it_has_not_begun);
     return check_end();
 }

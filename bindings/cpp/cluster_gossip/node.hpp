@@ -102,6 +102,8 @@ public:
     /// Leaves the cluster: announces the departure and waits for acknowledgements. Returns false if
     /// too few members have acknowledged within the timeout or the setting leave_timeout. The
     /// departure is announced in both cases. Pending messages can take longer than leave_timeout.
+    /// Callbacks first get leave_timeout for the messages that have arrived, and can use the whole
+    /// API meanwhile. So leave or close before you destroy their subscriptions.
     result<bool> try_leave(milliseconds timeout) { return detail::c::gossip_leave(raw(), timeout); }
     /// Leaves the cluster without waiting. event_kind::node_state reports the end.
     result<void> try_leave_nowait() { return detail::c::gossip_leave_nowait(raw()); }
