@@ -279,8 +279,8 @@ func (s *Subscription) take(ctx context.Context, max int, spare []Change) ([]Cha
 }
 
 // Close ends the subscription and drops the changes that were not taken. A waiting Take fails with
-// ErrClosed. Requests that were not taken are refused, so that their callers can retry. Close always
-// returns nil; a second call does nothing.
+// ErrClosed. Requests that were not taken are refused, so that their callers can retry. Close
+// always returns nil; a second call does nothing.
 func (s *Subscription) Close() error {
 	s.once.Do(func() {
 		s.cleanup.Stop()

@@ -2,8 +2,8 @@
 
 package clustergossip
 
-// Tracks the loops over listeners. A leaving node waits for their backlog, except for that of a loop
-// whose own body has called Leave or Close.
+// Tracks the loops over listeners. A leaving node waits for their backlog, except for that of a
+// loop whose own body has called Leave or Close.
 
 import (
 	"bytes"
@@ -63,7 +63,8 @@ func (l *loops) setBlocked(goroutine string, blocked bool) {
 // updateReader requires the mutex.
 func (l *loops) updateReader(queue queueID) {
 	reader := int32(readerTracked)
-	if slices.ContainsFunc(l.running, func(it *loop) bool { return it.queue == queue && !it.blocked }) {
+	serves := func(each *loop) bool { return each.queue == queue && !each.blocked }
+	if slices.ContainsFunc(l.running, serves) {
 		reader = readerServing
 	}
 	// This fails only if the queue was freed, and then nobody waits for it.
@@ -83,6 +84,7 @@ func goroutineID() string {
 // expired or were refused.
 func (q queueID) begin(changes []Change) []Change {
 	return slices.DeleteFunc(changes, func(change Change) bool {
-		return change.Kind == KindMessage && gossip_queue_begin(q, change.Seq) != nil && change.Seq != 0
+		failed := change.Kind == KindMessage && gossip_queue_begin(q, change.Seq) != nil
+		return failed && change.Seq != 0
 	})
 }

@@ -102,6 +102,29 @@ def waits(node: Any) -> None:
     assert turns
 
 
+def backlog() -> None:
+    """A close waits for another greenlet's loop, but not for its own or for one that has ended."""
+    node = cg.Node(**{**LOCAL, "cluster": f"backlog-{os.getpid()}"}, leave_timeout="10m")
+    handled: list[object] = []
+
+    def read(listener: Any, count: int) -> None:
+        for number, _ in enumerate(listener, 1):
+            time.sleep(0.001)
+            handled.append(node.send("done", number))
+            if number == count:
+                break
+
+    node.wait_synced()
+    endless, ending, own = (node.listen("jobs") for _ in range(3))
+    for number in range(20):
+        node.send("jobs", number)
+    green.spawn(read, endless, 0)
+    green.spawn(read, ending, 5)
+    read(own, 1)
+    node.close()
+    assert len(handled) == 20 + 5 + 1
+
+
 def signals() -> None:
     """A handler may run in the event loop, or in the greenlet of the callbacks."""
     node = cg.Node(**LOCAL)
@@ -120,5 +143,6 @@ def signals() -> None:
 first = cg.Node(**LOCAL, leave_timeout="2s")
 for part in (callbacks, iterators, flood, waits):
     part(first)
+backlog()
 print("done", flush=True)
 signals()

@@ -221,14 +221,14 @@ namespace ClusterGossip
 
         private bool IsEmpty => inbox.IsEmpty;
 
-        /// <summary>Makes a leaving node wait for the reader. Null unless this is a listener.</summary>
+        /// <summary>Makes a leaving node wait for the reader. Null except for listeners.</summary>
         internal ServingLoop? StartLoop()
         {
             loop?.Dispose();
             return loop = isListener && !disposed ? new ServingLoop(queue) : null;
         }
 
-        /// <summary>Hands out the next change if one has arrived, and otherwise returns null.</summary>
+        /// <summary>Hands out the next change of the batch. Null at its end.</summary>
         internal Change? Poll()
         {
             Enter();

@@ -15,8 +15,8 @@ namespace ClusterGossip.Tests
         public void HandlerFinishesItsBacklog() =>
             CheckBacklog((node, handle) => node.OnMessage("jobs", handle));
 
-        public void AsyncHandlerFinishesItsBacklog() =>
-            CheckBacklog((node, handle) => node.OnMessage("jobs", it => Task.Run(() => handle(it))));
+        public void AsyncHandlerFinishesItsBacklog() => CheckBacklog((node, handle) =>
+            node.OnMessage("jobs", it => Task.Run(() => handle(it))));
 
         public void ForeachFinishesItsBacklog() => CheckBacklog((node, handle) => Task.Run(() =>
         {

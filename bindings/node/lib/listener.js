@@ -67,7 +67,8 @@ class Listener extends changes_1.Changes {
     }
     [Symbol.asyncIterator] = () => {
         if (!this.end) {
-            loops.set(this.queue, { node: this.node, runner: (0, callers_1.callersOf)(this[Symbol.asyncIterator], 1)[0] });
+            const [runner] = (0, callers_1.callersOf)(this[Symbol.asyncIterator], 1);
+            loops.set(this.queue, { node: this.node, runner });
             setReader(this.queue, constants_1.READER_SERVING);
         }
         return this;

@@ -2,7 +2,7 @@
 //
 // `await node.close()` in a listener's loop must not wait for that loop. AsyncLocalStorage would
 // detect this too, but it slows down every promise of the process. Async stack traces are free
-// until they are read. A runtime that lacks them reports fewer callers, so the node only waits longer.
+// until they are read. A runtime that lacks them reports fewer callers, so the node waits longer.
 
 const FRAMES_MAX = 64;
 

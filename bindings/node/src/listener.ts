@@ -33,7 +33,8 @@ export class Listener extends Changes {
 
   override [Symbol.asyncIterator] = (): this => {
     if (!this.end) {
-      loops.set(this.queue, { node: this.node, runner: callersOf(this[Symbol.asyncIterator], 1)[0] });
+      const [runner] = callersOf(this[Symbol.asyncIterator], 1);
+      loops.set(this.queue, { node: this.node, runner });
       setReader(this.queue, READER_SERVING);
     }
     return this;

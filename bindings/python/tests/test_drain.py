@@ -328,7 +328,8 @@ def test_unfinished_work_is_reported_once(logs):
         if sys.argv[1] == "True":
             node.log_to()
         work = lambda lead: (leads.set(), threading.Event().wait())
-        threading.Thread(target=node.run_as_leader, args=("cron", work), kwargs={"quorum": 0}, daemon=True).start()
+        campaign = lambda: node.run_as_leader("cron", work, quorum=0)
+        threading.Thread(target=campaign, daemon=True).start()
         leads.wait()
 
         def handle(message):
@@ -348,5 +349,5 @@ def test_unfinished_work_is_reported_once(logs):
         """
     status, _, errors = ending(program(code, str(logs)))
     assert status == 0, errors
-    assert errors.count("99 received messages and requests were not handled within leave_timeout") == 1, errors
+    assert errors.count("99 received messages and requests were not handled") == 1, errors
     assert errors.count("did not stop within leave_timeout") == 1, errors

@@ -74,7 +74,8 @@ impl Loops {
         added
     }
 
-    /// Stops waiting for the loops that cannot continue while `leaver` waits, until their next read.
+    /// Stops waiting for the loops that cannot continue while `leaver` waits. Their next
+    /// read resumes the waiting.
     pub(super) fn release_blocked_by(&self, leaver: &Caller) {
         let loops: Vec<Arc<Loop>> = self.0.lock().iter().filter_map(Weak::upgrade).collect();
         for each in loops {

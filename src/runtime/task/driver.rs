@@ -22,7 +22,7 @@ use crate::runtime::task::node_core::{Core, DRAIN, Shared};
 use crate::runtime::task::state_file;
 use crate::time::Time;
 
-/// Time for a subscription to deliver a warning about unfinished work, before standard error gets it.
+/// Time for a subscription to handle a warning about unfinished work. Then it goes to stderr.
 const WARNING_WAIT: Duration = Duration::from_millis(250);
 const WARNING_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum number of datagrams, and of other inputs, in one turn, so that the other nodes of the

@@ -507,8 +507,8 @@ impl Shared {
         }
     }
 
-    /// Writes the warnings of unfinished work and of a failed flush or save to standard error, once.
-    /// An application that exits, or reads no warnings, would otherwise lose data in silence.
+    /// Writes the warnings of unfinished work and of a failed flush or save to standard error,
+    /// once. An application that exits, or reads no warnings, would otherwise lose data in silence.
     pub(crate) fn report_loss(&self) {
         if self.has_unreported_work()
             && !self.is_unfinished_work_reported.swap(true, Ordering::SeqCst)

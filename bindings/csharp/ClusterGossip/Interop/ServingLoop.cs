@@ -75,7 +75,7 @@ namespace ClusterGossip.Interop
         /// <summary>Notes that the loop runs on this thread.</summary>
         internal void OccupyThread() => runner = Thread.CurrentThread;
 
-        /// <summary>Notes that the caller's flow, with the tasks that it starts, runs the loop.</summary>
+        /// <summary>Notes that the caller's flow, including its tasks, runs the loop.</summary>
         internal void OccupyFlow(SynchronizationContext? context)
         {
             runner = context;

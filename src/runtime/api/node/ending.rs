@@ -22,9 +22,9 @@ impl Node {
     /// its lease runs out instead of being released.
     ///
     /// Callbacks, loops over [listeners](Node::listen) and this node's open requests then get up to
-    /// `leave_timeout` to finish, and can use the whole API meanwhile. A warning counts the messages
-    /// that remain. The node does not wait for a loop whose latest reader is the calling thread or
-    /// task. To handle that loop's backlog, call [`Node::leave_nowait`] and read until it ends.
+    /// `leave_timeout` to finish, and can use the whole API meanwhile. A warning counts the
+    /// messages that remain. The node does not wait for a loop whose latest reader is the calling
+    /// thread or task. To handle that backlog, call [`Node::leave_nowait`] and keep reading.
     ///
     /// # Errors
     /// `Timeout`: this node has left, but too few members have acknowledged the departure in time,
