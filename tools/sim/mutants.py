@@ -10,9 +10,9 @@ must fail instead, for a bug that changes nothing that the checkers see.
 A mutant fails if it does not apply, does not build or is not found. The tree without a bug must
 pass the test or the seed that has found it.
 
-Compiling costs more than running. So all mutants share one incremental build with little
-optimisation, and those of one file follow each other. The seed that found a bug in the last run is
-tried first.
+Compiling costs more than running. So all mutants share one incremental build of the `sim`
+profile, and those of one file follow each other. That profile also runs the engine's assertions.
+The seed that found a bug in the last run is tried first.
 
 `tools/sim/mutants.py --check` only checks that the patches still apply; `make test` runs it. Each patch
 must remove a line, so that it applies at one place only, even after other lines have moved.
@@ -33,14 +33,6 @@ TREE = WORK / "tree"
 # The seed that has found each mutant, by its name.
 KILLERS = WORK / "killers.json"
 SEEDS = 1024
-# Cargo compiles the workspace's own crates through this script, because a profile cannot set LTO
-# for a package, nor a level for a target. Even the LTO within a crate optimises all code twice.
-# Small units keep most of the former build. Programs only call the libraries, so they get level 0.
-WRAPPER = WORK / "rustc.sh"
-WRAPPER_TEXT = """#!/bin/sh
-case "$*" in *"--crate-type lib"*) level=1 ;; *) level=0 ;; esac
-exec "$@" -Copt-level=$level -Clto=off -Ccodegen-units=256 -Cincremental="$MUTANTS_CACHE"
-"""
 # Limit for one batch of seeds, because a mutant may cause an endless loop.
 LIMIT_SECONDS = 600
 # Files and folders that the simulator needs to build.
@@ -133,11 +125,9 @@ def build(*targets):
         for k, v in os.environ.items()
         if k not in ("CARGO_TARGET_DIR", "CARGO_BUILD_TARGET", "RUSTFLAGS")
     }
-    env |= {"RUSTC_WORKSPACE_WRAPPER": str(WRAPPER), "MUTANTS_CACHE": str(WORK / "incremental")}
-    command = ["cargo", "build", "--release", "--locked", "--target-dir", WORK / "target"]
-    # With the example, the library has the features of the tests, so one build serves both.
-    command += ["-p", "cluster-gossip", "-p", "gossip-simulate", "-p", "gossip-protocol-tests"]
-    command += ["--example", "demo", *targets]
+    command = ["cargo", "build", "--profile", "sim", "--locked", "--target-dir", WORK / "target"]
+    # With both packages, the library always has the same features, so one build serves both.
+    command += ["-p", "gossip-simulate", "-p", "gossip-protocol-tests", *targets]
     command += ["--message-format=json-render-diagnostics"]
     done = subprocess.run(command, cwd=TREE, env=env, capture_output=True, text=True)
     if done.returncode:
@@ -264,8 +254,6 @@ def main(names):
     # Read once, so that edits during the run have no effect.
     sources = {name: (ROOT / name).read_bytes() for name in files(ROOT)}
     put_tree(sources)
-    WRAPPER.write_text(WRAPPER_TEXT)
-    WRAPPER.chmod(0o755)
     print(f"building in {WORK.relative_to(ROOT)}", flush=True)
     problem, programs = build(*(word for patch in patches for word in target(patch)))
     if problem:
