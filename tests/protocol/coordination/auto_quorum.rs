@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
-use cluster_gossip::LeaderOptions;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::{LeaderOptions, To};
+use gossip_sim::checks::messages::Messengers;
 use gossip_sim::run::{MS, SECOND, at_rest, must, seeds};
-use gossip_sim::world::{Network, World};
+use gossip_sim::world::{Network, Start, World};
 
 use super::leaders::{NAME, check, elected, newcomer, succession, the_leader};
 use crate::helpers::{listen, taken};
@@ -244,6 +245,34 @@ fn leader_of_two_does_not_lead_again_when_its_ban_is_lifted() {
         world.call(1 - leader, |engine, now| engine.unban(now, &id)).unwrap();
         world.run(5 * SECOND);
         assert_eq!(the_leader(seed, &world), 1 - leader, "seed {seed}");
+    }
+}
+
+/// The old leader wins a last term and leaves while its datagrams are lost. A message to a paused
+/// member delays the announcement, so the new candidate only sees the election entries vanish.
+#[test]
+fn term_grows_if_the_retirement_of_the_last_leader_is_lost() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network::default(), 2);
+        let mut apps = Messengers::default();
+        apps.listen(&mut world, 1);
+        world.stand(0, NAME, auto(SECOND)).unwrap();
+        world.run(2 * SECOND);
+        world.resign(0, NAME);
+        let seeds = vec![world.nodes[0].address.to_string()];
+        let start = Start { id: "new".into(), seeds, back_ms: 900, ..Start::default() };
+        let new = world.spawn(start, |_| ());
+        world.run(2 * SECOND);
+        world.nodes[0].udp_blocked = true;
+        world.stand(new, NAME, auto(SECOND)).unwrap();
+        world.run(1100 * MS + 70 * MS * (seed % 4) as u32);
+        world.stand(0, NAME, auto(SECOND)).unwrap();
+        assert!(world.run_until(SECOND, MS, |w| w.leaders(NAME) == [0]), "seed {seed}");
+        world.pause(1, 10 * SECOND);
+        apps.send(&mut world, 0, To::All, 10).unwrap();
+        world.leave(0);
+        world.nodes[0].udp_blocked = false;
+        succession(seed, &mut world, 0);
     }
 }
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 use rand::seq::SliceRandom;
 
 use super::field::Field;
+use super::granter::round_time;
 use super::quorum::Evidence;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
@@ -42,6 +43,8 @@ pub(super) struct Peer {
     pub has_voters: bool,
     liveness: Liveness,
     lease: Duration,
+    /// Until when it still counts as a participant after it has deleted its election entries.
+    counts_until: Time,
 }
 
 impl Peer {
@@ -72,7 +75,9 @@ impl Peer {
     }
 
     fn may_hold_lease(&self, now: Time) -> bool {
-        self.participates() || self.lease_end().is_some_and(|end| now < end)
+        self.participates()
+            || self.is_present() && now < self.counts_until
+            || self.lease_end().is_some_and(|end| now < end)
     }
 
     fn refresh(&mut self, cx: &Context, life: LifeId) {
@@ -135,6 +140,7 @@ impl Peers {
             has_voters: false,
             liveness: Liveness::Suspect,
             lease: self.lease_max,
+            counts_until: Time::default(),
         })
     }
 
@@ -145,9 +151,16 @@ impl Peers {
         if !field.others.iter().all(|other| is_known(other.life())) {
             self.last_arrival = now;
         }
-        self.all
-            .values_mut()
-            .for_each(|peer| (peer.is_candidate, peer.has_voters) = (false, false));
+        for peer in self.all.values_mut() {
+            // A leaving leader A deletes its entries before it announces its departure. If B has
+            // missed A's retirement, B does not know A's last term, and only the wall clock makes
+            // B's term higher. So B's winning round must start at least one lease from now.
+            if peer.participates() {
+                peer.counts_until = now + peer.lease + round_time(self.lease_max);
+            }
+            peer.is_candidate = false;
+            peer.has_voters = false;
+        }
         for (published, is_candidate) in [(&field.holders, false), (&field.others, true)] {
             for other in published {
                 self.note_lease(other.options.lease);
