@@ -160,7 +160,7 @@ SEEDS ?= 2000
 sim-small: ## Adversarial runs with small thresholds: 12 members act like thousands (SEEDS=2000).
 	$(SIMULATE) --scenario adversary --swarm --small --invariants --members 12 --time 60 --faults 30 --seeds $(SEEDS)
 
-WORKLOADS = $(SIMULATE) --scenario adversary --workloads all --swarm --time 40 --faults 20
+WORKLOADS = $(SIMULATE) --scenario adversary --workloads all --swarm --invariants --time 40 --faults 20
 
 sim-workloads: SEEDS = 5000
 sim-workloads: ## Adversarial runs with elections, shared values, the roster and bans together (SEEDS=5000).

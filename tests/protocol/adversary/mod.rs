@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use gossip_sim::checks::coverage::Coverage;
 use gossip_sim::faults::Fault;
-use gossip_sim::faults::adversary::{self, Adversary};
+use gossip_sim::faults::adversary::{self, Adversary, Report};
 use gossip_sim::run::{MS, cluster, seeds_in, variable};
 use gossip_sim::world::{Network, World, pool};
 use rand::Rng;
@@ -32,6 +32,11 @@ fn equal_seeds_give_equal_runs() {
 /// Runs the adversarial scenario with these seeds. `SIM_SEEDS` changes their number. Returns what
 /// they have reached.
 pub(crate) fn adversary(seeds: Range<u64>, how: impl Fn(u64) -> Adversary + Sync) -> Coverage {
+    Coverage::sum(reports(seeds, how).iter().map(|report| &report.coverage))
+}
+
+/// Like [`adversary`], but returns the report of each seed.
+fn reports(seeds: Range<u64>, how: impl Fn(u64) -> Adversary + Sync) -> Vec<Report> {
     let end = variable("SIM_SEEDS").map_or(seeds.end, |count| seeds.start + count);
     let seeds = seeds_in(seeds.start..end);
     let (first, count) = (seeds.start, seeds.end - seeds.start);
@@ -60,7 +65,7 @@ pub(crate) fn adversary(seeds: Range<u64>, how: impl Fn(u64) -> Adversary + Sync
     // A run of only some kinds of fault may not reach 200, and a `Split` takes up to a minute.
     let is_full = how(first).only.is_empty() && !how(first).small;
     assert!(least >= Some(if is_full { 200 } else { 1 }), "{least:?} faults");
-    Coverage::sum(outcome.done.iter().map(|(_, report)| &report.coverage))
+    outcome.done.into_iter().map(|(_, report)| report).collect()
 }
 
 fn usual(seed: u64) -> Adversary {

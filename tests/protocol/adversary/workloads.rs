@@ -1,10 +1,10 @@
 //! The adversary with applications that use elections, shared values, the roster and bans.
 
-use gossip_sim::faults::adversary::Adversary;
+use gossip_sim::faults::adversary::{Adversary, Report};
 use gossip_sim::faults::{Fault, OPERATIONS, Workload};
 use gossip_sim::run::SECOND;
 
-use crate::adversary::adversary;
+use crate::adversary::{adversary, reports};
 
 fn all_workloads() -> Adversary {
     let (members, time, faults, workloads) = (8, 40 * SECOND, 20, Workload::ALL.to_vec());
@@ -22,15 +22,49 @@ fn focused(workload: Workload, members: usize, only: &[Fault]) -> Adversary {
     Adversary { members, time, faults, workloads, only, ..Adversary::default() }
 }
 
+// The checkers pass a run in which nothing happens. These guards fail if the faults no longer
+// provoke what the checkers judge. They skip a single seed, which is the replay of a failure.
+
+/// Requires that leaders changed, and that few terms escaped the checks under an exception.
+fn assert_terms_were_checked(runs: &[Report], excused_percent_max: u64) {
+    let fixed: usize = runs.iter().map(|run| run.fixed_terms).sum();
+    let [checked, excused] =
+        [0, 1].map(|at| runs.iter().map(|run| run.auto_terms[at]).sum::<u64>());
+    println!("terms: {fixed} with a fixed quorum, {checked} automatic, {excused} more excused");
+    if runs.len() > 1 {
+        assert!(fixed.min(checked as usize) > 2 * runs.len(), "the faults end too few terms");
+        assert!(100 * excused <= excused_percent_max * (checked + excused), "too many excuses");
+    }
+}
+
+/// Requires a run in which the roster excluded some members, and kept others.
+fn assert_roster_decided(runs: &[Report]) {
+    let decided = runs.iter().filter(|run| run.exclusions > 0 && run.survivors > 0).count();
+    println!("{decided} of {} runs had both exclusions and survivors", runs.len());
+    assert!(runs.len() == 1 || decided > 0, "the roster excluded nobody, or everybody");
+}
+
+fn assert_values_were_inherited(runs: &[Report]) {
+    let inherited: u64 = runs.iter().map(|run| run.coverage.count("shared_inherited")).sum();
+    println!("{inherited} shared values were inherited");
+    assert!(runs.len() == 1 || inherited > 0, "no shared value changed its holder");
+}
+
 #[test]
 fn all_workloads_keep_their_guarantees_together() {
-    adversary(0..4, |seed| Adversary { invariants: seed < 2, ..together(seed) });
+    assert_values_were_inherited(&reports(0..4, |seed| Adversary {
+        invariants: seed < 2,
+        ..together(seed)
+    }));
 }
 
 #[test]
 #[ignore = "slow"]
 fn all_workloads_keep_their_guarantees_at_further_seeds() {
-    adversary(4..500, together);
+    let runs = reports(4..500, together);
+    assert_terms_were_checked(&runs, 10);
+    assert_roster_decided(&runs);
+    assert_values_were_inherited(&runs);
 }
 
 /// In this run, a member fetches the entries of a leaving writer that it has never listed.
@@ -45,20 +79,28 @@ fn holder_of_an_orphaned_journal_acknowledges_no_write() {
 #[test]
 fn no_two_leases_overlap_when_links_fail() {
     let only = [Fault::CutLink, Fault::Resign, Fault::Isolate, Fault::Delay, Fault::Reordering];
-    adversary(0..30, |_| focused(Workload::Leases, 3, &only));
+    assert_terms_were_checked(&reports(0..30, |_| focused(Workload::Leases, 3, &only)), 0);
 }
 
 #[test]
 fn no_two_leases_overlap_when_a_partition_interrupts_a_voter_change() {
     let only = [Fault::SplitVoters, Fault::Resign, Fault::Loss, Fault::Delay, Fault::Reordering];
-    adversary(0..10, |_| focused(Workload::Leases, 5, &only));
+    assert_terms_were_checked(&reports(0..10, |_| focused(Workload::Leases, 5, &only)), 0);
+}
+
+/// The manual states no exception for restarts and rollouts on a healthy network.
+#[test]
+fn no_two_leases_overlap_when_candidates_are_replaced() {
+    let only = [Fault::Restart, Fault::Leave, Fault::Join, Fault::Rollout, Fault::Resign];
+    let how = Adversary { faults: 10, ..focused(Workload::Leases, 3, &only) };
+    assert_terms_were_checked(&reports(0..8, |_| how.clone()), 0);
 }
 
 #[test]
 fn no_two_roster_members_drop_each_other() {
     let only = [Fault::Partition, Fault::OneWaySplit, Fault::Restart, Fault::Join, Fault::Pause];
     let how = Adversary { time: 60 * SECOND, faults: 10, ..focused(Workload::Roster, 5, &only) };
-    adversary(0..8, |_| how.clone());
+    assert_roster_decided(&reports(0..8, |_| how.clone()));
 }
 
 #[test]
@@ -70,14 +112,16 @@ fn no_observer_drops_a_healthy_roster_member() {
 
 #[test]
 fn routine_operations_lose_no_shared_value() {
-    adversary(0..8, |_| Adversary { faults: 8, ..focused(Workload::Shared, 3, OPERATIONS) });
+    let how = Adversary { faults: 8, ..focused(Workload::Shared, 3, OPERATIONS) };
+    assert_values_were_inherited(&reports(0..8, |_| how.clone()));
 }
 
 #[test]
 #[ignore = "slow"]
 fn no_shared_value_is_lost_when_twenty_members_are_replaced_five_times() {
     let how = Adversary { faults: 5, ..focused(Workload::Shared, 20, &[Fault::Rollout]) };
-    adversary(0..20, |_| Adversary { time: 60 * SECOND, ..how.clone() });
+    let runs = reports(0..20, |_| Adversary { time: 60 * SECOND, ..how.clone() });
+    assert_values_were_inherited(&runs);
 }
 
 /// Messages and requests alone, under the faults and settings that the seed draws.

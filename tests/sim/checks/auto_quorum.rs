@@ -1,35 +1,51 @@
-//! Recognizes the exceptions that docs/leader.md states for the automatic quorum. Leases may
-//! overlap only from an exception until all members share one configuration again.
+//! Recognizes the exceptions that docs/leader.md states for the automatic quorum, and records them
+//! in the [`Lineage`] of the election's terms.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cluster_gossip::model::Voters;
 use cluster_gossip::model::keys::{lead_key, voter_key};
-use cluster_gossip::time::Time;
+use cluster_gossip::model::{LifeId, Voters};
 
 use super::leases::AUTO;
+use super::lineage::{Lineage, Term};
 use crate::world::{SimNode, World};
 
 /// The longest lease in adversarial runs.
 pub const LEASE_MAX: Duration = Duration::from_millis(1500);
 
+/// What the last steps of a process have shown.
+#[derive(Debug, Default)]
+struct Participant {
+    /// Its configuration before the current step.
+    voters: Voters,
+    /// Its counter `terms_bootstrapped` when its last term began.
+    wins_without_majority: u64,
+    /// The number of its last term, or 0.
+    term: u64,
+    /// The lease of that term.
+    lease: Duration,
+}
+
 #[derive(Debug, Default)]
 pub struct Exceptions {
-    /// Each leader's last term, and its counter `terms_bootstrapped` at that time.
-    leaders: BTreeMap<usize, (u64, u64)>,
-    /// The lease of each process that has led.
-    leases: BTreeMap<usize, Duration>,
-    /// While an exception applies: when the members last had a reason to disagree.
-    open: Option<Time>,
-    /// Number of terms that began while no exception applied.
-    pub terms_checked: u64,
-    /// Number of the other terms.
-    pub terms_excused: u64,
+    pub lineage: Lineage,
+    participants: BTreeMap<usize, Participant>,
+    /// Processes that were banned, or shared their ID, while they ran.
+    deposed: BTreeSet<LifeId>,
 }
 
 pub fn voters(node: &SimNode) -> Option<&Voters> {
     node.running().then(|| node.engine.voters(AUTO))?.filter(|voters| !voters.is_empty())
+}
+
+fn is_running(world: &World, life: LifeId) -> bool {
+    world.oracle.node(life).is_some_and(|node| world.nodes[node].running())
+}
+
+fn is_majority(set: &[LifeId], counts: impl Fn(LifeId) -> bool) -> bool {
+    let count = set.iter().filter(|life| counts(**life)).count();
+    2 * count + usize::from(set.first().is_some_and(|first| counts(*first))) > set.len()
 }
 
 fn sees_participant(node: &SimNode, other: &SimNode) -> bool {
@@ -38,65 +54,108 @@ fn sees_participant(node: &SimNode, other: &SimNode) -> bool {
         && (has(lead_key(AUTO)) || has(voter_key(AUTO)))
 }
 
-/// Whether a running process counts as terminated, because it is banned or another has its id.
-fn is_anyone_deposed(world: &World) -> bool {
-    let running = || world.nodes.iter().filter(|node| node.running());
-    running().any(|node| {
-        running().any(|other| {
-            other.store.members.is_banned(node.nonce)
-                || other.id == node.id && other.nonce != node.nonce
-        })
-    })
+/// Whether a node has a current or deleted election entry of another process.
+fn has_met_participant(node: &SimNode, other: &SimNode) -> bool {
+    [lead_key(AUTO), voter_key(AUTO)].iter().any(|key| node.store.entry(key, other.nonce).is_some())
 }
 
 impl Exceptions {
-    pub fn applies(&self) -> bool {
-        self.open.is_some()
+    /// Notes that members may take the running processes with this ID for terminated.
+    pub fn depose(&mut self, processes: &[SimNode], id: &str) {
+        let running = processes.iter().filter(|node| node.running() && node.id == id);
+        self.deposed.extend(running.map(|node| node.nonce));
     }
 
-    /// Notes that members may take a running voter for terminated.
-    pub fn raise(&mut self, now: Time) {
-        self.open = Some(now);
+    /// Notes the running processes that are banned somewhere, or whose ID another process uses.
+    pub fn review(&mut self, processes: &[SimNode]) {
+        let running = || processes.iter().filter(|node| node.running());
+        let is_deposed = |node: &&SimNode| {
+            running().any(|other| {
+                other.store.members.is_banned(node.nonce)
+                    || other.id == node.id && other.nonce != node.nonce
+            })
+        };
+        self.deposed.extend(running().filter(is_deposed).map(|node| node.nonce));
     }
 
-    /// Notes that a node leads. It is an exception if it has just won without a voter majority,
-    /// while it could not see a process that has a configuration.
-    pub fn on_lead(&mut self, world: &World, number: usize, term: u64, lease: Duration) {
-        let (last_term, last_count) = self.leaders.get(&number).copied().unwrap_or_default();
-        if term == last_term {
-            return;
+    /// Notes a node's configuration. Call it at the end of each step.
+    pub fn after_step(&mut self, number: usize, node: &SimNode) {
+        if let Some(voters) = voters(node) {
+            let known = &mut self.participants.entry(number).or_default().voters;
+            if known.version != voters.version {
+                known.clone_from(voters);
+            }
         }
-        let node = &world.nodes[number];
-        let count = node.metric("terms_bootstrapped");
-        self.leaders.insert(number, (term, count));
-        self.leases.insert(number, lease);
-        let matters = |at: usize, other: &SimNode| match (other.ended, self.leases.get(&at)) {
-            (None, _) => voters(other).is_some(),
+    }
+
+    /// Notes that a node leads in a term, with this lease.
+    pub fn on_lead(&mut self, world: &World, term: Term, lease: Duration) {
+        let node = &world.nodes[term.node];
+        let mut participant = self.participants.remove(&term.node).unwrap_or_default();
+        let former = &participant.voters;
+        if !self.lineage.contains(term) {
+            let wins = node.metric("terms_bootstrapped");
+            let is_exception = wins > participant.wins_without_majority
+                && self.misses_a_participant(world, node, former, lease)
+                && self.has_remaining_voters(world, node, former);
+            let issuer = world.oracle.node(former.version.leader);
+            let parent = issuer.map(|node| Term { number: former.version.term, node });
+            self.lineage.begin(term, parent, is_exception);
+            participant.wins_without_majority = wins;
+            participant.term = term.number;
+            participant.lease = lease;
+        }
+        // A leader can drop a banned voter within one step, so the former configuration counts too.
+        if voters(node).into_iter().chain([former]).any(|v| self.needs_deposed_voter(world, v)) {
+            self.lineage.note_dropped_voter(term);
+        }
+        self.participants.insert(term.node, participant);
+    }
+
+    /// Whether a node cannot see a process that has a configuration, or whose lease may still run.
+    /// If it sees them all, their grants or its wait for their leases rule out a second leader.
+    fn misses_a_participant(
+        &self,
+        world: &World,
+        node: &SimNode,
+        former: &Voters,
+        lease: Duration,
+    ) -> bool {
+        let matters = |at: usize, other: &SimNode| {
+            let Some(ended) = other.ended else { return voters(other).is_some() };
             // The wait before a bootstrap covers only a lease that is older, and no longer.
-            (Some(ended), Some(its)) => {
+            let missed = self.participants.get(&at).filter(|its| its.term > former.version.term);
+            missed.is_some_and(|its| {
                 let was_hidden =
                     node.started < ended && node.disturbed.max(other.disturbed) > node.started;
-                world.now < ended + LEASE_MAX && (was_hidden || *its > lease)
-            }
-            (Some(_), None) => false,
+                world.now < ended + LEASE_MAX
+                    && !has_met_participant(node, other)
+                    && (was_hidden || its.lease > lease)
+            })
         };
-        let is_unseen = |(at, other)| matters(at, other) && !sees_participant(node, other);
-        if count > last_count && world.nodes.iter().enumerate().any(is_unseen) {
-            self.raise(world.now);
-        }
-        *(if self.applies() { &mut self.terms_excused } else { &mut self.terms_checked }) += 1;
+        let mut others = world.nodes.iter().enumerate();
+        others.any(|(at, other)| matters(at, other) && !sees_participant(node, other))
     }
 
-    /// Ends an exception once all processes have agreed on the leader for a lease period.
-    pub fn review(&mut self, world: &World) {
-        let Some(since) = self.open else { return };
-        let mut terms = world.nodes.iter().filter_map(voters).map(|voters| voters.version.term);
-        let first = terms.next();
-        if terms.any(|term| Some(term) != first) || is_anyone_deposed(world) {
-            self.raise(world.now);
-        } else if since + LEASE_MAX < world.now {
-            self.open = None;
-        }
+    /// Whether a node reaches all voters that are running and not deposed, in each set of which it
+    /// reaches no majority. No exception lets it ignore a voter that is merely unreachable.
+    fn has_remaining_voters(&self, world: &World, node: &SimNode, voters: &Voters) -> bool {
+        let is_reached = |life| node.store.members.status(life).is_present();
+        let is_accounted_for = |life: &LifeId| {
+            let is_staying = world.oracle.node(*life).is_some_and(|n| world.nodes[n].takes_part());
+            is_reached(*life) || !is_staying || self.deposed.contains(life)
+        };
+        voters.sets().all(|set| is_majority(set, is_reached) || set.iter().all(is_accounted_for))
+    }
+
+    /// Whether a set has a deposed voter that still runs, and no majority without such voters.
+    fn needs_deposed_voter(&self, world: &World, voters: &Voters) -> bool {
+        voters.sets().any(|set| {
+            set.iter().any(|life| self.deposed.contains(life) && is_running(world, *life))
+                && !is_majority(set, |life| {
+                    is_running(world, life) && !self.deposed.contains(&life)
+                })
+        })
     }
 }
 

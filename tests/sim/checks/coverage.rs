@@ -40,6 +40,11 @@ impl Coverage {
         Coverage(sums)
     }
 
+    /// The value of one counter.
+    pub fn count(&self, name: &str) -> u64 {
+        self.0.get(name).copied().unwrap_or(0)
+    }
+
     /// The counters of the frames that were never sent, and of the mechanisms that never ran.
     pub fn missing(&self) -> Vec<&'static str> {
         // The first row is for unknown frames, which no member sends.

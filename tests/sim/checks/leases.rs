@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use cluster_gossip::time::Time;
 
 use super::auto_quorum::Exceptions;
+use super::lineage::Term;
 use crate::world::seconds;
 
 /// The names of the elections in adversarial runs.
@@ -25,40 +26,62 @@ pub struct Promise {
     pub until: Time,
 }
 
-/// The last promise under each name.
+impl Promise {
+    fn id(self) -> Term {
+        Term { number: self.term, node: self.node }
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Leases {
-    last: BTreeMap<String, Promise>,
-    /// Number of terms that have begun.
-    pub terms: u64,
+    /// The last promise of each term under each name, with the most recent promise at the end.
+    promises: BTreeMap<String, Vec<Promise>>,
     pub exceptions: Exceptions,
 }
 
 impl Leases {
-    /// Notes and checks a promise that holds at `now`.
+    /// Notes a promise that holds at `now`, and checks it against those of all other terms.
     pub fn note(&mut self, now: Time, name: &str, new: Promise) -> Result<(), String> {
-        let old = self.last.insert(name.to_owned(), new);
-        let is_new = old.is_none_or(|old| (old.node, old.term) != (new.node, new.term));
-        self.terms += u64::from(is_new);
-        match old.filter(|_| is_new && !(name == AUTO && self.exceptions.applies())) {
-            Some(old) if old.node != new.node && now < old.until => Err(format!(
-                "leases: {} leads {name:?}, but {} does until {:.3} s",
-                new.node,
-                old.node,
-                seconds(old.until)
-            )),
-            Some(old) if new.term <= old.term => {
-                Err(format!("terms: {name:?} has gone from {} to {}", old.term, new.term))
-            }
-            _ => Ok(()),
+        let promises = self.promises.entry(name.to_owned()).or_default();
+        if let Some(last) = promises.last_mut().filter(|last| last.id() == new.id()) {
+            *last = new;
+            return Ok(());
         }
+        promises.retain(|old| old.id() != new.id());
+        let lineage = &self.exceptions.lineage;
+        let result = promises.iter().rev().try_for_each(|old| {
+            let is_excused = |_: &String| name == AUTO && lineage.separates(old.id(), new.id());
+            violation(now, name, *old, new).filter(|why| !is_excused(why)).map_or(Ok(()), Err)
+        });
+        promises.push(new);
+        result
+    }
+
+    /// Number of terms that have begun under a name.
+    pub fn terms(&self, name: &str) -> usize {
+        self.promises.get(name).map_or(0, Vec::len)
     }
 
     /// Notes that a host has stopped its work, and resigns.
     pub fn resign(&mut self, now: Time, name: &str, node: usize) {
-        if let Some(last) = self.last.get_mut(name).filter(|last| last.node == node) {
-            last.until = last.until.min(now);
+        let promises = self.promises.get_mut(name).into_iter().flatten();
+        for promise in promises.filter(|promise| promise.node == node) {
+            promise.until = promise.until.min(now);
         }
+    }
+}
+
+fn violation(now: Time, name: &str, old: Promise, new: Promise) -> Option<String> {
+    if old.node != new.node && now < old.until {
+        let until = seconds(old.until);
+        Some(format!(
+            "leases: {} leads {name:?}, but {} does until {until:.3} s",
+            new.node, old.node
+        ))
+    } else if new.term <= old.term {
+        Some(format!("terms: {name:?} has gone from {} to {}", old.term, new.term))
+    } else {
+        None
     }
 }
 
@@ -75,5 +98,23 @@ mod tests {
         assert!(leases.note(at(20), "a", promise(0, 6, 30)).unwrap_err().starts_with("terms"));
         leases.resign(at(21), "a", 0);
         assert!(leases.note(at(21), "a", promise(1, 7, 40)).is_ok());
+    }
+
+    /// Term 2 is a second leader under an exception. It must not hide that term 3 overlaps term 1.
+    #[test]
+    fn exception_excuses_no_overlap_within_a_branch() {
+        let mut leases = Leases::default();
+        let now = Time::from_micros(0);
+        let [first, rival, successor] = [1, 2, 3].map(|term| Promise {
+            node: term as usize,
+            term,
+            until: Time::from_micros(10),
+        });
+        leases.exceptions.lineage.begin(first.id(), None, false);
+        leases.exceptions.lineage.begin(rival.id(), None, true);
+        leases.exceptions.lineage.begin(successor.id(), Some(first.id()), false);
+        assert!(leases.note(now, AUTO, first).is_ok());
+        assert!(leases.note(now, AUTO, rival).is_ok());
+        assert!(leases.note(now, AUTO, successor).unwrap_err().starts_with("leases: 3 leads"));
     }
 }

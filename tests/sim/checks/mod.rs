@@ -12,6 +12,7 @@ pub mod durability;
 pub mod events;
 pub mod journals;
 pub mod leases;
+pub mod lineage;
 pub mod membership;
 pub mod merged;
 pub mod messages;

@@ -159,6 +159,10 @@ pub struct Report {
     pub trace: u64,
     /// Number of members that the roster has excluded.
     pub exclusions: usize,
+    /// Number of the first members that still take part at the end.
+    pub survivors: usize,
+    /// Number of terms with a fixed quorum.
+    pub fixed_terms: usize,
     /// Terms with an automatic quorum that were checked, and those that a stated exception excused.
     pub auto_terms: [u64; 2],
     pub coverage: Coverage,
@@ -364,9 +368,11 @@ impl Run<'_> {
         self.report.processes = self.world.nodes.len();
         self.report.events = self.world.nodes.iter().map(|n| n.subscriber.events).sum();
         self.report.datagrams = self.world.traffic.datagrams;
-        let exceptions = &self.world.leases.exceptions;
-        self.report.auto_terms = [exceptions.terms_checked, exceptions.terms_excused];
+        let lineage = &self.world.leases.exceptions.lineage;
+        self.report.auto_terms = [lineage.terms_checked, lineage.terms_excused];
         self.report.exclusions = self.workloads.exclusions;
+        self.report.survivors = members.iter().filter(|node| **node < self.how.members).count();
+        self.report.fixed_terms = self.world.leases.terms(checks::leases::ELECTIONS[0]);
         self.report.trace = self.world.trace;
         self.report.coverage = Coverage::of(&self.world);
         Ok(self.report)
@@ -506,5 +512,23 @@ mod tests {
         let run = |seed| run(seed, &how).map(|report| (report.trace, report.datagrams));
         assert_eq!(run(3), run(3));
         assert_ne!(run(3), run(4));
+    }
+
+    /// `make test` runs the protocol tests in a release build, which has no assertions. It runs
+    /// this test in a debug build.
+    #[test]
+    fn all_workloads_violate_no_assertion() {
+        let workloads = Workload::ALL.to_vec();
+        let how = Adversary {
+            members: 4,
+            time: 10 * SECOND,
+            faults: 10,
+            workloads,
+            ..Default::default()
+        };
+        for seed in crate::run::seeds(3) {
+            println!("seed {seed}");
+            crate::run::must(seed, run(seed, &how.clone().odd_sealed(seed)));
+        }
     }
 }

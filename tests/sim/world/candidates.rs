@@ -10,6 +10,7 @@ use cluster_gossip::{Result, Status};
 
 use super::{START, SimNode, World};
 use crate::checks::leases::{AUTO, Promise};
+use crate::checks::lineage::Term;
 
 /// The wall clock at the start of a world, in milliseconds.
 pub(super) const WALL_START_MS: u64 = 1_700_000_000_000;
@@ -69,7 +70,7 @@ impl World {
             let Some((term, left)) = node.leads(self.now, &seat.name) else { continue };
             if seat.name == AUTO {
                 let mut exceptions = std::mem::take(&mut self.leases.exceptions);
-                exceptions.on_lead(self, number, term, options.lease);
+                exceptions.on_lead(self, Term { number: term, node: number }, options.lease);
                 self.leases.exceptions = exceptions;
             }
             let promise =
@@ -78,5 +79,6 @@ impl World {
                 self.violations.push(format!("{why} (at {:.3} s)", super::seconds(self.now)));
             }
         }
+        self.leases.exceptions.after_step(number, node);
     }
 }

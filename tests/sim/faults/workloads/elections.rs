@@ -46,9 +46,7 @@ impl Run<'_> {
     pub(super) fn campaign(&mut self) {
         let Some(options) = self.workloads.election else { return };
         let world = &mut self.world;
-        let mut exceptions = std::mem::take(&mut world.leases.exceptions);
-        exceptions.review(world);
-        world.leases.exceptions = exceptions;
+        world.leases.exceptions.review(&world.nodes);
         let mut count = world.nodes.iter().filter(|node| campaigns(node, WITH_QUORUM)).count();
         for node in world.members() {
             if world.is_paused(node) {

@@ -185,7 +185,7 @@ impl Run<'_> {
 
     /// Notes that others will treat the running processes with this id as ended.
     pub(super) fn depose(&mut self, id: &str) {
-        self.world.leases.exceptions.raise(self.world.now);
+        self.world.leases.exceptions.depose(&self.world.nodes, id);
         if let Some((hosts, _)) = &mut self.workloads.roster {
             hosts.depose(&self.world, id);
         }
