@@ -20,7 +20,8 @@ fn halves_die_in_groups_and_return_with_few_refutations() {
             let factor = parting.frames["group"] as f64 / parting.frames["claims"] as f64;
             figures.above(&name("bytes in groups / in claims"), factor, 2.0);
             figures.below(&name("time"), meeting.time, 5 * SECOND);
-            figures.below(&name("bytes"), meeting.bytes, 20_000);
+            // About 24 kB, including the version entries of the other side after their removal.
+            figures.below(&name("bytes"), meeting.bytes, 29_000);
             // A list of the other side has 1,800 bytes.
             let queries = meeting.frames.get("vouch_query").copied().unwrap_or(0);
             figures.below(&name("bytes in queries"), queries, 450);
@@ -112,7 +113,8 @@ fn many_join_while_others_die_with_few_packets() {
         (160..200).for_each(|node| world.lose_host(node));
         surges::start(&mut world, 300, 3);
         let cost = must(seed, surges::settle_all(&mut world));
-        figures.below("datagrams a member", cost.datagrams, 900);
+        // About 980, including the datagrams that carry each member's version entry.
+        figures.below("datagrams a member", cost.datagrams, 1200);
         figures.below("time", cost.time, 10 * SECOND);
         assert_eq!(world.sum("refutations"), 0);
         check(&mut world, seed);

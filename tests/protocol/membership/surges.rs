@@ -13,10 +13,8 @@ use gossip_sim::run::{MS, SECOND, all_hold, converge, must, seeds};
 use gossip_sim::surges;
 use gossip_sim::world::{Network, World};
 
-/// Members that know each other. Every tenth has an entry.
+/// Members that know each other. Every tenth has an entry besides its version.
 pub(crate) fn established(mut world: World, n: usize) -> World {
-    // These tests bound membership traffic, so only every tenth member has an entry.
-    world.version = None;
     surges::start(&mut world, n, 0);
     world.acquaint();
     (0..n).step_by(10).for_each(|node| _ = world.set(node, "before", b"1", None));
