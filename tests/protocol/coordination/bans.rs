@@ -290,6 +290,51 @@ fn subscriber_during_ban_gets_entries_after_unban() {
     assert_eq!(told_of(&world, &late), []);
 }
 
+/// The restarted author repeats its ban, while a partitioned member lifts the former one.
+#[test]
+fn new_ban_of_a_restarted_author_outranks_a_concurrent_unban() {
+    for seed in seeds(2) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        world.call(1, |engine, now| engine.ban(now, "x")).unwrap();
+        world.run(SECOND);
+        world.kill(1);
+        let author = world.start("m1", &[0], |_| ());
+        world.run(5 * SECOND);
+        world.partition(&[2]);
+        world.call(2, |engine, now| engine.unban(now, "x")).unwrap();
+        world.call(author, |engine, now| engine.ban(now, "x")).unwrap();
+        world.heal();
+        world.run(10 * SECOND);
+        assert_eq!(
+            [0, 2, author].map(|n| world.nodes[n].engine.bans().len()),
+            [1; 3],
+            "seed {seed}"
+        );
+    }
+}
+
+/// The author is away for so long that the others forget that they have lifted its ban.
+#[test]
+fn lifted_ban_stays_lifted_when_its_author_returns_very_late() {
+    for seed in seeds(2) {
+        let mut world = World::new(seed, Network::default());
+        world.base.tombstone_grace = 5 * SECOND;
+        world.base.departed_grace = 5 * SECOND;
+        world.base.departed_record = 60 * SECOND;
+        cluster(&mut world, 3);
+        world.run(5 * SECOND);
+        world.call(2, |engine, now| engine.ban(now, "x")).unwrap();
+        world.run(SECOND);
+        world.partition(&[2]);
+        world.call(0, |engine, now| engine.unban(now, "x")).unwrap();
+        world.run(200 * SECOND);
+        world.heal();
+        converge(&mut world, seed, 60 * SECOND);
+        world.run(5 * SECOND);
+        assert_eq!([0, 1, 2].map(|n| world.nodes[n].engine.bans().len()), [0; 3], "seed {seed}");
+    }
+}
+
 /// Number of bans that members publish, lifted ones included.
 fn published(world: &World) -> usize {
     let count = |n: usize| {

@@ -8,6 +8,7 @@ use cluster_gossip::engine::Outcome;
 use cluster_gossip::model::event::{Level, kind};
 use cluster_gossip::model::keys::key;
 use cluster_gossip::model::{Held, Holders, MemberStatus};
+use cluster_gossip::store::SetRequest;
 use cluster_gossip::wire::frame::{DigestRow, Frame, Purpose, Statement};
 use gossip_sim::checks::journals::JOURNAL;
 use gossip_sim::checks::shared::{read, write};
@@ -69,6 +70,62 @@ fn writes_right_before_leaving_reach_all_members() {
             assert_eq!((read(&world, node).len(), journal.len()), (count, count), "seed {seed}");
         }
     }
+}
+
+/// The list is long enough that its changes are batched, and that it needs a slow stream.
+#[test]
+fn bans_right_before_leaving_reach_all_members() {
+    for seed in seeds(2) {
+        let mut world = settled(seed, 3, |s| s.leave_timeout = 30 * SECOND);
+        let ban = |world: &mut World, n: usize| {
+            let id: String = noise(n, 100).iter().map(|byte| format!("{byte:02x}")).collect();
+            world.call(2, |engine, now| engine.ban(now, &id)).unwrap();
+        };
+        (0..100).for_each(|n| ban(&mut world, n));
+        world.run(5 * SECOND);
+        world.net.bandwidth = 100e3;
+        ban(&mut world, 100);
+        assert!(leave(&mut world, &[2]).0, "seed {seed}");
+        world.run(5 * SECOND);
+        assert_eq!([0, 1].map(|n| world.nodes[n].engine.bans().len()), [101; 2], "seed {seed}");
+    }
+}
+
+/// The application's thread writes and leaves before the node's task has seen the write.
+#[test]
+fn write_that_the_engine_has_not_seen_yet_is_flushed() {
+    for seed in seeds(2) {
+        let mut world = settled(seed, 2, |s| s.leave_timeout = 30 * SECOND);
+        world.net.bandwidth = 1e6;
+        let value = noise(0, 100_000);
+        let wall_us = world.nodes[1].clocks(world.now).wall_us;
+        world.nodes[1].store.share(world.now, wall_us, "k", SetRequest::bytes(&value)).unwrap();
+        assert!(leave(&mut world, &[1]).0, "seed {seed}");
+        assert_eq!(stored(&world, 0), 1, "seed {seed}");
+    }
+}
+
+#[test]
+fn flush_waits_for_a_slow_member_although_another_has_the_entries() {
+    for seed in seeds(2) {
+        let mut world = settled(seed, 3, |s| s.leave_timeout = 30 * SECOND);
+        world.pause(1, 150 * MS);
+        share(&mut world, 2, "k", 100_000);
+        assert!(leave(&mut world, &[2]).0, "seed {seed}");
+        assert_eq!([stored(&world, 0), stored(&world, 1)], [1, 1], "seed {seed}");
+    }
+}
+
+/// Members that are dead only because they are silent may be running behind the partition.
+#[test]
+fn leave_warns_of_a_write_after_all_members_were_declared_dead() {
+    let mut world = settled(0, 3, |_| ());
+    world.partition(&[2]);
+    assert!(world.run_until(30 * SECOND, 100 * MS, |w| w.nodes[2].store.members.present() == 1));
+    share(&mut world, 2, "k", 10);
+    assert!(!leave(&mut world, &[2]).0);
+    let warned = warnings(&world, 2).concat();
+    assert!(warned.contains("1 shared values, journal"), "{warned}");
 }
 
 #[test]
@@ -244,6 +301,24 @@ fn one_successor_republishes_bans_and_logs_it() {
     assert_eq!(world.nodes[0].store.get(world.now, None, key::BANNED, false).len(), 1);
     let lines = logs.iter().flat_map(|log| texts_of(&world, log));
     assert_eq!(lines.filter(|line| line.starts_with("handoff: republished 1 bans")).count(), 1);
+}
+
+/// A member with weight 0 is about to leave, so its values would soon have to move again.
+#[test]
+fn one_successor_with_a_weight_republishes_each_value() {
+    for seed in seeds(2) {
+        let mut world = settled(seed, 5, |_| ());
+        let draining = world.start("draining", &[0], |s| s.weight = 0);
+        (0..40).for_each(|n| _ = share(&mut world, 4, &format!("k{n}"), 10));
+        world.run(3 * SECOND);
+        world.kill(4);
+        assert!(world.run_until(10 * SECOND, MS, |w| all_hold(w, "m4", MemberStatus::Dead)));
+        for time in [200 * MS, 5 * SECOND] {
+            world.run(time);
+            assert_eq!(world.sum("shared_inherited"), 40, "seed {seed}");
+        }
+        assert_eq!(world.nodes[draining].metric("shared_inherited"), 0, "seed {seed}");
+    }
 }
 
 #[test]

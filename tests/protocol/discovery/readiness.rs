@@ -100,6 +100,55 @@ fn node_waits_for_the_silent_seed_of_its_peer() {
     }
 }
 
+/// The paused member may have met a cluster since its last vote.
+#[test]
+fn group_does_not_bootstrap_without_a_recent_vote_of_each_member() {
+    for seed in seeds(2) {
+        let mut world = deployment(seed);
+        world.dns.set("pods", (0..4).map(address_of).collect());
+        for _ in 0..3 {
+            start_with(&mut world, &["pods:4000"]);
+            world.run(10 * MS);
+        }
+        world.run(world.base.bootstrap_timeout - 3 * SECOND);
+        world.pause(2, 6 * SECOND);
+        let is_any_synced = |w: &World| (0..3).any(|node| is_synced(w, node));
+        assert!(!world.run_until(5900 * MS, 100 * MS, is_any_synced), "seed {seed}");
+        let are_synced = |w: &World| (0..3).all(|node| is_synced(w, node));
+        assert!(world.run_until(15 * SECOND, 100 * MS, are_synced), "seed {seed}");
+    }
+}
+
+/// The older node's wait times out, but its peer's seed is a full cluster that keeps answering.
+#[test]
+fn group_does_not_bootstrap_while_one_member_expects_an_answer() {
+    for seed in seeds(2) {
+        let mut world = deployment(seed);
+        world.base.bootstrap_timeout = 2 * SECOND;
+        world.start("full", &[], |s| s.max_members = 1);
+        let older = start_with(&mut world, &["10.0.0.2:4000", "10.0.0.9:4000"]);
+        world.run(10 * MS);
+        let younger = start_with(&mut world, &["10.0.0.1:4000", "10.0.0.0:4000"]);
+        world.run(8 * SECOND);
+        assert!(!is_synced(&world, older) && !is_synced(&world, younger), "seed {seed}");
+        world.kill(0);
+        let are_synced = |w: &World| is_synced(w, older) && is_synced(w, younger);
+        assert!(world.run_until(120 * SECOND, SECOND, are_synced), "seed {seed}");
+    }
+}
+
+/// A firewall that cuts this host off can refuse connections just like a host without a node.
+#[test]
+fn lone_node_waits_for_a_remote_seed_that_refuses_connections() {
+    let mut world = with_value(0, b"on");
+    world.partition(&[0]);
+    world.cuts.rejects = true;
+    let node = start_with(&mut world, &["10.0.0.0:4000", "10.0.0.1:4000"]);
+    world.run(3 * SECOND);
+    world.heal();
+    until_synced_with_value(&mut world, &[node], 7 * SECOND);
+}
+
 #[test]
 fn workers_on_a_partitioned_host_never_bootstrap_with_a_timeout_of_zero() {
     let mut world = with_value(0, b"on");
