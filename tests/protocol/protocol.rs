@@ -23,3 +23,4 @@ mod report;
 mod rumor;
 mod store;
 mod sync;
+mod transcripts;

@@ -13,6 +13,7 @@ mod process;
 mod proxy;
 mod regions;
 mod show;
+mod wiretap;
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -38,6 +39,7 @@ use process::SOCKET_BUFFER;
 pub use process::{Disk, SimNode, Start};
 pub use proxy::{Carries, Proxy};
 pub use regions::Regions;
+pub use wiretap::Sent;
 
 use crate::checks::{self, Oracle, Seals};
 
@@ -135,6 +137,8 @@ pub struct World {
     /// Keeps all sent packets in `recorded`.
     pub record: bool,
     pub recorded: Vec<Vec<u8>>,
+    /// Collects the sent packets with their senders and destinations, unless it is `None`.
+    pub wiretap: Option<Vec<Sent>>,
     /// Checks that no key seals twice with one number.
     seals: Seals,
     /// Calls `Engine::check_invariants` after each step of an engine.
@@ -191,6 +195,7 @@ impl World {
             vote: None,
             record: false,
             recorded: Vec::new(),
+            wiretap: None,
             seals: Seals::default(),
             invariants: false,
             violations: Vec::new(),
@@ -333,6 +338,9 @@ impl World {
         self.note(xxhash_rust::xxh3::xxh3_64(&bytes));
         if self.record {
             self.recorded.push(bytes.clone());
+        }
+        if let Some(wiretap) = &mut self.wiretap {
+            wiretap.push(Sent { sender, to, is_stream: stream, bytes: bytes.clone() });
         }
         if sealed::is_sealed(&bytes) {
             self.violations.extend(self.seals.check(stream, &bytes));
