@@ -1400,8 +1400,8 @@ gossip_status gossip_queue_take(gossip_queue queue,
 // the node waits for it in vain. Callbacks need none of this.
 gossip_status gossip_queue_set_reader(gossip_queue queue, int32_t reader);
 
-// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is about
-// to handle the next one. `request` is gossip_entry_seq of that event. Never waits.
+// Reports that the reader has finished the previous GOSSIP_EVENT_MESSAGE of its batch, and is
+// about to handle the next one. `request` is gossip_entry_seq of that event. Never waits.
 //
 // GOSSIP_ERR_TIMEOUT (the request has expired or was refused: skip it), GOSSIP_ERR_CLOSED (the
 // queue was freed: skip the rest of the batch).

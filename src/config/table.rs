@@ -178,8 +178,9 @@ settings! {
         /// journals and bans to a member that stays. Raise it for large values on slow links. With
         /// 0, the node announces its departure once and does not wait; members that miss the
         /// announcement see it as dead, and its last writes may be lost. A node also waits this
-        /// long for its request handlers, and for a receiver of its messages that makes no
-        /// progress. While receivers make progress, it waits up to 30 times as long.
+        /// long for its leader jobs, for its handlers to finish their backlog, and for a receiver
+        /// of its messages that makes no progress. While receivers make progress, it waits up to
+        /// 30 times as long.
         32 leave_timeout: Duration = "1s" (local "1s", wan "3s"), Time in "0ms..10m", Live;
 
         /// Number of members that must acknowledge this node's departure. In a small cluster, half
