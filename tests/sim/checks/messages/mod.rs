@@ -13,7 +13,7 @@ use cluster_gossip::store::Store;
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::hub::Filter;
-use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::store::events::queue::{Queue, ReaderMode};
 use cluster_gossip::store::messages::requests::Request;
 use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::time::Time;
@@ -86,6 +86,8 @@ impl Messengers {
     fn app(&mut self, world: &World, node: usize) -> &mut App {
         self.apps.entry(node).or_insert_with(|| {
             let (queue, store) = (Queue::new(0), &world.nodes[node].store);
+            // Like the dispatchers of callbacks, so that a leaving node waits for its handlers.
+            queue.set_reader_mode(ReaderMode::Serving);
             let filter = Filter { kinds: kind::MEMBERS, ..Filter::default() };
             store.subscribe(world.now, filter, &queue, FIRST_SUBSCRIPTION, 0).expect("it is open");
             App { queue, is_listening: false, audience: BTreeSet::new(), requests: Vec::new() }
@@ -207,9 +209,18 @@ impl Messengers {
         for node in nodes.collect::<Vec<_>>() {
             let (queue, now) = (self.apps[&node].queue.clone(), world.now);
             while let Ok(events) = queue.take(0, Some(Duration::ZERO), &|| now) {
-                events.iter().try_for_each(|event| self.on_event(world, node, event))?;
+                for event in &events {
+                    let message = event.entry.as_ref().filter(|_| event.kind == kind::MESSAGE);
+                    if message.is_none_or(|view| queue.begin(view.seq(), &|| now)) {
+                        self.on_event(world, node, event)?;
+                    }
+                }
             }
             self.check_requests(world, node)?;
+            if world.nodes[node].leaving && world.nodes[node].running() {
+                // The end of the application's work wakes a leaving engine.
+                world.after_set(node);
+            }
         }
         Ok(())
     }
