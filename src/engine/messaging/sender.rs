@@ -187,10 +187,15 @@ impl Sender {
             span.end <= ack.next
                 || ack.ranges.iter().any(|range| range.start <= span.start && span.end <= range.end)
         };
+        // TCP delivers in order, so only its oldest frame shows progress. If frame 1 was lost with
+        // its connection, frames 2 and 3 on a new connection must not delay its retransmission.
+        let oldest_on_stream = self.flights.iter().find(|flight| flight.path == Path::Stream);
+        if oldest_on_stream.is_some_and(|flight| has_arrived(&flight.span)) {
+            self.stream.overtaken = None;
+        }
         for flight in self.flights.extract_if(.., |flight| has_arrived(&flight.span)) {
             if flight.path == Path::Stream {
                 self.stream.delivered += flight.span.end - flight.span.start;
-                self.stream.overtaken = None;
             } else {
                 self.has_reordered |= flight.serial < overtaken_below;
             }

@@ -12,7 +12,7 @@ use gossip_sim::checks::messages::{Messengers, WORK};
 use gossip_sim::faults::forge::{Forger, raw};
 use gossip_sim::faults::forged_messages;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
-use gossip_sim::world::{Latency, World};
+use gossip_sim::world::{Carries, Latency, Proxy, World};
 
 use crate::helpers::{deployment, noise, until_dead, until_whole};
 
@@ -126,6 +126,21 @@ fn largest_message_arrives_with_tcp_and_through_an_mtu_black_hole() {
         assert_eq!(test.send(To::All, 4 << 20), Ok(1));
         test.expect(1);
     }
+}
+
+#[test]
+fn frame_lost_on_tcp_is_retransmitted_while_later_frames_arrive() {
+    let mut test = Test::new(0, 2, LARGE);
+    assert_eq!(test.send(To::All, 8), Ok(1));
+    test.expect(1);
+    test.world.nodes[0].proxy = Some(Proxy { carries: Carries::Closes, is_local: false });
+    assert_eq!(test.send(To::All, 20_000), Ok(1));
+    test.world.nodes[0].proxy = None;
+    for _ in 0..40 {
+        assert_eq!(test.send(To::All, 8), Ok(1));
+        test.run(50 * MS);
+    }
+    assert_eq!(test.apps.received, 42);
 }
 
 #[test]
