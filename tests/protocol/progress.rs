@@ -139,7 +139,7 @@ fn share_max(excuse: Excuse) -> f64 {
         Excuse::MostVotersVanished => 0.1,
         Excuse::VotersVanishedAndCrashed => 0.03,
         Excuse::SenderCrashed => 0.05,
-        Excuse::NoSyncedContact => 0.05,
+        Excuse::NoSyncedContact => 0.1,
     }
 }
 

@@ -3,8 +3,7 @@
 //!
 //! | File | Job |
 //! | --- | --- |
-//! | this one | Waits for each [progress check](crate::checks::progress), and records its verdicts
-//! |
+//! | this one | Waits for each progress check, and records its verdicts |
 //! | [`elections`] | Describes the elections for their check |
 //! | [`drills`] | Single incidents on a healthy cluster, for which the manual promises more |
 //! | [`streams`] | The drill that measures latency |
