@@ -44,6 +44,10 @@ func (l *loops) enter(queue queueID) (exit func()) {
 // blockOwn keeps the node from waiting for the loops of the calling goroutine, until the result is
 // called.
 func (l *loops) blockOwn() (unblock func()) {
+	if l == nil {
+		// A zero Node has no loops.
+		return func() {}
+	}
 	goroutine := goroutineID()
 	l.setBlocked(goroutine, true)
 	return func() { l.setBlocked(goroutine, false) }

@@ -23,7 +23,7 @@ type Node struct {
 	once    sync.Once
 	closing atomic.Bool
 	leaving atomic.Bool
-	loops   loops
+	loops   *loops
 	cleanup runtime.Cleanup
 }
 

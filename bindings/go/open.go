@@ -123,7 +123,7 @@ func OpenText(settings string) (*Node, error) {
 }
 
 func adopt(id nodeID) (*Node, error) {
-	n := &Node{id: id}
+	n := &Node{id: id, loops: &loops{}}
 	self, err := n.id.self()
 	if err != nil {
 		_ = gossip_close(id)

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Text.RegularExpressions;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -130,6 +129,7 @@ namespace ClusterGossip.Tests
             CheckRefused(batch.Skip(1));
         }
 
+#pragma warning disable CA1822 // The runner calls tests on an instance.
         public void UnfinishedWorkIsReportedOnce()
         {
             foreach (string log in new[] { "none", "log" })
@@ -138,13 +138,14 @@ namespace ClusterGossip.Tests
                 Check.Equal(0, child.End(out _));
                 foreach (string warning in new[] { "99 received messages", "did not stop within" })
                 {
-                    Check.True(Regex.Matches(child.Errors, warning).Count == 1,
-                        warning + " occurs once in " + child.Errors);
+                    string[] parts = child.Errors.Split(new[] { warning }, StringSplitOptions.None);
+                    Check.True(parts.Length == 2, warning + " occurs once in " + child.Errors);
                 }
             }
         }
 
         public void ExitDoesNotWaitForTheBacklog() => new Child("exitWithBacklog", null).End();
+#pragma warning restore CA1822
 
         private static Task<Entry> Ask(Node node) =>
             node.RequestAsync("jobs", "job", timeout: TimeSpan.FromSeconds(20));
