@@ -112,8 +112,8 @@ impl Departure {
         let now = cx.now;
         let tags = messaging.tags_of_departure(cx);
         cx.members.edit_claim(cx.me(), |claim| {
-            if let Some(tags) = &tags {
-                claim.contact_mut().tags = shared_tags(tags);
+            if *claim.tags != tags {
+                claim.contact_mut().tags = shared_tags(&tags);
             }
             claim.status = MemberStatus::Left;
             claim.since = now;

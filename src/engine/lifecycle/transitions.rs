@@ -8,7 +8,6 @@ use crate::engine::lifecycle::flush::Flush;
 use crate::engine::lifecycle::handoff::Handoff;
 use crate::engine::lifecycle::state::Lifecycle;
 use crate::engine::lifecycle::withdrawal::{self, Withdrawal};
-use crate::engine::members::claim::shared_tags;
 use crate::engine::membership::{expiry, local};
 use crate::engine::messaging::Sending;
 use crate::engine::timers::Timer;
@@ -161,11 +160,7 @@ impl Engine {
         self.leases.on_leave(&mut self.cx);
         let drain = Drain::start(&self.cx);
         let withdrawal = match withdrawal::tags_without_keys(&self.cx) {
-            Some(tags) => {
-                self.cx.store.members.keep_own_keys_as_last_resort();
-                self.update_contact(|contact| contact.tags = shared_tags(&tags));
-                Withdrawal::of_keys(&self.cx, &self.messaging)
-            }
+            Some(tags) => Withdrawal::of_keys(&mut self.cx, &self.messaging, &tags),
             None => Withdrawal::of_topics(&self.cx),
         };
         Lifecycle::Withdrawing { withdrawal, drain }

@@ -7,6 +7,8 @@
 use crate::engine::context::Context;
 use crate::engine::coordination::announcement;
 use crate::engine::coordination::confirmation::{self, Confirmation, is_late};
+use crate::engine::effects::Effect;
+use crate::engine::members::claim::shared_tags;
 use crate::engine::messaging::Messaging;
 use crate::model::{LifeId, Tags, WEIGHT_TAG, with_tag};
 use crate::time::Time;
@@ -24,20 +26,29 @@ pub(crate) enum Withdrawal {
 }
 
 /// This node's tags with the weight 0. `None` if it need not or cannot give up its keys early: a
-/// node without work announces its departure right away, which takes its keys too.
+/// node without work announces its departure right away, which takes its keys too, and lookups at
+/// its peers would fail if too few other members could take them.
 pub(super) fn tags_without_keys(cx: &Context) -> Option<Tags> {
     let store = &cx.store;
     let has_work =
         store.has_topics() || store.has_busy_handlers(cx.now) || store.has_open_requests();
-    if !has_work || cx.settings.weight == 0 || cx.members.peer_count() == 0 {
+    let heirs = cx.members.others().filter(|(_, it)| it.is_present() && it.claim.weight() > 0);
+    if !has_work || cx.settings.weight == 0 || heirs.count() < cx.settings.owners_min.max(1) {
         return None;
     }
     with_tag(&cx.members.local().claim.tags, WEIGHT_TAG, "0")
 }
 
 impl Withdrawal {
-    /// Starts with the keys, after this node's record has changed.
-    pub(super) fn of_keys(cx: &Context, messaging: &Messaging) -> Withdrawal {
+    /// Starts with the keys. Only the peers learn of the new tags: for its own application, the
+    /// node owns its keys until it has left.
+    pub(super) fn of_keys(cx: &mut Context, messaging: &Messaging, tags: &Tags) -> Withdrawal {
+        cx.store.members.keep_own_keys();
+        cx.members.edit_claim(cx.me(), |claim| {
+            claim.contact_mut().tags = shared_tags(tags);
+            claim.incarnation += 1;
+        });
+        cx.effects.push(Effect::Announce(cx.me()));
         let mut confirmation = Confirmation::new(&confirmation::ROUTING, cx.now);
         // No member assigns keys to a node that is not synced.
         if cx.store.is_synced() {

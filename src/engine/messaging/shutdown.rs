@@ -70,12 +70,14 @@ impl Messaging {
         }
     }
 
-    /// The tags with which this node must depart, if some receivers lack messages.
-    pub(crate) fn tags_of_departure(&self, cx: &Context) -> Option<Tags> {
+    /// The tags with which this node departs: those of its settings, and one more if receivers lack
+    /// messages.
+    pub(crate) fn tags_of_departure(&self, cx: &Context) -> Tags {
         let may_run = |life: LifeId| {
             cx.members.claim(life).is_some_and(|it| it.status.is_present() || it.is_cut_off())
         };
         let ends = self.lanes.unacknowledged_ends().filter(|(life, _)| may_run(*life));
-        undelivered::add_tag(&cx.members.local().claim.tags, ends)
+        let tags = cx.settings.published_tags();
+        undelivered::add_tag(&tags, ends).unwrap_or(tags)
     }
 }

@@ -16,13 +16,9 @@ impl Members {
         read: impl FnOnce(&Table, &Ranking) -> R,
     ) -> Result<R> {
         let is_it = |ranking: &&Ranking| ranking.tag() == choice.tag;
-        let checked = |table: &Table, ranking: &Ranking| {
-            if ranking.len() >= min {
-                return Ok(read(table, ranking));
-            }
-            let last_resort = table.ranking_with_own_keys(choice.tag).filter(|it| it.len() >= min);
-            let error = || too_few(ranking.len(), min, choice.tag);
-            last_resort.map(|ranking| read(table, &ranking)).ok_or_else(error)
+        let checked = |table: &Table, ranking: &Ranking| match ranking.len() {
+            count if count < min => Err(too_few(count, min, choice.tag)),
+            _ => Ok(read(table, ranking)),
         };
         {
             let table = self.table.read();
@@ -31,7 +27,7 @@ impl Members {
             }
         }
         let mut table = self.table.write();
-        let ranking = Ranking::new(table.rows.values(), table.own, choice.tag);
+        let ranking = table.rank(choice.tag);
         let result = checked(&table, &ranking);
         table.rankings.retain(|known| !is_it(&known));
         table.rankings.truncate(RANKINGS_MAX - 1);
@@ -39,9 +35,9 @@ impl Members {
         result
     }
 
-    /// Lets this node's own lookups keep choosing it if too few other members are eligible. Call
-    /// it before a leaving node gives up its keys, because its handlers are still running.
-    pub(crate) fn keep_own_keys_as_last_resort(&self) {
+    /// Lets a leaving node keep its keys in its own lookups until it has left. Its handlers may
+    /// check that it owns the key of a request that it has already accepted.
+    pub(crate) fn keep_own_keys(&self) {
         let mut table = self.table.write();
         table.own_with_keys = table.rows.get(table.own).cloned();
     }
@@ -68,12 +64,12 @@ impl Members {
 }
 
 impl Table {
-    /// The ranking as if this node had kept its keys; `None` unless it is draining.
-    fn ranking_with_own_keys(&self, tag: Option<&str>) -> Option<Ranking> {
-        let is_present = self.rows.get(self.own).is_some_and(|row| row.status.is_present());
-        let own = self.own_with_keys.as_ref().filter(|_| is_present)?;
-        let others = self.rows.values().filter(|row| row.nonce != self.own);
-        Some(Ranking::new(others.chain([own]), self.own, tag))
+    fn rank(&self, tag: Option<&str>) -> Ranking {
+        let rows = self.rows.values().map(|row| match &self.own_with_keys {
+            Some(own) if row.nonce == self.own && row.status.is_present() => own,
+            _ => row,
+        });
+        Ranking::new(rows, self.own, tag)
     }
 }
 

@@ -133,6 +133,11 @@ fn owner_of_a_key_has_its_handler_at_every_instant_of_a_leave() {
         }
         assert!(!has_announced(&world, 0));
         assert_eq!(world.nodes[1].store.listeners(world.now, Some("work")).len(), 4);
+        let owned = world.nodes[0].store.members.owns(b"", &Choice { count: 5, ..ONE }, 1);
+        assert!(owned.unwrap().is_some(), "its handlers must still find that it owns its keys");
+        world.run(5 * SECOND);
+        let departed = world.nodes[1].store.members.get(world.nodes[0].nonce).unwrap();
+        assert!(departed.weight() == 1, "{:?}", departed.tags);
     }
 }
 
@@ -146,7 +151,7 @@ fn paused_peer_delays_a_withdrawal_once() {
 }
 
 #[test]
-fn last_owner_keeps_its_keys_and_listeners_for_its_own_handlers() {
+fn only_owner_keeps_its_keys_and_its_handlers_reach_its_listeners() {
     let mut world = synced_cluster(0, 1);
     world.start("client", &[0], |settings| settings.weight = 0);
     let worker = Worker::start(&mut world, 0, ReaderMode::Serving);
@@ -156,7 +161,7 @@ fn last_owner_keeps_its_keys_and_listeners_for_its_own_handlers() {
     world.leave(0);
     world.run(200 * MS);
     assert_eq!(world.nodes[0].store.members.owns(b"key", &ONE, 1), Ok(Some(1)));
-    assert!(world.nodes[1].store.members.owners(b"key", &ONE, 1).is_err());
+    assert!(world.nodes[1].store.members.owners(b"key", &ONE, 1).is_ok());
     for to in [To::All, To::Any, To::Member("m0")] {
         assert_eq!(send(&mut world, 0, to), Ok(1));
     }
