@@ -191,6 +191,7 @@ impl Engine {
         self.settle();
         let seeds = self.joining.unknown_admissions(&self.cx);
         let departure = Box::new(Departure::start(&mut self.cx, seeds, &self.messaging));
+        self.messaging.notify_receivers(&mut self.cx);
         serving::dismiss(&mut self.cx);
         self.settle();
         // The process may end after this call, so the rumor waits for no further claims.

@@ -13,7 +13,7 @@ use crate::model::{Claim, LifeId, MemberStatus};
 use crate::store::messages::buffer::Chunk;
 use crate::store::messages::receiving::Delivery;
 use crate::time::Time;
-use crate::wire::frame::{Frame, Messages, MessagesAck};
+use crate::wire::frame::{Frame, Messages, MessagesAck, kind};
 
 /// Minimum time for which a lane outlives its last frame, so that a delayed duplicate is not
 /// delivered again. It is TCP's maximum segment lifetime.
@@ -94,6 +94,20 @@ impl Lanes {
     pub(super) fn unacknowledged_ends(&self) -> impl Iterator<Item = (LifeId, u64)> {
         let behind = self.lanes.iter().filter(|(_, lane)| lane.sender.backlog() > 0);
         behind.map(|(life, lane)| (*life, lane.sender.end()))
+    }
+
+    /// Sends this node's departure and the end of their lanes to the receivers that lack messages.
+    pub(super) fn send_ends(&mut self, cx: &mut Context) {
+        let mut departure = Vec::new();
+        cx.members.local().claim.to_record(cx.now).put(&mut departure);
+        for life in self.unacknowledged().map(|(life, _)| life).collect::<Vec<_>>() {
+            if let Some(to) = cx.members.target(life)
+                && !cx.outbox.paths.lacks_streams(life)
+            {
+                cx.send_message(to, &[(kind::MEMBERS, departure.clone())]);
+                self.touch(life).0.sender.send_end(cx, to);
+            }
+        }
     }
 
     /// Notes the offset at which the stream of a member that has left ends.

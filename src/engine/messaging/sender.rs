@@ -283,6 +283,11 @@ impl Sender {
         self.serial > before
     }
 
+    /// States the end of the lane over TCP. A paused receiver's UDP buffer may be full.
+    pub(super) fn send_end(&mut self, cx: &mut Context, to: Target) {
+        self.send_frame(cx, to, self.end..self.end, (Path::Stream, true));
+    }
+
     fn send_data(&mut self, cx: &mut Context, to: Target, is_urgent: bool) {
         let room = (cx.outbox.room().min(cx.outbox.room_to(to.nonce)) - Messages::HEAD_MAX) as u64;
         let datagrams = self.flights.iter().filter(|flight| flight.path == Path::Datagram);

@@ -70,6 +70,11 @@ impl Messaging {
         }
     }
 
+    /// Tells the receivers that lack messages of this node's departure, over TCP.
+    pub(crate) fn notify_receivers(&mut self, cx: &mut Context) {
+        self.lanes.send_ends(cx);
+    }
+
     /// The tags with which this node departs: those of its settings, and one more if receivers lack
     /// messages.
     pub(crate) fn tags_of_departure(&self, cx: &Context) -> Tags {
