@@ -158,7 +158,7 @@ func TestUnfinishedWorkIsReportedOnce(t *testing.T) {
 		child.Env = append(os.Environ(), variable+"="+logger)
 		output, err := child.CombinedOutput()
 		must(t, err)
-		for _, warning := range []string{"99 received messages", "did not stop within leave_timeout"} {
+		for _, warning := range []string{"100 received messages", "did not stop within leave_timeout"} {
 			if strings.Count(string(output), warning) != 1 {
 				t.Errorf("logger %q: expected %q once in:\n%s", logger, warning, output)
 			}

@@ -140,7 +140,7 @@ fn leave_with_stuck_loop<T>(subscribe: impl FnOnce(&Node) -> T) -> T {
     subscription
 }
 
-const WARNING: &str = "99 received messages and requests were not handled within leave_timeout";
+const WARNING: &str = "100 received messages and requests were not handled within leave_timeout";
 
 #[test]
 fn warning_that_a_subscription_has_not_delivered_goes_to_standard_error() {

@@ -40,7 +40,7 @@ namespace ClusterGossip.Tests
             SendBacklog(NodeOf(host));
             await started.Task;
             await host.StopAsync();
-            Check.Equal(1, Logged.Count(line => line.Text.Contains("99 received messages")));
+            Check.Equal(1, Logged.Count(line => line.Text.Contains("100 received messages")));
         }
 
         private static void SendBacklog(Node node)

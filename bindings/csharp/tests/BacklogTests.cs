@@ -136,7 +136,7 @@ namespace ClusterGossip.Tests
             {
                 Child child = new Child("unfinished", null, log);
                 Check.Equal(0, child.End(out _));
-                foreach (string warning in new[] { "99 received messages", "did not stop within" })
+                foreach (string warning in new[] { "100 received messages", "did not stop within" })
                 {
                     string[] parts = child.Errors.Split(new[] { warning }, StringSplitOptions.None);
                     Check.True(parts.Length == 2, warning + " occurs once in " + child.Errors);

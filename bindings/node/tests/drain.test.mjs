@@ -125,6 +125,6 @@ test("unfinished work is reported once", PATIENCE, async () => {
   const options = { cwd: new URL(".", import.meta.url) };
   const command = ["--input-type=module", "-e", program];
   const { stderr } = await promisify(execFile)(process.execPath, command, options);
-  assert.equal(stderr.match(/ 99 received messages .* within leave_timeout/g)?.length, 1, stderr);
+  assert.equal(stderr.match(/ 100 received messages .* within leave_timeout/g)?.length, 1, stderr);
   assert.equal(stderr.match(/did not stop within leave_timeout/g)?.length, 1, stderr);
 });

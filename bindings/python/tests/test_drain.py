@@ -349,5 +349,5 @@ def test_unfinished_work_is_reported_once(logs):
         """
     status, _, errors = ending(program(code, str(logs)))
     assert status == 0, errors
-    assert errors.count("99 received messages and requests were not handled") == 1, errors
+    assert errors.count("100 received messages and requests were not handled") == 1, errors
     assert errors.count("did not stop within leave_timeout") == 1, errors

@@ -47,15 +47,38 @@ impl Drain {
         !waits_for_application && messaging.is_settled(cx)
     }
 
-    /// Refuses the requests that no handler has started, and reports what remains unhandled.
+    /// Reports the messages that no loop was left to handle.
+    pub(super) fn finish(cx: &Context) {
+        let unhandled = cx.store.unhandled_messages(cx.now);
+        // After a close, callbacks still get their messages.
+        let is_closed = cx.store.messages.reception.is_closed() && !cx.store.is_frozen();
+        if unhandled > 0 && !is_closed {
+            let text = format!(
+                "{unhandled} received messages and requests were not handled, because their \
+                 handlers had stopped; close the node before you stop its listeners or exit"
+            );
+            cx.store.warn_of_unfinished_work("leave", text);
+        }
+    }
+
+    /// Reports the unfinished work, and refuses the requests that no handler has started.
     pub(super) fn give_up(self, cx: &Context) {
         debug_assert!(self.has_timed_out(cx.now), "handlers get all of leave_timeout");
-        let unhandled = cx.store.unhandled_messages(cx.now);
-        if unhandled > 0 && !cx.store.messages.reception.is_closed() {
-            let timeout = cx.settings.leave_timeout.as_secs_f64();
+        if cx.store.messages.reception.is_closed() {
+            return Drain::finish(cx);
+        }
+        let timeout = cx.settings.leave_timeout.as_secs_f64();
+        let unfinished = [
+            (
+                cx.store.unhandled_messages(cx.now),
+                "received messages and requests were not handled",
+            ),
+            (cx.store.count_requests_in_flight(), "requests of this node got no reply"),
+        ];
+        for (count, what) in unfinished.into_iter().filter(|(count, _)| *count > 0) {
             let text = format!(
-                "{unhandled} received messages and requests were not handled within \
-                 leave_timeout ({timeout} s); raise leave_timeout, or make the handlers faster"
+                "{count} {what} within leave_timeout ({timeout} s); raise leave_timeout, or make \
+                 the handlers faster"
             );
             cx.store.warn_of_unfinished_work("leave", text);
         }

@@ -65,7 +65,10 @@ impl Engine {
             (Running, Leave) if self.cx.is_active() => self.start_withdrawing(),
             (Running, Close) => Flushing { flush: Flush::at_close(&self.cx), verdict: None },
             (Withdrawing { drain, .. }, Withdrawn | DrainTimedOut) => self.start_draining(drain),
-            (Draining(drain), Drained) => self.start_announcing(drain),
+            (Draining(drain), Drained) => {
+                Drain::finish(&self.cx);
+                self.start_announcing(drain)
+            }
             (Draining(drain), DrainTimedOut) => {
                 drain.give_up(&self.cx);
                 self.start_announcing(drain)

@@ -481,7 +481,9 @@ impl Shared {
 
     /// Whether a subscription may still deliver the warnings about unfinished work.
     pub(crate) fn awaits_warning_readers(&self) -> bool {
-        self.has_unreported_work() && self.store.hub.has_warning_readers()
+        self.has_unreported_work()
+            && self.store.hub.has_warning_readers()
+            && !self.store.is_frozen()
     }
 
     /// Whether work has outlasted `leave_timeout`, and the host has not seen the warning.
@@ -492,7 +494,9 @@ impl Shared {
         if self.store.flush.unfinished().is_empty() {
             return false;
         }
-        if tracer::subscriber().is_some() || self.store.hub.are_warnings_handled() {
+        // An exiting process gets no events.
+        let is_seen = tracer::subscriber().is_some() || self.store.hub.are_warnings_handled();
+        if is_seen && !self.store.is_frozen() {
             self.is_unfinished_work_reported.store(true, Ordering::SeqCst);
         }
         !self.is_unfinished_work_reported.load(Ordering::SeqCst)

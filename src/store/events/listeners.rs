@@ -49,11 +49,11 @@ impl Hub {
         table.iter().any(|sub| sub.filter.listen.is_some() && sub.queue.is_busy_with(sub.ticket))
     }
 
-    /// Number of messages that wait for a handler, without requests.
-    pub(in crate::store) fn count_waiting_messages(&self) -> usize {
+    /// Number of messages that handlers have not finished, without requests.
+    pub(in crate::store) fn count_unfinished_messages(&self) -> usize {
         let table = self.registry.table.read();
         let listeners = table.iter().filter(|sub| sub.filter.listen.is_some());
-        listeners.map(|sub| sub.queue.count_waiting(sub.ticket)).sum()
+        listeners.map(|sub| sub.queue.count_unfinished(sub.ticket)).sum()
     }
 
     /// Makes all listeners refuse the requests whose handlers have not started.

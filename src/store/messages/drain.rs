@@ -1,10 +1,24 @@
 //! The work that a leaving node has accepted, and what its application may still start.
 
 use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
 
 use crate::error::{Result, Status};
 use crate::store::Store;
 use crate::time::Time;
+
+/// The messages that listeners have lately discarded by ending.
+#[derive(Default)]
+pub(super) struct Discarded {
+    count: usize,
+    at: Time,
+}
+
+impl Discarded {
+    fn recent(&self, now: Time, window: Duration) -> usize {
+        if now.since(self.at) <= window { self.count } else { 0 }
+    }
+}
 
 impl Store {
     /// Notes that the application has called `leave`. From now on, work that ends wakes the engine.
@@ -51,9 +65,25 @@ impl Store {
         self.messages.mailboxes.open_requests.load(SeqCst) > 0
     }
 
-    /// Number of unanswered requests, and of messages that wait for a handler.
+    /// Number of the application's requests whose outcome is not known yet.
+    pub(crate) fn count_requests_in_flight(&self) -> usize {
+        self.messages.requests.count_sent()
+    }
+
+    /// Number of unanswered requests and unfinished messages. It includes the messages of listeners
+    /// that have just ended, because a signal often stops the loops before it closes the node.
     pub(crate) fn unhandled_messages(&self, now: Time) -> usize {
-        self.messages.requests.count_incoming(now) + self.hub.count_waiting_messages()
+        self.settle_listeners(now);
+        let discarded = self.messages.discarded.lock().recent(now, self.settings().leave_timeout);
+        discarded
+            + self.messages.requests.count_incoming(now)
+            + self.hub.count_unfinished_messages()
+    }
+
+    pub(super) fn note_discarded(&self, now: Time, count: usize) {
+        let window = self.settings().leave_timeout;
+        let mut discarded = self.messages.discarded.lock();
+        *discarded = Discarded { count: discarded.recent(now, window) + count, at: now };
     }
 
     /// Refuses all requests that no handler has started, now and later, so that their callers can

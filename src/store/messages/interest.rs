@@ -126,6 +126,9 @@ impl Store {
     /// Withdraws the topics of listeners that have ended, and refuses requests dropped unread.
     pub(crate) fn settle_listeners(&self, now: Time) {
         if let Some(leftovers) = self.messages.mailboxes.take_leftovers() {
+            if leftovers.discarded > 0 {
+                self.note_discarded(now, leftovers.discarded);
+            }
             self.update_interests(now, leftovers.topics);
             for request in leftovers.requests {
                 self.refuse(now, request, "the request was dropped before a handler read it");

@@ -38,6 +38,7 @@ pub(crate) struct Messages {
     mailboxes: Arc<Mailboxes>,
     /// The node is draining, so it accepts new messages only while a handler is busy.
     is_limited_to_handlers: AtomicBool,
+    discarded: Mutex<drain::Discarded>,
 }
 
 impl Messages {
@@ -55,6 +56,7 @@ impl Messages {
             routing,
             mailboxes,
             is_limited_to_handlers,
+            discarded: Mutex::default(),
         }
     }
 }

@@ -164,6 +164,10 @@ impl Requests {
         self.incoming.lock().values().any(|request| now < request.deadline)
     }
 
+    pub(super) fn count_sent(&self) -> usize {
+        self.sent.lock().by_id.len()
+    }
+
     pub(super) fn count_incoming(&self, now: Time) -> usize {
         self.incoming.lock().values().filter(|request| now < request.deadline).count()
     }

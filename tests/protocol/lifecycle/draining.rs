@@ -230,7 +230,7 @@ fn backlog_that_outlasts_leave_timeout_is_counted_and_its_requests_are_refused()
     assert!(!has_announced(&world, 0));
     world.run(300 * MS);
     let warnings = warnings(&world);
-    assert!(warnings[0].contains("37 received messages and requests"), "{warnings:?}");
+    assert!(warnings[0].contains("38 received messages and requests"), "{warnings:?}");
     assert!(warnings[0].contains("leave_timeout (1 s)"), "{warnings:?}");
     for request in &requests {
         assert_eq!(status_of(&mut world, 1, request), ReplyStatus::Refused);
@@ -239,6 +239,39 @@ fn backlog_that_outlasts_leave_timeout_is_counted_and_its_requests_are_refused()
     let rest = worker.queue.take(0, Some(Duration::ZERO), &|| world.now).unwrap();
     let messages = rest.iter().filter(|event| event.kind == kind::MESSAGE);
     assert_eq!(messages.map(request_id).collect::<Vec<_>>(), [0; 20]);
+}
+
+#[test]
+fn backlog_of_a_loop_that_has_stopped_is_counted_in_a_warning() {
+    for (unsubscribes, delay, is_reported) in
+        [(false, 5 * SECOND, true), (true, 100 * MS, true), (true, 5 * SECOND, false)]
+    {
+        let mut world = synced_cluster(0, 2);
+        let _worker = Worker::start(&mut world, 0, ReaderMode::Tracked);
+        (0..20).for_each(|_| assert_eq!(send(&mut world, 1, To::All), Ok(1)));
+        world.run(50 * MS);
+        if unsubscribes {
+            world.nodes[0].store.hub.unsubscribe(LISTENER);
+            run_engine(&mut world, 0);
+        }
+        world.run(delay);
+        let warnings = subscribe_to_warnings(&world, 0);
+        world.leave(0);
+        world.run(100 * MS);
+        let has_warned = warnings(&world).iter().any(|text| text.contains("20 received messages"));
+        assert_eq!(has_warned, is_reported, "unsubscribes: {unsubscribes}, after {delay:?}");
+    }
+}
+
+#[test]
+fn own_request_that_outlasts_leave_timeout_causes_a_warning() {
+    let mut world = synced_cluster(0, 2);
+    let _worker = Worker::start(&mut world, 1, ReaderMode::Plain);
+    let _open = request(&mut world, 0, To::Any);
+    let warnings = subscribe_to_warnings(&world, 0);
+    world.leave(0);
+    world.run(1200 * MS);
+    assert!(warnings(&world)[0].contains("1 requests of this node got no reply"));
 }
 
 #[test]

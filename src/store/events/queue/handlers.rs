@@ -2,6 +2,7 @@
 
 use crate::store::events::queue::Queue;
 use crate::store::events::queue::reader::ReaderMode;
+use crate::store::events::queue::state::State;
 use crate::store::events::queue::subscription::Ticket;
 use crate::time::Time;
 
@@ -43,11 +44,10 @@ impl Queue {
             && state.pending(subscription).is_some_and(|pending| pending.live == 0)
     }
 
-    /// Number of a listener's messages that wait for a serving reader, without requests.
-    pub(in crate::store::events) fn count_waiting(&self, listener: Ticket) -> usize {
+    /// Number of a listener's messages that are waiting or being handled, without requests.
+    pub(in crate::store::events) fn count_unfinished(&self, listener: Ticket) -> usize {
         let state = self.state.lock();
-        let pending = state.pending(listener).filter(|_| state.reader.is_serving());
-        pending.map_or(0, |it| it.count_unread(&state.slab) + state.reader.count_waiting(listener))
+        state.count_waiting(listener) + usize::from(state.reader.is_handling_message(listener))
     }
 
     /// Refuses the requests of a listener whose handlers have not started, now and later.
@@ -57,5 +57,24 @@ impl Queue {
         if let Some((pending, _)) = state.find(listener) {
             pending.refuse_requests();
         }
+    }
+}
+
+impl State {
+    /// Number of a listener's messages whose handlers have not started. A plain reader has none,
+    /// because it does not say what it handles.
+    fn count_waiting(&self, listener: Ticket) -> usize {
+        let pending = self.pending(listener).filter(|_| self.reader.is_tracked());
+        pending.map_or(0, |it| it.count_unread(&self.slab) + self.reader.count_waiting(listener))
+    }
+
+    /// Drops the batch of a listener that ends, and tells its node how many messages it discards.
+    pub(super) fn discard_backlog(&mut self, listener: Ticket) {
+        let count = self.count_waiting(listener);
+        let node = self.pending(listener).and_then(|it| it.subscriber.mailboxes.as_ref());
+        if let Some(node) = node.filter(|_| count > 0) {
+            node.leave(|leftovers| leftovers.discarded += count);
+        }
+        self.reader.forget(listener);
     }
 }

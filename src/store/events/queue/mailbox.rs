@@ -31,6 +31,8 @@ pub(in crate::store) struct Leftovers {
     pub topics: Vec<Box<str>>,
     /// Requests that were dropped unread.
     pub requests: Vec<u64>,
+    /// Number of messages that ended listeners had not handled.
+    pub discarded: usize,
 }
 
 impl Mailboxes {

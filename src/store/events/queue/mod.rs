@@ -246,8 +246,9 @@ impl Queue {
         if std::mem::replace(&mut state.closed, true) {
             return;
         }
+        let tickets: Vec<Ticket> = state.subs.iter().flatten().map(|it| it.ticket).collect();
+        tickets.into_iter().for_each(|ticket| state.discard_backlog(ticket));
         let subs = std::mem::take(&mut state.subs);
-        subs.iter().flatten().for_each(|pending| state.reader.forget(pending.ticket));
         let slab = std::mem::take(&mut state.slab);
         state.ready = MarkList::default();
         state.free = Vec::new();
@@ -338,7 +339,7 @@ impl Queue {
         let mut state = self.state.lock();
         let Some((pending, _)) = state.find(ticket) else { return false };
         pending.dead = true;
-        state.reader.forget(ticket);
+        state.discard_backlog(ticket);
         let mut page = 0;
         // A page at a time, because the whole state may wait.
         while state.pending(ticket).is_some_and(|p| p.live > 0) && page < state.slab.pages() {

@@ -44,6 +44,7 @@ pub(super) struct Reader {
     waiting: VecDeque<Taken>,
     /// The listener whose handler is running.
     running: Option<(Ticket, Arc<Mailboxes>)>,
+    is_handling_request: bool,
     /// The batch contains a warning or a log line.
     has_lines: bool,
 }
@@ -55,6 +56,10 @@ impl Reader {
             self.finish_batch();
         }
         std::mem::replace(&mut self.mode, mode)
+    }
+
+    pub(super) fn is_tracked(&self) -> bool {
+        self.mode != ReaderMode::Plain
     }
 
     pub(super) fn is_serving(&self) -> bool {
@@ -98,6 +103,7 @@ impl Reader {
         let taken = &mut self.waiting[at];
         let is_wanted = request == 0 || now() < taken.expires;
         self.running = Some((taken.listener, taken.node.clone()));
+        self.is_handling_request = request != 0;
         taken.count -= 1;
         if taken.count == 0 {
             self.waiting.remove(at);
@@ -139,6 +145,13 @@ impl Reader {
     pub(super) fn is_busy_with(&self, listener: Ticket) -> bool {
         self.running.as_ref().is_some_and(|(running, _)| *running == listener)
             || self.waiting.iter().any(|taken| taken.listener == listener)
+    }
+
+    /// Whether a serving reader is in the handler of a listener's message. A request counts as
+    /// unfinished until it is answered instead.
+    pub(super) fn is_handling_message(&self, listener: Ticket) -> bool {
+        let is_running = self.running.as_ref().is_some_and(|(running, _)| *running == listener);
+        is_running && self.is_serving() && !self.is_handling_request
     }
 
     /// Number of a listener's waiting messages, without requests.
