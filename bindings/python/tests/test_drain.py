@@ -233,9 +233,14 @@ next(listener), listener.take()
 on_thread(node.close).join()
 
 node, listener = start(Node.listen)
-assert iter(listener) is listener
+assert iter(listener).take == listener.take
 read_one(listener)
 node.close()
+
+node, listener = start(Node.listen)
+for _ in listener:
+    break
+on_thread(node.close).join()
 
 node, listener = start(Node.listen)
 for _ in listener:

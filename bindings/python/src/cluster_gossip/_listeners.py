@@ -7,7 +7,7 @@ when a loop has finished. Other iterators do not pay for this.
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, AsyncIterator, Iterator
+from typing import TYPE_CHECKING, AsyncIterator, Awaitable, Iterator
 
 from ._constants import Kind
 from ._feeds import AsyncChanges, Changes
@@ -22,6 +22,38 @@ if TYPE_CHECKING:
 _MESSAGE = Kind.MESSAGE
 
 
+class _LoopIterator:
+    """Stands for a listener in one ``for`` statement, and lives as long as that loop runs."""
+
+    def __init__(self, listener: Listener) -> None:
+        self._listener = listener
+
+    def __iter__(self) -> Iterator[Change]:
+        return self
+
+    def __next__(self) -> Change:
+        return self._listener.__next__()
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._listener, name)
+
+
+class _AsyncLoopIterator:
+    """The same for ``async for``."""
+
+    def __init__(self, listener: AsyncListener) -> None:
+        self._listener = listener
+
+    def __aiter__(self) -> AsyncIterator[Change]:
+        return self
+
+    def __anext__(self) -> Awaitable[Change]:
+        return self._listener.__anext__()
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._listener, name)
+
+
 class Listener(Changes):
     """The result of :meth:`Node.listen`."""
 
@@ -30,8 +62,9 @@ class Listener(Changes):
         self._reader = Reader(self._queue)
 
     def __iter__(self) -> Iterator[Change]:
-        self._reader.enter_loop(self._node._id, is_async=False)
-        return self
+        iterator = _LoopIterator(self)
+        self._reader.enter_loop(self._node._id, iterator, is_async=False)
+        return iterator
 
     def __next__(self) -> Change:
         try:
@@ -81,8 +114,9 @@ class AsyncListener(AsyncChanges):
         self._reader = Reader(self._queue)
 
     def __aiter__(self) -> AsyncIterator[Change]:
-        self._reader.enter_loop(self._node._id, is_async=True)
-        return self
+        iterator = _AsyncLoopIterator(self)
+        self._reader.enter_loop(self._node._id, iterator, is_async=True)
+        return iterator
 
     async def __anext__(self) -> Change:
         try:

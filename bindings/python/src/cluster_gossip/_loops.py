@@ -1,7 +1,7 @@
 """Tracks who iterates over each listener.
 
 A leaving node waits for the backlog of a loop. It must not wait for a loop that cannot continue,
-because its thread or task has ended, or is the caller of ``leave``.
+because it was left, or its thread or task has ended or is the caller of ``leave``.
 """
 
 from __future__ import annotations
@@ -20,14 +20,16 @@ from ._native import Queue
 class Loop:
     """One ``for`` or ``async for`` statement, which the current thread or task is entering."""
 
-    def __init__(self, is_async: bool) -> None:
+    def __init__(self, iterator: object, is_async: bool) -> None:
         self.is_over = False
+        # The statement drops its iterator at a ``break``, which Python reports in no other way.
+        self._iterator = weakref.ref(iterator)
         self._runner = _green.current_runner()
         self._task = _current_task() if is_async else None
         _entered.set((*(loop for loop in _entered.get() if loop.can_continue()), self))
 
     def can_continue(self) -> bool:
-        if self.is_over:
+        if self.is_over or self._iterator() is None:
             return False
         if self._task is not None:
             return not self._task.done() and self._task.get_loop().is_running()
@@ -67,9 +69,9 @@ class Reader:
         self._pauses: set[object] = set()
         self._update()
 
-    def enter_loop(self, node: int, is_async: bool) -> None:
+    def enter_loop(self, node: int, iterator: object, is_async: bool) -> None:
         self.exit_loop()
-        self.loop, self._is_serving = Loop(is_async), True
+        self.loop, self._is_serving = Loop(iterator, is_async), True
         self._update()
         # Runs no Python code when the reader is collected, which would swallow a Ctrl-C.
         _looping.setdefault(weakref.ref(self, _looping.pop), node)
@@ -116,7 +118,7 @@ def blocked_readers(node: int, is_blocking: bool) -> list[Reader]:
 
 
 def exit_abandoned_loops(node: int) -> None:
-    """Ends the loops whose thread or task has ended. Python does not report a ``break``."""
+    """Ends the loops that were left with ``break``, or whose thread or task has ended."""
     for reader, loop in _loops_of(node):
         if not loop.can_continue():
             reader.exit_loop()
