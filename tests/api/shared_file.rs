@@ -341,14 +341,27 @@ fn wait_saved_leave_and_close_restore_a_damaged_file() {
 
 #[test]
 fn idle_node_restores_a_damaged_file_and_warns_once() {
-    let damaged = DAMAGES.map(|damage| open_and_damage("idle", damage));
-    let texts = ["was deleted", "was deleted", "truncated or corrupt", "older copy"];
+    let damaged = ["deleted", "truncated", "older"].map(|damage| open_and_damage("idle", damage));
+    let texts = ["was deleted", "truncated or corrupt", "older copy"];
     for ((node, path), text) in damaged.into_iter().zip(texts) {
         let is_valid = || fs::read(&path).is_ok_and(|bytes| decode(&bytes).is_ok());
         crate::node::until("the file is restored", || is_valid() && saved_keys(&path) == ["kept"]);
         let warnings = close(node);
         assert!(matches!(&warnings[..], [w] if w.contains(text)), "{text}: {warnings:?}");
     }
+}
+
+#[test]
+fn idle_node_leaves_a_deleted_directory_to_the_deployment_that_replaces_it() {
+    let (node, path) = open_and_damage("idle", "directory");
+    let directory = std::path::Path::new(&path).parent().unwrap();
+    let warning = node.changes(Filter::new(EventKinds::WARNING)).unwrap().next();
+    assert!(matches!(warning, Some(Event::Warning(it)) if it.message().contains("shared_file")));
+    assert!(!directory.exists());
+    fs::create_dir(directory).unwrap();
+    crate::node::until("the file is restored", || fs::exists(&path).unwrap());
+    node.wait_saved(LONG).unwrap();
+    assert_eq!(saved_keys(&path), ["kept"]);
 }
 
 #[cfg(unix)]

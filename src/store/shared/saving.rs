@@ -96,6 +96,12 @@ impl Store {
         progress.awaited > progress.begun
     }
 
+    /// Whether a caller has asked for a save that has not succeeded yet.
+    pub(crate) fn is_save_owed(&self) -> bool {
+        let progress = self.shared.saving.progress.lock();
+        progress.awaited > progress.saved
+    }
+
     /// Whether all versions have been saved, and no save is running or due.
     pub(crate) fn is_saver_idle(&self) -> bool {
         let progress = self.shared.saving.progress.lock();

@@ -113,7 +113,7 @@ impl Disk {
         let probe = self.sibling(&format!(".{unique:016x}.tmp"));
         File::create_new(&probe)?;
         fs::remove_file(probe)?;
-        self.restore_directory()?;
+        self.restore_directory(false)?;
         self.try_lock().map(drop)
     }
 
@@ -139,14 +139,16 @@ impl Disk {
         Some(revision)
     }
 
-    /// Creates the directory again if it was deleted after an earlier call had found it.
-    pub(super) fn restore_directory(&self) -> io::Result<()> {
+    /// With `may_create`, creates the directory again if it was deleted after an earlier call had
+    /// found it.
+    pub(super) fn restore_directory(&self, may_create: bool) -> io::Result<()> {
         let Some(directory) = self.path.parent() else { return Ok(()) };
         if let Ok(found) = fs::metadata(directory) {
             *self.directory_access.lock() = Some(found);
             return Ok(());
         }
-        let Some(former) = self.directory_access.lock().clone() else { return Ok(()) };
+        let former = self.directory_access.lock().clone().filter(|_| may_create);
+        let Some(former) = former else { return Ok(()) };
         let missing: Vec<&Path> = directory.ancestors().take_while(|path| !path.exists()).collect();
         fs::create_dir_all(directory)?;
         if let Ok(created) = File::open(directory) {

@@ -280,7 +280,10 @@ impl SharedFile {
             self.is_closing.load(Ordering::Relaxed)
                 || matches!(store.state(), NodeState::Leaving | NodeState::Left)
         };
-        self.disk.restore_directory().map_err(|error| self.save_error(error))?;
+        // A deployment that runs `rm -r app; mv app.new app` must not find `app` created again. So
+        // a background save only reports a missing directory, and waits for its return.
+        let may_create = self.is_closing.load(Ordering::Relaxed) || store.is_save_owed();
+        self.disk.restore_directory(may_create).map_err(|error| self.save_error(error))?;
         let lock = self.disk.lock(is_stopping).map_err(|error| self.save_error(error))?;
         let settings = store.settings();
         let (cluster, limits) = (settings.cluster.clone(), snapshot::limits(&settings));
