@@ -160,6 +160,23 @@ fn member_admits_no_plaintext_client_while_it_waits_for_its_cluster() {
     });
 }
 
+#[cfg(unix)]
+#[test]
+fn member_that_bootstraps_while_its_seed_is_down_admits_no_plaintext_client() {
+    use std::io::Read;
+
+    let cluster = Secured::new("cli-seed-down");
+    let seed = silent_seed();
+    // Only a node that is its own seed bootstraps, so its port must be known in advance.
+    let address = silent_seed().local_addr().unwrap();
+    let line = format!("-obind={address} -obootstrap_timeout=100ms lead job --quorum=0 -- yes");
+    let seeds = [seed.local_addr().unwrap(), address];
+    let mut process = cluster.start("lead", Keys::FileOption, &seeds, &line);
+    // The program starts only on a synced member.
+    process.0.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    cluster.assert_closed(address, &line);
+}
+
 #[test]
 fn command_with_keys_works_at_every_step_of_a_migration() {
     let cluster = Secured::new("cli-steps");

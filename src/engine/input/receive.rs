@@ -10,7 +10,7 @@ use crate::engine::discovery::joining::{comeback, echo};
 use crate::engine::input::senders::{
     Sender, answer_where_sent, identify, locate, note_heard, send_requested,
 };
-use crate::engine::input::{rejected, replays, seal_following};
+use crate::engine::input::{rejected, replays};
 use crate::engine::link::outbox::{Form, Target};
 use crate::engine::link::sealing::Opened;
 use crate::engine::members::claim::ClaimSource;
@@ -79,7 +79,7 @@ impl Engine {
         let Ok((head, mut frames)) = packet::open(bytes, packet::ANY_CLUSTER) else { return false };
         let is_request = matches!(frames.next(), Some(Ok((kind::CLUSTER, []))));
         let is_open = self.cx.settings.seal != SealMode::Require
-            && !seal_following::is_undecided(&self.cx)
+            && !self.is_seal_undecided()
             && self.cx.members.role().informs();
         if is_request && is_open && path == Path::Datagram {
             self.cx.sealer.begin_packet(from, Form::Plain);

@@ -4,7 +4,8 @@
 //! stayed there in a cluster that requires encryption, a client without a key could read and write
 //! the cluster's state through it. Such a *follower* therefore has three rules:
 //!
-//! 1. Until it is synced, it takes plaintext only from nodes that it has contacted, or that its
+//! 1. Until it is synced and has met a member, it takes plaintext only from nodes that it has
+//! contacted, or that its
 //!    cluster has introduced. So no plaintext client gets in before the cluster's mode is known.
 //! 2. It requires encryption as soon as it learns, from an encrypted packet, of a member that does.
 //! 3. It accepts plaintext again only if the cluster is rolled back: a member with an explicit
@@ -34,11 +35,6 @@ use crate::store::entries::writer::SetRequest;
 use crate::wire::frame::Record;
 use crate::wire::packet::Head;
 use crate::wire::value::{self, Plain};
-
-/// Whether this node is a follower that does not know its cluster's mode yet.
-pub(in crate::engine) fn is_undecided(cx: &Context) -> bool {
-    cx.settings.follows_seal && !cx.store.is_synced()
-}
 
 /// Returns `new` with the mode that this node has adopted, so that a reload does not undo it.
 pub(in crate::engine) fn keep_adopted(old: &Settings, new: Arc<Settings>) -> Arc<Settings> {
@@ -98,6 +94,16 @@ fn is_rolled_back(cx: &Context) -> bool {
 }
 
 impl Engine {
+    /// Whether this node is a follower that does not know its cluster's mode yet. Bootstrapping
+    /// alone decides nothing while other seeds are unreachable, because they may require
+    /// encryption.
+    pub(in crate::engine) fn is_seal_undecided(&self) -> bool {
+        let cx = &self.cx;
+        let awaits_seeds =
+            || cx.members.others().next().is_none() && !self.joining.seeds.are_self();
+        cx.settings.follows_seal && (!cx.store.is_synced() || awaits_seeds())
+    }
+
     /// Whether a plaintext packet must be dropped, by this node's mode or by rule 1.
     pub(in crate::engine) fn refuses_plain(&self, from: SocketAddr, head: Head) -> bool {
         let cx = &self.cx;
@@ -109,7 +115,7 @@ impl Engine {
                 || cx.members.contains(head.sender)
                 || self.joining.expects_join(from, head.sender)
         };
-        cx.sealer.refuses_plain(head.sender) || is_undecided(cx) && !is_expected()
+        cx.sealer.refuses_plain(head.sender) || self.is_seal_undecided() && !is_expected()
     }
 
     /// Applies rule 2 to a changed member. This precedes the member's first entries, so that none
@@ -128,6 +134,7 @@ impl Engine {
 
     /// Applies rules 2 and 3 to all members. Call it about once a second.
     pub(in crate::engine) fn review_seal(&mut self) {
+        let is_open = !self.is_seal_undecided();
         let cx = &mut self.cx;
         if !cx.settings.follows_seal || !cx.is_staying() {
             return;
@@ -138,7 +145,7 @@ impl Engine {
                 self.adopt_seal(SealMode::Accept, "the cluster has gone back to seal=accept");
             }
             (SealMode::Accept, Some(life)) => self.follow_seal_of(life),
-            (SealMode::Accept, None) => warn_if_nobody_to_follow(cx),
+            (SealMode::Accept, None) if is_open => warn_if_nobody_to_follow(cx),
             _ => {}
         }
     }
@@ -152,7 +159,7 @@ impl Engine {
 
     /// Handles the result of a connection. A seed that requires encryption closes it unanswered.
     pub(in crate::engine) fn follow_seal_of_seed(&mut self, to: SocketAddr, reached: Reached) {
-        if reached == Reached::Other && is_undecided(&self.cx) {
+        if reached == Reached::Other && self.is_seal_undecided() {
             self.start_sealing_if_alone(&format!("{to} does not answer plaintext"));
         }
     }

@@ -103,7 +103,7 @@ impl Seeds {
     }
 
     /// Whether there is no seed except this node itself.
-    pub(in crate::engine::discovery) fn are_self(&self) -> bool {
+    pub(crate) fn are_self(&self) -> bool {
         self.list.iter().all(Seed::is_self)
     }
 
