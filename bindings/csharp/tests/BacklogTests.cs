@@ -144,7 +144,12 @@ namespace ClusterGossip.Tests
             }
         }
 
-        public void ExitDoesNotWaitForTheBacklog() => new Child("exitWithBacklog", null).End();
+        public void ExitDoesNotWaitForTheBacklog()
+        {
+            Child child = new Child("exitWithBacklog", null);
+            Check.Equal(0, child.End(out _));
+            Check.True(child.Errors.Contains("were not handled"), "a warning in " + child.Errors);
+        }
 #pragma warning restore CA1822
 
         private static Task<Entry> Ask(Node node) =>

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import pytest
 from cluster_gossip import errors
-from conftest import PATIENCE, ending, program, run, until
+from conftest import PATIENCE, ending, program, until
 
 BACKLOG = 100
 #: Waiting in vain outlasts the tests' patience.
@@ -221,8 +221,15 @@ async def read_one_async(listener):
 """
 
 
+def run_abandoning_backlogs(code):
+    """The program must succeed, and report nothing except the messages that it did not handle."""
+    status, _, err = ending(program(code))
+    assert status == 0 and err, err
+    assert all("because their handlers had stopped" in line for line in err.splitlines()), err
+
+
 def test_close_does_not_wait_for_a_loop_that_cannot_continue():
-    run(
+    run_abandoning_backlogs(
         PATTERNS
         + """
 node, listener = start(Node.listen)
@@ -280,7 +287,7 @@ later, _ = start(lambda node, topic: node.on_message(topic, lambda _: threading.
 
 
 def test_asyncio_close_does_not_wait_for_a_loop_that_cannot_continue():
-    run(
+    run_abandoning_backlogs(
         PATTERNS
         + """
 async def main():
