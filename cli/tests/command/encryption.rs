@@ -167,14 +167,20 @@ fn member_that_bootstraps_while_its_seed_is_down_admits_no_plaintext_client() {
 
     let cluster = Secured::new("cli-seed-down");
     let seed = silent_seed();
-    // Only a node that is its own seed bootstraps, so its port must be known in advance.
-    let address = silent_seed().local_addr().unwrap();
-    let line = format!("-obind={address} -obootstrap_timeout=100ms lead job --quorum=0 -- yes");
-    let seeds = [seed.local_addr().unwrap(), address];
-    let mut process = cluster.start("lead", Keys::FileOption, &seeds, &line);
-    // The program starts only on a synced member.
-    process.0.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
-    cluster.assert_closed(address, &line);
+    // Only a node that is its own seed bootstraps, so its port must be chosen in advance. Retry
+    // if another process takes that port first.
+    until("the program runs", || {
+        let own = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let line = format!("-obind={own} -obootstrap_timeout=100ms lead job --quorum=0 -- yes");
+        let seeds = [seed.local_addr().unwrap(), own];
+        let mut process = cluster.start("lead", Keys::FileOption, &seeds, &line);
+        // The program starts only on a synced member.
+        let is_running = process.0.stdout.as_mut().unwrap().read_exact(&mut [0]).is_ok();
+        if is_running {
+            cluster.assert_closed(own, &line);
+        }
+        is_running
+    });
 }
 
 #[test]

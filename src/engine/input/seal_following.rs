@@ -5,8 +5,8 @@
 //! the cluster's state through it. Such a *follower* therefore has three rules:
 //!
 //! 1. Until it is synced and has met a member, it takes plaintext only from nodes that it has
-//! contacted, or that its
-//!    cluster has introduced. So no plaintext client gets in before the cluster's mode is known.
+//!    contacted, or that its cluster has introduced. So no plaintext client gets in before the
+//!    cluster's mode is known.
 //! 2. It requires encryption as soon as it learns, from an encrypted packet, of a member that does.
 //! 3. It accepts plaintext again only if the cluster is rolled back: a member with an explicit
 //!    `seal=accept` is present, and none with an explicit `seal=require`. The mere absence of the
