@@ -199,4 +199,11 @@ type Options struct {
 	// Configures this node to carry messages between the workers of a web application. Default:
 	// false.
 	Backplane bool `gossip:"backplane"`
+	// DNS name, dnssrv+NAME or file+PATH that lists every running member, healthy or not, such as a
+	// headless Kubernetes Service with publishNotReadyAddresses. Default: none. Allowed: one name
+	// or file.
+	Registry string `gossip:"registry"`
+	// How long a change of the registry can take to reach every member. Default: 0ms. Allowed:
+	// 0ms..24h.
+	RegistryTtl time.Duration `gossip:"registry_ttl"`
 }

@@ -23,7 +23,7 @@ impl Settings {
     /// The default of a setting, given these values of `profile`, `backplane` and `seeds`.
     pub(crate) fn default_of(&self, row: &Setting) -> &'static str {
         match DEFAULTS.iter().find(|(name, ..)| self.backplane && *name == row.name()) {
-            Some((_, one_host, _)) if self.seeds.is_empty() => one_host,
+            Some((_, one_host, _)) if !self.has_seeds() => one_host,
             Some((.., several_hosts)) => several_hosts,
             None => row.default_with(self.profile),
         }

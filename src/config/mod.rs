@@ -16,6 +16,7 @@ pub(crate) mod nearby;
 mod parse;
 pub mod ports;
 mod profile;
+mod registry;
 pub(crate) mod reload;
 mod roster;
 mod row;
@@ -98,7 +99,7 @@ impl Config {
     /// Notes that a setting was set, and updates the defaults that depend on it.
     fn note_given(&mut self, name: &'static str) {
         self.given.insert(name);
-        if !matches!(name, "profile" | "backplane" | "seeds") {
+        if !matches!(name, "profile" | "backplane" | "seeds" | "registry") {
             return;
         }
         let varies = |row: &&Setting| !row.profiles.is_empty() || backplane::affects(row);
@@ -311,7 +312,7 @@ fn check_relations(settings: &Settings) -> Result<()> {
         );
         return Err(Error::new(Status::BadSetting, text));
     }
-    if settings.observer && settings.seeds.is_empty() {
+    if settings.observer && !settings.has_seeds() {
         let text = "observer=on needs seeds: the addresses of one or more members";
         return Err(Error::new(Status::BadSetting, text));
     }

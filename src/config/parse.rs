@@ -283,6 +283,22 @@ pub(super) fn seeds(text: &str) -> Parsed<Vec<String>> {
     Ok(seeds)
 }
 
+/// Reads the registry: one seed whose addresses can change.
+pub(super) fn registry(text: &str) -> Parsed<String> {
+    const FORMS: &str = "write one DNS name, dnssrv+NAME or file+PATH";
+    let mut sources = seeds(text)?;
+    if sources.len() > 1 {
+        return Err(format!("lists {} sources; {FORMS}", sources.len()));
+    }
+    let Some(source) = sources.pop() else { return Ok(String::new()) };
+    match SeedSource::parse(&source)? {
+        SeedSource::Host(HostPort { host: Host::Name(_), .. })
+        | SeedSource::Srv { .. }
+        | SeedSource::File(_) => Ok(source),
+        _ => Err(format!("cannot list the running members; {FORMS}")),
+    }
+}
+
 /// Reads the addresses of members. Host names are refused, because nothing would resolve them.
 pub(super) fn addresses(text: &str) -> Parsed<Vec<SocketAddr>> {
     let mut addresses = Vec::new();

@@ -433,6 +433,18 @@ settings! {
         /// vanish without leaving. Any other value restores a leader in that case, but a network
         /// partition that lasts longer has a leader on each side.
         69 voter_timeout: Duration = "0ms", Time in "0ms..24h", Live;
+
+        /// DNS name, dnssrv+NAME or file+PATH that lists every running member, healthy or not, such
+        /// as a headless Kubernetes Service with publishNotReadyAddresses. Its addresses are also
+        /// seeds. Elections stop waiting for a dead voter that it no longer lists, so they recover
+        /// from any number of lost hosts. A node that it drops neither leads nor votes. Use the
+        /// same value on all members.
+        72 registry: String = "", Text(parse::registry) in "one name or file", Fixed;
+
+        /// How long a change of the registry can take to reach every member. With 0, the node uses
+        /// the TTL of the DNS records, or 5 s if it gets none, as for a file. A value that is too
+        /// low can give two leaders when a member is dropped while it still runs.
+        73 registry_ttl: Duration = "0ms", Time in "0ms..24h", Live;
     }
 
     "Messages" {

@@ -321,6 +321,17 @@ public:
     /// Configures this node to carry messages between the workers of a web application. Default:
     /// off. Allowed: on off.
     result<void> try_backplane(bool value) { return put("backplane", setting_text(value)); }
+    /// DNS name, dnssrv+NAME or file+PATH that lists every running member, healthy or not, such as
+    /// a headless Kubernetes Service with publishNotReadyAddresses. Default: none. Allowed: one
+    /// name or file.
+    result<void> try_registry(std::string_view value) {
+        return put("registry", setting_text(value));
+    }
+    /// How long a change of the registry can take to reach every member. Default: 0ms. Allowed:
+    /// 0ms..24h.
+    result<void> try_registry_ttl(std::chrono::milliseconds value) {
+        return put("registry_ttl", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -432,6 +443,8 @@ public:
     C &voter_timeout(std::chrono::milliseconds value) { return checked(try_voter_timeout(value)); }
     C &max_message_buffer(std::uint64_t value) { return checked(try_max_message_buffer(value)); }
     C &backplane(bool value) { return checked(try_backplane(value)); }
+    C &registry(std::string_view value) { return checked(try_registry(value)); }
+    C &registry_ttl(std::chrono::milliseconds value) { return checked(try_registry_ttl(value)); }
 #endif
 
 private:

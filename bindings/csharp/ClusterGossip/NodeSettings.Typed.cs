@@ -700,5 +700,26 @@ namespace ClusterGossip
             get => Typed<bool?>("backplane");
             set => this["backplane"] = value;
         }
+
+        /// <summary>
+        /// DNS name, dnssrv+NAME or file+PATH that lists every running member, healthy or not, such
+        /// as a headless Kubernetes Service with publishNotReadyAddresses. Default: none. Allowed:
+        /// one name or file.
+        /// </summary>
+        public string? Registry
+        {
+            get => Typed<string?>("registry");
+            set => this["registry"] = value;
+        }
+
+        /// <summary>
+        /// How long a change of the registry can take to reach every member. Default: 0ms. Allowed:
+        /// 0ms..24h.
+        /// </summary>
+        public TimeSpan? RegistryTtl
+        {
+            get => Typed<TimeSpan?>("registry_ttl");
+            set => this["registry_ttl"] = value;
+        }
     }
 }

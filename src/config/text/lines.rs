@@ -2,7 +2,7 @@
 
 use zeroize::Zeroizing;
 
-use super::names::{bad, check_tag, named, setting};
+use super::names::{bad, check_tag, keyword, named, setting};
 use crate::config::list::closing_quote;
 use crate::config::shown_name;
 use crate::config::table::{Setting, Type};
@@ -142,7 +142,7 @@ fn read_one<'a>(first: Content<'a>, rest: &mut &[Content]) -> Result<Found<'a>> 
     let is_yaml = separator == ':';
     let is_nested = |next: &Content| next.indent > first.indent;
     let is_block = value.trim().is_empty() || value.trim().starts_with("# ");
-    if is_yaml && is_block && setting(name).is_none() && rest.first().is_some_and(is_nested) {
+    if is_yaml && is_block && keyword(name).is_none() && rest.first().is_some_and(is_nested) {
         return Ok(Found::Section(name));
     }
     let Some(row) = named(name)? else { return Ok(Found::Nothing) };
@@ -161,7 +161,7 @@ fn read_one<'a>(first: Content<'a>, rest: &mut &[Content]) -> Result<Found<'a>> 
     }
     list(row, value, rest, |next, so_far| {
         let is_open = so_far.starts_with(['[', '{', '(']) && depth(so_far) > 0;
-        let is_setting = split(next.text).is_some_and(|(name, ..)| setting(name).is_some());
+        let is_setting = split(next.text).is_some_and(|(name, ..)| keyword(name).is_some());
         let is_item = !is_setting && heading(next.text).is_none();
         // In `dir=C:\data\`, the backslash belongs to the path.
         let is_broken = so_far.strip_suffix('\\').is_some_and(|s| s.ends_with([' ', ',', ';']));

@@ -29,6 +29,15 @@ pub(crate) fn setting(name: &str) -> Option<&'static Setting> {
     ROWS.iter().find(|row| letters(row.name()).eq(letters(name)))
 }
 
+/// Like [`setting`], where the name could also be a tag, a list item or a section. Released texts
+/// may use the names of newer settings in these ways, as in `tags=role=web registry=eu`.
+pub(crate) fn keyword(name: &str) -> Option<&'static Setting> {
+    /// The index of the last setting whose name is reserved. It must never grow.
+    const LAST_KEYWORD: usize = 71;
+
+    setting(name).filter(|row| row.index <= LAST_KEYWORD)
+}
+
 /// The setting of a name in a text or of a variable; `None` for a variable with another purpose.
 pub(crate) fn named(name: &str) -> Result<Option<&'static Setting>> {
     match (setting(name), without_prefix(name)) {
@@ -41,7 +50,7 @@ pub(crate) fn named(name: &str) -> Result<Option<&'static Setting>> {
 /// Refuses a tag with the name of a setting, where the syntax allows both readings. As a tag,
 /// `seal` would leave the cluster open. Tags often have the names `name` and `zone`.
 pub(super) fn check_tag(name: &str) -> std::result::Result<(), String> {
-    match setting(name).map(Setting::name) {
+    match keyword(name).map(Setting::name) {
         None | Some("name" | "zone") => Ok(()),
         Some(name) => Err(format!(
             "contains {name}, which could be a tag or the setting; move the setting to a line \

@@ -3,7 +3,7 @@
 
 use zeroize::Zeroizing;
 
-use super::names::{bad, setting};
+use super::names::{bad, keyword};
 use super::tags;
 use crate::config::list::{closing_quote, quoted};
 use crate::config::parse::Parsed;
@@ -138,7 +138,7 @@ fn check_bare(text: &str) -> Parsed<&str> {
         return Err(format!("begins or ends with a separator; {remedy}"));
     }
     let mut words = text.split([' ', '\t', ',', ';']).skip(1);
-    match words.find_map(|word| setting(word.split_once('=')?.0)) {
+    match words.find_map(|word| keyword(word.split_once('=')?.0)) {
         Some(other) => {
             Err(format!("contains the setting {}, which needs its own line", other.name()))
         }

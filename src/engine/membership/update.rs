@@ -64,7 +64,7 @@ pub(crate) fn set_own_stage(cx: &mut Context, stage: JoinStage) {
         return;
     }
     // A node without seeds is synced before anybody can have its record.
-    let is_known = !cx.settings.seeds.is_empty() || cx.counters.datagrams_sent > 0;
+    let is_known = cx.settings.has_seeds() || cx.counters.datagrams_sent > 0;
     cx.members.edit_claim(cx.me(), |claim| {
         claim.contact_mut().stage = stage;
         claim.incarnation += u64::from(is_known);

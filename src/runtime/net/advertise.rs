@@ -161,8 +161,8 @@ impl AddressPolicy {
     /// The policy for sockets that are bound to every address.
     fn of_host(settings: &Settings, port: u16, map: AddressMap) -> Result<AddressPolicy> {
         let (mut known, mut refused) = (Vec::new(), Vec::new());
-        let seeds = &settings.seeds;
-        for seed in seeds {
+        let seeds: Vec<&String> = settings.seed_names().collect();
+        for &seed in &seeds {
             let Some(Ok(addresses)) = literal(seed, settings.seed_ports()) else { continue };
             match reachable(seed, addresses, map.family) {
                 Ok(addresses) => known.push((seed.clone(), addresses)),

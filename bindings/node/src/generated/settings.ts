@@ -210,6 +210,11 @@ export interface LiveSettings {
    * read. Default: 64MiB. Allowed: 64KiB..1GiB.
    */
   maxMessageBuffer?: number | string | undefined;
+  /**
+   * How long a change of the registry can take to reach every member. Default: 0ms. Allowed:
+   * 0ms..24h.
+   */
+  registryTtl?: number | string | undefined;
 }
 
 /** The settings of a node. Durations are milliseconds, or strings such as "1.5s". */
@@ -300,6 +305,12 @@ export interface Settings extends LiveSettings {
    * Allowed: on off.
    */
   backplane?: boolean | undefined;
+  /**
+   * DNS name, dnssrv+NAME or file+PATH that lists every running member, healthy or not, such as a
+   * headless Kubernetes Service with publishNotReadyAddresses. Default: none. Allowed: one name or
+   * file.
+   */
+  registry?: string | undefined;
 }
 
 /** Describes all settings of the loaded library. */

@@ -203,6 +203,13 @@ class Settings(TypedDict, total=False):
     #: Configures this node to carry messages between the workers of a web application. Default:
     #: off. Allowed: on off.
     backplane: Optional[Union[bool, str]]
+    #: DNS name, dnssrv+NAME or file+PATH that lists every running member, healthy or not, such as a
+    #: headless Kubernetes Service with publishNotReadyAddresses. Default: none. Allowed: one name
+    #: or file.
+    registry: Optional[str]
+    #: How long a change of the registry can take to reach every member. Default: 0ms. Allowed:
+    #: 0ms..24h.
+    registry_ttl: Optional[Union[timedelta, float, str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -259,3 +266,4 @@ class LiveSettings(TypedDict, total=False):
     test_cut: Union[Sequence[str], str]
     voter_timeout: Union[timedelta, float, str]
     max_message_buffer: Union[int, str]
+    registry_ttl: Union[timedelta, float, str]

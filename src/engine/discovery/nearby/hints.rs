@@ -109,7 +109,7 @@ impl Hints {
         }
         let port = cx.members.local().claim.address.port();
         let is_first = self.ports.as_ref().is_some_and(|ports| *ports.start() == port)
-            && cx.settings.seeds.is_empty()
+            && !cx.settings.has_seeds()
             && self.hints.iter().all(|hint| hint.is_port);
         let limit = Some(cx.settings.bootstrap_timeout).filter(|time| is_first && !time.is_zero());
         self.started + limit.map_or(SEARCH_TIME, |limit| limit.min(SEARCH_TIME))
@@ -134,7 +134,7 @@ impl Hints {
         }
         let settings = cx.settings.clone();
         // Workers that met each other first would be synced without the state of the cluster.
-        if age < HEAD_START && settings.seeds.len() > settings.lan_ports().len() {
+        if age < HEAD_START && settings.seed_names().count() > settings.lan_ports().len() {
             open.retain(|i| !self.hints[*i].is_port && !prefers_seeds);
         }
         let pause = if has_company && age >= SEARCH_TIME {

@@ -142,7 +142,7 @@ impl Seeds {
     /// Adopts the seeds of the settings. Known seeds keep their state.
     pub(crate) fn on_settings(&mut self, cx: &mut Context) {
         let mut old = std::mem::take(&mut self.list);
-        for name in cx.settings.seeds.iter().filter(|name| lan_port(name).is_none()) {
+        for name in cx.settings.seed_names().filter(|name| lan_port(name).is_none()) {
             self.list.push(match old.iter().position(|s| s.name == *name) {
                 Some(i) => old.swap_remove(i),
                 None => Seed::new(name, cx.now),
