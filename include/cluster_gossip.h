@@ -466,6 +466,17 @@ gossip_status gossip_open_text(const char *settings,
                                char *errbuf,
                                size_t errbuf_len);
 
+// Returns the node that this process has opened under `name`. If there is none, or it was closed,
+// opens a node like gossip_open. Otherwise the settings are ignored.
+//
+// This is for threads that cannot share a variable, such as the worker threads of Node.js. Nodes
+// are not reference counted: one gossip_close ends the node for all callers.
+gossip_status gossip_open_once(gossip_config config,
+                               const char *name,
+                               gossip_node *out,
+                               char *errbuf,
+                               size_t errbuf_len);
+
 // Changes a setting of an open node. Name and value as in gossip_config_set. A failure changes
 // nothing.
 //

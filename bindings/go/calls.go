@@ -30,6 +30,8 @@ package clustergossip
 // #cgo nocallback shim_open
 // #cgo noescape shim_open_text
 // #cgo nocallback shim_open_text
+// #cgo noescape shim_open_once
+// #cgo nocallback shim_open_once
 // #cgo noescape shim_reconfigure
 // #cgo nocallback shim_reconfigure
 // #cgo noescape shim_reconfigure_many
@@ -367,6 +369,13 @@ func gossip_open(config configID) (nodeID, error) {
 func gossip_open_text(settings string) (nodeID, error) {
 	var out C.gossip_node
 	result := C.shim_open_text(chars(settings), C.size_t(len(settings)), &out)
+	return nodeID(out.id), failure(&result)
+}
+
+// Returns the node that this process has opened under `name`.
+func gossip_open_once(config configID, name string) (nodeID, error) {
+	var out C.gossip_node
+	result := C.shim_open_once(config.c(), chars(name), C.size_t(len(name)), &out)
 	return nodeID(out.id), failure(&result)
 }
 

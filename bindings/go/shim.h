@@ -168,6 +168,20 @@ static inline shim_result shim_open_text(const char *settings, size_t settings_l
     return result;
 }
 
+static inline shim_result shim_open_once(gossip_config config, const char *name, size_t name_len,
+    gossip_node *out)
+{
+    shim_result result = {0};
+    shim_text name_copy;
+    shim_text_init(&name_copy, name, name_len, "the name", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_open_once(config, name_copy.text, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&name_copy);
+    return result;
+}
+
 static inline shim_result shim_reconfigure(gossip_node node, const char *name, size_t name_len,
     const char *value, size_t value_len)
 {

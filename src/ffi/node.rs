@@ -1,5 +1,6 @@
 //! node: open, look, leave, close
 
+use std::collections::BTreeMap;
 use std::ffi::c_char;
 use std::time::Duration;
 
@@ -17,8 +18,10 @@ use crate::ffi::support::input::{
 };
 use crate::ffi::support::json;
 use crate::ffi::support::row::Row;
+use crate::lock::Mutex;
 use crate::runtime::api::node::Node;
 use crate::runtime::host::clock;
+use crate::runtime::host::fork::PerProcess;
 use crate::store::goal::Goal;
 
 /// The node is open and has not reached another member yet.
@@ -141,6 +144,44 @@ pub unsafe extern "C" fn gossip_open_text(
             Ok(())
         })
     }
+}
+
+/// Returns the node that this process has opened under `name`. If there is none, or it was closed,
+/// opens a node like gossip_open. Otherwise the settings are ignored.
+///
+/// This is for threads that cannot share a variable, such as the worker threads of Node.js. Nodes
+/// are not reference counted: one gossip_close ends the node for all callers.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_open_once(
+    config: gossip_config,
+    name: *const c_char,
+    out: *mut gossip_node,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes a text with a NUL, a place for the result, and an errbuf with room
+    // for errbuf_len bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let place = self::out(out)?;
+            let config = handle::get::<ConfigObject>(config.id)?.0.lock().clone();
+            place.put(open_once(&config, text("name", name, SHORT_TEXT_MAX)?)?);
+            Ok(())
+        })
+    }
+}
+
+fn open_once(config: &Config, name: &str) -> Result<gossip_node> {
+    static NAMED: PerProcess<Mutex<BTreeMap<String, u64>>> = PerProcess::new();
+    // Held while the node opens, so that threads that start together get the same node.
+    let mut named = NAMED.get(Mutex::default).lock();
+    named.retain(|_, id| handle::get::<NodeObject>(*id).is_ok());
+    if let Some(&id) = named.get(name) {
+        return Ok(gossip_node { id });
+    }
+    let node = open(config)?;
+    named.insert(name.to_owned(), node.id);
+    Ok(node)
 }
 
 fn open(config: &Config) -> Result<gossip_node> {

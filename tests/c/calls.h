@@ -36,6 +36,7 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_config_get,                                                                    \
       OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_config_get(it, "cluster", &out))) \
     X(gossip_open, OUT_ID(gossip_node, gossip_open(it, &out, NULL, 0)))                     \
+    X(gossip_open_once, OUT_ID(gossip_node, gossip_open_once(it, "n", &out, NULL, 0)))      \
     X(gossip_config_free, return gossip_config_free(it))
 
 /* Functions that end the node come last. */

@@ -39,6 +39,7 @@ const BLOCKING: &[&str] = &[
     "gossip_journal_get",
     "gossip_leave_flush",
     "gossip_open",
+    "gossip_open_once",
     "gossip_open_text",
     "gossip_request",
     "gossip_run_as_leader",

@@ -134,6 +134,16 @@ gossip_open_text(const c_string &settings) {
     return c_out;
 }
 
+/// Returns the node that this process has opened under `name`.
+inline result<gossip_node>
+gossip_open_once(gossip_config config, const c_string &name) {
+    if (!name.is_valid()) return name.refusal("the name");
+    gossip_node c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_open_once)(config, name.get(), &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_out;
+}
+
 /// Changes a setting of an open node.
 inline result<void>
 gossip_reconfigure(gossip_node node, const c_string &name, const c_string &value) {

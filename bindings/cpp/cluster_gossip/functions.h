@@ -32,6 +32,7 @@
     X(gossip_config_load) \
     X(gossip_open) \
     X(gossip_open_text) \
+    X(gossip_open_once) \
     X(gossip_reconfigure) \
     X(gossip_reconfigure_many) \
     X(gossip_setting_reset) \

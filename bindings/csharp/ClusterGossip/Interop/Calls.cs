@@ -113,6 +113,14 @@ namespace ClusterGossip.Interop
             return result;
         }
 
+        /// <summary>Returns the node that this process has opened under `name`.</summary>
+        internal static NodeHandle gossip_open_once(ulong config, string name)
+        {
+            int status = TryCalls.gossip_open_once(config, name, out NodeHandle result);
+            Errors.Check(status);
+            return result;
+        }
+
         /// <summary>Changes a setting of an open node.</summary>
         internal static void gossip_reconfigure(Node node, string name, string value)
         {
@@ -1293,6 +1301,23 @@ namespace ClusterGossip.Interop
             fixed (byte* settingsAt = settingsUtf8)
             {
                 status = Native.gossip_open_text(settingsAt, &resultRaw, null, UIntPtr.Zero);
+            }
+            result.Own(resultRaw);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_open_once(ulong config, string name, out NodeHandle result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Terminated(0, name, "the name");
+            result = new NodeHandle();
+            ulong resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8)
+            {
+                status = Native.gossip_open_once(config, nameAt, &resultRaw, null, UIntPtr.Zero);
             }
             result.Own(resultRaw);
             return status;

@@ -426,6 +426,11 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_open_text(
             byte* settings, ulong* @out, byte* errbuf, UIntPtr errbufLen);
 
+        /// <summary>Returns the node that this process has opened under `name`.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_open_once(
+            ulong config, byte* name, ulong* @out, byte* errbuf, UIntPtr errbufLen);
+
         /// <summary>Changes a setting of an open node.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_reconfigure(

@@ -25,6 +25,10 @@ export declare function gossip_open_text(settings: string): number;
 export declare namespace gossip_open_text {
     var async: (settings: string) => Promise<number>;
 }
+export declare function gossip_open_once(config: number, name: string): number;
+export declare namespace gossip_open_once {
+    var async: (config: number, name: string) => Promise<number>;
+}
 export declare function gossip_reconfigure(node: number, name: string, value: string): void;
 export declare function gossip_reconfigure_many(node: number, settings: string): void;
 export declare function gossip_setting_reset(node: number, name: string): void;

@@ -48,6 +48,7 @@ exports.gossip_key_new = gossip_key_new;
 exports.gossip_config_load = gossip_config_load;
 exports.gossip_open = gossip_open;
 exports.gossip_open_text = gossip_open_text;
+exports.gossip_open_once = gossip_open_once;
 exports.gossip_reconfigure = gossip_reconfigure;
 exports.gossip_reconfigure_many = gossip_reconfigure_many;
 exports.gossip_setting_reset = gossip_setting_reset;
@@ -230,6 +231,8 @@ const config_load_ = declare("gossip_config_load", "int32", ["uint64", "str", "s
     "void *", "size_t"]);
 const open_ = declare("gossip_open", "int32", ["uint64", "void *", "void *", "size_t"]);
 const open_text_ = declare("gossip_open_text", "int32", ["str", "void *", "void *", "size_t"]);
+const open_once_ = declare("gossip_open_once", "int32", ["uint64", "str", "void *", "void *",
+    "size_t"]);
 const reconfigure_ = declare("gossip_reconfigure", "int32", ["uint64", "str", "str", "void *",
     "size_t"]);
 const reconfigure_many_ = declare("gossip_reconfigure_many", "int32", ["uint64", "str", "size_t",
@@ -563,6 +566,22 @@ gossip_open_text.async = async (settings) => {
     const out0 = new BigUint64Array(1);
     settings = (0, convert_1.cString)(settings, "the settings");
     const status = await open_text_async(settings, out0, null, 0);
+    if (status !== 0)
+        throw failure(status);
+    return Number(out0[0]);
+};
+function gossip_open_once(config, name) {
+    name = (0, convert_1.cString)(name, "the name");
+    const status = open_once_(config, name, out0, null, 0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(out0[0]);
+}
+const open_once_async = (0, node_util_1.promisify)(open_once_.async);
+gossip_open_once.async = async (config, name) => {
+    const out0 = new BigUint64Array(1);
+    name = (0, convert_1.cString)(name, "the name");
+    const status = await open_once_async(config, name, out0, null, 0);
     if (status !== 0)
         throw failure(status);
     return Number(out0[0]);

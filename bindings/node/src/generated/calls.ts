@@ -78,6 +78,8 @@ const config_load_ = declare("gossip_config_load", "int32", ["uint64", "str", "s
   "void *", "size_t"]);
 const open_ = declare("gossip_open", "int32", ["uint64", "void *", "void *", "size_t"]);
 const open_text_ = declare("gossip_open_text", "int32", ["str", "void *", "void *", "size_t"]);
+const open_once_ = declare("gossip_open_once", "int32", ["uint64", "str", "void *", "void *",
+  "size_t"]);
 const reconfigure_ = declare("gossip_reconfigure", "int32", ["uint64", "str", "str", "void *",
   "size_t"]);
 const reconfigure_many_ = declare("gossip_reconfigure_many", "int32", ["uint64", "str", "size_t",
@@ -409,6 +411,22 @@ gossip_open_text.async = async (settings: string) => {
   const out0 = new BigUint64Array(1);
   settings = cString(settings, "the settings");
   const status: number = await open_text_async(settings, out0, null, 0);
+  if (status !== 0) throw failure(status);
+  return Number(out0[0]!);
+};
+
+export function gossip_open_once(config: number, name: string): number {
+  name = cString(name, "the name");
+  const status: number = open_once_(config, name, out0, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+const open_once_async = promisify(open_once_.async);
+gossip_open_once.async = async (config: number,
+    name: string) => {
+  const out0 = new BigUint64Array(1);
+  name = cString(name, "the name");
+  const status: number = await open_once_async(config, name, out0, null, 0);
   if (status !== 0) throw failure(status);
   return Number(out0[0]!);
 };

@@ -142,6 +142,14 @@ def gossip_open_text(settings: str, out: ctypes.c_uint64) -> None:
         raise _marshal.error(status)
 
 
+# Returns the node that this process has opened under `name`.
+def gossip_open_once(config: Id, name: str, out: ctypes.c_uint64) -> None:
+    library = load()
+    status = library.gossip_open_once(config, _marshal.c_text("the name", name), out, None, 0)
+    if status:
+        raise _marshal.error(status)
+
+
 # Changes a setting of an open node.
 def gossip_reconfigure(node: Id, name: str, value: str) -> None:
     library = load()

@@ -80,6 +80,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_open": (c_int32, (c_uint64, POINTER(c_uint64), c_void_p, c_size_t)),
     # Opens a node like gossip_open, with settings from a text that ends at its NUL.
     "gossip_open_text": (c_int32, (c_char_p, POINTER(c_uint64), c_void_p, c_size_t)),
+    # Returns the node that this process has opened under `name`.
+    "gossip_open_once": (c_int32, (c_uint64, c_char_p, POINTER(c_uint64), c_void_p, c_size_t)),
     # Changes a setting of an open node.
     "gossip_reconfigure": (c_int32, (c_uint64, c_char_p, c_char_p, c_void_p, c_size_t)),
     # Changes several settings of an open node, in whichever order makes them valid.
