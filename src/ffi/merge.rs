@@ -13,7 +13,7 @@ use crate::ffi::support::handle;
 use crate::ffi::support::input::{invalid, key, out};
 use crate::model::event::kind;
 use crate::runtime::host::clock;
-use crate::store::events::hub::Filter;
+use crate::store::events::hub::{Filter, Subject};
 use crate::store::merge::Merge;
 
 /// Merges lists: every distinct item of the members' JSON lists, as a JSON list. A text, number or
@@ -102,7 +102,7 @@ pub unsafe extern "C" fn gossip_merge_queue(
                 kinds: kind::MERGED,
                 key: Some(key.to_owned()),
                 initial: true,
-                merge: Some(self::merge(merge)?),
+                subject: Subject::Merged(self::merge(merge)?),
                 ..Filter::default()
             };
             place.put(subscribe_queue(node, filter, queue, tag)?);

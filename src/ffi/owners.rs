@@ -13,7 +13,7 @@ use crate::ffi::support::guard::{guard, guard_err, guard_quick};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{SETTINGS_MAX, bytes, flags, out, tag, text};
 use crate::runtime::host::clock;
-use crate::store::events::hub::Filter;
+use crate::store::events::hub::{Filter, Subject};
 use crate::store::members::owners::Choice;
 
 /// Flag of gossip_owners and gossip_owns: spread the owners evenly over the zones that still
@@ -120,7 +120,7 @@ pub unsafe extern "C" fn gossip_owners_check(
 unsafe fn filter(tag: *const c_char) -> Result<Filter> {
     // SAFETY: as promised by the caller.
     let key = unsafe { self::tag(tag) }?.map(str::to_owned);
-    Ok(Filter { owners: true, key, ..Filter::default() })
+    Ok(Filter { key, ..Filter::of(Subject::Owners) })
 }
 
 /// Subscribes a callback to GOSSIP_EVENT_OWNERS. It comes when any answer for the members with

@@ -19,7 +19,7 @@ use crate::ffi::support::handle;
 use crate::ffi::support::input::{SETTINGS_MAX, flags, invalid, key, member, optional_text, out};
 use crate::model::event::kind;
 use crate::store::events::Event;
-use crate::store::events::hub::Filter;
+use crate::store::events::hub::{Filter, Subject};
 
 /// Flag of a subscription: begin with everything that exists, as events of joined members (banned
 /// ones too) and changed entries, followed by GOSSIP_EVENT_INITIAL_DONE. No change is lost or
@@ -121,7 +121,7 @@ unsafe fn filter(
         initial: flags & GOSSIP_SUB_INITIAL != 0,
         no_self: flags & GOSSIP_SUB_NO_SELF != 0,
         view: flags & GOSSIP_SUB_VIEW != 0,
-        shared: flags & GOSSIP_SUB_SHARED != 0,
+        subject: if flags & GOSSIP_SUB_SHARED != 0 { Subject::Shared } else { Subject::Cluster },
         ..Filter::default()
     };
     filter.check().map(|()| filter)

@@ -315,7 +315,7 @@ impl Store {
     ) -> Result<(), hub::SubscribeError> {
         let (key, is_prefix) = (filter.key.clone(), filter.prefix);
         filter.since = self.is_synced().then_some(now);
-        if filter.shared {
+        if filter.is_shared() {
             let index = self.shared.index.read();
             return self.hub.subscribe(filter, queue, sub, tag, &mut |offer| {
                 let all = index.find(key.as_deref().unwrap_or(""), is_prefix || key.is_none());

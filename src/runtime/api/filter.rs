@@ -118,10 +118,8 @@ pub struct Filter {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rest {
     positions: BTreeMap<String, u64>,
-    merge: Option<Merge>,
+    subject: hub::Subject,
     view: bool,
-    shared: bool,
-    owners: bool,
 }
 
 impl Filter {
@@ -159,7 +157,7 @@ impl Filter {
     /// ```
     pub fn merged(key: impl Into<String>, merge: Merge) -> Filter {
         let mut filter = Filter::new(EventKinds(kind::MERGED)).key(key).initial();
-        filter.rest.merge = Some(merge);
+        filter.rest.subject = hub::Subject::Merged(merge);
         filter
     }
 
@@ -167,14 +165,14 @@ impl Filter {
     /// [`Filter::prefix()`], [`Filter::initial()`] and [`Filter::view()`] apply.
     pub fn shared() -> Filter {
         let mut filter = Filter::entries();
-        filter.rest.shared = true;
+        filter.rest.subject = hub::Subject::Shared;
         filter
     }
 
     /// Receives [`Event::Owners`](crate::Event::Owners) when the owners of any key may have
     /// changed, and once at the start if the node is synced. Only the tag of `options` counts.
     pub fn owners(options: &OwnerOptions) -> Filter {
-        let rest = Rest { owners: true, ..Rest::default() };
+        let rest = Rest { subject: hub::Subject::Owners, ..Rest::default() };
         Filter { what: kind::OWNERS, key: options.tag.clone(), rest, ..Filter::default() }
     }
 
@@ -233,10 +231,9 @@ impl Filter {
 
     pub(in crate::runtime) fn into_raw(self) -> hub::Filter {
         let Filter { what: kinds, member, key, prefix, initial, no_self, rest } = self;
-        let Rest { positions, merge, view, shared, owners } = rest;
-        let watch = None;
+        let Rest { positions, subject, view } = rest;
         hub::Filter {
-            listen: None,
+            subject,
             kinds,
             member,
             key,
@@ -245,10 +242,6 @@ impl Filter {
             no_self,
             view,
             positions,
-            merge,
-            watch,
-            shared,
-            owners,
             since: None,
         }
     }

@@ -15,7 +15,7 @@ use crate::runtime::task::dispatcher::Waiting;
 use crate::store::Store;
 use crate::store::consensus::{Check, KeyPart, Part, Voters};
 use crate::store::entries::entry::EntryView;
-use crate::store::events::hub::Filter;
+use crate::store::events::hub::{Filter, Subject};
 use crate::store::goal::{Goal, GoalWatch};
 use crate::store::leaders::Seat;
 use crate::store::messages::requests::Request;
@@ -97,7 +97,7 @@ impl Watch {
 
 /// Events of a watch, of these kinds.
 pub(crate) fn events(watch: u64, kinds: u32) -> Filter {
-    Filter { kinds, watch: Some(watch), ..Filter::default() }
+    Filter { kinds, ..Filter::of(Subject::Watch(watch)) }
 }
 
 /// The fields of a path; `None` if the text is no path.

@@ -10,7 +10,7 @@ use crate::model::{Contact, Life, LifeRef, MemberId, Tags};
 use crate::store::Waker;
 use crate::store::entries::entry::{EntryHead, Origin};
 use crate::store::entries::writer::SetRequest;
-use crate::store::events::hub::Filter;
+use crate::store::events::hub::{Filter, Subject};
 use crate::store::events::queue::Queue;
 use crate::store::merge::Merge;
 use crate::wire::value::{self, Plain};
@@ -169,7 +169,7 @@ fn agreement_is_lost_at_once_and_returns_with_next_number() {
     let bench = Bench::new(&["a", "b"]);
     let queue = Queue::new(0);
     let check = bench.check(&["k"], Voters::default());
-    let filter = Filter { kinds: kind::WATCH, watch: Some(7), ..Filter::default() };
+    let filter = Filter { kinds: kind::WATCH, ..Filter::of(Subject::Watch(7)) };
     bench.store.subscribe(NOW, filter, &queue, 1, 0).unwrap();
     let reported = || {
         let events = queue.take(9, Some(Duration::ZERO), &|| NOW).unwrap_or_default();
@@ -249,8 +249,9 @@ fn node_without_a_complete_view_sees_no_agreement() {
 fn node_that_is_no_longer_synced_withdraws_agreement_and_merged_result() {
     let bench = Bench::new(&["a"]);
     let (check, queue) = (bench.check(&["k"], Voters::default()), Queue::new(0));
-    let (key, merge) = (Some("k".into()), Some(Merge::Sum));
-    let filter = Filter { key, merge, initial: true, ..Filter::default() };
+    let key = Some("k".into());
+    let subject = Subject::Merged(Merge::Sum);
+    let filter = Filter { key, subject, initial: true, ..Filter::default() };
     bench.store.subscribe(NOW, filter, &queue, 1, 0).unwrap();
     let number = |view: EntryView| {
         value::read(view.entry.type_url(), view.entry.value(), view.entry.head().deleted).as_int()
@@ -275,8 +276,9 @@ fn node_that_is_no_longer_synced_withdraws_agreement_and_merged_result() {
 fn version_has_no_result_between_a_departure_and_its_event() {
     let bench = Bench::new(&["a", "b", "c"]);
     let queue = Queue::new(0);
-    let (key, merge) = (Some("k".into()), Some(Merge::Version));
-    let filter = Filter { key, merge, initial: true, ..Filter::default() };
+    let key = Some("k".into());
+    let subject = Subject::Merged(Merge::Version);
+    let filter = Filter { key, subject, initial: true, ..Filter::default() };
     bench.store.subscribe(NOW, filter, &queue, 1, 0).unwrap();
     bench.set("a", "k", 1, Some(1));
     bench.set("b", "k", 1, Some(1));
@@ -324,7 +326,7 @@ fn check_that_has_ended_reports_no_agreement() {
     let check = bench.store.add_check(NOW, 7, Voters::default(), key, false);
     bench.set("a", "k", 1, Some(1));
     let asked = check.asked(NOW);
-    let filter = Filter { kinds: kind::CONSENSUS, watch: Some(7), ..Filter::default() };
+    let filter = Filter { kinds: kind::CONSENSUS, ..Filter::of(Subject::Watch(7)) };
     bench.store.subscribe(NOW, filter, &queue, 1, 0).unwrap();
     bench.store.remove_check(&check);
     // The host was still computing.

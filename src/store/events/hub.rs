@@ -18,11 +18,12 @@ use crate::model::event::{Level, kind};
 use crate::model::{Histogram, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::{Appended, Journals};
+use crate::store::events::filter::CHANGES;
+pub use crate::store::events::filter::{Filter, Subject};
 use crate::store::events::lines::{Line, LineSink};
 use crate::store::events::queue::{Change, End, Mailboxes, Note, Queue, Subscriber, Subscriptions};
 use crate::store::events::registry::Registry;
-pub use crate::store::events::table::Filter;
-use crate::store::events::table::{CHANGES, Sub};
+use crate::store::events::table::Sub;
 use crate::store::members::{MemberView, Members};
 use crate::store::merge::Merge;
 use crate::store::merge::strays::Warner;
@@ -194,7 +195,7 @@ impl Hub {
         let mut hash = None;
         for sub in table.iter() {
             if sub.filter.kinds & (kind::ENTRIES | kind::MEMBERS) != 0
-                && !sub.filter.shared
+                && !sub.filter.is_shared()
                 && sub.wants_member(view.life.id.as_str(), &registry.own_id)
             {
                 let hash = *hash.get_or_insert_with(|| registry.hash_member(view));
@@ -207,7 +208,7 @@ impl Hub {
     pub(in crate::store) fn shared(&self, version: &Entry, former: Option<&Entry>) {
         let (registry, key) = (&self.registry, version.key_bytes());
         registry.table.read().each_of_key("", key, |sub| {
-            if sub.filter.shared && sub.filter.kinds & CHANGES != 0 && sub.wants_key(key) {
+            if sub.filter.is_shared() && sub.filter.kinds & CHANGES != 0 && sub.wants_key(key) {
                 let hash = registry.hash(LifeId::NONE, key);
                 sub.queue.offer_shared(sub.ticket, (version, former), hash);
             }
@@ -253,7 +254,7 @@ impl Hub {
 
     fn offer_merged(&self) {
         let table = self.registry.table.read();
-        for sub in table.iter().filter(|sub| sub.filter.merge.is_some()) {
+        for sub in table.iter().filter(|sub| matches!(sub.filter.subject, Subject::Merged(_))) {
             sub.queue.offer_merged(sub.ticket);
         }
     }
@@ -386,14 +387,13 @@ impl Hub {
             kinds: filter.kinds,
             initial: filter.initial,
             view: filter.view,
-            shared: filter.shared,
+            subject: filter.subject,
             members: registry.members.clone(),
             journals: registry.journals.clone(),
             ages: registry.ages.clone(),
             positions: std::mem::take(&mut filter.positions),
             since: filter.since,
-            merge: filter.merge,
-            mailboxes: filter.listen.and_then(|_| registry.mailboxes.get().cloned()),
+            mailboxes: registry.mailboxes.get().filter(|_| filter.is_listener()).cloned(),
             key: filter.key.clone().unwrap_or_default().into(),
             is_synced: registry.is_synced.clone(),
             own: registry.own_id.clone(),
@@ -424,7 +424,7 @@ impl Hub {
             ticket
         };
         // A host can begin with the owners that it reads at this event.
-        if filter.owners && self.is_synced() {
+        if filter.subject == Subject::Owners && self.is_synced() {
             queue.offer_note(ticket, &Note { kind: kind::OWNERS, ..Note::default() });
         }
         if !filter.initial {
@@ -451,7 +451,7 @@ impl Hub {
         let (queue, ticket) = (&this.queue, this.ticket);
         let abort = Abort { hub: self, sub: this.id };
         let mut is_there = true;
-        if this.filter.shared {
+        if this.filter.is_shared() {
             let hash = |entry: &Entry| registry.hash(LifeId::NONE, entry.key_bytes());
             initial(&mut |all| {
                 all.iter().for_each(|e| queue.offer_shared(ticket, (e, None), hash(e)))

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::model::event::kind;
 use crate::store::entries::entry::Entry;
-use crate::store::events::hub::Hub;
+use crate::store::events::hub::{Hub, Subject};
 use crate::store::events::queue::bundle::{Cursor, Unread};
 use crate::store::events::table::Sub;
 
@@ -18,10 +18,10 @@ pub(in crate::store) struct Audience {
 
 impl Audience {
     fn includes(self, sub: &Sub) -> bool {
+        let Subject::Topic(options) = sub.filter.subject else { return false };
         sub.filter.kinds & kind::MESSAGE != 0
-            && sub.filter.listen.is_some_and(|options| {
-                !(self.is_local && options.no_self) && (options.replies || !self.is_request)
-            })
+            && !(self.is_local && options.no_self)
+            && (options.replies || !self.is_request)
     }
 }
 
@@ -46,20 +46,20 @@ impl Hub {
     /// Whether a listener's handler has messages to work on.
     pub(in crate::store) fn has_busy_listener(&self) -> bool {
         let table = self.registry.table.read();
-        table.iter().any(|sub| sub.filter.listen.is_some() && sub.queue.is_busy_with(sub.ticket))
+        table.iter().any(|sub| sub.filter.is_listener() && sub.queue.is_busy_with(sub.ticket))
     }
 
     /// Number of messages that handlers have not finished, without requests.
     pub(in crate::store) fn count_unfinished_messages(&self) -> usize {
         let table = self.registry.table.read();
-        let listeners = table.iter().filter(|sub| sub.filter.listen.is_some());
+        let listeners = table.iter().filter(|sub| sub.filter.is_listener());
         listeners.map(|sub| sub.queue.count_unfinished(sub.ticket)).sum()
     }
 
     /// Makes all listeners refuse the requests whose handlers have not started.
     pub(in crate::store) fn refuse_requests(&self) {
         let table = self.registry.table.read();
-        for sub in table.iter().filter(|sub| sub.filter.listen.is_some()) {
+        for sub in table.iter().filter(|sub| sub.filter.is_listener()) {
             sub.queue.refuse_requests(sub.ticket);
         }
     }
@@ -92,7 +92,7 @@ impl Hub {
     /// listener's topic and the number of dropped messages.
     pub(in crate::store) fn drop_unread(&self, mut bytes: usize) -> Option<(String, usize)> {
         let table = self.registry.table.read();
-        let listeners = table.iter().filter(|sub| sub.filter.listen.is_some());
+        let listeners = table.iter().filter(|sub| sub.filter.is_listener());
         let mut sizes: Vec<_> =
             listeners.map(|sub| (sub.queue.unread_bytes(sub.ticket), sub)).collect();
         sizes.sort_by_key(|(size, _)| std::cmp::Reverse(*size));

@@ -9,93 +9,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use crate::collections::hash::{HashMap, HashSet};
-use crate::error::{Error, Result, Status};
+use crate::model::LifeId;
 use crate::model::event::kind;
 use crate::model::keys::is_visible_to;
-use crate::model::{LifeId, ListenOptions};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Appended;
+use crate::store::events::filter::{CHANGES, Filter, Subject};
 use crate::store::events::queue::{End, Queue, Ticket};
-use crate::store::members::owners::check_tag;
-use crate::store::merge::Merge;
-use crate::time::Time;
-
-/// Kinds that a change of an entry may cause.
-pub(super) const CHANGES: u32 = kind::ENTRY_CHANGED | kind::ENTRY_DELETED;
-
-/// The events that a subscription wants.
-#[derive(Clone, Debug, Default)]
-pub struct Filter {
-    /// Mask of event kinds, [`kind`]; other bits are ignored.
-    pub kinds: u32,
-    /// Only the entries and changes of the member with this id.
-    pub member: Option<String>,
-    /// Only entries under this key, or with `prefix` under keys that begin with it. Does not affect
-    /// events of members.
-    pub key: Option<String>,
-    /// `key` is a prefix.
-    pub prefix: bool,
-    /// Begin with everything that exists, followed by `INITIAL_DONE`.
-    pub initial: bool,
-    /// Leave out the node's own entries and membership.
-    pub no_self: bool,
-    /// The events of entries add up to what `get` returns. Implies `initial`, and both kinds of
-    /// change.
-    pub view: bool,
-    /// Positions by member id, behind which events of journals begin.
-    pub positions: BTreeMap<String, u64>,
-    /// Report how the values of all members under `key` merge, and no other event.
-    pub merge: Option<Merge>,
-    /// Only the events of the watch with this number: a consensus check or a delivery.
-    pub watch: Option<u64>,
-    /// The entries are the shared values, not those of members.
-    pub shared: bool,
-    /// Report when owners may have changed, and no other event. `key` is the tag of the members.
-    pub owners: bool,
-    /// Deliver the messages on the topic `key`, and no other event.
-    pub listen: Option<ListenOptions>,
-    /// When the subscription was made, if the node was synced then. The store sets it.
-    pub since: Option<Time>,
-}
-
-impl Filter {
-    /// The filter of a listener.
-    pub fn listener(topic: &str, options: ListenOptions) -> Filter {
-        let (key, listen) = (Some(topic.to_owned()), Some(options));
-        Filter { kinds: kind::MESSAGE, key, listen, ..Filter::default() }
-    }
-
-    /// Checks that its parts fit each other.
-    ///
-    /// # Errors
-    /// `InvalidArgument`.
-    pub fn check(&self) -> Result<()> {
-        if self.shared && (self.member.is_some() || self.no_self) {
-            let text = "shared values do not belong to a member; filter them by key or prefix";
-            return Err(Error::new(Status::InvalidArgument, text));
-        }
-        self.key.as_deref().filter(|_| self.owners).map_or(Ok(()), check_tag)
-    }
-
-    /// Leaves the kinds that this sort of subscription can get, and adds what it implies.
-    pub(super) fn normalize(&mut self) {
-        self.kinds &= match self {
-            Filter { watch: Some(_), .. } => kind::WATCH | kind::NODE_STATE,
-            Filter { listen: Some(_), .. } => kind::MESSAGE,
-            Filter { shared: true, .. } => CHANGES | kind::NODE,
-            _ => kind::VALID,
-        };
-        if self.merge.is_some() {
-            self.kinds = CHANGES | kind::MEMBERS;
-        }
-        if self.owners {
-            self.kinds = kind::OWNERS;
-        }
-        if self.view {
-            (self.kinds, self.initial) = (self.kinds | CHANGES, true);
-        }
-    }
-}
 
 pub(super) struct Sub {
     pub(super) id: u64,
@@ -126,7 +46,7 @@ impl Sub {
     pub(super) fn wants_entry(&self, entry: &Entry, own_id: &str) -> bool {
         let key = entry.key_bytes();
         self.filter.kinds & CHANGES != 0
-            && !self.filter.shared
+            && !self.filter.is_shared()
             && self.wants_key(key)
             && is_visible_to(key, self.filter.key.as_ref().map(|k| k.as_bytes()))
             && self.wants_member(entry.head().life.id.as_str(), own_id)
@@ -215,9 +135,9 @@ impl SubTable {
     pub(super) fn insert(&mut self, sub: Sub) {
         self.next += 1;
         let (serial, filter) = (self.next, &sub.filter);
-        if let Some(watch) = filter.watch {
+        if let Subject::Watch(watch) = filter.subject {
             self.by_watch.add(&watch.to_le_bytes(), serial);
-        } else if let (Some(topic), Some(_)) = (&filter.key, filter.listen) {
+        } else if let (Some(topic), Subject::Topic(_)) = (&filter.key, filter.subject) {
             self.by_topic.add(topic.as_bytes(), serial);
         } else if filter.kinds & (kind::ENTRIES | kind::APPENDED) != 0 {
             match (&filter.key, &filter.member) {
@@ -243,7 +163,9 @@ impl SubTable {
         self.by_key.remove(key, serial);
         self.by_topic.remove(key, serial);
         self.by_member.remove(filter.member.as_deref().unwrap_or("").as_bytes(), serial);
-        self.by_watch.remove(&filter.watch.unwrap_or(0).to_le_bytes(), serial);
+        if let Subject::Watch(watch) = filter.subject {
+            self.by_watch.remove(&watch.to_le_bytes(), serial);
+        }
         if self.by_prefix.remove(key, serial)
             && let Slot::Occupied(mut count) = self.prefix_lengths.entry(key.len())
         {

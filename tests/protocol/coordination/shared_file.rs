@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cluster_gossip::store::SetRequest;
-use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use gossip_sim::checks::shared::{carriers, read, write};
 use gossip_sim::run::{MS, SECOND, at_rest, seeds};
@@ -176,7 +176,7 @@ fn subscriber_sees_no_outdated_restored_value_or_default() {
     ["changed", "set"].into_iter().for_each(|key| share(&mut world, 0, key, "new"));
     write(&mut world, 0, "deleted", None).unwrap();
     let (node, queue) = (start(&mut world, disk), Queue::new(0));
-    let filter = Filter { shared: true, view: true, ..Filter::default() };
+    let filter = Filter { view: true, ..Filter::of(Subject::Shared) };
     world.nodes[node].store.subscribe(world.now, filter, &queue, 1 << 31, 0).unwrap();
     for key in ["deleted", "set", "unset"] {
         assert_eq!(share_default(&mut world, node, key, "default"), None);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cluster_gossip::model::event::view_change::{ADDED, CHANGED, REMOVED};
-use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use gossip_sim::checks::shared::{read, write};
 use gossip_sim::run::{SECOND, at_rest, cluster, seeds};
@@ -21,7 +21,7 @@ fn observe(world: &mut World, keys: &[&str]) -> (usize, Arc<Queue>) {
     keys.iter().for_each(|key| share(world, 0, key, "old"));
     let observer = world.start("observer", &[0], |settings| settings.observer = true);
     world.run(2 * SECOND);
-    let (view, filter) = (Queue::new(0), Filter { shared: true, view: true, ..Filter::default() });
+    let (view, filter) = (Queue::new(0), Filter { view: true, ..Filter::of(Subject::Shared) });
     world.nodes[observer].store.subscribe(world.now, filter, &view, 1 << 20, 0).unwrap();
     assert_eq!(Vec::from_iter(changes(world, &view).iter().map(|c| c.1)), vec![ADDED; keys.len()]);
     (observer, view)

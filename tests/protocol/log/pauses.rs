@@ -2,7 +2,7 @@
 
 use cluster_gossip::model::event::kind;
 use cluster_gossip::model::event::view_change::REMOVED;
-use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use gossip_sim::checks::shared::{read, write};
 use gossip_sim::run::{MS, SECOND, at_rest, seeds};
@@ -11,7 +11,7 @@ use gossip_sim::world::Network;
 use crate::helpers::{has, listen, taken};
 
 fn shared_view() -> Filter {
-    Filter { shared: true, view: true, ..Filter::default() }
+    Filter { view: true, ..Filter::of(Subject::Shared) }
 }
 
 #[test]

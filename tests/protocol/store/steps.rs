@@ -7,7 +7,7 @@ use std::time::Duration;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::model::{BanOptions, MemberStatus, SealMode};
 use cluster_gossip::seal::key::KeyRing;
-use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::store::merge::Merge;
 use gossip_sim::checks;
@@ -31,7 +31,7 @@ fn with_dissenter(seed: u64, members: usize) -> World {
 /// Subscribes to the consensus check of a node.
 fn votes(world: &World, node: usize) -> Arc<Queue> {
     let queue = Queue::new(0);
-    let filter = Filter { kinds: kind::CONSENSUS, watch: Some(1), ..Filter::default() };
+    let filter = Filter { kinds: kind::CONSENSUS, ..Filter::of(Subject::Watch(1)) };
     world.nodes[node].store.subscribe(world.now, filter, &queue, 9, 0).unwrap();
     queue
 }
@@ -185,8 +185,9 @@ fn change_of_keys_or_seal_updates_the_member_at_others() {
 fn merged_value_waits_for_the_end_of_a_change() {
     let mut world = with_dissenter(1, 2);
     let (store, now, queue) = (world.nodes[0].store.clone(), world.now, Queue::new(0));
-    let (key, merge) = (Some("n".to_owned()), Some(Merge::Count));
-    store.subscribe(now, Filter { key, merge, ..Filter::default() }, &queue, 9, 0).unwrap();
+    let key = Some("n".to_owned());
+    let subject = Subject::Merged(Merge::Count);
+    store.subscribe(now, Filter { key, subject, ..Filter::default() }, &queue, 9, 0).unwrap();
     let take = || queue.take(0, Some(Duration::ZERO), &|| now).unwrap_or_default();
     take();
     store.hub.in_one_step(|| {

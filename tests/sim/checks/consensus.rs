@@ -8,7 +8,7 @@ use std::time::Duration;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::{agreement, kind};
 use cluster_gossip::store::Store;
-use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::time::Time;
 use xxhash_rust::xxh3::xxh3_64;
@@ -49,7 +49,7 @@ impl Votes {
     /// Subscribes to the check `watch` of the member `own`, which is about `key`.
     pub fn new(store: &Store, now: Time, own: &str, watch: u64, key: &'static str) -> Votes {
         let queue = Queue::new(0);
-        let consensus = Filter { kinds: kind::CONSENSUS, watch: Some(watch), ..Filter::default() };
+        let consensus = Filter { kinds: kind::CONSENSUS, ..Filter::of(Subject::Watch(watch)) };
         let kinds =
             kind::MEMBER_DEAD | kind::MEMBER_LEFT | kind::MEMBER_BANNED | kind::MEMBER_REMOVED;
         let departures = Filter { kinds, no_self: true, ..Filter::default() };

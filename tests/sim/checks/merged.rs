@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster_gossip::model::event::kind;
-use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::store::merge::Merge;
 
@@ -28,9 +28,11 @@ impl MergedView {
     /// Subscribes at a node. `sub` must be unique there.
     pub fn new(world: &World, node: usize, sub: u64, merge: Merge) -> MergedView {
         let (queue, key) = (Queue::new(0), "n");
-        let (initial, merge_of) = (true, Some(merge));
-        let filter =
-            Filter { key: Some(key.to_owned()), initial, merge: merge_of, ..Filter::default() };
+        let filter = Filter {
+            key: Some(key.to_owned()),
+            initial: true,
+            ..Filter::of(Subject::Merged(merge))
+        };
         let store = &world.nodes[node].store;
         store.subscribe(world.now, filter, &queue, sub, 0).expect("the hub is open");
         MergedView { node, key, merge, queue, last: None, events: 0 }

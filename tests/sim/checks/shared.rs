@@ -7,7 +7,7 @@ use std::time::Duration;
 use cluster_gossip::Result as Written;
 use cluster_gossip::model::event::view_change;
 use cluster_gossip::store::SetRequest;
-use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::store::shared::index::{Rank, rank};
 
@@ -65,8 +65,7 @@ pub fn carriers(world: &World, node: usize, key: &str) -> usize {
 
 impl Reader {
     fn new(world: &World, node: usize) -> Reader {
-        let (queue, filter) =
-            (Queue::new(0), Filter { shared: true, view: true, ..Filter::default() });
+        let (queue, filter) = (Queue::new(0), Filter { view: true, ..Filter::of(Subject::Shared) });
         let store = &world.nodes[node].store;
         store.subscribe(world.now, filter, &queue, 1 << 31, 0).expect("the node is open");
         Reader { ranks: BTreeMap::new(), queue, view: Table::new() }

@@ -27,7 +27,7 @@ impl Node {
         let subscription = next_subscription();
         // Made first, so that events during the subscription raise its signal.
         let mut changes = Changes::new(self.handles.clone(), queue.clone(), subscription);
-        if filter.listen.is_some() {
+        if filter.is_listener() {
             changes.track_messages();
         }
         self.subscribe_queue(filter, &queue, subscription, 0)?;

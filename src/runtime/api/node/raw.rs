@@ -23,7 +23,7 @@ impl Node {
         tag: u64,
     ) -> Result<()> {
         filter.check()?;
-        if filter.listen.is_some() {
+        if filter.is_listener() {
             return self.store()?.listen(clock::now(), filter, queue, (subscription, tag));
         }
         self.await_positions_of(&filter);

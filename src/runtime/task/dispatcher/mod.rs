@@ -19,7 +19,7 @@ use crate::runtime::host::{clock, floats, fork, signals};
 use crate::store::Store;
 use crate::store::consensus::Check;
 use crate::store::events::Event;
-use crate::store::events::hub::Filter;
+use crate::store::events::hub::{Filter, Subject};
 use crate::store::events::queue::{Queue, ReaderMode, TakeError};
 
 /// Number of events taken from the queue at a time.
@@ -272,9 +272,9 @@ impl Dispatcher {
         // ending dispatcher must not drop callbacks meanwhile.
         let mut slots = self.inner.slots.lock();
         let (store, queue, now) = (&self.inner.store, &self.inner.queue, clock::now());
-        let subscribed = match filter.listen {
-            Some(_) => store.listen(now, filter, queue, (sub, sub)),
-            None => store.subscribe(now, filter, queue, sub, sub).map_err(|_| node_closed()),
+        let subscribed = match filter.subject {
+            Subject::Topic(_) => store.listen(now, filter, queue, (sub, sub)),
+            _ => store.subscribe(now, filter, queue, sub, sub).map_err(|_| node_closed()),
         };
         match subscribed {
             Ok(()) => {

@@ -33,6 +33,7 @@ use crate::lock::Mutex;
 use crate::model::{Histogram, LifeId, LifeRef, MemberId};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Journals;
+use crate::store::events::filter::Subject;
 use crate::store::events::queue::delivered::{
     Delivered, GoneLives, SMALL, same_key, shrink, widen,
 };
@@ -43,7 +44,6 @@ use crate::store::events::queue::merging::MergedView;
 use crate::store::events::queue::rows::Owners;
 use crate::store::members::topology::Topology;
 use crate::store::members::{MemberView, Members};
-use crate::store::merge::Merge;
 use crate::store::merge::strays::Warner;
 use crate::time::Time;
 
@@ -132,8 +132,8 @@ pub(in crate::store::events) struct Subscriber {
     pub initial: bool,
     /// The events of entries add up to what `get` returns.
     pub view: bool,
-    /// The entries are the shared values.
-    pub shared: bool,
+    /// The kind of subscription.
+    pub subject: Subject,
     /// The table that statuses are read from.
     pub members: Arc<Members>,
     /// The journals that appended entries are read from.
@@ -144,8 +144,6 @@ pub(in crate::store::events) struct Subscriber {
     pub positions: BTreeMap<String, u64>,
     /// When the subscription was made, if the node was synced then.
     pub since: Option<Time>,
-    /// Reports the merged value of `key`, not the changes of entries and members.
-    pub merge: Option<Merge>,
     /// Set for a listener.
     pub mailboxes: Option<Arc<Mailboxes>>,
     /// The key that is merged, or the topic of a listener.
@@ -212,8 +210,11 @@ impl Pending {
     /// refusals.
     pub(super) fn new(ticket: Ticket, subscriber: Subscriber, max_lines: usize) -> Pending {
         let initial = subscriber.initial;
-        let merged = subscriber.merge.map(|merge| Box::new(MergedView::new(merge)));
-        let view = (subscriber.view && !subscriber.shared).then(Box::default);
+        let merged = match subscriber.subject {
+            Subject::Merged(merge) => Some(Box::new(MergedView::new(merge))),
+            _ => None,
+        };
+        let view = (subscriber.view && subscriber.subject != Subject::Shared).then(Box::default);
         let mailbox = subscriber
             .mailboxes
             .clone()

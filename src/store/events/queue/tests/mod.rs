@@ -724,7 +724,7 @@ fn members_that_change_while_the_table_is_read() {
     let subscriber = Subscriber {
         mailboxes: None,
         view: false,
-        shared: false,
+        subject: Default::default(),
         tag: 10,
         node: 7,
         sub: 1,
@@ -735,7 +735,6 @@ fn members_that_change_while_the_table_is_read() {
         ages: Arc::default(),
         positions: Default::default(),
         since: None,
-        merge: None,
         key: "".into(),
         is_synced: Arc::default(),
         own: OWN.into(),
