@@ -2153,6 +2153,26 @@ gossip_status gossip_send(gossip_node node,
                           char *errbuf,
                           size_t errbuf_len);
 
+// Like gossip_send, to one listener of the member that owns a routing key. The owner is chosen
+// among the topic's listening members, by the hash and weights of gossip_owners.
+//
+// - key: any bytes; with GOSSIP_NUL as length, a text that ends at its NUL. It is not sent.
+// - flags: 0 or GOSSIP_SEND_NO_SELF. GOSSIP_SEND_ANY is implied.
+// - receivers: receives 1, or 0 if no member with a weight above 0 listens. May be NULL.
+gossip_status gossip_send_by_key(gossip_node node,
+                                 const void *key,
+                                 size_t key_len,
+                                 const char *topic,
+                                 size_t topic_len,
+                                 int32_t value_kind,
+                                 const char *type_url,
+                                 const void *value,
+                                 size_t value_len,
+                                 uint32_t flags,
+                                 size_t *receivers,
+                                 char *errbuf,
+                                 size_t errbuf_len);
+
 // Lists the present members that listen on a topic, or on any topic if it is NULL. Observers can
 // call this too. Each row has the topic in column 0 and the member's id in column 1. Its number
 // is 1 if the member answers requests, otherwise 0. Rows are sorted by topic and member.
@@ -2200,6 +2220,24 @@ gossip_status gossip_watch_request(gossip_node node,
                                    char *errbuf,
                                    size_t errbuf_len);
 
+// Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key. If the owner
+// closes its listener or leaves before a handler has started the request, the library retries it
+// at the next owner, within the same deadline.
+gossip_status gossip_watch_request_by_key(gossip_node node,
+                                          const void *key,
+                                          size_t key_len,
+                                          const char *topic,
+                                          size_t topic_len,
+                                          int32_t value_kind,
+                                          const char *type_url,
+                                          const void *value,
+                                          size_t value_len,
+                                          uint32_t flags,
+                                          int32_t deadline_ms,
+                                          gossip_watch *out,
+                                          char *errbuf,
+                                          size_t errbuf_len);
+
 // Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member, sorted by
 // id. The event's code is one of GOSSIP_REPLY_*. Its entry has the member and the reply's value,
 // and its text says why there is no value. Free *out with gossip_events_free.
@@ -2234,6 +2272,22 @@ gossip_status gossip_request(gossip_node node,
                              gossip_entries **out,
                              char *errbuf,
                              size_t errbuf_len);
+
+// Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+gossip_status gossip_request_by_key(gossip_node node,
+                                    const void *key,
+                                    size_t key_len,
+                                    const char *topic,
+                                    size_t topic_len,
+                                    int32_t value_kind,
+                                    const char *type_url,
+                                    const void *value,
+                                    size_t value_len,
+                                    uint32_t flags,
+                                    int32_t deadline_ms,
+                                    gossip_entries **out,
+                                    char *errbuf,
+                                    size_t errbuf_len);
 
 // Answers a request, from any thread. `request` is gossip_entry_seq of the request's event, and
 // the value is as in gossip_send.

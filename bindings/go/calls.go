@@ -238,16 +238,22 @@ package clustergossip
 // #cgo nocallback shim_listen_queue
 // #cgo noescape shim_send
 // #cgo nocallback shim_send
+// #cgo noescape shim_send_by_key
+// #cgo nocallback shim_send_by_key
 // #cgo noescape shim_listeners
 // #cgo nocallback shim_listeners
 // #cgo noescape shim_watch_request
 // #cgo nocallback shim_watch_request
+// #cgo noescape shim_watch_request_by_key
+// #cgo nocallback shim_watch_request_by_key
 // #cgo noescape shim_watch_replies
 // #cgo nocallback shim_watch_replies
 // #cgo noescape shim_watch_reply
 // #cgo nocallback shim_watch_reply
 // #cgo noescape shim_request
 // #cgo nocallback shim_request
+// #cgo noescape shim_request_by_key
+// #cgo nocallback shim_request_by_key
 // #cgo noescape shim_reply
 // #cgo nocallback shim_reply
 // #cgo noescape shim_reply_error
@@ -1114,6 +1120,17 @@ func gossip_send(node nodeID, member *string, topic string, valueKind int32,
 	return int(receivers), failure(&result)
 }
 
+// Like gossip_send, to one listener of the member that owns a routing key.
+func gossip_send_by_key(node nodeID, key []byte, topic string, valueKind int32,
+	typeURL *string, value []byte, flags uint32) (int, error) {
+	var receivers C.size_t
+	result := C.shim_send_by_key(node.c(), byteChars(key), C.size_t(len(key)), chars(topic),
+		C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
+		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
+		&receivers)
+	return int(receivers), failure(&result)
+}
+
 // Lists the present members that listen on a topic, or on any topic if it is NULL.
 func gossip_listeners(node nodeID, topic *string) ([]row, error) {
 	result := C.shim_listeners(node.c(), optionalChars(topic), C.size_t(optionalLen(topic)))
@@ -1126,6 +1143,18 @@ func gossip_watch_request(node nodeID, member *string, topic string,
 	deadline time.Duration) (watchID, error) {
 	var out C.gossip_watch
 	result := C.shim_watch_request(node.c(), optionalChars(member), C.size_t(optionalLen(member)),
+		chars(topic), C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
+		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
+		wholeMilliseconds(deadline), &out)
+	return watchID(out.id), failure(&result)
+}
+
+// Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key.
+func gossip_watch_request_by_key(node nodeID, key []byte, topic string,
+	valueKind int32, typeURL *string, value []byte, flags uint32,
+	deadline time.Duration) (watchID, error) {
+	var out C.gossip_watch
+	result := C.shim_watch_request_by_key(node.c(), byteChars(key), C.size_t(len(key)),
 		chars(topic), C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
 		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
 		wholeMilliseconds(deadline), &out)
@@ -1152,6 +1181,17 @@ func gossip_request(node nodeID, member *string, topic string,
 	deadline time.Duration) (entryList, error) {
 	result := C.shim_request(node.c(), optionalChars(member), C.size_t(optionalLen(member)),
 		chars(topic), C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
+		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
+		wholeMilliseconds(deadline))
+	return takeEntries(&result)
+}
+
+// Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+func gossip_request_by_key(node nodeID, key []byte, topic string,
+	valueKind int32, typeURL *string, value []byte, flags uint32,
+	deadline time.Duration) (entryList, error) {
+	result := C.shim_request_by_key(node.c(), byteChars(key), C.size_t(len(key)), chars(topic),
+		C.size_t(len(topic)), C.int32_t(valueKind), optionalChars(typeURL),
 		C.size_t(optionalLen(typeURL)), byteChars(value), C.size_t(len(value)), C.uint32_t(flags),
 		wholeMilliseconds(deadline))
 	return takeEntries(&result)

@@ -19,6 +19,7 @@ type ListenOptions struct {
 // To selects the receivers of a message or request. The zero value selects all listeners.
 type To struct {
 	member *string
+	key    *string
 	flags  uint32
 }
 
@@ -31,8 +32,13 @@ func ToAny() To { return To{flags: sendAny} }
 // ToMember selects the member with this ID.
 func ToMember(id string) To { return To{member: &id} }
 
+// ToKey selects the listening member that owns a routing key, by the hash and weights of
+// [Node.Owners]. If that member stops listening before it has started a request, the next owner
+// gets the request.
+func ToKey(key string) To { return To{key: &key, flags: sendAny} }
+
 // NoSelf excludes this node's own listeners.
-func (t To) NoSelf() To { return To{t.member, t.flags | sendNoSelf} }
+func (t To) NoSelf() To { return To{t.member, t.key, t.flags | sendNoSelf} }
 
 // Reply is one member's outcome in [Node.RequestAll]: a value, or the reason why it has none.
 type Reply struct {
@@ -111,6 +117,10 @@ func (n *Node) Send(to To, topic string, value Value) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	if to.key != nil {
+		key := bytesOf(*to.key)
+		return gossip_send_by_key(n.id, key, topic, c.kind, &c.typeURL, c.data, to.flags)
+	}
 	return gossip_send(n.id, to.member, topic, c.kind, &c.typeURL, c.data, to.flags)
 }
 
@@ -177,8 +187,15 @@ func ask[T any](ctx context.Context, n *Node, to To, request Entry,
 	if err = cmp.Or(err, contextError(ctx)); err != nil {
 		return none, err
 	}
-	id, err := gossip_watch_request(n.id, to.member, request.Key, c.kind, &c.typeURL, c.data,
-		to.flags, max(timeLeft(ctx), time.Millisecond))
+	var id watchID
+	timeout := max(timeLeft(ctx), time.Millisecond)
+	if to.key != nil {
+		id, err = gossip_watch_request_by_key(n.id, bytesOf(*to.key), request.Key, c.kind,
+			&c.typeURL, c.data, to.flags, timeout)
+	} else {
+		id, err = gossip_watch_request(n.id, to.member, request.Key, c.kind, &c.typeURL, c.data,
+			to.flags, timeout)
+	}
 	if err != nil {
 		return none, err
 	}

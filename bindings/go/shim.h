@@ -1464,6 +1464,22 @@ static inline shim_result shim_send(gossip_node node, const char *member, size_t
     return result;
 }
 
+static inline shim_result shim_send_by_key(gossip_node node, const char *key, size_t key_len,
+    const char *topic, size_t topic_len, int32_t value_kind, const char *type_url,
+    size_t type_url_len, const char *value, size_t value_len, uint32_t flags, size_t *receivers)
+{
+    shim_result result = {0};
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_send_by_key(node, key, key_len, topic, topic_len, value_kind,
+            type_url_copy.text, value, value_len, flags, receivers, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&type_url_copy);
+    return result;
+}
+
 static inline shim_result shim_listeners(gossip_node node, const char *topic, size_t topic_len)
 {
     shim_result result = {0};
@@ -1493,6 +1509,25 @@ static inline shim_result shim_watch_request(gossip_node node, const char *membe
         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
     }
     shim_text_free(&member_copy);
+    shim_text_free(&type_url_copy);
+    return result;
+}
+
+static inline shim_result shim_watch_request_by_key(gossip_node node, const char *key,
+    size_t key_len, const char *topic, size_t topic_len, int32_t value_kind, const char *type_url,
+    size_t type_url_len, const char *value, size_t value_len, uint32_t flags, int64_t deadline_ms,
+    gossip_watch *out)
+{
+    shim_result result = {0};
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    shim_check(deadline_ms, deadline_ms == (int32_t)deadline_ms, "the deadline_ms", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_request_by_key(node, key, key_len, topic, topic_len,
+            value_kind, type_url_copy.text, value, value_len, flags, (int32_t)deadline_ms, out,
+            NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&type_url_copy);
     return result;
 }
@@ -1540,6 +1575,26 @@ static inline shim_result shim_request(gossip_node node, const char *member, siz
         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
     }
     shim_text_free(&member_copy);
+    shim_text_free(&type_url_copy);
+    result.object = object;
+    if (object) result.data = gossip_entries_packed(object, &result.len);
+    return result;
+}
+
+static inline shim_result shim_request_by_key(gossip_node node, const char *key, size_t key_len,
+    const char *topic, size_t topic_len, int32_t value_kind, const char *type_url,
+    size_t type_url_len, const char *value, size_t value_len, uint32_t flags, int64_t deadline_ms)
+{
+    shim_result result = {0};
+    shim_text type_url_copy;
+    shim_text_init(&type_url_copy, type_url, type_url_len, "the type URL", &result);
+    shim_check(deadline_ms, deadline_ms == (int32_t)deadline_ms, "the deadline_ms", &result);
+    gossip_entries *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_request_by_key(node, key, key_len, topic, topic_len, value_kind,
+            type_url_copy.text, value, value_len, flags, (int32_t)deadline_ms, &object, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
     shim_text_free(&type_url_copy);
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);

@@ -42,8 +42,8 @@ class Worker:
 async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
     await database.create_tables()
     # The block ends after the worker's last request. The node then stops the scheduled job, saves
-    # the flags and leaves. With a weight of 0, it owns no users until the others know its handler.
-    async with Node.from_env(shared_file=SHARED_FILE, tags=limiter.TAG, weight=0) as node:
+    # the flags and leaves.
+    async with Node.from_env(shared_file=SHARED_FILE) as node:
         node.log_to()
         for name, enabled in DEFAULT_FLAGS.items():
             node.share_default(f"flags/{name}", enabled)
@@ -55,7 +55,6 @@ async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
         # The wait is bounded because uvicorn does not act on SIGTERM in the meantime.
         with suppress(TimeoutError):
             await node.wait_listening_async(STARTUP_TIMEOUT)
-        node.reconfigure(weight=1)
         yield {"worker": Worker(node, prices)}
     await asyncio.gather(listener, counter, scheduler)
 

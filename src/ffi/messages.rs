@@ -60,6 +60,17 @@ pub(super) unsafe fn recipients<'a>(member: *const c_char, flags: u32) -> Result
     })
 }
 
+/// Reads the routing key of a message.
+///
+/// # Safety
+/// `key` has the given length, or ends with a NUL.
+pub(super) unsafe fn key_owner<'a>(key: *const c_void, len: usize, flags: u32) -> Result<To<'a>> {
+    let no_self = input::flags(flags, GOSSIP_SEND_ANY | GOSSIP_SEND_NO_SELF)? & GOSSIP_SEND_NO_SELF;
+    // SAFETY: as promised by the caller.
+    let key = unsafe { super::owners::key(key, len) }?;
+    Ok(if no_self == 0 { To::Key(key) } else { To::OtherByKey(key) })
+}
+
 /// Reads a value of any kind, and returns its type URL and encoding.
 ///
 /// # Safety
@@ -183,6 +194,45 @@ pub unsafe extern "C" fn gossip_send(
         guard_err_quick(errbuf, errbuf_len, || {
             let (type_url, value) = encoded(value_kind, type_url, value, value_len)?;
             let (to, topic) = (recipients(member, flags)?, self::topic(topic, topic_len)?);
+            let message = Outgoing { to, topic, type_url, value: &value };
+            let count = handle::get::<NodeObject>(node.id)?.node.send_encoded(message)?;
+            if !receivers.is_null() {
+                receivers.write(count);
+            }
+            Ok(())
+        })
+    }
+}
+
+/// Like gossip_send, to one listener of the member that owns a routing key. The owner is chosen
+/// among the topic's listening members, by the hash and weights of gossip_owners.
+///
+/// - key: any bytes; with GOSSIP_NUL as length, a text that ends at its NUL. It is not sent.
+/// - flags: 0 or GOSSIP_SEND_NO_SELF. GOSSIP_SEND_ANY is implied.
+/// - receivers: receives 1, or 0 if no member with a weight above 0 listens. May be NULL.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_send_by_key(
+    node: gossip_node,
+    key: *const c_void,
+    key_len: usize,
+    topic: *const c_char,
+    topic_len: usize,
+    value_kind: i32,
+    type_url: *const c_char,
+    value: *const c_void,
+    value_len: usize,
+    flags: u32,
+    receivers: *mut usize,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes pointers that match their lengths or end with a NUL, and places for
+    // the results, or NULL.
+    unsafe {
+        guard_err_quick(errbuf, errbuf_len, || {
+            let (type_url, value) = encoded(value_kind, type_url, value, value_len)?;
+            let to = key_owner(key, key_len, flags)?;
+            let topic = self::topic(topic, topic_len)?;
             let message = Outgoing { to, topic, type_url, value: &value };
             let count = handle::get::<NodeObject>(node.id)?.node.send_encoded(message)?;
             if !receivers.is_null() {

@@ -30,7 +30,7 @@ unsafe fn choice<'a>(count: usize, tag: *const c_char, flags: u32) -> Result<Cho
 
 /// # Safety
 /// `key` has the given length, or ends with a NUL.
-unsafe fn key<'a>(key: *const c_void, len: usize) -> Result<&'a [u8]> {
+pub(super) unsafe fn key<'a>(key: *const c_void, len: usize) -> Result<&'a [u8]> {
     // SAFETY: as promised by the caller.
     unsafe {
         match len {

@@ -3,7 +3,7 @@
 use std::ffi::{c_char, c_void};
 use std::time::Duration;
 
-use super::messages::{GOSSIP_SEND_ANY, encoded, recipients, topic};
+use super::messages::{GOSSIP_SEND_ANY, encoded, key_owner, recipients, topic};
 use super::objects::NodeObject;
 use super::types::{gossip_entries, gossip_events, gossip_node, gossip_status, gossip_watch};
 use super::watch::{add, find};
@@ -64,6 +64,43 @@ pub unsafe extern "C" fn gossip_watch_request(
             let (place, timeout) = (input::out(out)?, deadline(deadline_ms)?);
             let (type_url, value) = encoded(value_kind, type_url, value, value_len)?;
             let (to, topic) = (recipients(member, flags)?, self::topic(topic, topic_len)?);
+            let message = Outgoing { to, topic, type_url, value: &value };
+            let id = add(node, |object, id| object.node.watch_request(id, message, timeout))?;
+            place.put(gossip_watch { id });
+            Ok(())
+        })
+    }
+}
+
+/// Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key. If the owner
+/// closes its listener or leaves before a handler has started the request, the library retries it
+/// at the next owner, within the same deadline.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_watch_request_by_key(
+    node: gossip_node,
+    key: *const c_void,
+    key_len: usize,
+    topic: *const c_char,
+    topic_len: usize,
+    value_kind: i32,
+    type_url: *const c_char,
+    value: *const c_void,
+    value_len: usize,
+    flags: u32,
+    deadline_ms: i32,
+    out: *mut gossip_watch,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes pointers that match their lengths or end with a NUL, and places for
+    // the results, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let place = input::out(out)?;
+            let timeout = deadline(deadline_ms)?;
+            let (type_url, value) = encoded(value_kind, type_url, value, value_len)?;
+            let to = key_owner(key, key_len, flags)?;
+            let topic = self::topic(topic, topic_len)?;
             let message = Outgoing { to, topic, type_url, value: &value };
             let id = add(node, |object, id| object.node.watch_request(id, message, timeout))?;
             place.put(gossip_watch { id });
@@ -158,6 +195,42 @@ pub unsafe extern "C" fn gossip_request(
             let (type_url, value) = encoded(value_kind, type_url, value, value_len)?;
             let (to, topic) =
                 (recipients(member, flags | GOSSIP_SEND_ANY)?, self::topic(topic, topic_len)?);
+            let message = Outgoing { to, topic, type_url, value: &value };
+            let reply =
+                handle::get::<NodeObject>(node.id)?.node.request_encoded(message, timeout)?;
+            place.put(gossip_entries::new(Some(reply).into()));
+            Ok(())
+        })
+    }
+}
+
+/// Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_request_by_key(
+    node: gossip_node,
+    key: *const c_void,
+    key_len: usize,
+    topic: *const c_char,
+    topic_len: usize,
+    value_kind: i32,
+    type_url: *const c_char,
+    value: *const c_void,
+    value_len: usize,
+    flags: u32,
+    deadline_ms: i32,
+    out: *mut *mut gossip_entries,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes pointers that match their lengths or end with a NUL, and places for
+    // the results, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let place = input::out(out)?;
+            let timeout = deadline(deadline_ms)?;
+            let (type_url, value) = encoded(value_kind, type_url, value, value_len)?;
+            let to = key_owner(key, key_len, flags)?;
+            let topic = self::topic(topic, topic_len)?;
             let message = Outgoing { to, topic, type_url, value: &value };
             let reply =
                 handle::get::<NodeObject>(node.id)?.node.request_encoded(message, timeout)?;

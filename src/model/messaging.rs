@@ -14,6 +14,30 @@ pub enum To<'a> {
     AnyOther,
     /// The listeners of the member with this ID.
     Member(&'a str),
+    /// One listener of the member that owns this routing key. The owner is chosen among the topic's
+    /// listening members by the hash and weights of [`Node::owners`](crate::Node::owners). If it
+    /// stops listening before it has started a request, the request goes to the next owner.
+    Key(&'a [u8]),
+    /// Like [`To::Key`], but as if this node did not listen.
+    OtherByKey(&'a [u8]),
+}
+
+impl<'a> To<'a> {
+    /// [`To::Key`] for a string or bytes.
+    pub fn key(key: &'a (impl AsRef<[u8]> + ?Sized)) -> To<'a> {
+        To::Key(key.as_ref())
+    }
+
+    pub(crate) fn routing_key(self) -> Option<&'a [u8]> {
+        match self {
+            To::Key(key) | To::OtherByKey(key) => Some(key),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn excludes_self(self) -> bool {
+        matches!(self, To::Others | To::AnyOther | To::OtherByKey(_))
+    }
 }
 
 /// Options of [`Node::listen`](crate::Node::listen).

@@ -381,7 +381,7 @@ def test_rate_limit_fails_open_if_the_owner_is_silent(service: Service) -> None:
         return service.serving[0].call("GET", "/flags", user=user)[0]
 
     assert status("x" * 300) == 422
-    settings = {"cluster": service.cluster, "seeds": service.ranges[0], "tags": "service=prices"}
+    settings = {"cluster": service.cluster, "seeds": service.ranges[0]}
     with Node(bind="127.0.0.1:0", **settings) as owner:
         requests = owner.listen("rate-limit", replies=True)
         owner.wait_listening(LIMIT_SECONDS)

@@ -15,6 +15,9 @@ const OPTIONAL: &[(&str, &[&str])] = &[
     ("gossip_request", &["member", "type_url"]),
     ("gossip_send", &["member", "type_url"]),
     ("gossip_watch_request", &["member", "type_url"]),
+    ("gossip_request_by_key", &["type_url"]),
+    ("gossip_send_by_key", &["type_url"]),
+    ("gossip_watch_request_by_key", &["type_url"]),
     ("gossip_filter_check", &["member", "key"]),
     ("gossip_subscribe", &["member", "key"]),
     ("gossip_subscribe_queue", &["member", "key"]),
@@ -42,6 +45,7 @@ const BLOCKING: &[&str] = &[
     "gossip_open_once",
     "gossip_open_text",
     "gossip_request",
+    "gossip_request_by_key",
     "gossip_run_as_leader",
     "gossip_unsubscribe",
 ];

@@ -1227,6 +1227,19 @@ gossip_send(gossip_node node, const c_string &member, std::string_view topic,
     return c_receivers;
 }
 
+/// Like gossip_send, to one listener of the member that owns a routing key.
+inline result<std::size_t>
+gossip_send_by_key(gossip_node node, bytes_view key, std::string_view topic,
+        std::int32_t value_kind, const c_string &type_url, bytes_view value, std::uint32_t flags) {
+    if (!type_url.is_valid()) return type_url.refusal("the type URL");
+    std::size_t c_receivers{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_send_by_key)(node, data(key), length(key),
+        data(topic), length(topic), value_kind, type_url.get(), data(value), length(value), flags,
+        &c_receivers, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_receivers;
+}
+
 /// Lists the present members that listen on a topic, or on any topic if it is NULL.
 inline result<owned<gossip_table>>
 gossip_listeners(gossip_node node, std::optional<std::string_view> topic) {
@@ -1249,6 +1262,21 @@ gossip_watch_request(gossip_node node, const c_string &member, std::string_view 
     const auto status = CLUSTER_GOSSIP_C(gossip_watch_request)(node, member.get(), data(topic),
         length(topic), value_kind, type_url.get(), data(value), length(value), flags,
         deadline_ms.get(), &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_out;
+}
+
+/// Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key.
+inline result<gossip_watch>
+gossip_watch_request_by_key(gossip_node node, bytes_view key, std::string_view topic,
+        std::int32_t value_kind, const c_string &type_url, bytes_view value, std::uint32_t flags,
+        c_number<std::int32_t> deadline_ms) {
+    if (!type_url.is_valid()) return type_url.refusal("the type URL");
+    if (!deadline_ms.is_valid()) return deadline_ms.refusal("the deadline_ms");
+    gossip_watch c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_watch_request_by_key)(node, data(key),
+        length(key), data(topic), length(topic), value_kind, type_url.get(), data(value),
+        length(value), flags, deadline_ms.get(), &c_out, nullptr, 0);
     if (status != GOSSIP_OK) return last_error(status);
     return c_out;
 }
@@ -1284,6 +1312,21 @@ gossip_request(gossip_node node, const c_string &member, std::string_view topic,
     gossip_entries *c_out{};
     const auto status = CLUSTER_GOSSIP_C(gossip_request)(node, member.get(), data(topic),
         length(topic), value_kind, type_url.get(), data(value), length(value), flags,
+        deadline_ms.get(), &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return cluster_gossip::entries(c_out);
+}
+
+/// Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+inline result<cluster_gossip::entries>
+gossip_request_by_key(gossip_node node, bytes_view key, std::string_view topic,
+        std::int32_t value_kind, const c_string &type_url, bytes_view value, std::uint32_t flags,
+        c_number<std::int32_t> deadline_ms) {
+    if (!type_url.is_valid()) return type_url.refusal("the type URL");
+    if (!deadline_ms.is_valid()) return deadline_ms.refusal("the deadline_ms");
+    gossip_entries *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_request_by_key)(node, data(key), length(key),
+        data(topic), length(topic), value_kind, type_url.get(), data(value), length(value), flags,
         deadline_ms.get(), &c_out, nullptr, 0);
     if (status != GOSSIP_OK) return last_error(status);
     return cluster_gossip::entries(c_out);

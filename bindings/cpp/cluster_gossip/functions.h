@@ -195,11 +195,14 @@
     X(gossip_listen_queue) \
     X(gossip_listen) \
     X(gossip_send) \
+    X(gossip_send_by_key) \
     X(gossip_listeners) \
     X(gossip_watch_request) \
+    X(gossip_watch_request_by_key) \
     X(gossip_watch_replies) \
     X(gossip_watch_reply) \
     X(gossip_request) \
+    X(gossip_request_by_key) \
     X(gossip_reply) \
     X(gossip_reply_error) \
     X(gossip_table_len) \

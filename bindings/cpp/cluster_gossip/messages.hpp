@@ -8,6 +8,24 @@
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
 
+/// Selects the listening member that owns a routing key, by the hash and weights of owners(). If it
+/// stops listening before it has started a request, the next owner gets it. Refers to the key.
+class send_to_key {
+public:
+    explicit send_to_key(std::string_view routing_key) : key_(routing_key) {}
+    send_to_key no_self() const {
+        send_to_key others = *this;
+        others.flags_ |= GOSSIP_SEND_NO_SELF;
+        return others;
+    }
+    std::string_view key() const { return key_; }
+    std::uint32_t flags() const { return flags_; }
+
+private:
+    std::string_view key_;
+    std::uint32_t flags_ = 0;
+};
+
 /// Selects the receivers of a message or request. Refers to the given member ID.
 struct send_to {
     std::optional<std::string_view> id;
@@ -16,6 +34,7 @@ struct send_to {
     static send_to all() { return {std::nullopt, 0}; }
     static send_to any() { return {std::nullopt, GOSSIP_SEND_ANY}; }
     static send_to member(std::string_view member_id) { return {member_id, 0}; }
+    static send_to_key key(std::string_view routing_key) { return send_to_key(routing_key); }
     send_to no_self() const { return {id, flags | GOSSIP_SEND_NO_SELF}; }
 };
 
@@ -93,6 +112,14 @@ public:
             return detail::c::gossip_send(self(), to.id, topic, parts..., to.flags);
         });
     }
+    /// Sends a message to the owner of a routing key. Returns 1, or 0 if there is no owner.
+    template <class V>
+    result<std::size_t> try_send(send_to_key to, std::string_view topic, const V &content) {
+        return detail::encoded(detail::view_of(content), [&](auto... parts) {
+            return detail::c::gossip_send_by_key(self(), bytes_view(to.key()), topic, parts...,
+                                                 to.flags());
+        });
+    }
     /// Sends a request to one listener, and returns the reply. GOSSIP_ERR_NOT_FOUND if no handler
     /// received it, GOSSIP_ERR_REQUEST_FAILED if the handler failed, or GOSSIP_ERR_TIMEOUT.
     template <class V>
@@ -101,6 +128,17 @@ public:
         if (!to.id && (to.flags & GOSSIP_SEND_ANY) == 0)
             return error(GOSSIP_ERR_INVALID_ARGUMENT, "use request_all to ask all listeners");
         auto got = ask(to, topic, detail::view_of(content), timeout, detail::c::gossip_watch_reply);
+        return detail::then(std::move(got), [](entries list) { return std::move(list)[0]; });
+    }
+    /// Sends a request to the owner of a routing key, and returns the reply.
+    template <class V>
+    result<entry> try_request(send_to_key to, std::string_view topic, const V &content,
+                              milliseconds timeout = milliseconds(5000)) {
+        const auto made = detail::encoded(detail::view_of(content), [&](auto... parts) {
+            return detail::c::gossip_watch_request_by_key(self(), bytes_view(to.key()), topic,
+                                                          parts..., to.flags(), timeout.count());
+        });
+        auto got = finish(made, detail::c::gossip_watch_reply);
         return detail::then(std::move(got), [](entries list) { return std::move(list)[0]; });
     }
     /// Like try_request, but returns each receiver's outcome, also after the timeout. An outcome
@@ -131,6 +169,10 @@ private:
             return detail::c::gossip_watch_request(self(), to.id, topic, parts..., to.flags,
                                                    limit.count());
         });
+        return finish(made, read);
+    }
+    template <class T>
+    static result<T> finish(const result<gossip_watch> &made, result<T> (*read)(gossip_watch)) {
         if (!made) return made.error();
         const detail::watch watch(*made);
         if (auto r = detail::c::gossip_watch_wait(watch.get(), 0, forever); !r) return r.error();

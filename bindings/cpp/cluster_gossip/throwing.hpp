@@ -211,7 +211,16 @@
         return try_send(std::move(to), std::move(topic), content).value();
     }
     template <class V>
+    std::size_t send(send_to_key to, std::string_view topic, const V &content) {
+        return try_send(std::move(to), std::move(topic), content).value();
+    }
+    template <class V>
     entry request(send_to to, std::string_view topic, const V &content,
+            milliseconds timeout = milliseconds(5000)) {
+        return try_request(std::move(to), std::move(topic), content, std::move(timeout)).value();
+    }
+    template <class V>
+    entry request(send_to_key to, std::string_view topic, const V &content,
             milliseconds timeout = milliseconds(5000)) {
         return try_request(std::move(to), std::move(topic), content, std::move(timeout)).value();
     }

@@ -145,16 +145,22 @@ namespace ClusterGossip
             return status == 0;
         }
 
-        private Watch Ask(string topic, object value, string? to, uint flags, TimeSpan? timeout)
+        private static TimeSpan RequestTimeout(TimeSpan? timeout)
         {
             if (timeout <= TimeSpan.Zero || timeout > TimeSpan.FromSeconds(60))
             {
                 throw new ArgumentOutOfRangeException(nameof(timeout), timeout,
                     "a request's timeout must be from 1 ms to 60 s");
             }
+            return timeout ?? TimeSpan.FromSeconds(5);
+        }
+
+        private Watch Ask(string topic, object value, string? to, uint flags, TimeSpan? timeout)
+        {
+            TimeSpan limit = RequestTimeout(timeout);
             NewValue made = NewValue.Of(value, Codecs);
             return new Watch(this, Calls.gossip_watch_request(this, to, topic, (int)made.Kind,
-                made.TypeUrl, made.Content, flags, timeout ?? TimeSpan.FromSeconds(5)));
+                made.TypeUrl, made.Content, flags, limit));
         }
 
         private int Fail(Change request, string reason) => TryCalls.gossip_reply_error(

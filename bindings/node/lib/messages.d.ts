@@ -5,9 +5,13 @@ import type { Change, Entry } from "./generated/records";
 import { State } from "./state";
 import { type Value } from "./values";
 export type ListenOptions = Abortable & Pick<k.SubFlags, "noSelf" | "replies">;
-/** `to` is the ID of the only member to send to. */
+/**
+ * `to` is the ID of the only member to send to. `key` selects the listening member that owns this
+ * routing key. If it stops listening before it has started a request, the next owner gets it.
+ */
 export type SendOptions = k.SendFlags & {
     to?: string;
+    key?: string | Uint8Array;
 };
 /** `timeout` is in milliseconds: 5,000 by default, and at most 60,000. */
 export type RequestOptions = Abortable & Omit<SendOptions, "any"> & {

@@ -49,6 +49,11 @@ function payload(value) {
     const [kind, data] = (0, values_1.encode)(value);
     return [kind, "", data];
 }
+function routingKey({ to, key }) {
+    if (to != null && key != null)
+        throw new TypeError("pass either to or key, not both");
+    return key ?? undefined;
+}
 const inTime = (reply) => (0, errors_1.attempt)(() => (reply(), true), "TIMEOUT") ?? false;
 /** Direct messages and requests. */
 class Messaging extends state_1.State {
@@ -90,7 +95,10 @@ class Messaging extends state_1.State {
      */
     send(topic, value, options = {}) {
         const flags = k.sendFlags(options);
-        return c.gossip_send(this.handle, options.to, topic, ...payload(value), flags);
+        const key = routingKey(options);
+        return key === undefined
+            ? c.gossip_send(this.handle, options.to, topic, ...payload(value), flags)
+            : c.gossip_send_by_key(this.handle, key, topic, ...payload(value), flags);
     }
     /**
      * Sends a request to any one listener, or to a member, and resolves to the reply. Rejects with
@@ -120,7 +128,10 @@ class Messaging extends state_1.State {
         signal?.throwIfAborted();
         const flags = k.sendFlags({ any, noSelf });
         const ms = (0, convert_1.integer)((0, convert_1.millis)(timeout, "the timeout"), 1, 60_001, "the timeout in milliseconds");
-        const watch = c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, ms);
+        const key = routingKey(options);
+        const watch = key === undefined
+            ? c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, ms)
+            : c.gossip_watch_request_by_key(this.handle, key, topic, ...payload(value), flags, ms);
         try {
             await (0, wait_1.wait)(watch, { signal }, (brief) => c.gossip_watch_wait(watch, brief, 0));
             return read(watch);

@@ -10,8 +10,11 @@ import { Any, encode, type Value } from "./values";
 import { wait } from "./wait";
 
 export type ListenOptions = Abortable & Pick<k.SubFlags, "noSelf" | "replies">;
-/** `to` is the ID of the only member to send to. */
-export type SendOptions = k.SendFlags & { to?: string };
+/**
+ * `to` is the ID of the only member to send to. `key` selects the listening member that owns this
+ * routing key. If it stops listening before it has started a request, the next owner gets it.
+ */
+export type SendOptions = k.SendFlags & { to?: string; key?: string | Uint8Array };
 /** `timeout` is in milliseconds: 5,000 by default, and at most 60,000. */
 export type RequestOptions = Abortable & Omit<SendOptions, "any"> & { timeout?: number };
 /** One member's outcome in `requestAll`: a value, or the reason why it has none. */
@@ -22,6 +25,11 @@ function payload(value: Value): [kind: number, typeUrl: string, data: string | U
   if (value instanceof Any) return [k.VALUE_MESSAGE, value.typeUrl, value.value];
   const [kind, data] = encode(value);
   return [kind, "", data];
+}
+
+function routingKey({ to, key }: SendOptions): SendOptions["key"] {
+  if (to != null && key != null) throw new TypeError("pass either to or key, not both");
+  return key ?? undefined;
 }
 
 const inTime = (reply: () => void) => attempt(() => (reply(), true), "TIMEOUT") ?? false;
@@ -65,7 +73,10 @@ export class Messaging extends State {
    */
   send(topic: string, value: Value, options: SendOptions = {}): number {
     const flags = k.sendFlags(options);
-    return c.gossip_send(this.handle, options.to, topic, ...payload(value), flags);
+    const key = routingKey(options);
+    return key === undefined
+      ? c.gossip_send(this.handle, options.to, topic, ...payload(value), flags)
+      : c.gossip_send_by_key(this.handle, key, topic, ...payload(value), flags);
   }
 
   /**
@@ -106,7 +117,11 @@ export class Messaging extends State {
     signal?.throwIfAborted();
     const flags = k.sendFlags({ any, noSelf });
     const ms = integer(millis(timeout, "the timeout"), 1, 60_001, "the timeout in milliseconds");
-    const watch = c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, ms);
+    const key = routingKey(options);
+    const watch =
+      key === undefined
+        ? c.gossip_watch_request(this.handle, to, topic, ...payload(value), flags, ms)
+        : c.gossip_watch_request_by_key(this.handle, key, topic, ...payload(value), flags, ms);
     try {
       await wait(watch, { signal }, (brief) => c.gossip_watch_wait(watch, brief, 0));
       return read(watch);

@@ -132,6 +132,13 @@ impl Ranking {
         (best, Reverse(rival.order))
     }
 
+    /// The best owner that `accepts` allows.
+    pub(super) fn best(&self, key: &[u8], accepts: impl Fn(LifeId) -> bool) -> Option<LifeId> {
+        let key = shifted(key);
+        let accepted = self.rivals.iter().filter(|rival| accepts(rival.row.nonce));
+        accepted.max_by_key(|rival| self.standing(key, rival)).map(|rival| rival.row.nonce)
+    }
+
     /// The first owners, the best one first.
     pub(super) fn first(&self, key: &[u8], choice: &Choice<'_>) -> Vec<LifeId> {
         let key = shifted(key);

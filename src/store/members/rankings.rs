@@ -1,6 +1,7 @@
 //! Answers questions for owners. Keeps the ranking of each tag until the members change.
 
 use crate::error::{Error, Result, Status, shown};
+use crate::model::LifeId;
 use crate::store::members::owners::{Choice, Ranking};
 use crate::store::members::{MemberView, Members, Table};
 
@@ -40,6 +41,17 @@ impl Members {
     pub(crate) fn keep_own_keys(&self) {
         let mut table = self.table.write();
         table.own_with_keys = table.rows.get(table.own).cloned();
+    }
+
+    /// The owner of a key if only `candidates` existed. They must be sorted.
+    pub(in crate::store) fn owner_among(
+        &self,
+        key: &[u8],
+        candidates: &[LifeId],
+    ) -> Option<LifeId> {
+        let choice = Choice { count: 1, tag: None, zones: false };
+        let is_candidate = |life| candidates.binary_search(&life).is_ok();
+        self.with_ranking(&choice, 0, |_, ranking| ranking.best(key, is_candidate)).ok()?
     }
 
     /// The owners of a key, the first one first.

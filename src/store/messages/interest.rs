@@ -15,6 +15,7 @@ use crate::store::entries::writer::{SetRequest, Write};
 use crate::store::events::hub::Filter;
 use crate::store::events::listeners::Audience;
 use crate::store::events::queue::Queue;
+use crate::store::messages::requests::NOT_LISTENING;
 use crate::time::Time;
 
 /// Flag in the first byte of an interest entry: the member answers requests.
@@ -131,6 +132,9 @@ impl Store {
             }
             self.update_interests(now, leftovers.topics);
             for request in leftovers.requests {
+                self.refuse(now, request, NOT_LISTENING);
+            }
+            for request in leftovers.overflowed {
                 self.refuse(now, request, "the request was dropped before a handler read it");
             }
         }

@@ -7,11 +7,13 @@
 //! | `buffer` | holds outgoing messages for the engine, and bounds their memory |
 //! | `receiving` | passes incoming envelopes to listeners and requests |
 //! | `requests` | tracks open requests in both directions |
+//! | `retry` | passes a refused keyed request on to the next owner |
 //! | `drain` | tells a leaving node which work is unfinished |
 //! | `counters` | metrics |
 //!
 //! Locks: the interest lock and the routing lock come before all other locks of the store. The send
-//! buffer and the request tables take no other lock.
+//! buffer and the request tables take no other lock. A request's answers are locked before the send
+//! buffer.
 
 pub(crate) mod buffer;
 mod counters;
@@ -19,6 +21,7 @@ mod drain;
 mod interest;
 pub(crate) mod receiving;
 pub mod requests;
+mod retry;
 pub mod sending;
 
 use std::sync::Arc;

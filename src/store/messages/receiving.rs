@@ -13,7 +13,7 @@ use crate::store::Store;
 use crate::store::entries::entry::{ENTRY_OVERHEAD, Entry, EntryHead, Origin};
 use crate::store::events::listeners::Audience;
 use crate::store::events::queue::bundle::{Bundler, Cursor, Unread};
-use crate::store::messages::requests::{Incoming, TIMEOUT_MAX};
+use crate::store::messages::requests::{Incoming, NOT_LISTENING, TIMEOUT_MAX};
 use crate::time::Time;
 use crate::wire::envelope::{Envelope, Kind};
 
@@ -87,7 +87,13 @@ impl<'a> Delivery<'a> {
                 Ok(self.entry(Envelope { topic, ..envelope }, 0, Time::NEVER))
             }),
             Kind::Failure(id) => fail(id, ReplyStatus::Failed),
-            Kind::Refusal(id) => fail(id, ReplyStatus::Refused),
+            Kind::Refusal(id) => {
+                let is_retried = value == NOT_LISTENING.as_bytes()
+                    && store.retry_at_next_owner(self.now, id, self.sender.nonce);
+                if !is_retried {
+                    fail(id, ReplyStatus::Refused);
+                }
+            }
             // This marker always starts a backlog, so a second one repeats the same loss. Skipping
             // it keeps a frame full of markers from costing one pass over all topics for each.
             Kind::Gap if topic.is_empty() && self.has_reported_all_topics => {}
@@ -120,7 +126,7 @@ impl<'a> Delivery<'a> {
             self.count(false, 1);
             self.store.refuse(self.now, request, "it has too many unanswered requests");
         } else if !self.offer_to_one(self.entry(envelope, request, deadline)) {
-            self.store.refuse(self.now, request, "it no longer listens on the topic");
+            self.store.refuse(self.now, request, NOT_LISTENING);
         }
     }
 

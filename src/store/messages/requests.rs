@@ -1,21 +1,27 @@
 //! Open requests: those that this node has sent, and those that its handlers have yet to answer.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use crate::collections::allocation;
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::Mutex;
-use crate::model::{LifeId, LifeRef, ReplyStatus};
+use crate::model::{LifeId, LifeRef, ReplyStatus, To};
 use crate::store::Store;
 use crate::store::entries::entry::{Entry, EntryView};
 use crate::store::events::queue::{Mailboxes, OpenRequest};
 use crate::time::Time;
+use crate::wire::envelope::Kind;
 
 /// Maximum timeout of a request. It bounds how long a receiver remembers the request.
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(60);
+
+/// The reason of the only refusal after which a keyed request is retried. Requesters compare it, so
+/// it is part of the protocol and must never change.
+pub(super) const NOT_LISTENING: &str = "it no longer listens on the topic";
 
 /// The outcome of a request at one member.
 #[derive(Clone, Debug)]
@@ -37,12 +43,25 @@ struct Answers {
     missing: usize,
 }
 
+/// What is needed to send a keyed request again.
+#[derive(Debug)]
+pub(super) struct Retry {
+    pub key: Vec<u8>,
+    pub excludes_self: bool,
+    pub type_url: Box<str>,
+    pub value: Vec<u8>,
+    /// The members that have refused it. Their interest entries may not be withdrawn yet.
+    pub refused: Mutex<Vec<LifeId>>,
+}
+
 /// A request that this node has sent.
 #[derive(Debug)]
 pub struct Request {
     pub(super) id: u64,
     watch: u64,
-    topic: Box<str>,
+    pub(super) topic: Box<str>,
+    /// Set for a keyed request.
+    pub(super) retry: OnceLock<Retry>,
     timeout: Duration,
     deadline: Time,
     answers: Mutex<Answers>,
@@ -52,6 +71,37 @@ pub struct Request {
 }
 
 impl Request {
+    /// Keeps a copy of the value if the request has a routing key.
+    pub(super) fn keep_for_retry(&self, to: To<'_>, type_url: &str, value: &[u8]) -> Result<()> {
+        let Some(key) = to.routing_key() else { return Ok(()) };
+        let retry = Retry {
+            key: allocation::concat(&[key])?,
+            excludes_self: to.excludes_self(),
+            type_url: type_url.into(),
+            value: allocation::concat(&[value])?,
+            refused: Mutex::default(),
+        };
+        self.retry.get_or_init(|| retry);
+        Ok(())
+    }
+
+    /// The kind of its envelope, with the time that remains.
+    pub(super) fn kind(&self, now: Time) -> Kind {
+        Kind::Request(self.id, self.deadline.since(now).as_micros().div_ceil(1000) as u64)
+    }
+
+    /// Replaces the receiver `from` if its answer is still awaited and `send` succeeds. The new
+    /// receiver's answer cannot be recorded in between.
+    pub(super) fn redirect(&self, from: LifeId, to: LifeRef, send: impl FnOnce() -> bool) -> bool {
+        let mut answers = self.answers.lock();
+        let is_sent = matches!(answers.by_member.get(&from), Some((_, None))) && send();
+        if is_sent {
+            answers.by_member.remove(&from);
+            answers.by_member.insert(to.nonce, (to, None));
+        }
+        is_sent
+    }
+
     /// Makes a leaving node wait until this request's outcome was read, or the request is dropped.
     pub(super) fn delay_leaving(&self, mailboxes: &Arc<Mailboxes>) {
         *self.open.lock() = Some(OpenRequest::new(mailboxes));
@@ -111,8 +161,13 @@ impl Requests {
         watch: u64,
     ) -> Arc<Request> {
         let (id, topic, deadline) = (self.next_id(), topic.into(), now + timeout);
-        let (answers, has_ended, open) = Default::default();
-        Arc::new(Request { id, watch, topic, timeout, deadline, answers, has_ended, open })
+        let (answers, has_ended, open, retry) = Default::default();
+        Arc::new(Request { id, watch, topic, retry, timeout, deadline, answers, has_ended, open })
+    }
+
+    /// A sent request that has neither ended nor reached its deadline.
+    pub(super) fn find_open(&self, now: Time, id: u64) -> Option<Arc<Request>> {
+        self.sent.lock().by_id.get(&id).filter(|request| now < request.deadline).cloned()
     }
 
     pub(super) fn remove(&self, request: &Request) {

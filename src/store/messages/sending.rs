@@ -38,10 +38,10 @@ pub struct Outgoing<'a> {
 
 impl<'a> Outgoing<'a> {
     fn is_for_one(&self) -> bool {
-        matches!(self.to, To::Any | To::AnyOther)
+        matches!(self.to, To::Any | To::AnyOther | To::Key(_) | To::OtherByKey(_))
     }
 
-    fn envelope(&self, kind: Kind) -> Envelope<'a> {
+    pub(super) fn envelope(&self, kind: Kind) -> Envelope<'a> {
         Envelope { kind, topic: self.topic, type_url: self.type_url, value: self.value }
     }
 
@@ -55,6 +55,8 @@ impl<'a> Outgoing<'a> {
             To::Member(id) => format!("member {} is not present, or does not {to_do}", shown(id)),
             To::Others | To::AnyOther => format!("no other member {does}"),
             To::All | To::Any => format!("no member {does}"),
+            To::Key(_) => format!("no member with a weight above 0 {does}"),
+            To::OtherByKey(_) => format!("no other member with a weight above 0 {does}"),
         };
         Error::new(Status::NotFound, format!("{who} on topic {}", shown(self.topic)))
     }
@@ -103,10 +105,11 @@ impl Store {
             return Err(Error::new(Status::InvalidArgument, text));
         }
         let request = self.messages.requests.create(now, message.topic, timeout, watch);
+        request.keep_for_retry(message.to, message.type_url, message.value)?;
         request.delay_leaving(&self.messages.mailboxes);
         let sent = self.dispatch(now, message, true, |receivers| {
             self.open_request(&request, receivers);
-            Kind::Request(request.id, timeout.as_micros().div_ceil(1000) as u64)
+            request.kind(now)
         });
         sent.inspect_err(|_| self.messages.requests.remove(&request))?;
         self.messages.counters.requests_sent.add(1);
@@ -199,7 +202,7 @@ impl Store {
             return Ok(0);
         }
         let mut routing = self.messages.routing.lock();
-        self.find_receivers(&mut routing, &message, is_request);
+        self.find_receivers(&mut routing, &message, is_request, &[]);
         let count = routing.receivers.len();
         if count == 0 && (is_request || matches!(message.to, To::Member(_))) {
             return Err(message.no_listener(is_request));
@@ -219,7 +222,20 @@ impl Store {
         Ok(count)
     }
 
-    fn find_receivers(&self, routing: &mut Routing, message: &Outgoing<'_>, is_request: bool) {
+    /// The receiver of a keyed request that the members in `refused` have turned down.
+    pub(super) fn next_owner(&self, message: &Outgoing<'_>, refused: &[LifeId]) -> Option<LifeId> {
+        let mut routing = self.messages.routing.lock();
+        self.find_receivers(&mut routing, message, true, refused);
+        routing.receivers.pop().filter(|life| !refused.contains(life))
+    }
+
+    fn find_receivers(
+        &self,
+        routing: &mut Routing,
+        message: &Outgoing<'_>,
+        is_request: bool,
+        refused: &[LifeId],
+    ) {
         let Routing { key, receivers, .. } = routing;
         key.clear();
         key.extend([TOPIC_PREFIX, message.topic]);
@@ -236,13 +252,19 @@ impl Store {
             self.shards.each_of_key(key, add);
         }
         let includes_self = || {
-            !matches!(message.to, To::Others | To::AnyOther)
+            !message.to.excludes_self()
                 && self.hub.has_listener(message.topic, Audience { is_local: true, is_request })
         };
         receivers.retain(|life| *life != self.own || includes_self());
         self.members.with_status(|status| {
             receivers.retain(|life| status(*life).is_some_and(MemberStatus::is_present));
         });
+        if let Some(routing_key) = message.to.routing_key() {
+            receivers.retain(|life| !refused.contains(life));
+            receivers.sort_unstable();
+            let owner = self.members.owner_among(routing_key, receivers);
+            receivers.retain(|life| Some(*life) == owner);
+        }
         // A leaving node has withdrawn its topics, but its handlers may still need each other.
         if self.is_leaving() && !receivers.contains(&self.own) && includes_self() {
             let is_addressed = match message.to {

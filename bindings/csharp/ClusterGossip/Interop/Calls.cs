@@ -1063,6 +1063,18 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
+        /// Like gossip_send, to one listener of the member that owns a routing key.
+        /// </summary>
+        internal static int gossip_send_by_key(Node node, Bytes key, string topic, int valueKind,
+            string? typeUrl, Bytes value, uint flags)
+        {
+            int status = TryCalls.gossip_send_by_key(node, key, topic, valueKind, typeUrl, value,
+                flags, out int receivers);
+            Errors.Check(status);
+            return receivers;
+        }
+
+        /// <summary>
         /// Lists the present members that listen on a topic, or on any topic if it is NULL.
         /// </summary>
         internal static List<Row> gossip_listeners(Node node, string? topic)
@@ -1080,6 +1092,18 @@ namespace ClusterGossip.Interop
         {
             int status = TryCalls.gossip_watch_request(node, member, topic, valueKind, typeUrl,
                 value, flags, deadline, out WatchHandle result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key.
+        /// </summary>
+        internal static WatchHandle gossip_watch_request_by_key(Node node, Bytes key, string topic,
+            int valueKind, string? typeUrl, Bytes value, uint flags, TimeSpan? deadline)
+        {
+            int status = TryCalls.gossip_watch_request_by_key(node, key, topic, valueKind,
+                typeUrl, value, flags, deadline, out WatchHandle result);
             Errors.Check(status);
             return result;
         }
@@ -1114,6 +1138,18 @@ namespace ClusterGossip.Interop
         {
             int status = TryCalls.gossip_request(node, member, topic, valueKind, typeUrl, value,
                 flags, deadline, out List<Entry> result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+        /// </summary>
+        internal static List<Entry> gossip_request_by_key(Node node, Bytes key, string topic,
+            int valueKind, string? typeUrl, Bytes value, uint flags, TimeSpan? deadline)
+        {
+            int status = TryCalls.gossip_request_by_key(node, key, topic, valueKind, typeUrl,
+                value, flags, deadline, out List<Entry> result);
             Errors.Check(status);
             return result;
         }
@@ -2753,6 +2789,30 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_send_by_key(Node node, Bytes key, string topic, int valueKind,
+            string? typeUrl, Bytes value, uint flags, out int receivers)
+        {
+            Arguments.RefuseNull(key.IsNull, nameof(key));
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(0, topic, "the topic");
+            Bytes typeUrlUtf8 = scratch.Terminated(1, typeUrl, "the type URL");
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            UIntPtr receiversRaw = default;
+            int status;
+            fixed (byte* keyAt = key, topicAt = topicUtf8, typeUrlAt = typeUrlUtf8, valueAt = value)
+            {
+                status = Native.gossip_send_by_key(node.NativeId, keyAt,
+                    (UIntPtr)(uint)key.Length, topicAt, (UIntPtr)(uint)topicUtf8.Length,
+                    valueKind, typeUrlAt, valueAt, (UIntPtr)(uint)value.Length, flags,
+                    &receiversRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            receivers = (int)receiversRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_listeners(Node node, string? topic, out List<Row> result)
         {
             Scratch scratch = Scratch.Current;
@@ -2789,6 +2849,33 @@ namespace ClusterGossip.Interop
                 status = Native.gossip_watch_request(node.NativeId, memberAt, topicAt,
                     (UIntPtr)(uint)topicUtf8.Length, valueKind, typeUrlAt, valueAt,
                     (UIntPtr)(uint)value.Length, flags,
+                    (int)Arguments.Milliseconds(deadline, int.MaxValue, nameof(deadline)),
+                    &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result.Own(resultRaw);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_watch_request_by_key(Node node, Bytes key, string topic,
+            int valueKind, string? typeUrl, Bytes value, uint flags, TimeSpan? deadline,
+            out WatchHandle result)
+        {
+            Arguments.RefuseNull(key.IsNull, nameof(key));
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(0, topic, "the topic");
+            Bytes typeUrlUtf8 = scratch.Terminated(1, typeUrl, "the type URL");
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            result = new WatchHandle();
+            ulong resultRaw = default;
+            int status;
+            fixed (byte* keyAt = key, topicAt = topicUtf8, typeUrlAt = typeUrlUtf8, valueAt = value)
+            {
+                status = Native.gossip_watch_request_by_key(node.NativeId, keyAt,
+                    (UIntPtr)(uint)key.Length, topicAt, (UIntPtr)(uint)topicUtf8.Length,
+                    valueKind, typeUrlAt, valueAt, (UIntPtr)(uint)value.Length, flags,
                     (int)Arguments.Milliseconds(deadline, int.MaxValue, nameof(deadline)),
                     &resultRaw, null, UIntPtr.Zero);
             }
@@ -2835,6 +2922,32 @@ namespace ClusterGossip.Interop
                 status = Native.gossip_request(node.NativeId, memberAt, topicAt,
                     (UIntPtr)(uint)topicUtf8.Length, valueKind, typeUrlAt, valueAt,
                     (UIntPtr)(uint)value.Length, flags,
+                    (int)Arguments.Milliseconds(deadline, int.MaxValue, nameof(deadline)),
+                    &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? TakeEntries(resultRaw, node.Codecs) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_request_by_key(Node node, Bytes key, string topic,
+            int valueKind, string? typeUrl, Bytes value, uint flags, TimeSpan? deadline,
+            out List<Entry> result)
+        {
+            Arguments.RefuseNull(key.IsNull, nameof(key));
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(0, topic, "the topic");
+            Bytes typeUrlUtf8 = scratch.Terminated(1, typeUrl, "the type URL");
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* keyAt = key, topicAt = topicUtf8, typeUrlAt = typeUrlUtf8, valueAt = value)
+            {
+                status = Native.gossip_request_by_key(node.NativeId, keyAt,
+                    (UIntPtr)(uint)key.Length, topicAt, (UIntPtr)(uint)topicUtf8.Length,
+                    valueKind, typeUrlAt, valueAt, (UIntPtr)(uint)value.Length, flags,
                     (int)Arguments.Milliseconds(deadline, int.MaxValue, nameof(deadline)),
                     &resultRaw, null, UIntPtr.Zero);
             }

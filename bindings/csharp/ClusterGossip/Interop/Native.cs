@@ -1383,6 +1383,15 @@ namespace ClusterGossip.Interop
             errbufLen);
 
         /// <summary>
+        /// Like gossip_send, to one listener of the member that owns a routing key.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_send_by_key(
+            ulong node, byte* key, UIntPtr keyLen, byte* topic, UIntPtr topicLen, int valueKind,
+            byte* typeUrl, byte* value, UIntPtr valueLen, uint flags, UIntPtr* receivers, byte*
+            errbuf, UIntPtr errbufLen);
+
+        /// <summary>
         /// Lists the present members that listen on a topic, or on any topic if it is NULL.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
@@ -1398,6 +1407,15 @@ namespace ClusterGossip.Interop
             ulong node, byte* member, byte* topic, UIntPtr topicLen, int valueKind, byte* typeUrl,
             byte* value, UIntPtr valueLen, uint flags, int deadlineMs, ulong* @out, byte* errbuf,
             UIntPtr errbufLen);
+
+        /// <summary>
+        /// Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_request_by_key(
+            ulong node, byte* key, UIntPtr keyLen, byte* topic, UIntPtr topicLen, int valueKind,
+            byte* typeUrl, byte* value, UIntPtr valueLen, uint flags, int deadlineMs, ulong* @out,
+            byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>
         /// Reads the outcomes of a request so far: one GOSSIP_EVENT_MESSAGE per receiving member,
@@ -1422,6 +1440,15 @@ namespace ClusterGossip.Interop
             ulong node, byte* member, byte* topic, UIntPtr topicLen, int valueKind, byte* typeUrl,
             byte* value, UIntPtr valueLen, uint flags, int deadlineMs, IntPtr* @out, byte* errbuf,
             UIntPtr errbufLen);
+
+        /// <summary>
+        /// Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_request_by_key(
+            ulong node, byte* key, UIntPtr keyLen, byte* topic, UIntPtr topicLen, int valueKind,
+            byte* typeUrl, byte* value, UIntPtr valueLen, uint flags, int deadlineMs, IntPtr* @out,
+            byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>Answers a request, from any thread.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

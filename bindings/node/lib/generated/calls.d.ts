@@ -188,13 +188,19 @@ export declare namespace gossip_wait_saved {
 }
 export declare function gossip_listen_queue(node: number, topic: string, flags: number | bigint, queue: number, tag: number | bigint): number;
 export declare function gossip_send(node: number, member: string | undefined, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint): number;
+export declare function gossip_send_by_key(node: number, key: string | Uint8Array, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint): number;
 export declare function gossip_listeners(node: number, topic: string | undefined): Row[];
 export declare function gossip_watch_request(node: number, member: string | undefined, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number): number;
+export declare function gossip_watch_request_by_key(node: number, key: string | Uint8Array, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number): number;
 export declare function gossip_watch_replies(watch: number): records.Change[];
 export declare function gossip_watch_reply(watch: number): records.Entry[];
 export declare function gossip_request(node: number, member: string | undefined, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number): records.Entry[];
 export declare namespace gossip_request {
     var async: (node: number, member: string | undefined, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number) => Promise<records.Entry[]>;
+}
+export declare function gossip_request_by_key(node: number, key: string | Uint8Array, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number): records.Entry[];
+export declare namespace gossip_request_by_key {
+    var async: (node: number, key: string | Uint8Array, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number) => Promise<records.Entry[]>;
 }
 export declare function gossip_reply(node: number, request: number | bigint, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array): void;
 export declare function gossip_reply_error(node: number, request: number | bigint, reason: string | Uint8Array): void;

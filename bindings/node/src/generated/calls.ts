@@ -240,15 +240,23 @@ const listen_queue_ = declare("gossip_listen_queue", "int32", ["uint64", "str", 
   "uint32", "uint64", "uint64", "void *", "void *", "size_t"]);
 const send_ = declare("gossip_send", "int32", ["uint64", "str", "str", "size_t", "int32", "str",
   "void *", "size_t", "uint32", "void *", "void *", "size_t"]);
+const send_by_key_ = declare("gossip_send_by_key", "int32", ["uint64", "void *", "size_t", "str",
+  "size_t", "int32", "str", "void *", "size_t", "uint32", "void *", "void *", "size_t"]);
 const listeners_ = declare("gossip_listeners", "int32", ["uint64", "str", "size_t", "void *",
   "void *", "size_t"]);
 const watch_request_ = declare("gossip_watch_request", "int32", ["uint64", "str", "str",
   "size_t", "int32", "str", "void *", "size_t", "uint32", "int32", "void *", "void *", "size_t"]);
+const watch_request_by_key_ = declare("gossip_watch_request_by_key", "int32", ["uint64",
+  "void *", "size_t", "str", "size_t", "int32", "str", "void *", "size_t", "uint32", "int32",
+  "void *", "void *", "size_t"]);
 const watch_replies_ = declare("gossip_watch_replies", "int32", ["uint64", "void *"]);
 const watch_reply_ = declare("gossip_watch_reply", "int32", ["uint64", "void *", "void *",
   "size_t"]);
 const request_ = declare("gossip_request", "int32", ["uint64", "str", "str", "size_t", "int32",
   "str", "void *", "size_t", "uint32", "int32", "void *", "void *", "size_t"]);
+const request_by_key_ = declare("gossip_request_by_key", "int32", ["uint64", "void *", "size_t",
+  "str", "size_t", "int32", "str", "void *", "size_t", "uint32", "int32", "void *", "void *",
+  "size_t"]);
 const reply_ = declare("gossip_reply", "int32", ["uint64", "uint64", "int32", "str", "void *",
   "size_t", "void *", "size_t"]);
 const reply_error_ = declare("gossip_reply_error", "int32", ["uint64", "uint64", "void *",
@@ -1405,6 +1413,20 @@ export function gossip_send(node: number, member: string | undefined, topic: str
   return Number(out0[0]!);
 }
 
+export function gossip_send_by_key(node: number, key: string | Uint8Array,
+    topic: string, valueKind: number | bigint, typeUrl: string | undefined,
+    value: string | Uint8Array, flags: number | bigint): number {
+  key = bytes(key, "the key");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = send_by_key_(node, key, key.byteLength, topic, Buffer.byteLength(topic),
+    integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
+    integer(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+
 export function gossip_listeners(node: number, topic: string | undefined): Row[] {
   if (topic !== undefined) topic = utf8(topic, "the topic");
   const status: number = listeners_(node, topic, Buffer.byteLength(topic ?? ""), out0, null, 0);
@@ -1422,6 +1444,22 @@ export function gossip_watch_request(node: number, member: string | undefined,
   const status: number = watch_request_(node, member, topic, Buffer.byteLength(topic),
     integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
     integer(flags, 0, 2 ** 32, "the flags"),
+    integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+
+export function gossip_watch_request_by_key(node: number, key: string | Uint8Array,
+    topic: string, valueKind: number | bigint, typeUrl: string | undefined,
+    value: string | Uint8Array, flags: number | bigint, deadlineMs: number): number {
+  key = bytes(key, "the key");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = watch_request_by_key_(node, key, key.byteLength, topic,
+    Buffer.byteLength(topic), integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl,
+    value, value.byteLength, integer(flags, 0, 2 ** 32, "the flags"),
     integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
     null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
@@ -1470,6 +1508,42 @@ gossip_request.async = async (node: number,
   const status: number = await request_async(node, member, topic, Buffer.byteLength(topic),
     integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl, value, value.byteLength,
     integer(flags, 0, 2 ** 32, "the flags"),
+    integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status);
+  return takeEntries(out0[0]!);
+};
+
+export function gossip_request_by_key(node: number, key: string | Uint8Array,
+    topic: string, valueKind: number | bigint, typeUrl: string | undefined,
+    value: string | Uint8Array, flags: number | bigint, deadlineMs: number): records.Entry[] {
+  key = bytes(key, "the key");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = request_by_key_(node, key, key.byteLength, topic,
+    Buffer.byteLength(topic), integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl,
+    value, value.byteLength, integer(flags, 0, 2 ** 32, "the flags"),
+    integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeEntries(out0[0]!);
+}
+const request_by_key_async = promisify(request_by_key_.async);
+gossip_request_by_key.async = async (node: number,
+    key: string | Uint8Array, topic: string,
+    valueKind: number | bigint,
+    typeUrl: string | undefined,
+    value: string | Uint8Array, flags: number | bigint,
+    deadlineMs: number) => {
+  const out0 = new BigUint64Array(1);
+  key = bytes(key, "the key");
+  topic = utf8(topic, "the topic");
+  if (typeUrl !== undefined) typeUrl = cString(typeUrl, "the type URL");
+  value = bytes(value, "the value");
+  const status: number = await request_by_key_async(node, key, key.byteLength, topic,
+    Buffer.byteLength(topic), integer(valueKind, -(2 ** 31), 2 ** 31, "the value_kind"), typeUrl,
+    value, value.byteLength, integer(flags, 0, 2 ** 32, "the flags"),
     integer(millis(deadlineMs, "the deadline"), -(2 ** 31), 2 ** 31, "the deadline"), out0,
     null, 0);
   if (status !== 0) throw failure(status);

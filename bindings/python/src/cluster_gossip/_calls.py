@@ -1940,6 +1940,54 @@ def gossip_send(
     return receivers.value
 
 
+# Like gossip_send, to one listener of the member that owns a routing key.
+def gossip_send_by_key(
+    node: Id,
+    key: str | bytes,
+    topic: str | bytes,
+    value_kind: int,
+    type_url: str | None,
+    value: str | bytes,
+    flags: int,
+) -> int:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    if type(value_kind) is not int or not 0 <= value_kind < 1 << 30:
+        value_kind = _marshal.integer("value_kind", value_kind, ctypes.c_int32)
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    receivers = ctypes.c_size_t()
+    status = library.gossip_send_by_key(
+        node,
+        key,
+        len(key),
+        topic,
+        len(topic),
+        value_kind,
+        None if type_url is None else _marshal.c_text("the type URL", type_url),
+        value,
+        len(value),
+        flags,
+        receivers,
+        None,
+        0,
+    )
+    if status:
+        raise _marshal.error(status)
+    return receivers.value
+
+
 # Lists the present members that listen on a topic, or on any topic if it is NULL.
 def gossip_listeners(node: Id, topic: str | bytes | None) -> list[Row]:
     library = load()
@@ -1988,6 +2036,57 @@ def gossip_watch_request(
     status = library.gossip_watch_request(
         node,
         None if member is None else _marshal.c_text("the member's id", member),
+        topic,
+        len(topic),
+        value_kind,
+        None if type_url is None else _marshal.c_text("the type URL", type_url),
+        value,
+        len(value),
+        flags,
+        deadline_ms,
+        out,
+        None,
+        0,
+    )
+    if status:
+        raise _marshal.error(status)
+
+
+# Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key.
+def gossip_watch_request_by_key(
+    node: Id,
+    key: str | bytes,
+    topic: str | bytes,
+    value_kind: int,
+    type_url: str | None,
+    value: str | bytes,
+    flags: int,
+    deadline_ms: int,
+    out: ctypes.c_uint64,
+) -> None:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    if type(value_kind) is not int or not 0 <= value_kind < 1 << 30:
+        value_kind = _marshal.integer("value_kind", value_kind, ctypes.c_int32)
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    if type(deadline_ms) is not int or not 0 <= deadline_ms < 1 << 30:
+        deadline_ms = _marshal.integer("deadline_ms", deadline_ms, ctypes.c_int32)
+    status = library.gossip_watch_request_by_key(
+        node,
+        key,
+        len(key),
         topic,
         len(topic),
         value_kind,
@@ -2065,6 +2164,62 @@ def gossip_request(
         status = library.gossip_request(
             node,
             None if member is None else _marshal.c_text("the member's id", member),
+            topic,
+            len(topic),
+            value_kind,
+            None if type_url is None else _marshal.c_text("the type URL", type_url),
+            value,
+            len(value),
+            flags,
+            deadline_ms,
+            out,
+            None,
+            0,
+        )
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_entries_packed, out)
+    finally:
+        library.gossip_entries_free(out)
+    return _packed.entries(data)
+
+
+# Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+def gossip_request_by_key(
+    node: Id,
+    key: str | bytes,
+    topic: str | bytes,
+    value_kind: int,
+    type_url: str | None,
+    value: str | bytes,
+    flags: int,
+    deadline_ms: int,
+) -> list[Entry]:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    if type(value_kind) is not int or not 0 <= value_kind < 1 << 30:
+        value_kind = _marshal.integer("value_kind", value_kind, ctypes.c_int32)
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    if type(deadline_ms) is not int or not 0 <= deadline_ms < 1 << 30:
+        deadline_ms = _marshal.integer("deadline_ms", deadline_ms, ctypes.c_int32)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_request_by_key(
+            node,
+            key,
+            len(key),
             topic,
             len(topic),
             value_kind,

@@ -724,6 +724,25 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
             c_size_t,
         ),
     ),
+    # Like gossip_send, to one listener of the member that owns a routing key.
+    "gossip_send_by_key": (
+        c_int32,
+        (
+            c_uint64,
+            c_void_p,
+            c_size_t,
+            c_char_p,
+            c_size_t,
+            c_int32,
+            c_char_p,
+            c_void_p,
+            c_size_t,
+            c_uint32,
+            POINTER(c_size_t),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
     # Lists the present members that listen on a topic, or on any topic if it is NULL.
     "gossip_listeners": (
         c_int32,
@@ -735,6 +754,26 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (
             c_uint64,
             c_char_p,
+            c_char_p,
+            c_size_t,
+            c_int32,
+            c_char_p,
+            c_void_p,
+            c_size_t,
+            c_uint32,
+            c_int32,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Like gossip_watch_request, to the owner of a routing key; see gossip_send_by_key.
+    "gossip_watch_request_by_key": (
+        c_int32,
+        (
+            c_uint64,
+            c_void_p,
+            c_size_t,
             c_char_p,
             c_size_t,
             c_int32,
@@ -760,6 +799,26 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (
             c_uint64,
             c_char_p,
+            c_char_p,
+            c_size_t,
+            c_int32,
+            c_char_p,
+            c_void_p,
+            c_size_t,
+            c_uint32,
+            c_int32,
+            POINTER(c_void_p),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Like gossip_request, to the owner of a routing key; see gossip_watch_request_by_key.
+    "gossip_request_by_key": (
+        c_int32,
+        (
+            c_uint64,
+            c_void_p,
+            c_size_t,
             c_char_p,
             c_size_t,
             c_int32,

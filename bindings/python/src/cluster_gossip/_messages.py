@@ -12,7 +12,7 @@ from ._dispatch import Callback, Subscription, check_callback, dispatcher, logge
 from ._feeds import AsyncChanges, Changes
 from ._listeners import AsyncListener, Listener
 from ._marshal import c_bytes
-from ._native import Subscribe
+from ._native import Key, Subscribe
 from ._open_node import OpenNode
 from ._records import Change, Entry, ReadValue, Value
 from ._requests import Request
@@ -38,6 +38,11 @@ def _encode(value: Value) -> tuple[int, str, bytes]:
 
 def _flags(any_one: bool, no_self: bool) -> int:
     return (SEND_ANY if any_one else 0) | (SEND_NO_SELF if no_self else 0)
+
+
+def _check_receiver(to: str | None, key: Key | None) -> None:
+    if to is not None and key is not None:
+        raise ValueError("pass either to or key, not both")
 
 
 def _reply(watch: int) -> Entry:
@@ -119,14 +124,20 @@ class Messaging(OpenNode):
         value: Value,
         *,
         to: str | None = None,
+        key: Key | None = None,
         any_one: bool = False,
         no_self: bool = False,
     ) -> int:
         """Sends to all listeners, to any one, or to a member. Returns the number of receivers.
 
+        With ``key``, it sends to the listening member that owns this routing key.
         Never waits. After a :class:`LimitError`, call :meth:`wait_send_room` and send again.
         """
-        return _calls.gossip_send(self._id, to, topic, *_encode(value), _flags(any_one, no_self))
+        flags = _flags(any_one, no_self)
+        if key is None:
+            return _calls.gossip_send(self._id, to, topic, *_encode(value), flags)
+        _check_receiver(to, key)
+        return _calls.gossip_send_by_key(self._id, key, topic, *_encode(value), flags)
 
     def request(
         self,
@@ -134,15 +145,20 @@ class Messaging(OpenNode):
         value: Value,
         *,
         to: str | None = None,
+        key: Key | None = None,
         no_self: bool = False,
         timeout: Seconds = 5,
     ) -> Entry:
         """Sends a request to any one listener, or to a member, and returns the reply.
 
+        With ``key``, it asks the listening member that owns this routing key. If that member stops
+        listening before it has started the request, the next owner gets it.
+
         Raises :class:`NotFoundError` if no handler received the request,
         :class:`RequestFailedError` if the handler failed, or :class:`TimeoutError`.
         """
-        with self._request(topic, value, to, _flags(to is None, no_self), timeout, _reply) as watch:
+        flags = _flags(to is None, no_self)
+        with self._request(topic, value, to, flags, timeout, _reply, key) as watch:
             watch.wait(0, None)
             return watch.result()
 
@@ -152,11 +168,13 @@ class Messaging(OpenNode):
         value: Value,
         *,
         to: str | None = None,
+        key: Key | None = None,
         no_self: bool = False,
         timeout: Seconds = 5,
     ) -> Entry:
         """Like :meth:`request`, for asyncio."""
-        with self._request(topic, value, to, _flags(to is None, no_self), timeout, _reply) as watch:
+        flags = _flags(to is None, no_self)
+        with self._request(topic, value, to, flags, timeout, _reply, key) as watch:
             await watch.wait_async(0, None)
             return watch.result()
 
@@ -226,11 +244,15 @@ class Messaging(OpenNode):
         flags: int,
         timeout: Seconds,
         read: Callable[[int], T],
+        key: Key | None = None,
     ) -> closing[Request[T]]:
         if timeout is None:
             raise TypeError("a request needs a timeout of up to 60 seconds, not None")
-        arguments = (to, topic, *_encode(value), flags, milliseconds("timeout", timeout))
-        return closing(Request(self, read, *arguments))
+        _check_receiver(to, key)
+        arguments = (topic, *_encode(value), flags, milliseconds("timeout", timeout))
+        if key is None:
+            return closing(Request(self, read, _calls.gossip_watch_request, to, *arguments))
+        return closing(Request(self, read, _calls.gossip_watch_request_by_key, key, *arguments))
 
     @contextmanager
     def _answering(self, request: Change) -> Iterator[Callable[[Value | None], object]]:

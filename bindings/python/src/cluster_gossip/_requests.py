@@ -9,7 +9,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
-from . import _calls, _constants, errors
+from . import _constants, errors
 from ._records import Entry
 from ._watch import Watch
 
@@ -25,11 +25,17 @@ _open: dict[int, Request[Any]] = {}
 class Request(Watch, Generic[T]):
     """A request, and the function that reads its result. It must be closed."""
 
-    def __init__(self, node: OpenNode, read: Callable[[int], T], *arguments: object) -> None:
+    def __init__(
+        self,
+        node: OpenNode,
+        read: Callable[[int], T],
+        start: Callable[..., None],
+        *arguments: object,
+    ) -> None:
         self._read = read
         #: The result or the error, once :meth:`collect` has read it.
         self._collected: list[T | errors.GossipError] = []
-        super().__init__(node, _calls.gossip_watch_request, *arguments)
+        super().__init__(node, start, *arguments)
 
     def look(self, flags: int, timeout_ms: int) -> Entry | None:
         # Not in the constructor, where an exception could prevent the call of `close`.

@@ -23,6 +23,9 @@ struct Receiver {
     /// Treat MEMBER as a full id.
     #[arg(long, requires = "member")]
     exact_id: bool,
+    /// Send only to the listening member that owns this key.
+    #[arg(long, value_name = "KEY", conflicts_with = "member")]
+    routing_key: Option<String>,
 }
 
 /// The arguments of `send`.
@@ -33,7 +36,7 @@ pub struct NewMessage {
     #[command(flatten)]
     input: MessageInput,
     /// Send each message to one listener, instead of all.
-    #[arg(long, conflicts_with = "member")]
+    #[arg(long, conflicts_with_all = ["member", "routing_key"])]
     any: bool,
     #[command(flatten)]
     receiver: Receiver,
@@ -47,7 +50,7 @@ pub struct NewRequest {
     #[command(flatten)]
     input: Input,
     /// Ask every member that answers on the topic, instead of one.
-    #[arg(long, conflicts_with = "member")]
+    #[arg(long, conflicts_with_all = ["member", "routing_key"])]
     all: bool,
     #[command(flatten)]
     receiver: Receiver,
@@ -59,7 +62,7 @@ pub struct NewRequest {
     raw: bool,
 }
 
-/// Joins, calls `work` with the chosen member or else `default`, and leaves.
+/// Joins, calls `work` with the chosen receiver or else `default`, and leaves.
 fn visit<T>(
     options: &Options,
     receiver: &Receiver,
@@ -71,6 +74,7 @@ fn visit<T>(
         Some(text) if !receiver.exact_id => Directory::read(&node)?.resolve(text).map(Some),
         id => Ok(id.clone()),
     };
+    let default = receiver.routing_key.as_ref().map_or(default, To::key);
     let outcome = id.and_then(|id| work(&node, id.as_deref().map_or(default, To::Member)));
     // The work is done even if the departure is not acknowledged.
     let _ = node.leave(None);
@@ -115,6 +119,10 @@ fn send_one(
 ) -> Outcome<usize> {
     loop {
         match node.send(to, topic, value.clone()) {
+            Ok(0) if matches!(to, To::Key(_)) => {
+                let why = format!("no member with a weight above 0 listens on {topic:?}");
+                return Err(no_listener(&why));
+            }
             Ok(0) => return Err(no_listener(&format!("no member listens on {topic:?}"))),
             Err(error) if error.kind() == ErrorKind::Limit => {
                 node.wait_send_room(raw_bytes(Some(value.clone())).len(), Some(timeout))?;

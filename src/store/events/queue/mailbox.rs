@@ -29,8 +29,10 @@ pub(in crate::store) struct Mailboxes {
 pub(in crate::store) struct Leftovers {
     /// Topics that have lost a listener.
     pub topics: Vec<Box<str>>,
-    /// Requests that were dropped unread.
+    /// Unread requests of listeners that have ended, or whose node is leaving.
     pub requests: Vec<u64>,
+    /// Unread requests that a full receive buffer has dropped.
+    pub overflowed: Vec<u64>,
     /// Number of messages that ended listeners had not handled.
     pub discarded: usize,
 }

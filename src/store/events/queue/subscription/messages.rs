@@ -113,7 +113,7 @@ impl Pending {
             let sender = message.head().life.nonce;
             dropped += if message.head().deleted { 0 } else { cursor.count() };
             if request != 0 {
-                mailbox.all.leave(|leftovers| leftovers.requests.push(request));
+                mailbox.all.leave(|leftovers| leftovers.overflowed.push(request));
             }
             if request != 0 || gaps.contains_key(&sender) || gaps.len() >= GONE_LIVES {
                 self.remove(lists, at);
