@@ -413,7 +413,6 @@ impl Hub {
                 queue: queue.clone(),
                 ticket,
                 owed: HashSet::default(),
-                turn: AtomicU64::new(0),
             });
             if let Some(end) = table.over.clone() {
                 table.end_without_lines(sub, &end);
@@ -430,14 +429,7 @@ impl Hub {
         if !filter.initial {
             return Ok(());
         }
-        let this = Sub {
-            id: sub,
-            filter,
-            queue: queue.clone(),
-            ticket,
-            owed: HashSet::default(),
-            turn: AtomicU64::new(0),
-        };
+        let this = Sub { id: sub, filter, queue: queue.clone(), ticket, owed: HashSet::default() };
         self.deliver_existing(&this, initial)
     }
 

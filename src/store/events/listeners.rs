@@ -1,33 +1,17 @@
 //! Delivers messages to the subscriptions that listen on their topic.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
 
 use crate::model::event::kind;
 use crate::store::entries::entry::Entry;
-use crate::store::events::hub::{Hub, Subject};
+use crate::store::events::hub::Hub;
+use crate::store::events::queue::Charge;
 use crate::store::events::queue::bundle::{Cursor, Unread};
-use crate::store::events::table::Sub;
-
-/// Selects the listeners of a topic that may get a message.
-#[derive(Clone, Copy, Debug, Default)]
-pub(in crate::store) struct Audience {
-    /// This node is the sender.
-    pub is_local: bool,
-    pub is_request: bool,
-}
-
-impl Audience {
-    fn includes(self, sub: &Sub) -> bool {
-        let Subject::Topic(options) = sub.filter.subject else { return false };
-        sub.filter.kinds & kind::MESSAGE != 0
-            && !(self.is_local && options.no_self)
-            && (options.replies || !self.is_request)
-    }
-}
+pub(in crate::store) use crate::store::events::topics::Audience;
 
 impl Hub {
     pub(in crate::store) fn has_listener(&self, topic: &str, audience: Audience) -> bool {
-        self.registry.table.read().of_topic(topic).any(|sub| audience.includes(sub))
+        self.registry.table.read().of_topic(topic, audience).next().is_some()
     }
 
     /// The topics that have a listener, sorted.
@@ -36,10 +20,8 @@ impl Hub {
             return Vec::new();
         }
         let table = self.registry.table.read();
-        let listeners = table.iter().filter(|sub| Audience::default().includes(sub));
-        let mut topics: Vec<String> = listeners.filter_map(|sub| sub.filter.key.clone()).collect();
+        let mut topics: Vec<String> = table.topics().map(str::to_owned).collect();
         topics.sort_unstable();
-        topics.dedup();
         topics
     }
 
@@ -67,29 +49,28 @@ impl Hub {
     /// Gives messages of one topic to all its listeners. Returns whether there was a listener.
     pub(in crate::store) fn offer_to_all(&self, messages: &[Unread], audience: Audience) -> bool {
         let Some((first, _)) = messages.first() else { return true };
+        let Some(all) = self.registry.mailboxes.get() else { return false };
+        let charges: Vec<Arc<Charge>> =
+            messages.iter().map(|(message, _)| Charge::new(all, message)).collect();
         let table = self.registry.table.read();
-        let listeners = table.of_topic(first.key()).filter(|sub| audience.includes(sub));
-        listeners.filter(|sub| sub.queue.offer_messages(sub.ticket, messages)).count() > 0
+        let listeners = table.of_topic(first.key(), audience);
+        listeners.filter(|sub| sub.queue.offer_messages(sub.ticket, messages, &charges)).count() > 0
     }
 
-    /// Gives a message to the listener that was chosen least recently. `turns` counts the choices.
-    pub(in crate::store) fn offer_to_one(
-        &self,
-        message: Entry,
-        audience: Audience,
-        turns: &AtomicU64,
-    ) -> bool {
+    /// Gives a message to one listener, round robin. Returns whether it was accepted.
+    pub(in crate::store) fn offer_to_one(&self, message: Entry, audience: Audience) -> bool {
+        let Some(all) = self.registry.mailboxes.get() else { return false };
         let table = self.registry.table.read();
-        let listeners = table.of_topic(message.key()).filter(|sub| audience.includes(sub));
-        let Some(sub) = listeners.min_by_key(|sub| sub.turn.load(Ordering::Relaxed)) else {
-            return false;
-        };
-        sub.turn.store(turns.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
-        sub.queue.offer_messages(sub.ticket, &[(message, Cursor::default())])
+        let Some(sub) = table.choose_listener(message.key(), audience) else { return false };
+        let charge = Charge::new(all, &message);
+        sub.queue.offer_messages(sub.ticket, &[(message, Cursor::default())], &[charge])
     }
 
     /// Frees `bytes` of unread messages, starting with the fullest listener. Returns that
     /// listener's topic and the number of dropped messages.
+    ///
+    /// If the stalled listeners A and B hold the same messages, dropping them at A frees little, so
+    /// B drops them too.
     pub(in crate::store) fn drop_unread(&self, mut bytes: usize) -> Option<(String, usize)> {
         let table = self.registry.table.read();
         let listeners = table.iter().filter(|sub| sub.filter.is_listener());
@@ -97,9 +78,10 @@ impl Hub {
             listeners.map(|sub| (sub.queue.unread_bytes(sub.ticket), sub)).collect();
         sizes.sort_by_key(|(size, _)| std::cmp::Reverse(*size));
         let mut dropped = 0;
-        for (size, sub) in &sizes {
-            dropped += sub.queue.drop_oldest(sub.ticket, bytes);
-            bytes = bytes.saturating_sub(*size);
+        for (_, sub) in &sizes {
+            let result = sub.queue.drop_oldest(sub.ticket, bytes);
+            dropped += result.messages;
+            bytes = bytes.saturating_sub(result.freed);
             if bytes == 0 {
                 break;
             }

@@ -10,6 +10,7 @@ pub(super) mod listeners;
 pub mod queue;
 mod registry;
 mod table;
+mod topics;
 
 use std::sync::Arc;
 

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry as Slot;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::model::LifeId;
@@ -16,6 +15,7 @@ use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Appended;
 use crate::store::events::filter::{CHANGES, Filter, Subject};
 use crate::store::events::queue::{End, Queue, Ticket};
+use crate::store::events::topics::{Audience, Topics};
 
 pub(super) struct Sub {
     pub(super) id: u64,
@@ -25,8 +25,6 @@ pub(super) struct Sub {
     /// Lives that were banned while their entries were read for this subscription. Their entries
     /// are delivered when the ban is lifted.
     pub(super) owed: HashSet<LifeId>,
-    /// When this listener was last chosen among those of its topic.
-    pub(super) turn: AtomicU64,
 }
 
 impl Sub {
@@ -99,7 +97,7 @@ pub(super) struct SubTable {
     /// Those with a member and no key.
     by_member: Named,
     by_watch: Named,
-    by_topic: Named,
+    by_topic: Topics,
     /// Number of subscriptions that want the kind with this bit.
     wanting: [usize; u32::BITS as usize],
     pub(super) closed: bool,
@@ -137,8 +135,8 @@ impl SubTable {
         let (serial, filter) = (self.next, &sub.filter);
         if let Subject::Watch(watch) = filter.subject {
             self.by_watch.add(&watch.to_le_bytes(), serial);
-        } else if let (Some(topic), Subject::Topic(_)) = (&filter.key, filter.subject) {
-            self.by_topic.add(topic.as_bytes(), serial);
+        } else if let (Some(topic), Subject::Topic(options)) = (&filter.key, filter.subject) {
+            self.by_topic.add(topic, options, serial);
         } else if filter.kinds & (kind::ENTRIES | kind::APPENDED) != 0 {
             match (&filter.key, &filter.member) {
                 (Some(key), _) if !filter.prefix => self.by_key.add(key.as_bytes(), serial),
@@ -161,7 +159,7 @@ impl SubTable {
         let filter = &sub.filter;
         let key = filter.key.as_deref().unwrap_or("").as_bytes();
         self.by_key.remove(key, serial);
-        self.by_topic.remove(key, serial);
+        self.by_topic.remove(filter.key.as_deref().unwrap_or(""), serial);
         self.by_member.remove(filter.member.as_deref().unwrap_or("").as_bytes(), serial);
         if let Subject::Watch(watch) = filter.subject {
             self.by_watch.remove(&watch.to_le_bytes(), serial);
@@ -180,17 +178,29 @@ impl SubTable {
 
     /// Ends a subscription unless it wants lines, which come until the node is closed.
     pub(super) fn end_without_lines(&mut self, id: u64, end: &End) {
-        let Some(sub) = self.serials.get(&id).and_then(|at| self.subs.get_mut(at)) else { return };
+        let Some(&serial) = self.serials.get(&id) else { return };
+        let Some(sub) = self.subs.get_mut(&serial) else { return };
         if sub.filter.kinds & (kind::WARNING | kind::LOG) == 0 {
             sub.queue.end(sub.ticket, end);
+            self.by_topic.remove(sub.filter.key.as_deref().unwrap_or(""), serial);
             // It stays in the table, so that the host can end it before the last event was taken.
             bits(std::mem::take(&mut sub.filter.kinds)).for_each(|bit| self.wanting[bit] -= 1);
         }
     }
 
     /// The listeners of a topic, oldest first.
-    pub(super) fn of_topic(&self, topic: &str) -> impl Iterator<Item = &Sub> + use<'_> {
-        self.by_topic.get(topic.as_bytes()).iter().filter_map(|serial| self.subs.get(serial))
+    pub(super) fn of_topic(&self, topic: &str, audience: Audience) -> impl Iterator<Item = &Sub> {
+        self.by_topic.listeners(topic, audience).filter_map(|serial| self.subs.get(&serial))
+    }
+
+    /// Chooses a listener of a topic, round robin.
+    pub(super) fn choose_listener(&self, topic: &str, audience: Audience) -> Option<&Sub> {
+        self.subs.get(&self.by_topic.choose(topic, audience)?)
+    }
+
+    /// The topics that have a listener, in any order.
+    pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
+        self.by_topic.names()
     }
 
     /// The subscriptions to a watch, oldest first.

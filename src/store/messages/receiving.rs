@@ -1,7 +1,7 @@
 //! Passes incoming envelopes to listeners and open requests, and bounds the unread messages.
 
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
 use crate::collections::allocation;
@@ -31,7 +31,6 @@ pub(crate) struct Reception {
     incomplete: AtomicUsize,
     /// The node is closing or its process exits, so no handler will run any more.
     is_closed: AtomicBool,
-    turns: AtomicU64,
     next_warning: Mutex<Time>,
 }
 
@@ -148,8 +147,7 @@ impl<'a> Delivery<'a> {
     fn offer_to_one(&self, message: Entry) -> bool {
         let (reception, audience) =
             (&self.store.messages.reception, self.audience(message.seq() != 0));
-        let is_delivered = !reception.is_closed()
-            && self.store.hub.offer_to_one(message, audience, &reception.turns);
+        let is_delivered = !reception.is_closed() && self.store.hub.offer_to_one(message, audience);
         self.count(is_delivered, 1);
         is_delivered
     }

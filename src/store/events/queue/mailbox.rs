@@ -9,6 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use crate::collections::hash::HashMap;
 use crate::lock::Mutex;
 use crate::model::LifeId;
+use crate::store::entries::entry::Entry;
+
+/// The part of a message's memory, in bytes, that each of its listeners needs: a mark and a slot.
+pub(super) const SLOT_BYTES: usize = 64;
 
 /// What all mailboxes of a node share.
 pub(in crate::store) struct Mailboxes {
@@ -87,13 +91,56 @@ impl fmt::Debug for OpenRequest {
     }
 }
 
+/// Counts the one copy of a message against the receive buffer, while any listener holds it.
+pub(in crate::store) struct Charge {
+    all: Arc<Mailboxes>,
+    bytes: usize,
+}
+
+impl Charge {
+    pub(in crate::store) fn new(all: &Arc<Mailboxes>, message: &Entry) -> Arc<Charge> {
+        let bytes = message.memory() - SLOT_BYTES;
+        all.unread.fetch_add(bytes, Ordering::Relaxed);
+        Arc::new(Charge { all: all.clone(), bytes })
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        self.all.unread.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}
+
+/// One listener's reference to an unread message.
+pub(super) struct Slot {
+    pub mark: u32,
+    /// The request's ID, or 0.
+    pub request: u64,
+    pub charge: Arc<Charge>,
+}
+
+impl Slot {
+    /// The memory in bytes that only this slot keeps in use.
+    pub(super) fn exclusive_bytes(&self) -> usize {
+        SLOT_BYTES + if Arc::strong_count(&self.charge) == 1 { self.charge.bytes } else { 0 }
+    }
+}
+
+/// What a listener has lost to a full receive buffer.
+#[derive(Default)]
+pub(in crate::store) struct Dropped {
+    pub messages: usize,
+    /// Memory in bytes, without the messages that other listeners still hold.
+    pub freed: usize,
+}
+
 /// The unread messages of one listener.
 pub(super) struct Mailbox {
     pub all: Arc<Mailboxes>,
     topic: Box<str>,
-    /// Each unread mark with its request ID or 0, oldest first. Excludes `leading_gaps`.
-    pub marks: VecDeque<(u32, u64)>,
-    /// Memory in bytes of `marks`.
+    /// The unread marks, oldest first. Excludes `leading_gaps`.
+    pub marks: VecDeque<Slot>,
+    /// Memory in bytes of `marks`, including what other listeners share.
     pub bytes: usize,
     /// The gap marks that replace dropped messages, by sender. They precede all of `marks`.
     pub leading_gaps: HashMap<LifeId, u32>,
@@ -120,10 +167,12 @@ impl Mailbox {
 
 impl Drop for Mailbox {
     fn drop(&mut self) {
-        self.all.unread.fetch_sub(self.bytes, Ordering::Relaxed);
+        self.all.unread.fetch_sub(self.marks.len() * SLOT_BYTES, Ordering::Relaxed);
         self.all.leave(|leftovers| {
             leftovers.topics.push(std::mem::take(&mut self.topic));
-            leftovers.requests.extend(self.marks.iter().map(|mark| mark.1).filter(|id| *id != 0));
+            leftovers
+                .requests
+                .extend(self.marks.iter().map(|slot| slot.request).filter(|id| *id != 0));
         });
     }
 }

@@ -36,7 +36,9 @@ use crate::store::entries::entry::Entry;
 use crate::store::entries::journals::Appended;
 use crate::store::events::Event;
 use crate::store::events::queue::batch::Batch;
-pub(in crate::store) use crate::store::events::queue::mailbox::{Mailboxes, OpenRequest};
+pub(in crate::store) use crate::store::events::queue::mailbox::{
+    Charge, Dropped, Mailboxes, OpenRequest,
+};
 use crate::store::events::queue::mark::MarkList;
 pub(in crate::store) use crate::store::events::queue::mark::Note;
 use crate::store::events::queue::notify::{Notified, Request};
@@ -405,9 +407,15 @@ impl Queue {
         self.offer(ticket, |pending, lists| pending.appended(lists, appended));
     }
 
-    /// Offers messages to a listener. Returns false if it has ended.
-    pub(super) fn offer_messages(&self, ticket: Ticket, messages: &[bundle::Unread]) -> bool {
-        self.offer(ticket, |pending, lists| pending.messages(lists, messages)) == Some(true)
+    /// Offers messages, each with its charge, to a listener. Returns false if it has ended.
+    pub(super) fn offer_messages(
+        &self,
+        ticket: Ticket,
+        messages: &[bundle::Unread],
+        charges: &[Arc<Charge>],
+    ) -> bool {
+        self.offer(ticket, |pending, lists| pending.messages(lists, messages, charges))
+            == Some(true)
     }
 
     /// Memory in bytes of a listener's unread messages.
@@ -415,9 +423,9 @@ impl Queue {
         self.state.lock().pending(ticket).map_or(0, Pending::unread_bytes)
     }
 
-    /// Frees `bytes` of a listener's oldest messages. Returns the number of dropped messages.
-    pub(super) fn drop_oldest(&self, ticket: Ticket, bytes: usize) -> usize {
-        self.offer(ticket, |pending, lists| pending.drop_oldest(lists, bytes)).unwrap_or(0)
+    /// Drops `bytes` of a listener's oldest messages.
+    pub(super) fn drop_oldest(&self, ticket: Ticket, bytes: usize) -> Dropped {
+        self.offer(ticket, |pending, lists| pending.drop_oldest(lists, bytes)).unwrap_or_default()
     }
 
     /// Offers a change of a member.

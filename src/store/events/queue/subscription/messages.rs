@@ -3,11 +3,13 @@
 //!
 //! A gap stays at the position of its loss, so only adjacent gaps of a sender are merged.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::{GONE_LIVES, Lists, Pending};
 use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
 use crate::store::events::queue::bundle::{Cursor, Unread};
+use crate::store::events::queue::mailbox::{Charge, Dropped, SLOT_BYTES, Slot};
 use crate::store::events::queue::mark::{MarkKind, Slab};
 
 /// Number of marks for which an empty mailbox keeps memory.
@@ -19,20 +21,25 @@ impl Pending {
         &mut self,
         lists: &mut Lists<'_>,
         messages: &[Unread],
+        charges: &[Arc<Charge>],
     ) -> bool {
         let is_refused = self.refuses_requests() && messages.iter().any(|(it, _)| it.seq() != 0);
         let Some(mut mailbox) = self.mailbox.take_if(|_| self.ended.is_none() && !is_refused)
         else {
             return false;
         };
-        let before = mailbox.bytes;
-        for (message, cursor) in messages {
+        let before = mailbox.marks.len();
+        for ((message, cursor), charge) in messages.iter().zip(charges) {
             let (sender, is_gap) = (message.head().life.nonce, message.head().deleted);
             if is_gap && mailbox.trailing_gaps.contains_key(&sender) {
                 continue;
             }
             let at = self.push(lists, 0, 1, MarkKind::Message(message.clone(), *cursor));
-            mailbox.marks.push_back((at, message.seq()));
+            mailbox.marks.push_back(Slot {
+                mark: at,
+                request: message.seq(),
+                charge: charge.clone(),
+            });
             mailbox.bytes += message.memory();
             if is_gap {
                 mailbox.trailing_gaps.insert(sender, at);
@@ -40,7 +47,10 @@ impl Pending {
                 mailbox.trailing_gaps.remove(&sender);
             }
         }
-        mailbox.all.unread.fetch_add(mailbox.bytes - before, Ordering::Relaxed);
+        mailbox
+            .all
+            .unread
+            .fetch_add((mailbox.marks.len() - before) * SLOT_BYTES, Ordering::Relaxed);
         self.mailbox = Some(mailbox);
         true
     }
@@ -57,10 +67,10 @@ impl Pending {
                 }
             }
         }
-        if mailbox.marks.front().is_some_and(|(oldest, _)| *oldest == at) {
+        if mailbox.marks.front().is_some_and(|oldest| oldest.mark == at) {
             mailbox.marks.pop_front();
             mailbox.bytes -= message.memory();
-            mailbox.all.unread.fetch_sub(message.memory(), Ordering::Relaxed);
+            mailbox.all.unread.fetch_sub(SLOT_BYTES, Ordering::Relaxed);
         }
         if mailbox.marks.is_empty() {
             mailbox.marks.shrink_to(CAPACITY_KEPT);
@@ -72,7 +82,7 @@ impl Pending {
     pub(in crate::store::events::queue) fn refuse_requests(&mut self) {
         let Some(mailbox) = self.mailbox.as_mut() else { return };
         mailbox.refuses_requests = true;
-        let ids = mailbox.marks.iter_mut().map(|(_, request)| std::mem::take(request));
+        let ids = mailbox.marks.iter_mut().map(|slot| std::mem::take(&mut slot.request));
         let requests: Vec<u64> = ids.filter(|id| *id != 0).collect();
         if !requests.is_empty() {
             mailbox.all.leave(|leftovers| leftovers.requests.extend(requests));
@@ -86,7 +96,7 @@ impl Pending {
     /// Number of unread messages, without requests and gaps.
     pub(in crate::store::events::queue) fn count_unread(&self, slab: &Slab) -> usize {
         let marks = self.mailbox.iter().flat_map(|mailbox| &mailbox.marks);
-        let count = |(at, _): &(u32, u64)| match &slab.get(*at).what {
+        let count = |slot: &Slot| match &slab.get(slot.mark).what {
             MarkKind::Message(it, cursor) if it.seq() == 0 && !it.head().deleted => cursor.count(),
             _ => 0,
         };
@@ -98,20 +108,22 @@ impl Pending {
         self.mailbox.as_ref().map_or(0, |mailbox| mailbox.bytes)
     }
 
-    /// Frees `bytes` by replacing the oldest messages with gaps. Returns the number dropped.
+    /// Replaces `bytes` of the oldest messages with gaps.
     pub(in crate::store::events::queue) fn drop_oldest(
         &mut self,
         lists: &mut Lists<'_>,
         bytes: usize,
-    ) -> usize {
-        let (kept, mut dropped) = (self.unread_bytes().saturating_sub(bytes), 0);
+    ) -> Dropped {
+        let kept = self.unread_bytes().saturating_sub(bytes);
+        let mut dropped = Dropped::default();
         while let Some(mailbox) = self.mailbox.as_mut().filter(|mailbox| mailbox.bytes > kept)
-            && let Some(&(at, request)) = mailbox.marks.front()
+            && let Some(slot @ &Slot { mark: at, request, .. }) = mailbox.marks.front()
             && let MarkKind::Message(message, cursor) = &lists.slab.get(at).what
         {
             let (message, gaps) = (message.clone(), &mailbox.leading_gaps);
             let sender = message.head().life.nonce;
-            dropped += if message.head().deleted { 0 } else { cursor.count() };
+            dropped.freed += slot.exclusive_bytes();
+            dropped.messages += if message.head().deleted { 0 } else { cursor.count() };
             if request != 0 {
                 mailbox.all.leave(|leftovers| leftovers.overflowed.push(request));
             }
