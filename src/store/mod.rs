@@ -64,6 +64,10 @@ pub trait Waker: Send + Sync {
     fn progress(&self);
     /// Reports that shared values need a save, or that a caller waits for one.
     fn wake_saver(&self) {}
+    /// Reports that the request with this watch has ended. Its callers ignore [`Waker::progress`].
+    fn wake_request(&self, _watch: u64) {}
+    /// Reports a change of the node's state, which can end the wait for any request.
+    fn wake_all_requests(&self) {}
 }
 
 #[derive(Debug)]
@@ -431,6 +435,7 @@ impl Store {
             self.has_failed.store(state == NodeState::Failed, Ordering::Relaxed);
         }
         self.hub.node_state(state as i32, why);
+        self.waker.wake_all_requests();
         self.news.add(News::VIEW);
         self.check_state();
         self.check_goals();

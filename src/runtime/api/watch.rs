@@ -292,7 +292,12 @@ impl Node {
             return Err(Status::Timeout.into());
         }
         let _waiting = self.begin_wait(watch)?;
-        let result = self.shared().signals.wait(timeout, || self.look_at(watch, next));
+        let signals = &self.shared().signals;
+        let look = || self.look_at(watch, next);
+        let result = match watch.condition {
+            Condition::Request(_) => signals.wait_for_request(watch.id, timeout, look),
+            _ => signals.wait(timeout, look),
+        };
         result.unwrap_or_else(|| Err(Status::Timeout.into()))
     }
 
@@ -316,7 +321,12 @@ impl Node {
         }
         // A callback that blocks on this future would wait for itself.
         self.begin_wait(watch)?;
-        self.shared().signals.wait_async(|| self.look_at(watch, next)).await
+        let signals = &self.shared().signals;
+        let look = || self.look_at(watch, next);
+        match watch.condition {
+            Condition::Request(_) => signals.wait_for_request_async(watch.id, look).await,
+            _ => signals.wait_async(look).await,
+        }
     }
 
     /// Looks once at a condition, after a wait of `waited`. The error names what is missing.

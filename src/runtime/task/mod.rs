@@ -14,3 +14,4 @@ pub(crate) mod state_file;
 mod stderr;
 pub(crate) mod tracer;
 pub(crate) mod wait;
+mod waiters;

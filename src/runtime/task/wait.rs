@@ -1,18 +1,15 @@
-//! Waits for a condition of a node: threads on a condition variable, async hosts on a `Notify`.
-//! Nothing polls.
+//! Decides whom a change of a node wakes: its task, or the callers that wait for that change.
 
-#![allow(clippy::disallowed_methods, reason = "deadline of a waiting caller")]
-
-use std::future::{Future, poll_fn};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering, fence};
-use std::task::Context;
-use std::time::{Duration, Instant};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use crate::lock::{Condvar, Mutex};
+use crate::lock::Mutex;
 use crate::runtime::host::signals;
-use crate::runtime::host::waker::guarded;
+use crate::runtime::task::waiters::Waiters;
 use crate::store::Waker;
 
 /// Wakes the task of a node, and the callers that wait for the node.
@@ -22,23 +19,40 @@ pub(crate) struct Signals {
     dirty: AtomicBool,
     /// Wakes the task.
     task: std::task::Waker,
-    /// Number of changes that a caller may wait for.
-    steps: Mutex<u64>,
-    stepped: Condvar,
-    stepped_async: Notify,
-    /// Number of async callers, and whether the task is to wake them.
-    async_callers: AtomicUsize,
+    /// The callers that wait for anything but a request.
+    node: Arc<Waiters>,
+    /// The callers of each request and their number, by watch ID. A reply wakes only its own.
+    requests: Mutex<BTreeMap<u64, (Arc<Waiters>, usize)>>,
+    /// The waiters whose async callers the task is to wake, and whether there are any.
+    due: Mutex<Vec<Arc<Waiters>>>,
     wakes_async: AtomicBool,
     /// Wakes the task that saves the shared values.
     saver: Notify,
 }
 
-/// Counts an async caller until it is dropped.
-struct Caller<'a>(&'a AtomicUsize);
+/// Keeps the waiters of a request registered until its last caller is done.
+struct RequestWait<'a> {
+    signals: &'a Signals,
+    watch: u64,
+    waiters: Arc<Waiters>,
+}
 
-impl Drop for Caller<'_> {
+impl RequestWait<'_> {
+    fn new(signals: &Signals, watch: u64) -> RequestWait<'_> {
+        let mut requests = signals.requests.lock();
+        let (waiters, callers) = requests.entry(watch).or_default();
+        *callers += 1;
+        RequestWait { signals, watch, waiters: waiters.clone() }
+    }
+}
+
+impl Drop for RequestWait<'_> {
     fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
+        let mut requests = self.signals.requests.lock();
+        match requests.get_mut(&self.watch) {
+            Some((_, callers @ 2..)) => *callers -= 1,
+            _ => drop(requests.remove(&self.watch)),
+        }
     }
 }
 
@@ -48,10 +62,9 @@ impl Signals {
         Signals {
             dirty: AtomicBool::new(false),
             task,
-            steps: Mutex::new(0),
-            stepped: Condvar::new(),
-            stepped_async: Notify::new(),
-            async_callers: AtomicUsize::new(0),
+            node: Arc::default(),
+            requests: Mutex::default(),
+            due: Mutex::default(),
             wakes_async: AtomicBool::new(false),
             saver: Notify::new(),
         }
@@ -79,15 +92,17 @@ impl Signals {
         if self.wakes_async.load(Ordering::Relaxed)
             && self.wakes_async.swap(false, Ordering::AcqRel)
         {
-            self.stepped_async.notify_waiters();
+            let due = std::mem::take(&mut *self.due.lock());
+            due.iter().for_each(|waiters| waiters.wake_async());
         }
     }
 
     /// Wakes all callers now: the task has ended, or is about to. Not under a lock.
     pub(crate) fn wake_all(&self) {
-        *self.steps.lock() += 1;
-        self.stepped.notify_all();
-        self.stepped_async.notify_waiters();
+        for waiters in self.request_waiters().iter().chain([&self.node]) {
+            waiters.wake_threads();
+            waiters.wake_async();
+        }
     }
 
     /// Waits until `look` returns a value. Returns `None` after `timeout`: zero looks once, `None`
@@ -95,29 +110,19 @@ impl Signals {
     pub(crate) fn wait<T>(
         &self,
         timeout: Option<Duration>,
-        mut look: impl FnMut() -> Option<T>,
+        look: impl FnMut() -> Option<T>,
     ) -> Option<T> {
-        let deadline = timeout.and_then(|t| Instant::now().checked_add(t));
-        loop {
-            let seen = *self.steps.lock();
-            // Without the lock, because `progress` is called under locks that `look` may take.
-            if let Some(found) = look() {
-                return Some(found);
-            }
-            let mut steps = self.steps.lock();
-            while *steps == seen {
-                let Some(deadline) = deadline else {
-                    steps = self.stepped.wait(steps);
-                    continue;
-                };
-                let left = deadline.saturating_duration_since(Instant::now());
-                if left.is_zero() {
-                    drop(steps);
-                    return look();
-                }
-                steps = self.stepped.wait_for(steps, left).0;
-            }
-        }
+        self.node.wait(timeout, look)
+    }
+
+    /// Like [`Signals::wait`], but looks only when this request ends or the node's state changes.
+    pub(crate) fn wait_for_request<T>(
+        &self,
+        watch: u64,
+        timeout: Option<Duration>,
+        look: impl FnMut() -> Option<T>,
+    ) -> Option<T> {
+        RequestWait::new(self, watch).waiters.wait(timeout, look)
     }
 
     /// Completes when `is_due` holds. Only for the task that saves the shared values.
@@ -128,23 +133,30 @@ impl Signals {
     }
 
     /// Completes when `look` returns a value. May be dropped at any time.
-    pub(crate) async fn wait_async<T>(&self, mut look: impl FnMut() -> Option<T>) -> T {
-        self.async_callers.fetch_add(1, Ordering::Relaxed);
-        let _counted = Caller(&self.async_callers);
-        // So that `progress` counts this caller, or `look` sees the change.
-        fence(Ordering::SeqCst);
-        loop {
-            let stepped = self.stepped_async.notified();
-            let mut stepped = std::pin::pin!(stepped);
-            stepped.as_mut().enable();
-            if let Some(found) = look() {
-                return found;
+    pub(crate) async fn wait_async<T>(&self, look: impl FnMut() -> Option<T>) -> T {
+        self.node.wait_async(look).await
+    }
+
+    /// [`Signals::wait_for_request`] without blocking the thread.
+    pub(crate) async fn wait_for_request_async<T>(
+        &self,
+        watch: u64,
+        look: impl FnMut() -> Option<T>,
+    ) -> T {
+        RequestWait::new(self, watch).waiters.wait_async(look).await
+    }
+
+    fn request_waiters(&self) -> Vec<Arc<Waiters>> {
+        self.requests.lock().values().map(|(waiters, _)| waiters.clone()).collect()
+    }
+
+    /// Leaves the async callers to the task, so it may be called under a lock.
+    fn wake(&self, waiters: &Arc<Waiters>) {
+        if waiters.wake_threads() {
+            self.due.lock().push(waiters.clone());
+            if !self.wakes_async.swap(true, Ordering::AcqRel) {
+                signals::uncancelled(|| self.wake_task());
             }
-            poll_fn(|context| {
-                let waker = guarded(context.waker());
-                stepped.as_mut().poll(&mut Context::from_waker(&waker))
-            })
-            .await;
         }
     }
 }
@@ -161,21 +173,24 @@ impl Waker for Signals {
     }
 
     fn progress(&self) {
-        *self.steps.lock() += 1;
-        self.stepped.notify_all();
-        fence(Ordering::SeqCst);
-        if self.async_callers.load(Ordering::Relaxed) > 0
-            && !self.wakes_async.swap(true, Ordering::AcqRel)
-        {
-            signals::uncancelled(|| self.wake_task());
+        self.wake(&self.node);
+    }
+
+    fn wake_request(&self, watch: u64) {
+        let found = self.requests.lock().get(&watch).cloned();
+        if let Some((waiters, _)) = found {
+            self.wake(&waiters);
         }
+    }
+
+    fn wake_all_requests(&self) {
+        self.request_waiters().iter().for_each(|waiters| self.wake(waiters));
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::Arc;
     use std::sync::atomic::AtomicU32;
 
     /// Stands for the task.
@@ -240,6 +255,34 @@ mod tests {
                 step.await.unwrap();
             }
         });
+    }
+
+    #[test]
+    fn request_wait_is_woken_only_by_its_own_request_or_the_node_state() {
+        let (signals, _) = signals();
+        let looks = AtomicU32::new(0);
+        let mut wait = Box::pin(signals.wait_for_request_async(1, || {
+            looks.fetch_add(1, Ordering::SeqCst);
+            None::<()>
+        }));
+        let mut count_looks = || {
+            signals.wake_async_callers();
+            let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+            assert!(wait.as_mut().poll(&mut context).is_pending());
+            looks.load(Ordering::SeqCst)
+        };
+        assert_eq!(count_looks(), 1);
+        signals.progress();
+        signals.wake_request(2);
+        assert_eq!(count_looks(), 1);
+        // A second caller that gives up does not unregister the first.
+        signals.wait_for_request(1, Some(Duration::ZERO), || None::<()>);
+        signals.wake_request(1);
+        assert_eq!(count_looks(), 2);
+        signals.wake_all_requests();
+        assert_eq!(count_looks(), 3);
+        drop(wait);
+        assert!(signals.requests.lock().is_empty());
     }
 
     #[test]

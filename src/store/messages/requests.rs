@@ -9,10 +9,11 @@ use std::time::Duration;
 use crate::collections::allocation;
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::Mutex;
+use crate::model::event::kind;
 use crate::model::{LifeId, LifeRef, ReplyStatus, To};
 use crate::store::Store;
 use crate::store::entries::entry::{Entry, EntryView};
-use crate::store::events::queue::{Mailboxes, OpenRequest};
+use crate::store::events::queue::{Mailboxes, Note, OpenRequest};
 use crate::time::Time;
 use crate::wire::envelope::Kind;
 
@@ -282,7 +283,9 @@ impl Store {
         self.messages.requests.remove(request);
         // An error in a thread of an exiting process could change its exit status.
         if !self.is_frozen() && !request.has_ended.swap(true, SeqCst) {
-            self.report_delivery(request.watch, Status::Ok.code(), "");
+            let note = Note { kind: kind::HELD, code: Status::Ok.code(), ..Note::default() };
+            self.hub.watch(request.watch, &note);
+            self.waker.wake_request(request.watch);
         }
     }
 
