@@ -2,6 +2,9 @@
 //!
 //! Rust aborts the process if an allocation fails. These functions return `NoResources` instead.
 
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+
 use crate::error::{Error, Result, Status};
 
 /// Size in bytes from which memory is checked. Smaller buffers are as likely to fail as every other
@@ -47,6 +50,37 @@ pub(crate) fn check(bytes: usize) -> Result<()> {
     // The compiler must not remove the allocation, though nothing is written to it.
     std::hint::black_box(with_capacity(bytes)?);
     Ok(())
+}
+
+/// Keeps a buffer of many small allocations from taking the last of the process's memory.
+///
+/// Handling the failure of each allocation would not be enough: once the buffer has taken
+/// everything, the next allocation anywhere else aborts the process.
+#[derive(Debug, Default)]
+pub(crate) struct Headroom {
+    /// The smallest size of the buffer since the last successful check.
+    checked: AtomicUsize,
+}
+
+impl Headroom {
+    /// Growth in bytes between two checks. A buffer that is drained promptly is never checked.
+    const STEP: usize = 512 << 10;
+
+    /// Memory in bytes that must remain: for the next step, for the packets in flight, and for the
+    /// copies of a batch that the application reads.
+    const SPARE: usize = 8 << 20;
+
+    /// Fails if the buffer has grown to `used` bytes and little memory remains.
+    pub(crate) fn check(&self, used: usize) -> Result<()> {
+        let checked = self.checked.load(Relaxed);
+        if used >= checked + Headroom::STEP {
+            check(Headroom::SPARE)?;
+        } else if used >= checked {
+            return Ok(());
+        }
+        self.checked.store(used, Relaxed);
+        Ok(())
+    }
 }
 
 #[cfg(test)]

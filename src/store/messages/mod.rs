@@ -27,6 +27,7 @@ pub mod sending;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use crate::collections::allocation::Headroom;
 use crate::lock::Mutex;
 use crate::store::events::queue::Mailboxes;
 
@@ -37,6 +38,7 @@ pub(crate) struct Messages {
     pub(crate) requests: requests::Requests,
     pub(crate) reception: receiving::Reception,
     pub(crate) counters: counters::Counters,
+    send_headroom: Headroom,
     routing: Mutex<sending::Routing>,
     mailboxes: Arc<Mailboxes>,
     /// The node is draining, so it accepts new messages only while a handler is busy.
@@ -56,6 +58,7 @@ impl Messages {
             requests,
             reception,
             counters,
+            send_headroom: Headroom::default(),
             routing,
             mailboxes,
             is_limited_to_handlers,

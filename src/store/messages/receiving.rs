@@ -31,6 +31,7 @@ pub(crate) struct Reception {
     incomplete: AtomicUsize,
     /// The node is closing or its process exits, so no handler will run any more.
     is_closed: AtomicBool,
+    headroom: allocation::Headroom,
     next_warning: Mutex<Time>,
 }
 
@@ -200,13 +201,18 @@ impl Store {
             + self.messages.reception.incomplete.load(Relaxed)
     }
 
-    /// Drops the oldest unread messages if the receive buffer exceeds its limit.
+    /// Drops the oldest unread messages if the receive buffer exceeds its limit, or if the process
+    /// is running out of memory.
     fn trim_unread(&self, now: Time) {
         let (used, limit) = (self.receive_buffer_used(), self.messages.buffer.limit());
-        if used <= limit {
+        let excess = if used > limit {
+            used - limit + limit / FREED_PARTS
+        } else if self.messages.reception.headroom.check(used).is_err() {
+            // Half, so that the rest of the process gets memory back.
+            used / 2
+        } else {
             return;
-        }
-        let excess = used - limit + limit / FREED_PARTS;
+        };
         let Some((topic, dropped @ 1..)) = self.hub.drop_unread(excess) else { return };
         self.messages.counters.direct_messages_dropped.add(dropped);
         self.messages.counters.direct_message_gaps.add(1);
@@ -214,9 +220,14 @@ impl Store {
         if *next_warning <= now {
             *next_warning = now + WARNING_INTERVAL;
             drop(next_warning);
+            let remedy = if used > limit {
+                format!("raise max_message_buffer ({limit} bytes)")
+            } else {
+                format!("give the process more memory (out of memory at {used} unread bytes)")
+            };
             let text = format!(
                 "a listener on topic {} reads too slowly, so its oldest messages were dropped; \
-                 read faster, or raise max_message_buffer ({limit} bytes)",
+                 read faster, or {remedy}",
                 shown(&topic)
             );
             self.warn("slow_listener", Level::Warn, Status::Limit, "store", &text);

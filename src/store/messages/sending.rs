@@ -123,6 +123,7 @@ impl Store {
     /// still open.
     pub fn reply(&self, now: Time, request: u64, type_url: &str, value: &[u8]) -> Result<()> {
         check_value("reply", type_url, value)?;
+        self.check_send_headroom()?;
         self.answer(now, request, |id| Envelope {
             kind: Kind::Reply(id),
             topic: "",
@@ -139,6 +140,17 @@ impl Store {
         let end = (0..=REASON_MAX).rfind(|end| reason.is_char_boundary(*end)).unwrap_or(0);
         let (topic, type_url, value) = ("", "", &reason.as_bytes()[..end]);
         self.answer(now, request, |id| Envelope { kind: Kind::Failure(id), topic, type_url, value })
+    }
+
+    fn check_send_headroom(&self) -> Result<()> {
+        let used = self.messages.buffer.used();
+        self.messages.send_headroom.check(used).map_err(|error| {
+            let text = format!(
+                "out of memory: the send buffer cannot grow beyond {used} bytes; give the process \
+                 more memory, or lower max_message_buffer"
+            );
+            Error::new(error.status(), text)
+        })
     }
 
     /// Tells the requester that no handler has seen its request.
@@ -191,6 +203,7 @@ impl Store {
     ) -> Result<usize> {
         check_topic(message.topic)?;
         check_value(message.topic, message.type_url, message.value)?;
+        self.check_send_headroom()?;
         self.check_messaging(now)?;
         if !self.is_synced() {
             let text = "this node is not synced yet, so it may not know the topic's listeners; \
