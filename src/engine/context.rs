@@ -179,6 +179,20 @@ impl Context {
         }
     }
 
+    /// Sends a small frame in a datagram of the maximum size for its path.
+    pub(super) fn send_padded(&mut self, to: Target, frame: &Frame<'_>) {
+        let mut bodies = Vec::from_iter(self.caveat(to, frame.kind()));
+        bodies.push((frame.kind(), frame.encode()));
+        let used: usize = bodies.iter().map(|(_, body)| Outbox::frame_size(body.len())).sum();
+        let padding = Frame::Padding(self.outbox.room_to(to.nonce) - used);
+        bodies.push((padding.kind(), padding.encode()));
+        let frames: Vec<_> = bodies.iter().map(|(kind, body)| (*kind, body.as_slice())).collect();
+        for form in self.forms(to) {
+            frames.iter().for_each(|(kind, body)| self.trace_sent(to, *kind, body));
+            self.outbox.frames((to, form), &frames, &mut self.counters);
+        }
+    }
+
     /// Sends a frame to a member in one form, whatever its record states.
     pub(super) fn send_as(&mut self, to: Target, form: Form, frame: &Frame<'_>) {
         let body = frame.encode();

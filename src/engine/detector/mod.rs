@@ -145,6 +145,9 @@ impl Detector {
                     warn_if_separated(cx, self.probes.indirect.relayed());
                 }
             }
+            ProbeReason::Path(path::Lost::LargePackets(path)) => {
+                self.check_path(cx, target, path::Lost::PaddedProbe(path))
+            }
             // The member is gone, or this node is cut off. Other probes find that out.
             ProbeReason::Relay { .. } | ProbeReason::Path(_) => {}
         }

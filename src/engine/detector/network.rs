@@ -83,7 +83,9 @@ impl Detector {
             (Lost::Greeting(_), Some(to)) => self.proxies.note(cx.now, to.address),
             _ => {}
         }
-        path::on_answered(cx, life, lost);
+        if let Some(next) = path::on_answered(cx, life, lost) {
+            self.check_path(cx, life, next);
+        }
     }
 
     /// Warns the host that datagrams have brought a peer what streams have not.
@@ -133,7 +135,18 @@ impl Detector {
         self.check_path(cx, life, Lost::Datagrams);
     }
 
-    fn check_path(&mut self, cx: &mut Context, life: LifeId, lost: Lost) {
+    /// Handles a member that has not acknowledged messages for a while. A probe with relays shows
+    /// whether only this node is cut off from it.
+    pub(crate) fn on_messages_stalled(&mut self, cx: &mut Context, life: LifeId) {
+        let is_alive = cx.members.claim(life).is_some_and(|claim| !claim.status.is_accused());
+        if is_alive && self.probes.indirect.is_relayed(life) {
+            path::warn_no_direct_path(cx, life);
+        } else {
+            self.probes.start_sweep(cx, life);
+        }
+    }
+
+    pub(super) fn check_path(&mut self, cx: &mut Context, life: LifeId, lost: Lost) {
         if cx.members.role_of(life).answers_probes()
             && !self.probes.any(life, |r| matches!(r, ProbeReason::Path(_)))
         {

@@ -2,11 +2,15 @@
 //!
 //! A small probe shows the difference. If the member answers, this node sends it what the path
 //! carries, and names the cause to its host.
+//!
+//! Random packet loss stalls transfers too, so the MTU is blamed only after an experiment: a small
+//! probe is answered, all copies of a full-size probe are lost, and a small probe is answered
+//! again. The last step rules out a pause or an outage during the second.
 
-use crate::engine::SendFailure;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::paths::smaller;
+use crate::engine::{Path, SendFailure};
 use crate::error::Status;
 use crate::model::LifeId;
 
@@ -23,39 +27,50 @@ pub(super) enum Lost {
     Control,
     /// Datagrams above the next smaller size.
     Datagrams,
+    /// Large packets, although a small probe was answered. This probe is padded to the full size.
+    LargePackets(Path),
+    /// That padded probe.
+    PaddedProbe(Path),
 }
 
-/// Handles the answer of a member to which something was lost: its path is the cause.
-pub(super) fn on_answered(cx: &mut Context, life: LifeId, lost: &Lost) {
+/// Handles the answer of a member to which something was lost: its path is the cause. Returns the
+/// next probe, if the fault is not identified yet.
+pub(super) fn on_answered(cx: &mut Context, life: LifeId, lost: &Lost) -> Option<Lost> {
+    let limit = cx.outbox.limit_to(life);
+    let can_narrow = smaller(limit) < limit;
     match lost {
-        Lost::Stream(SendFailure::NoProgress, error) => {
-            if !narrow(cx, life, &format!("accepts no data over TCP ({error})")) {
-                lose_streams(cx, life, error);
-            }
+        Lost::Stream(SendFailure::NoProgress, _) if can_narrow => {
+            return Some(Lost::LargePackets(Path::Stream));
         }
+        Lost::Datagrams if can_narrow => return Some(Lost::LargePackets(Path::Datagram)),
+        Lost::Datagrams | Lost::LargePackets(Path::Datagram) => {}
+        Lost::LargePackets(Path::Stream) => on_stream_stalled(cx, life),
+        Lost::PaddedProbe(path) => narrow(cx, life, *path),
         Lost::Stream(SendFailure::Broken, error) => {
             if !cx.outbox.paths.on_stream_failed(cx.now, life) {
                 warn_of_proxy(cx, life, error);
             }
         }
-        Lost::Greeting(symptom) => return warn_of_proxy(cx, life, symptom),
-        Lost::Control => return warn_of_proxy(cx, life, "they are closed immediately"),
+        Lost::Greeting(symptom) => warn_of_proxy(cx, life, symptom),
+        Lost::Control => warn_of_proxy(cx, life, "they are closed immediately"),
         Lost::Stream(_, error) => lose_streams(cx, life, error),
-        Lost::Connection(result) => return warn_no_stream(cx, life, result),
-        Lost::Datagrams => _ = narrow(cx, life, "does not acknowledge larger ones"),
+        Lost::Connection(result) => warn_no_stream(cx, life, result),
     }
-    cx.effects.push(Effect::PathChanged(life));
+    if !matches!(lost, Lost::Greeting(_) | Lost::Control | Lost::Connection(_)) {
+        cx.effects.push(Effect::PathChanged(life));
+    }
+    None
 }
 
-/// Makes the packets to a member smaller. Returns false if they have the minimum size.
-fn narrow(cx: &mut Context, life: LifeId, symptom: &str) -> bool {
-    let before = cx.outbox.limit_to(life);
-    let limit = smaller(before);
-    if limit == before {
-        return false;
-    }
+/// Makes the packets to a member smaller.
+fn narrow(cx: &mut Context, life: LifeId, path: Path) {
+    let limit = smaller(cx.outbox.limit_to(life));
     cx.outbox.paths.narrow(cx.now, life, limit);
     let name = name(cx, life);
+    let symptom = match path {
+        Path::Datagram => "does not acknowledge larger ones",
+        Path::Stream => "accepts neither larger ones nor data over TCP",
+    };
     cx.warn("mtu", Status::Timeout, || {
         format!(
             "{name} responds to small packets but {symptom}: the path MTU is probably smaller than \
@@ -63,7 +78,32 @@ fn narrow(cx: &mut Context, life: LifeId, symptom: &str) -> bool {
              bytes; set max_packet={limit} on all members, or correct the MTU"
         )
     });
-    true
+}
+
+/// Handles a stalled stream on a path that carries full-size datagrams. Only a repetition warns.
+fn on_stream_stalled(cx: &mut Context, life: LifeId) {
+    if !cx.outbox.paths.on_stream_failed(cx.now, life) {
+        let name = name(cx, life);
+        cx.warn("stream", Status::Timeout, || {
+            format!(
+                "TCP transfers to {name} stall, although it responds to full-size UDP packets: \
+                 check the network for packet loss, or for a firewall that drops TCP data. Bulk \
+                 transfers fall back to UDP for a while, which is slow"
+            )
+        });
+    }
+}
+
+/// Warns that messages are waiting for a member that only relays reach.
+pub(super) fn warn_no_direct_path(cx: &mut Context, life: LifeId) {
+    let name = name(cx, life);
+    cx.warn("no_direct_path", Status::Timeout, || {
+        format!(
+            "{name} does not acknowledge messages: other members can reach it, but this node \
+             cannot, and messages and requests are not relayed. Allow UDP and TCP in both \
+             directions between the two"
+        )
+    });
 }
 
 /// Notes that streams to a member fail. The first time, packets may have been lost by chance: a

@@ -20,6 +20,21 @@ const PINGS_MAX: usize = 128;
 /// Standing delay that causes a warning. Even a satellite link has a shorter RTT.
 const WARNING_DELAY: Duration = Duration::from_secs(1);
 
+/// The size of a ping's datagram.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PingSize {
+    Small,
+    /// Padded to the limit of the path, to test its MTU.
+    Full,
+}
+
+fn transmit(cx: &mut Context, to: Target, ping: Ping, size: PingSize) {
+    match size {
+        PingSize::Small => cx.send(to, &Frame::Ping(ping)),
+        PingSize::Full => cx.send_padded(to, &Frame::Ping(ping)),
+    }
+}
+
 #[derive(Clone, Copy, Debug)]
 struct Sent {
     target: LifeId,
@@ -43,19 +58,25 @@ impl Pings {
     }
 
     /// Sends a new ping, and returns its sequence number.
-    pub(super) fn send(&mut self, cx: &mut Context, to: Target, digest: u64) -> u32 {
+    pub(super) fn send(
+        &mut self,
+        cx: &mut Context,
+        to: Target,
+        digest: u64,
+        size: PingSize,
+    ) -> u32 {
         self.last_seq = self.last_seq.wrapping_add(1);
         let seq = self.last_seq;
         self.sent.push(Sent { target: to.nonce, seq, first: cx.now, last: cx.now, unanswered: 1 });
-        cx.send(to, &Frame::Ping(Ping { seq, digest }));
+        transmit(cx, to, Ping { seq, digest }, size);
         seq
     }
 
-    pub(super) fn retransmit(&mut self, cx: &mut Context, to: Target, ping: Ping) {
+    pub(super) fn retransmit(&mut self, cx: &mut Context, to: Target, ping: Ping, size: PingSize) {
         if let Some(sent) = self.sent.iter_mut().find(|sent| sent.seq == ping.seq) {
             (sent.last, sent.unanswered) = (cx.now, sent.unanswered + 1);
         }
-        cx.send(to, &Frame::Ping(ping));
+        transmit(cx, to, ping, size);
     }
 
     /// Forgets all pings, because their responses would not measure the network.
@@ -98,7 +119,7 @@ impl Pings {
         {
             let peer = cx.members.pick_peers(&mut cx.rng, 1, |m| !m.claim.status.is_accused());
             if let Some(to) = peer.first().and_then(|peer| cx.members.target(*peer)) {
-                self.send(cx, to, Ping::short(cx.members.digest()));
+                self.send(cx, to, Ping::short(cx.members.digest()), PingSize::Small);
             }
         }
     }
@@ -111,7 +132,7 @@ impl Pings {
         });
         for peer in other.into_iter().filter(|peer| *peer != sender).chain([sender]) {
             if let Some(to) = cx.members.target(peer) {
-                self.send(cx, to, Ping::short(cx.members.digest()));
+                self.send(cx, to, Ping::short(cx.members.digest()), PingSize::Small);
             }
         }
     }

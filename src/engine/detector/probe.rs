@@ -299,7 +299,8 @@ impl Probes {
         };
         let is_equal =
             cx.members.get(target).is_some_and(|m| m.peer.contact().proven >= probe.position);
-        let seq = self.pings.send(cx, to, if is_equal { Ping::short(digest) } else { digest });
+        let stated = if is_equal { Ping::short(digest) } else { digest };
+        let seq = self.pings.send(cx, to, stated, probe.reason.size());
         self.due.insert((probe.due, seq));
         self.open.insert(seq, probe);
         self.schedule(cx);
@@ -394,7 +395,7 @@ impl Probes {
         let Some(probe) = self.open.get_mut(&seq) else { return };
         probe.is_repeated = true;
         if let Some(to) = cx.members.target(probe.target) {
-            self.pings.retransmit(cx, to, Ping { seq, digest: probe.digest });
+            self.pings.retransmit(cx, to, Ping { seq, digest: probe.digest }, probe.reason.size());
         }
         if probe.reason.is_turn()
             && let Some(member) = cx.members.get(probe.target)

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::engine::detector::path::Lost;
+use crate::engine::detector::pings::PingSize;
 use crate::model::LifeId;
 use crate::wire::frame::Record;
 
@@ -37,7 +38,14 @@ impl ProbeReason {
 
     /// Whether a TCP connection shows why there is no answer.
     pub(super) fn connects(&self) -> bool {
-        !matches!(self, ProbeReason::Direct { .. })
+        !matches!(self, ProbeReason::Direct { .. }) && self.size() == PingSize::Small
+    }
+
+    pub(super) fn size(&self) -> PingSize {
+        match self {
+            ProbeReason::Path(Lost::LargePackets(_)) => PingSize::Full,
+            _ => PingSize::Small,
+        }
     }
 
     /// Whether other members probe the target too if it does not answer.

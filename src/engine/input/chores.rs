@@ -75,6 +75,9 @@ impl Engine {
         let expired = self.heartbeat.check_others(cx);
         self.bans.ban_expired(cx, &expired);
         self.messaging.keep_house(cx);
+        for life in self.messaging.stalled_receivers(cx) {
+            self.detector.on_messages_stalled(cx, life);
+        }
         self.isolation.look(cx);
         self.leases.on_timeout(cx);
         cx.store.review_seats(cx.now, cx.clocks.steady);

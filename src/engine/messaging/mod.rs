@@ -119,6 +119,13 @@ impl Messaging {
         cx.store.expire_requests(cx.now);
     }
 
+    /// The present members whose backlog has not moved for a while.
+    pub(crate) fn stalled_receivers(&self, cx: &Context) -> Vec<LifeId> {
+        let lanes = self.lanes.unacknowledged().filter(|(life, _)| is_reachable(cx, *life));
+        let stalled = lanes.filter(|(life, lane)| lane.is_stuck(cx, *life, sender::STALLED));
+        stalled.map(|(life, _)| life).collect()
+    }
+
     /// Does the periodic work. Call it about once a second.
     pub(crate) fn keep_house(&mut self, cx: &mut Context) {
         self.lanes.prune(cx);
