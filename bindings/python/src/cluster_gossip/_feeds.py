@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import weakref
 from collections import deque
-from contextlib import suppress
 from ctypes import c_uint64
 from itertools import repeat
 from types import TracebackType
@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, AsyncIterator, Deque, Dict, Iterator, List, Op
 
 from . import _constants, errors
 from ._constants import Kind
-from ._dispatch import WAKER, dispatcher
 from ._native import Queue, Subscribe, Unique, survivors
+from ._notifier import notified, wake
 from ._records import Change
 from ._times import SLICE_MS, Seconds, deadline, wait_slice
 
@@ -23,6 +23,11 @@ if TYPE_CHECKING:
 
 # The last event of a feed, because its queue has only one subscription.
 _CLOSED = Kind.CLOSED
+
+#: A descriptor of its own saves an iterator three native calls per wait. A process may have only
+#: 1,024 descriptors, so further iterators share the descriptor of their loop.
+_OWN_DESCRIPTORS_MAX = 32
+_with_descriptor: weakref.WeakSet[AsyncChanges] = weakref.WeakSet()
 
 
 class _Feed(Unique):
@@ -237,16 +242,23 @@ class AsyncChanges(_Feed):
             if loop in self._readers or self._add_reader(loop):
                 await future
             else:
-                await _notified(self._queue, future)
+                await notified(self._queue, future)
         except BaseException:
             self._remove_reader(loop)
             raise
         finally:
             self._waiting = None
 
+    def _descriptor(self) -> Optional[int]:
+        if self not in _with_descriptor:
+            if len(_with_descriptor) >= _OWN_DESCRIPTORS_MAX:
+                return None
+            _with_descriptor.add(self)
+        return self._queue.fd()
+
     def _add_reader(self, loop: asyncio.AbstractEventLoop) -> bool:
-        """Lets a loop watch the queue's descriptor. Returns False if the system has none."""
-        descriptor = self._queue.fd()
+        """Lets a loop watch the queue's descriptor. Returns False if it has none."""
+        descriptor = self._descriptor()
         if descriptor is not None:
             self._readers[loop] = descriptor
             loop.add_reader(descriptor, self._on_readable, loop)
@@ -298,10 +310,11 @@ class AsyncChanges(_Feed):
                 self._remove_reader(loop)
             future, self._waiting = self._waiting, None
             if future is not None and not future.get_loop().is_closed():
-                _wake(future)
+                wake(future)
         finally:
             self._queue.free()
             self._buffer.clear()
+            _with_descriptor.discard(self)
 
     async def aclose(self) -> None:
         """Like :meth:`close`, for ``contextlib.aclosing``."""
@@ -319,21 +332,8 @@ class AsyncChanges(_Feed):
         self.close()
 
 
-async def _notified(queue: Queue, future: asyncio.Future[None]) -> None:
-    """Awaits a future, which another thread ends when the queue has changes."""
+class WatchChanges(AsyncChanges):
+    """The events of one wait, which is too short to be worth a descriptor."""
 
-    def wake(_: Change) -> None:
-        # The loop may have been closed.
-        with suppress(RuntimeError):
-            future.get_loop().call_soon_threadsafe(_wake, future)
-
-    request = dispatcher(WAKER).subscribe(0, wake, queue.notify, None)
-    try:
-        await future
-    finally:
-        request.unsubscribe(wait=False)
-
-
-def _wake(future: asyncio.Future[None]) -> None:
-    if not future.done():
-        future.set_result(None)
+    def _descriptor(self) -> Optional[int]:
+        return None

@@ -13,7 +13,7 @@ from typing import Any as AnyType
 from . import _calls, _constants, _packed, errors
 from ._constants import Kind
 from ._dispatch import Callback, Subscription, dispatcher, dispatcher_thread
-from ._feeds import AsyncChanges, Changes
+from ._feeds import AsyncChanges, Changes, WatchChanges
 from ._marshal import c_text, copy_bytes
 from ._native import Key, Subscribe, Unique, survivors
 from ._records import Entry
@@ -72,7 +72,7 @@ class Watch(Unique):
         left = wait_seconds(timeout)
 
         async def until_there() -> Optional[Entry]:
-            async with AsyncChanges(self.node, self.subscriber(_constants.EVENTS_WAIT)) as changes:
+            async with WatchChanges(self.node, self.subscriber(_constants.EVENTS_WAIT)) as changes:
                 while True:
                     with contextlib.suppress(errors.TimeoutError):
                         return self.look(flags | _constants.WATCH_BRIEF, 0)
