@@ -23,7 +23,8 @@ from support.waiting import LIMIT_SECONDS, until
 # The driver has put the binding on the path.
 from cluster_gossip import Node, NotReadyError, RequestFailedError
 
-PAGES = ("state", "shared", "pubsub", "messages", "owners", "leader", "agreement", "redis-etcd")
+GUIDES = ("state", "shared", "pubsub", "messages", "owners", "leader", "agreement", "redis-etcd")
+PAGES = (*GUIDES, "reference/messages")
 TEXT = "".join((ROOT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in PAGES)
 RECIPES = dict(re.findall(r"(?ms)^```python name=(\S+)\n(.*?)^```$", TEXT))
 JOBS = {f"job {number}" for number in range(30)}
@@ -94,11 +95,11 @@ def test_scatter_adds_replies_and_names_failures(open_node: Open) -> None:
 
 
 def test_owner_counts_the_visits_at_all_members(open_node: Open) -> None:
-    nodes = cluster_of(open_node, "a", "b", "c")
+    *nodes, _script = cluster_of(open_node, "a", "b", "c", "script")
     visits = [run("ask-owner", node)["visit"] for node in nodes]
     until_listeners(nodes, "visit", 3)
-    until("all own keys", lambda: all(len(node.owners("", 3)) == 3 for node in nodes))
-    assert [visit(user) for user in ("ada", "bob") for visit in visits] == [1, 2, 3] * 2
+    until("all own keys", lambda: all(len(node.owners("", 4)) == 4 for node in nodes))
+    assert [visit(str(user)) for user in range(20) for visit in visits] == [1, 2, 3] * 20
 
 
 def test_concurrent_handlers_overlap(open_node: Open) -> None:
