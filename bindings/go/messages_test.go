@@ -122,3 +122,23 @@ func TestRequestsEndWithTheirContext(t *testing.T) {
 		return errors.Is(err, cg.ErrTimeout) && len(replies) == 1 && replies[0].Status == cg.ReplySilent
 	})
 }
+
+func TestMessagesAndRequestsByKeyReachTheOwner(t *testing.T) {
+	a, b := pair(t)
+	for _, node := range []*cg.Node{a, b} {
+		echo := func(r cg.Change) (cg.Value, error) { return r.Value, nil }
+		must(t, errors.Join(node.OnRequest(patient(t), "t", echo), node.WaitSynced(patient(t))))
+	}
+	until(t, "the other member owns keys", func() bool {
+		count, _ := a.Send(cg.ToKey("").NoSelf(), "t", cg.Int(0))
+		return count == 1
+	})
+	for _, key := range []string{"", "a", "a", "b", "c", "d", "e", "\xff\x00"} {
+		owners, err := a.Owners(key)
+		must(t, err)
+		reply, err := a.Request(patient(t), cg.ToKey(key), "t", cg.Int(1))
+		if err != nil || reply.Member != owners[0].ID {
+			t.Errorf("key %q reached %q: %v", key, reply.Member, err)
+		}
+	}
+}

@@ -406,6 +406,10 @@ TEST(messages_and_requests_reach_the_selected_listeners) {
     CHECK_EQ(*a.try_send(to::all().no_self(), "t", cg::json{"[1]"}), 1);
     CHECK(*a.try_wait_sent(patience) && next().text() == "all" && next().json() == "[1]");
     CHECK(a.try_request(to::member("a"), "t", "ping", patience)->text() == "ping");
+    CHECK_SOON(*a.try_send(to::key("k").no_self(), "t", "keyed") == 1);
+    CHECK(next().text() == "keyed");
+    CHECK_SOON(b.try_request(to::key("k").no_self(), "t", "ping", patience));
+    CHECK(fails(a.try_request(to::key("k"), "unused", 1), GOSSIP_ERR_NOT_FOUND, "weight"));
     CHECK(fails(a.try_send(to::member("nobody"), "t", 1), GOSSIP_ERR_NOT_FOUND, "nobody"));
     CHECK(fails(a.try_request(to::all(), "t", 1), GOSSIP_ERR_INVALID_ARGUMENT, "request_all"));
 

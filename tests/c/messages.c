@@ -101,6 +101,28 @@ TEST(requests_report_replies_failures_and_departures) {
     CHECK_OK(gossip_close(a));
 }
 
+TEST(routing_key_selects_a_listening_member) {
+    static gossip_node node;
+    gossip_sub sub;
+    gossip_watch watch;
+    gossip_entries *reply = NULL;
+    size_t count = 1;
+    node = open_with("a", "");
+    CHECK_OK(gossip_send_by_key(node, "k", 1, TOPIC, WORD("ignore"), 0, &count, ERRBUF));
+    CHECK_EQ(count, 0);
+    CHECK_OK(gossip_listen(node, TOPIC, GOSSIP_SUB_REPLIES, serve, &node, NULL, &sub, ERRBUF));
+    CHECK_OK(gossip_request_by_key(node, "k", GOSSIP_NUL, TOPIC, WORD("ping"), 0, PATIENCE_MS,
+                                   &reply, ERRBUF));
+    CHECK(has_text(gossip_entries_at(reply, 0), "pong"));
+    gossip_entries_free(reply);
+    CHECK_REFUSED(gossip_watch_request_by_key(node, "k", 1, TOPIC, WORD("ping"),
+                                              GOSSIP_SEND_NO_SELF, PATIENCE_MS, &watch, ERRBUF),
+                  GOSSIP_ERR_NOT_FOUND, "no other member with a weight");
+    CHECK_STATUS(gossip_send_by_key(node, NULL, 1, TOPIC, WORD("x"), 0, NULL, ERRBUF),
+                 GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_OK(gossip_close(node));
+}
+
 static void await_sent(gossip_node node) {
     gossip_watch watch;
     CHECK_OK(gossip_watch_node(node, GOSSIP_WAIT_SENT, 0, NULL, &watch, ERRBUF));
@@ -184,6 +206,7 @@ TEST(tracked_queue_refuses_the_requests_that_it_has_not_begun) {
 int main(void) {
     RUN(only_valid_messages_arrive);
     RUN(requests_report_replies_failures_and_departures);
+    RUN(routing_key_selects_a_listening_member);
     RUN(callback_finishes_its_backlog_while_the_node_leaves);
     RUN(tracked_queue_refuses_the_requests_that_it_has_not_begun);
     return check_end();

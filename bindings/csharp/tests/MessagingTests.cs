@@ -29,6 +29,35 @@ namespace ClusterGossip.Tests
             Check.Throws<GossipNotFoundException>(() => a.Send("t", 1, to: "nobody"));
         }
 
+        public void KeyReachesItsOwnerAndThenTheNextOne()
+        {
+            Node a = Open(), b = Open(a);
+            a.OnRequest("t", request => request.Value);
+            using Changes atB = b.Listen("t", replies: true);
+            Announce(a, b);
+            Until("both own keys", () => a.Owners("", 2).Count == 2);
+            string key = Enumerable.Range(0, 100).Select(n => "é" + n).First(it => !a.Owns(it));
+            Check.Equal(1, a.SendByKey("t", key, "message"));
+            Check.Equal("message", atB.Next().As<string>());
+            Task<Entry> asked = a.RequestByKeyAsync("t", key, "request", timeout: Patience);
+            atB.Dispose();
+            Check.Equal((a.Id, "request"), (Result(asked).Member, Result(asked).As<string>()));
+            Check.Throws<ArgumentNullException>(() => a.SendByKey("t", null, 1));
+        }
+
+        public void RequestThatExpiresWithinBatchIsSkipped()
+        {
+            Node node = Open();
+            using Changes requests = node.Listen("t", replies: true);
+            node.Send("t", "first");
+            Task<Entry> asked = node.RequestAsync("t", "expired",
+                timeout: TimeSpan.FromMilliseconds(100));
+            node.Send("t", "last");
+            Check.Equal("first", requests.Next().As<string>());
+            Check.Throws<GossipTimeoutException>(() => Result(asked));
+            Check.Equal("last", requests.Next().As<string>());
+        }
+
         public void SlowListenerGetsGap()
         {
             Node a = Open(), b = Open(new NodeSettings { MaxMessageBuffer = 8 << 20 }, a);

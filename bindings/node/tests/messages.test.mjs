@@ -71,3 +71,32 @@ test("requests report replies, failures and silence", async (t) => {
   stop.abort();
   await assert.rejects(aborted, { name: "AbortError" });
 });
+
+test("a key reaches its owner, and then the next one", async (t) => {
+  const [a, b] = (await start(t, 2)).nodes;
+  a.onRequest("t", ({ value }) => value);
+  const atB = b.listen("t", { replies: true });
+  await announce(a, b);
+  const key = Array.from({ length: 100 }, (_, n) => String(n)).find((it) => !a.owns(it));
+  assert.equal(a.send("t", 1, { key }), 1);
+  assert.equal(a.send("t", 2, { key: Buffer.from(key) }), 1);
+  assert.deepEqual([(await next(atB)).value, (await next(atB)).value], [1, 2]);
+  const asked = a.request("t", 3, { key, ...PATIENT });
+  atB.close();
+  assert.equal((await asked).member, a.id);
+  assert.throws(() => a.send("t", 1, { key, to: a.id }), /either to or key/);
+  assert.throws(() => a.send("t", 1, { key: 7 }), INVALID);
+});
+
+test("a request that expires within a batch is skipped", async (t) => {
+  const [node] = (await start(t, 1)).nodes;
+  const seen = [];
+  node.onRequest("t", async ({ value }) => {
+    seen.push(value);
+    await expiry;
+  });
+  node.send("t", "slow");
+  const expiry = assert.rejects(node.request("t", "expired", { timeout: 100 }), { code: "TIMEOUT" });
+  await node.request("t", "fresh", PATIENT);
+  assert.deepEqual(seen, ["slow", "fresh"]);
+});

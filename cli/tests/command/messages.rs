@@ -95,3 +95,15 @@ fn faulty_command_fails_the_request_and_listen_leaves_on_sigterm() {
         until("it has left", || shop.node.all_members().unwrap().iter().any(has_left));
     }
 }
+
+#[test]
+fn routing_key_skips_listeners_without_a_weight() {
+    let shop = Shop::open();
+    let _b = listen(&shop, "b", &["--reply", "b"]);
+    assert!(shop.errors("send jobs x --routing-key k", 1).contains("weight above 0"));
+    assert!(shop.errors("request jobs x --routing-key k --all", 2).contains("--all"));
+    let _c = listen(&shop, "c", &["--reply", "c", "-oweight=1"]);
+    until("c owns keys", || shop.node.send(To::key("k"), "jobs", "x") == Ok(1));
+    assert_eq!(shop.text("send jobs x --routing-key k"), "sent to 1 member\n");
+    assert_eq!(shop.text("request jobs x --routing-key k --raw --deadline 60"), "c");
+}

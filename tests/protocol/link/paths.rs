@@ -211,6 +211,24 @@ fn reset_without_tcp_sends_large_value_once() {
     assert!(sent < 2000, "{sent} datagrams");
 }
 
+/// The simulator's streams lose nothing, so the test reports the stalls that real TCP would have.
+#[test]
+fn stream_stalled_by_packet_loss_is_not_taken_for_a_narrow_path() {
+    for seed in seeds(3) {
+        let mut world = warned(seed, Network { loss: 0.1, ..Network::default() }, 3);
+        let to = world.nodes[1].address;
+        for _ in 0..10 {
+            world.call(0, |engine, now| {
+                engine.handle_send_failed(now, to, Path::Stream, SendFailure::NoProgress, "stalled")
+            });
+            world.run(5 * SECOND);
+        }
+        let texts = all_warnings(&world);
+        assert!(!texts.iter().any(|text| text.contains("MTU")), "seed {seed}: {texts:?}");
+        assert!(texts.iter().any(|text| text.contains("packet loss")), "seed {seed}: {texts:?}");
+    }
+}
+
 /// Warnings name missing file descriptors and a slow network as such, and entries still arrive.
 #[test]
 fn own_failure_to_send_is_not_taken_for_a_firewall() {

@@ -1,3 +1,4 @@
 //! Messages and requests between members.
 
 mod messages;
+mod routing;

@@ -44,6 +44,9 @@ impl Run<'_> {
         }
         if self.how.workloads.contains(&Workload::Requests) {
             let timeout = MS * world.rng.random_range(1..5000);
+            // Half of the requests to one listener have a routing key.
+            let key = timeout.subsec_millis().to_le_bytes();
+            let to = if to == To::Any && key[0] & 1 == 0 { To::Key(&key) } else { to };
             let _ = apps.request(world, node, to, (size, timeout));
         }
     }
